@@ -1,11 +1,11 @@
 //! Checkers: pure functions over recorded observations. They report violations, and fail if there were too few
-//! observations to judge.
+//! observations to check.
 //!
-//! `feed` compares the devices' own ledgers with the facts, `twins` with the twins, `history` with what nodes tell of the
+//! `feed` compares the devices' own ledgers with the facts, `twins` with the twins, `history` with what nodes show of the
 //! past. `replicas` compares state hashes.
 //! `commands` compares the records of operators, devices and the feed, `registers` writes with reads, and `hand_back` the ends
-//! of holds with what their devices were told. `recovery` compares a restored town with the one that was backed up.
-//! `edge` judges the moves of a part, and what its pump was told meanwhile.
+//! of holds with what their devices received. `recovery` compares a restored town with the one that was backed up.
+//! `edge` checks the moves of a part, and what its pump received meanwhile.
 mod commands;
 mod copies;
 mod edge;
@@ -38,7 +38,7 @@ pub(crate) use registers::{
 pub(crate) use replicas::{ReplicaHash, check_replicas};
 pub(crate) use twins::{TwinObservation, check_twins};
 
-/// A broken promise, or too little evidence to judge.
+/// A broken promise, or too little evidence to check.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum Violation {
     #[error("{device}, observed at {observed_us} µs: acknowledged, but not in the feed")]

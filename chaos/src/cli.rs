@@ -201,7 +201,7 @@ async fn interruptible<T>(work: impl AsyncFnOnce(&CancellationToken) -> anyhow::
     }
 }
 
-/// Runs `drill` or `witness`, and then retires its devices. They stay if they cannot be told from those of another run.
+/// Runs `drill` or `witness`, and then retires its devices. They stay if they may belong to another run.
 async fn with_clean_up<T>(target: &Target, run: impl Future<Output = T>) -> T {
     let alone = require_no_drill(&target.client).await;
     let result = run.await;

@@ -3,7 +3,7 @@
 //!
 //! Start at `Drill::run` (`drill`), which runs a `script` on a `target` and makes a `report`, and at `simulate`
 //! (`simulation`). `stage` has disks, networks and clocks that can fail, and `journal` undoes what an aborted drill has left.
-//! The checkers (`check`) are pure, and judge both drills and simulations. A checker with too little evidence fails.
+//! The checkers (`check`) are pure, and serve both drills and simulations. A checker with too little evidence fails.
 mod check;
 mod children;
 pub mod cli;

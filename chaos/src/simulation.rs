@@ -109,7 +109,7 @@ impl fmt::Display for Outcome {
     }
 }
 
-/// Simulates the cluster for `seed`, and judges it. Call it outside any async runtime. To reproduce a result, nothing
+/// Simulates the cluster for `seed`, and checks it. Call it outside any async runtime. To reproduce a result, nothing
 /// else in the process may spawn tasks meanwhile.
 pub(crate) fn simulate(seed: u64) -> Outcome {
     simulate_on(seed, |disk| Arc::new(disk))

@@ -178,7 +178,7 @@ fn link_shared(of_server: &Path, name: &str) -> anyhow::Result<()> {
     symlink(Path::new("../..").join(name), &link).with_context(|| link.display().to_string())
 }
 
-/// Says so if the settings of a node are from earlier, and are not those that the options ask for.
+/// A note if the settings of a node are from earlier, and are not those that the options ask for.
 fn remark_on_kept(file: &Path, town: &Town) -> Option<String> {
     match Config::load(Some(file), std::iter::empty()) {
         Ok(config) if town.is_set_in(&config.city) => None,

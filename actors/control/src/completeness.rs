@@ -11,7 +11,7 @@ pub const COMPLETENESS: &str = "completeness";
 /// For a measurement without a declared age, seconds. Many lamps have power only at night.
 const AGE_MAX_S: u32 = 86_400;
 
-/// The name of the attribute that says how complete the data of an indicator are.
+/// The name of the attribute that states how complete the data of an indicator are.
 pub fn completeness_of(indicator: &str) -> String {
     format!("{indicator}Completeness")
 }

@@ -18,7 +18,7 @@ use crate::{
     Service, Time, TrialDesign, TwinId, Twins, Value, first_of, kinds,
 };
 
-/// The attribute in which a service says which inputs it lacks.
+/// The attribute in which a service reports which inputs it lacks.
 const FALLBACK: &str = "fallback";
 
 /// Devices that a service has left out and that its alarm names. It counts the others.
@@ -336,7 +336,7 @@ impl<S: Service> Controller for Guarded<S> {
     }
 }
 
-/// Says in `fallback` what the service lacks. Released devices are also a problem, if it would have steered them.
+/// Lists in `fallback` what the service lacks. Released devices are also a problem, if it would have steered them.
 fn report_fallback<S: Service>(ctx: &Context<'_>, inspection: &Inspection<'_>, scope: &mut Scope<'_, S>) {
     let own = scope.left_out.iter().cloned().chain(scope.fallbacks.drain(..));
     let fallback = inspection.fallback(ctx.service, own, &scope.gain_remarks);

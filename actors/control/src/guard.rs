@@ -190,7 +190,7 @@ impl<'a> Inspection<'a> {
         self.groups(service, has_failed).iter().map(Group::to_string).collect()
     }
 
-    /// The text of the attribute `fallback`, with what the service itself has to say. Its remarks on the gain come
+    /// The text of the attribute `fallback`, with the service's own remarks. Its remarks on the gain come
     /// last, since they stay for long, and the text may be cut off.
     pub fn fallback(&self, service: &str, own: impl IntoIterator<Item = String>, gain_remarks: &[String]) -> String {
         let mut parts = self.causes(service);

@@ -20,7 +20,7 @@ use crate::{
 /// runs.
 const CITY_HOLD: Duration = Duration::from_mins(10);
 
-/// The attribute in which a service says how far it has learnt.
+/// The attribute in which a service reports how far it has learnt.
 const LEARNING: &str = "learning";
 
 pub struct Scope<'a, S: Service> {
@@ -335,14 +335,14 @@ impl<S: Service> Scope<'_, S> {
         }
     }
 
-    /// Says why it has decided as it did for a twin. Each change is a reading of the twin, so the numbers of a reason
-    /// should not change much more often than the decision.
+    /// Records why it has decided as it did for a twin. Each change is a reading of the twin, so the numbers of a
+    /// reason should not change much more often than the decision.
     pub fn explain<K: Explained>(&mut self, twin: Twin<'_, K>, reason: Reason<S::Kind>) {
         let stored = reason.stored(self.mode() != Mode::Automatic);
         self.derive_value(twin.id, REASON, ValueRef::Text(&stored));
     }
 
-    /// Says why it leaves out a twin, which otherwise gets a general reason.
+    /// Records why it leaves out a twin, which otherwise gets a general reason.
     pub fn explain_release<K: Explained>(&mut self, twin: Twin<'_, K>, reason: Reason<S::Kind>) {
         self.explained_releases.insert(twin.id);
         self.explain(twin, reason);
@@ -435,12 +435,12 @@ impl<S: Service> Scope<'_, S> {
         self.decisions.metrics.insert(BASELINE, baseline.stored(false).as_str().into());
     }
 
-    /// Says how far it has learnt what it needs: "has learnt 4 of 21 days".
+    /// Reports how far it has learnt what it needs: "has learnt 4 of 21 days".
     pub fn report_learning(&mut self, progress: &str) {
         self.decisions.metrics.insert(LEARNING, progress.into());
     }
 
-    /// Says in the attribute `fallback` how a device is steered for lack of an optional input. `what` follows its name.
+    /// Reports in `fallback` how a device is steered for lack of an optional input. `what` follows its name.
     /// Inputs that have failed are named there in any case.
     pub fn fall_back<K: Kind>(&mut self, twin: Twin<'_, K>, what: &str) {
         self.fallbacks.push(text::about(relative_name(twin.full_name(), self.ctx.service), what));
@@ -451,7 +451,7 @@ impl<S: Service> Scope<'_, S> {
         self.fallbacks.push(what.to_owned());
     }
 
-    /// Says in `fallback` why a device counts less gain or none. That comes after all that affects the control.
+    /// Reports in `fallback` why a device counts less gain or none. That comes after all that affects the control.
     pub fn remark_on_gain<K: Kind>(&mut self, twin: Twin<'_, K>, what: &str) {
         self.gain_remarks.push(text::about(relative_name(twin.full_name(), self.ctx.service), what));
     }

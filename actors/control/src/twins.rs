@@ -1,4 +1,4 @@
-//! What the cluster, or a test harness, tells the framework about twins. Nothing here is guarded: services use
+//! The twin data that the cluster, or a test harness, gives the framework. Nothing here is guarded: services use
 //! [`crate::Twin`].
 
 use std::collections::BTreeMap;
@@ -43,7 +43,7 @@ pub trait Twins {
     /// The value in the kind's safe state, which for a service, a record or a property is its default.
     fn default_value(&self, kind: &str, attribute: &str) -> Option<ValueRef<'_>>;
 
-    /// Whether the attribute is a text or an enum. Only services of the city are told.
+    /// Whether the attribute is a text or an enum. Known only for city-wide services.
     fn takes_text(&self, _kind: &str, _attribute: &str) -> bool {
         false
     }

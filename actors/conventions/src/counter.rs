@@ -83,7 +83,7 @@ pub enum Mark {
     Still,
     /// The newest readings do not follow from the earlier ones, and later ones will show why. There is no amount.
     Unconfirmed,
-    /// No readings tell the use, as between two imported files. There is no amount.
+    /// No readings determine the use, as between two imported files. There is no amount.
     Missing,
 }
 

@@ -12,7 +12,7 @@ use crate::{Attribute, Catalog, Class, Kind};
 
 /// A program that writes records of one kind.
 pub struct Owner {
-    /// Tells the kind from one that a town has given the same name before.
+    /// Distinguishes the kind from one that a town has given the same name before.
     key: AttributeKey,
     attributes: Owned,
     pub program: &'static str,

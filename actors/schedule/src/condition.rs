@@ -44,7 +44,7 @@ pub struct Condition {
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Latch {
     pub is_met: bool,
-    /// Since when the readings say the opposite, in whole seconds.
+    /// Since when the readings show the opposite, in whole seconds.
     pub changing_since: Option<Time>,
 }
 

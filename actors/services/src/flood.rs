@@ -1,5 +1,5 @@
-//! Floods and cloudbursts: says how much time is left at each basin and level station, and runs storm pumps. Alarm rules
-//! of the kinds warn of the time left. `gates` steers the gates of basins, so that they share their free volume.
+//! Floods and cloudbursts: shows how much time is left at each basin and level station, and runs storm pumps. Alarm
+//! rules of the kinds warn of the time left. `gates` steers the gates of basins, so that they share their free volume.
 //! `comparison` estimates what that gains.
 
 mod comparison;

@@ -1,4 +1,4 @@
-//! Leaks in a water network: finds them, says where they are, and proposes the valves to close. It closes none.
+//! Leaks in a water network: finds them, locates them, and proposes the valves to close. It closes none.
 //!
 //! Each hour, `comparison` evaluates the last day of each gauge. A zone's inflow that stays above its recent days is a
 //! `burst`. Where a zone follows its usual week (`series`, `regularity`), a far smaller rise of its night flow is a leak
@@ -240,7 +240,7 @@ fn used_gauges<'a>(scope: &Scope<'a, Leaks>) -> Vec<Twin<'a, WaterGauge>> {
     scope.all().into_iter().take(GAUGES_MAX).collect()
 }
 
-/// What to say if there are more gauges than it uses.
+/// The message if there are more gauges than it uses.
 fn gauge_limit(scope: &Scope<'_, Leaks>) -> Option<String> {
     let gauges = scope.all::<WaterGauge>().len();
     (gauges > GAUGES_MAX).then(|| text::too_many_gauges(GAUGES_MAX, gauges))

@@ -1,7 +1,7 @@
 //! Checks that published data sets are fresh, and counts the twins of kinds about people.
 //!
 //! A kind has one table of counts for each period, which never changes. All its data sets get that table, so their
-//! differences tell nothing. `cells` has the rule for hiding. The portal serves the files.
+//! differences reveal nothing. `cells` has the rule for hiding. The portal serves the files.
 
 mod cells;
 mod tally;

@@ -279,7 +279,7 @@ fn check(signal: Twin<'_, TrafficSignal>, junction: &Junction, lanes: &[Lane]) -
     junction.crossings(layout::crossings(&signal.cells(CROSSING_PHASES))?)
 }
 
-/// Says how lanes with doubtful detectors are served, and returns the names of the detectors that have failed.
+/// Reports how lanes with doubtful detectors are served, and returns the names of the detectors that have failed.
 fn report_doubts(scope: &mut Scope<'_, Signals>, signal: Twin<'_, TrafficSignal>, junction: &Junction) -> Vec<String> {
     for doubt in junction.doubts() {
         scope.fall_back(signal, &doubt);

@@ -84,7 +84,7 @@ impl Decider<'_> {
         }
     }
 
-    /// Marks the reasons among `said` as advice.
+    /// Marks the reasons among `reported` as advice.
     pub(super) fn mark_advice(&self, reported: &mut [StepValue]) {
         for (device, number, value) in reported {
             if self.is_reason(*device, *number)

@@ -293,7 +293,7 @@ impl Decider<'_> {
         in_batch.find(|it| it.attribute == attribute).copied().or_else(|| Checked::stored(page, slot, attribute))
     }
 
-    /// Like `judge`, but a panic rejects the reading without side effects.
+    /// Like `evaluate`, but a panic rejects the reading without side effects.
     fn evaluate_guarded<'r>(&mut self, reading: &Reading<'r>) -> Result<(Outcome, Valid<'r>, ReadingMark), Rejection> {
         let (kinds, touched) = (self.kinds.len(), self.touched.get(&reading.device).cloned());
         PanicIsolation::EachReading.guarded(|| self.evaluate(reading)).unwrap_or_else(|_panic| {

@@ -105,7 +105,7 @@ async fn a_service_of_the_city_gets_the_readings_of_all_shards_from_the_reader()
         let road = gateway.devices[0];
         gateway.submit(&[(road, speed, MIDNIGHT_US, 50.0), (road, speed, MIDNIGHT_US + 5 * MINUTE_US, 10.0)]).await;
     }
-    // Only the first reading tells what the free speed is.
+    // Only the first reading determines the free speed.
     eventually("both roads are congested", async || {
         let twin = twin(&city, home, "city/congestion").await;
         reported(&twin, congested) == Some(Value::Integer(2))

@@ -1,4 +1,4 @@
-//! A trial as a service's instance runs it: reads the twins for the ledger, and says what the record should report.
+//! A trial as a service's instance runs it: reads the twins for the ledger, and returns the values for the record.
 
 use jiff::Timestamp;
 use kvarter_control::kinds::alarm::text;
@@ -33,7 +33,7 @@ pub struct RunningTrial {
 
 impl RunningTrial {
     /// It begins at the next local noon, or at `begin` if its record has that already. The twins of `ctx` are as for
-    /// [`Self::on_decision`], and the first of the kinds `steered` that has a location tells the length of the night.
+    /// [`Self::on_decision`], and the first of the kinds `steered` that has a location gives the length of the night.
     pub fn start(record: &str, plan: TrialPlan, begin: Option<Time>, ctx: &Context<'_>, steered: &[&str]) -> Self {
         let begin = begin.unwrap_or_else(|| calendar::next_noon(ctx.now, ctx.time_zone));
         let mut devices = steered.iter().flat_map(|kind| ctx.twins.of_kind(kind));

@@ -184,7 +184,7 @@ impl CommandAudit {
         violations
     }
 
-    /// Judges all of `issued` by the feed and the recorded `deliveries`. Requires at least `commands_min` accepted
+    /// Checks all of `issued` by the feed and the recorded `deliveries`. Requires at least `commands_min` accepted
     /// commands with an effect.
     pub(crate) fn conclude(
         mut self,

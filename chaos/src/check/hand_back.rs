@@ -64,7 +64,7 @@ impl PlantHistory {
     }
 }
 
-/// Judges the devices of one fault. From `reachable` on, their gateway could reach a majority of the nodes for good.
+/// Checks the devices of one fault. From `reachable` on, their gateway could reach a majority of the nodes for good.
 /// `has_gateway_run`: the gateway was never down.
 pub(crate) fn check_hand_back(plants: &[PlantHistory], reachable: Duration, has_gateway_run: bool) -> Violations {
     let mut found = Violations::default();
@@ -86,7 +86,7 @@ pub(crate) fn check_hand_back(plants: &[PlantHistory], reachable: Duration, has_
     found
 }
 
-/// Judges devices with a watchdog, whose gateway was `dead` for longer than that waits. All must be under local control
+/// Checks devices with a watchdog, whose gateway was `dead` for longer than that waits. All must be under local control
 /// before it returns. Those whose hold lasts must then be taken again.
 pub(crate) fn check_watchdogs(plants: &[PlantHistory], dead: &Range<Duration>) -> Violations {
     let mut found = Violations::default();

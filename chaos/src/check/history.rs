@@ -1,9 +1,9 @@
-//! Promise 1 for history: every replica tells each acknowledged reading once, as it was sent, and no other.
+//! Promise 1 for history: every replica returns each acknowledged reading once, as it was sent, and no other.
 use kvarter_bench::{Bits, Ledger, Serial, Turns};
 
 use super::Violations;
 
-/// A value in the history that a node told.
+/// A value in the history that a node returned.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct HistoryValue {
     pub(crate) observed_us: i64,
@@ -13,7 +13,7 @@ pub(crate) struct HistoryValue {
     pub(crate) count: u64,
 }
 
-/// Compares what `node` told of the device at `turn` of the ledger, since its first reading there, with what it sent.
+/// Compares `node`'s history of the device at `turn` of the ledger, since its first reading there, with what it sent.
 pub(crate) fn check_history(ledger: &Ledger, turn: usize, node: u64, values: &[HistoryValue]) -> Violations {
     let (mut violations, mut seen) = (Violations::default(), Bits::default());
     let (device, devices) = (&ledger.devices()[turn], ledger.devices().len());

@@ -55,7 +55,7 @@ pub(crate) struct RegisterCounts {
     pub(crate) reads: u64,
 }
 
-/// Judges each register separately. Requires at least `operations_min` reads and as many applied writes over all of
+/// Checks each register separately. Requires at least `operations_min` reads and as many applied writes over all of
 /// them.
 pub(crate) fn check_registers(histories: &[RegisterHistory], operations_min: u64) -> (Violations, RegisterCounts) {
     let (mut violations, mut counts) = (Violations::default(), RegisterCounts::default());

@@ -82,7 +82,7 @@ pub(crate) struct FaultOutcome {
     /// The last message of a process that was refused, or why the fault ended early.
     pub(super) message: Option<String>,
     pub(super) violations: Violations,
-    /// Records of the fault injection's own devices, which are judged with the others.
+    /// Records of the fault injection's own devices, which are checked with the others.
     pub(super) ledgers: Vec<Ledger>,
 }
 

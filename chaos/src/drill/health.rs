@@ -15,7 +15,7 @@ use crate::check::ReplicaHash;
 /// Between two checks of a condition.
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// Repeats `look` until it succeeds. After `wait_max`, returns its last error.
+/// Repeats `check` until it succeeds. After `wait_max`, returns its last error.
 pub(crate) async fn until<T>(
     wait_max: Duration,
     mut check: impl AsyncFnMut() -> anyhow::Result<T>,

@@ -1,4 +1,4 @@
-//! Compares the history that each node tells with the devices' own records.
+//! Compares the history that each node returns with the devices' own records.
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::time::Duration;
@@ -18,7 +18,7 @@ use super::micros;
 use super::subscriber::number;
 use crate::check::{HistoryValue, Violations, check_history};
 
-/// The most values that a node tells one by one.
+/// The most values that a node returns one by one.
 const POINTS_MAX: u32 = 10_000;
 /// Devices about which the nodes are asked at the same time.
 const ASKED_MAX: usize = 16;
@@ -28,7 +28,7 @@ const KNOWN_MAX: Duration = Duration::from_secs(60);
 /// Nodes that have a replica, with a client for each.
 type Holders<'a> = Vec<(u64, &'a Client)>;
 
-/// Asks every replica about every device, again while something is missing. Returns the number of values that were told.
+/// Asks every replica about every device, again while something is missing. Returns the number of values compared.
 pub(super) async fn compare_histories(
     client: &Client,
     health: &Health<'_>,

@@ -27,7 +27,7 @@ pub(crate) struct StrikeRecord {
     /// until a client notices that its node has stopped.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) taken_over_ms: Option<u64>,
-    /// Number of actions of a fault with many; each was judged.
+    /// Number of actions of a fault with many; each was checked.
     pub(crate) acts: u64,
     /// Measured values, by name and unit.
     #[serde(rename = "figures", skip_serializing_if = "BTreeMap::is_empty")]

@@ -1,4 +1,4 @@
-//! Runs everything that is active during faults, and judges the results at the end.
+//! Runs everything that is active during faults, and checks the results at the end.
 use std::collections::BTreeMap;
 use std::time::Duration;
 

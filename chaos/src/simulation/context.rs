@@ -59,7 +59,7 @@ pub(super) enum Phase {
     Reading,
     /// Nothing new is written, and a node takes a backup.
     BackingUp,
-    /// Writes that are not judged push all earlier history into files. Then these are read.
+    /// Writes that are not checked push all earlier history into files. Then these are read.
     Recording,
 }
 

@@ -79,7 +79,7 @@ async fn hold(city: &City, shard: ShardId, twin: &message::Twin, level: u32) -> 
     call(city, shard, Request::PatchDesired(patch)).await.is_ok()
 }
 
-/// The reading is judged like those of gateways, in the feed and in history. `None`: it was not answered.
+/// The reading is checked like those of gateways, in the feed and in history. `None`: it was not answered.
 async fn report(ctx: &Context, city: &City, id: StreamId, twin: &message::Twin, level: u32) -> Option<ReadingOutcome> {
     let shard = city.shard_of(district_of_short(&twin.name))?;
     let observed_us = ctx.time.now_us();

@@ -147,7 +147,7 @@ async fn read_feed(ctx: Arc<Context>, city: City, node: u64, shard: ShardId) {
     history.feeds.insert((node, shard.0), feed);
 }
 
-/// Reads the node's own history of the shard of `district`, once its files have all entries that are judged.
+/// Reads the node's own history of the shard of `district`, once its files have all entries that are checked.
 async fn read_history(ctx: Arc<Context>, city: City, node: u64, district: &str) {
     ctx.until_phase(Phase::Recording).await;
     let shard = city.shard_of(district).expect("the district has served at this node");

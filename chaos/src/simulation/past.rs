@@ -1,6 +1,6 @@
 //! Ages a cluster before its faults begin: it is restored from a backup, purges its logs, and has a node replaced.
 //!
-//! The clients live through all of that, so their records from before the restore are judged like later ones.
+//! The clients live through all of that, so their records from before the restore are checked like later ones.
 //! [`live_through`] drives the hosts, and [`administer`] does an operator's work within a node. Deliberately not here:
 //! the store of backups, and the confirmation of a restore. The drill `total-loss` has those.
 

@@ -248,7 +248,7 @@ fn command_state(state: u32) -> CommandState {
     i32::try_from(state).ok().and_then(|state| state.try_into().ok()).unwrap_or_default()
 }
 
-/// The devices' actions for commands issued by people. [`check_arrivals`] judges when and for which leader a command
+/// The devices' actions for commands issued by people. [`check_arrivals`] checks when and for which leader a command
 /// arrived, more strictly than for a real cluster.
 fn deeds(history: &History) -> Deliveries {
     let executed = history.issued.iter().filter(|command| history.executed.contains(&command.name));

@@ -70,7 +70,8 @@ pub struct HandBackOptions {
     pub outage_max: Option<Duration>,
 }
 
-/// When a device counts as told of a release. Until then, the cluster repeats the release, also to the next gateway.
+/// When a device counts as notified of a release. Until then, the cluster repeats the release, also to the next
+/// gateway.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Confirmation {
     /// When the program has taken it, and asks for the next delivery.
@@ -78,7 +79,7 @@ pub enum Confirmation {
     OnNext,
     /// When the program calls [`Gateway::confirm_release`].
     Explicit,
-    /// Never: the program has no way to tell its devices. The cluster warns people of that.
+    /// Never: the program has no way to notify its devices. The cluster warns people of that.
     Impossible,
 }
 
@@ -267,7 +268,7 @@ impl Gateway {
         self.shared.state.explain(self.shared.stream.acknowledge(answer).await).await
     }
 
-    /// Reports that the device was told of a release. It does not wait for the cluster, and ignores other settings.
+    /// Reports that the device was notified of a release. It does not wait for the cluster, and ignores other settings.
     pub fn confirm_release(&self, setting: &DesiredSetting) {
         if let Some(release) = setting.confirmation {
             self.shared.state.confirm(release);

@@ -148,7 +148,7 @@ impl GatewayStream {
         Self::open_with(client, options, HandBack::Unspecified).await
     }
 
-    /// The same for a gateway that says what it does with releases. With [`HandBack::Confirmed`], it has to call
+    /// The same for a gateway that declares what it does with releases. With [`HandBack::Confirmed`], it has to call
     /// [`GatewayStream::confirm_releases`].
     pub async fn open_with(
         client: &Client,
@@ -260,7 +260,7 @@ impl GatewayStream {
         self.request(Request::Acknowledge(acknowledgement)).await
     }
 
-    /// Reports that devices were told of these releases. Best effort: if it is lost, they are delivered again.
+    /// Reports that devices were notified of these releases. Best effort: if it is lost, they are delivered again.
     pub async fn confirm_releases(&self, releases: &[ReleaseConfirmation]) -> Result<(), SendError> {
         for releases in releases.chunks(CONFIRMATIONS_MAX) {
             self.request(Request::Confirm(releases.to_vec())).await?;

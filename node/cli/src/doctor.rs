@@ -1,4 +1,4 @@
-//! `kvarter doctor`: says what stands between an installation and production. Start at [`run`].
+//! `kvarter doctor`: lists what stands between an installation and production. Start at [`run`].
 //!
 //! `facts` asks the cluster, `checks` evaluates the answers without I/O, and this file prints the findings. The
 //! arguments are in `node`, which also reads the files, since only it knows all sorts of parts.

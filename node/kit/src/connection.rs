@@ -10,7 +10,7 @@ use kvarter_api::{Client, ClientConfig, Profile, ProfileError, TlsIdentity};
 use tokio::sync::watch;
 use tokio::time::sleep;
 
-/// Pause between two looks for a renewed certificate, and for new nodes.
+/// Pause between two checks for a renewed certificate, and for new nodes.
 const RENEWAL_PAUSE: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Debug, PartialEq, Eq, clap::Args)]
@@ -101,7 +101,7 @@ impl ConnectionArguments {
         self.token.is_none().then_some(&self.profile)
     }
 
-    /// Says that the profile's certificate has expired or is not valid yet. A node that refuses it may only close the
+    /// Warns that the profile's certificate has expired or is not valid yet. A node that refuses it may only close the
     /// connection.
     pub fn certificate_fault(&self) -> Option<String> {
         let file = Profile::load(self.profile_file()?).ok()?.certificate?;
@@ -157,7 +157,7 @@ impl ConnectionArguments {
             if !members.is_empty() {
                 self.members.0.send_replace(members);
             }
-            // Certificate and key may be of different age for a moment; that identity is refused, and looked at again.
+            // Certificate and key may be of different age for a moment; that identity is refused, and read again.
             if let Some(renewed) = self.renewed(&used)
                 && client.renew(renewed.clone()).is_ok()
             {

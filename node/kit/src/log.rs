@@ -1,4 +1,4 @@
-//! What a client tells its operator, on standard error.
+//! A client's log for its operator, on standard error.
 
 use std::cell::RefCell;
 use std::fmt::Display;

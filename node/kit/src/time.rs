@@ -37,7 +37,7 @@ pub fn parse_zone(text: &str) -> Result<TimeZone, String> {
     zone.map_err(|_unknown| format!("`{text}` is not a time zone: write Europe/Copenhagen, UTC or +01:00"))
 }
 
-/// The city's time zone; UTC if its nodes are too old to say.
+/// The city's time zone; UTC if its nodes are too old to report it.
 pub async fn city_zone(client: &Client) -> anyhow::Result<TimeZone> {
     let name = client.cluster_status().await?.time_zone;
     Ok(if name.is_empty() { TimeZone::UTC } else { TimeZone::get(&name)? })

@@ -1,5 +1,5 @@
 //! The API over HTTP: the Connect protocol (<https://connectrpc.com/docs/protocol>) over the node's own gRPC services.
-//! Every method can be called; which ones only read is said in the protos (`idempotency_level`).
+//! Every method can be called; which ones only read is declared in the protos (`idempotency_level`).
 //!
 //! Supported are single calls with JSON, by POST and for reads by GET. The page also gets streamed answers, with JSON or
 //! Protobuf.

@@ -19,8 +19,8 @@ pub(crate) fn status_of(refusal: &Refusal) -> StatusCode {
     }
 }
 
-/// Says how to get in, and why the last attempt or session does not count. `login_to` is the view after a login; `None`:
-/// there is no identity provider.
+/// Shows how to get in, and why the last attempt or session does not count. `login_to` is the view after a login;
+/// `None`: there is no identity provider.
 pub(crate) fn refused(language: Language, refusal: Option<&Refusal>, login_to: Option<&str>) -> Response {
     let mut body = match (refusal, login_to) {
         (Some(Refusal::Unverified(_) | Refusal::Forbidden(_)), _) => {
@@ -56,7 +56,7 @@ fn explanation(language: Language, refusal: &Refusal) -> String {
     format!("{sentence}<details open>{summary}<p lang=en>{}</p></details>\n", with_code(detail))
 }
 
-/// Says why a link was not opened in a person's browser.
+/// Explains why a link was not opened in a person's browser.
 pub(crate) fn logged_in(language: Language) -> Response {
     let body = [
         element("h1", &text!(language, "page-notice-logged-in")),

@@ -1,7 +1,7 @@
 //! Who may open the page: links that work once, and sessions. Both are signed, and every node accepts them.
 //!
-//! Each node signs with a key of its own and tells the others its public half, so no secret leaves a node. Whether a
-//! signed session still counts is the node's decision. Each node keeps the used links of all nodes, and tells the others.
+//! Each node signs with a key of its own and sends the others its public half, so no secret leaves a node. Whether a
+//! signed session still counts is the node's decision. Each node keeps the used links of all nodes, and shares them.
 
 use std::io;
 use std::path::PathBuf;
@@ -105,10 +105,10 @@ pub trait Nodes: Send + Sync {
     /// The id of this node.
     fn own(&self) -> u64;
 
-    /// All nodes with a page, also this one, as they told last.
+    /// All nodes with a page, also this one, as last announced.
     fn neighbours(&self) -> Vec<Neighbour>;
 
-    /// Tells the others about this node.
+    /// Announces this node to the others.
     fn announce(&self, own: &Neighbour);
 
     /// Browsers send cookies to all ports of a host, so each cluster has another name for its own.

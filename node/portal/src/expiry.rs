@@ -1,4 +1,4 @@
-//! Tells personal values that are gone from those that the cluster only hides while its time is unconfirmed.
+//! Separates personal values that are gone from those that the cluster only hides while its time is unconfirmed.
 //!
 //! Both look alike to a client, but hidden values return when the clocks are corrected.
 

@@ -40,7 +40,7 @@ struct Bay {
     /// Its street, or else its district.
     area: String,
     place: Option<Point>,
-    /// `None`: its sensor does not tell.
+    /// `None`: its sensor does not report it.
     is_free: Option<bool>,
 }
 

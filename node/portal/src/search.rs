@@ -38,7 +38,7 @@ impl<'a, T> Search<'a, T> {
         }
     }
 
-    /// Says if nothing was found, or not all is shown.
+    /// A note if nothing was found, or not all is shown.
     pub(crate) fn remark(&self) -> Markup {
         let count = self.left_out;
         html! {

@@ -1,4 +1,4 @@
-//! Ties the store to one town, and says when the portal may destroy something.
+//! Ties the store to one town, and decides when the portal may destroy something.
 //!
 //! The cluster behind an address can be another one at any time: an empty one, a rehearsal, or a restore to the wrong
 //! time. So nothing here uses the portal's copy, and a cluster that does not answer permits nothing.

@@ -144,7 +144,7 @@ fn without_target(snapshot: &Snapshot<'_>, input: &Input, now: Time) -> Vec<Inpu
     snapshot.of_kind(&input.kind).into_iter().filter_map(lack).collect()
 }
 
-/// The devices of the instance `service` that have no safe state, and whose gateway cannot tell them of a release.
+/// The devices of the instance `service` that have no safe state, and whose gateway cannot notify them of a release.
 fn without_hand_back(service: &str, inputs: &[Input], snapshot: &Snapshot<'_>) -> Vec<String> {
     let kinds: BTreeSet<&str> = inputs.iter().map(|input| input.kind.as_str()).collect();
     let mut names = Vec::new();

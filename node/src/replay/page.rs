@@ -176,7 +176,7 @@ fn service(outcome: &Outcome, twin: TwinRef<'_>) -> Markup {
     }
 }
 
-/// What an attribute of a service says at the end of the recording.
+/// The value of an attribute of a service at the end of the recording.
 fn remark(outcome: &Outcome, service: TwinRef<'_>, attribute: &str) -> Option<String> {
     let ValueRef::Text(text) = outcome.reported(service, attribute)? else { return None };
     let remark = format!("{}: {}", service.name(), outcome.sentences(service.name()).translate(text));

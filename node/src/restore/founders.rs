@@ -1,4 +1,5 @@
-//! Says which nodes a restored node will wait for, and warns if its settings seem to be from before a change of servers.
+//! Lists which nodes a restored node will wait for, and warns if its settings seem to be from before a change of
+//! servers.
 
 use std::io::ErrorKind;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Alarms: an operator's rule raises one, and a receiver hears of each change once although it and its sender fail.
+//! Alarms: an operator's rule raises one, and a receiver gets each change once although it and its sender fail.
 use std::sync::{Arc, Mutex};
 
 use serde_json::Value as Json;
@@ -27,7 +27,7 @@ async fn receive(listener: TcpListener, received: Arc<Mutex<Vec<String>>>) {
         let changes = notice["news"].as_array().unwrap().iter();
         let words =
             changes.map(|one| format!("{} {}", one["event"].as_str().unwrap(), one["alarm"]["source"].as_str().unwrap()));
-        // The machine of the test may have a full disk, which is told, too.
+        // The machine of the test may have a full disk, which is reported, too.
         received.lock().unwrap().extend(words.filter(|words| words.ends_with("yard/boiler")));
         Ok("200 OK")
     };
@@ -66,7 +66,7 @@ async fn each_change_of_an_alarm_is_sent_once() {
     assert_eq!(shown.trim(), "burst-yard-boiler: acknowledged");
     sender.kill().await.unwrap();
 
-    // Within the hysteresis, and then over, while nobody tells it.
+    // Within the hysteresis, and then over, while no notifier runs.
     enter_reading(&mut typed, "pressure=2.8").await;
     enter_reading(&mut typed, "pressure=2.4").await;
     let alarms = async || cluster.command(&["alarm", "list"]).await;

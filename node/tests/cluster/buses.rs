@@ -27,7 +27,7 @@ async fn shows(cluster: &ProcessCluster, bus: &mut ChildStdin, place: &[u8], exp
     for (stop, is_expected) in STOPS.into_iter().zip(expected) {
         let trips = if is_expected { vec![json!("morning")] } else { Vec::new() };
         let check = async || {
-            // A service that begins has heard nothing of what was reported before.
+            // A service that begins has received nothing of what was reported before.
             bus.write_all(place).await.unwrap();
             (shown(cluster, stop).await == trips).then_some(())
         };

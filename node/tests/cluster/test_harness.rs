@@ -58,7 +58,7 @@ impl ProcessCluster {
         for node in 1..=nodes {
             let file = home.cluster().node_settings(node);
             let mut settings: toml::Table = std::fs::read_to_string(&file).unwrap().parse().unwrap();
-            // What the city has to say must not depend on the disk of this machine.
+            // What the city reports must not depend on the disk of this machine.
             set(&mut settings, "disk", "free_min_percent", 0);
             // A leader that waits for a processor stays the leader. One that is killed is replaced without a timeout.
             set(&mut settings, "cluster", "heartbeat_ms", 400);
@@ -290,7 +290,7 @@ impl ProcessCluster {
         node
     }
 
-    /// Repeats `look` until it returns a value, or fails with the ends of the nodes' logs.
+    /// Repeats `check` until it returns a value, or fails with the ends of the nodes' logs.
     pub(crate) async fn eventually<T>(&self, what: &str, check: impl AsyncFnMut() -> Option<T>) -> T {
         eventually(std::fmt::from_fn(|f| write!(f, "{what}\n{}", self.logs())), check).await
     }

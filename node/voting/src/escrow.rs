@@ -42,7 +42,7 @@ pub struct Escrow(<X25519 as Kem>::PublicKey);
 pub struct EscrowSecret(<X25519 as Kem>::PrivateKey);
 
 impl Escrow {
-    /// Tells either half, also a mistyped one, from the name of a file.
+    /// Distinguishes either half, also a mistyped one, from the name of a file.
     pub fn looks_like_key(text: &str) -> bool {
         text.trim().starts_with(PREFIX) && text.contains(':')
     }

@@ -21,7 +21,7 @@ use tokio::time::{Instant, sleep};
 use self::stations::{POLL_INTERVAL, Stations};
 use crate::resources::Usage;
 
-/// Between two looks at the twins. It does not divide the interval of the polls, so that all ages are seen.
+/// Between two samples of the twins. It does not divide the interval of the polls, so that all ages are seen.
 const SAMPLE_PAUSE: Duration = Duration::from_millis(2_300);
 /// Until the connector has read each live station.
 const START_MAX: Duration = Duration::from_secs(180);
@@ -49,7 +49,7 @@ pub(crate) struct ModbusResult {
     cores: f64,
     /// The most that was seen.
     resident_bytes: u64,
-    /// Of the oldest value of each live station, at each look.
+    /// Of the oldest value of each live station, in each sample.
     age: LatencySummary,
 }
 

@@ -89,7 +89,7 @@ impl Kind {
         self.attribute(PROBLEM_NUMBER).filter(|attribute| self.class == Class::Service && attribute.name == PROBLEM)
     }
 
-    /// The attribute in which services of this kind say which inputs they lack.
+    /// The attribute in which services of this kind report which inputs they lack.
     pub fn fallback_attribute(&self) -> Option<&Attribute> {
         self.attribute_named(FALLBACK).filter(|attribute| self.is_input_text(attribute))
     }

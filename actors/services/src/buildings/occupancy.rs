@@ -159,7 +159,7 @@ fn join(mut parts: Vec<Range<f64>>) -> Vec<Range<f64>> {
     periods
 }
 
-/// Says of how many buildings it knows a whole week, among those whose hours it has to learn.
+/// Reports of how many buildings it knows a whole week, among those whose hours it has to learn.
 pub(super) fn report_learning(scope: &mut Scope<'_, Buildings>) {
     let mut learners = scope.twins::<Building>();
     learners.retain(|building| building.people_occupancy().is_some() && openings(*building).is_empty());

@@ -1,4 +1,4 @@
-//! What the readings of a charger tell about its car, and about the cars before it.
+//! What the readings of a charger show about its car, and about the cars before it.
 
 use kvarter_control::kinds::ev_charger::{CHARGING_LIMIT, CHARGING_STATE, ChargingState, POWER_ACTIVE_IMPORT};
 use kvarter_control::{Reading, Time, stored_times};

@@ -105,7 +105,7 @@ fn shortfall_k(plant: Plant<'_>) -> Option<f64> {
 }
 
 impl Demand {
-    /// The higher of what the heat meter and the flow say, so that neither can starve the network alone. `None` if
+    /// The higher of what the heat meter and the flow show, so that neither can starve the network alone. `None` if
     /// both read 0, or if a shortfall could not be seen.
     fn of(plant: Plant<'_>) -> Option<Self> {
         let supply_c = plant.supply_temperature()?;

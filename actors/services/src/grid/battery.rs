@@ -137,7 +137,7 @@ impl<'a> Battery<'a> {
         self.desired_kw = self.twin.overridden(POWER_SETPOINT).unwrap_or(possible_kw);
     }
 
-    /// Sets the desired power, in whole watts, and says why.
+    /// Sets the desired power, in whole watts, and records the reason.
     pub(super) fn order(&self, scope: &mut Scope<'_, Grid>, area: Area<'_>) {
         scope.set_for(self.twin, POWER_SETPOINT, (self.desired_kw * 1_000.0).round() / 1_000.0, HOLD);
         scope.explain(self.twin, self.reason(area));

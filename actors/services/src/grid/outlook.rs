@@ -103,7 +103,7 @@ pub(super) fn daily_mean(steps: &[Step], values: impl Iterator<Item = f64>) -> f
     total / steps.iter().map(|step| step.length_h).sum::<f64>()
 }
 
-/// Says in `fallback` what the plans of the batteries have to ignore.
+/// Reports in `fallback` what the plans of the batteries have to ignore.
 pub(super) fn report_missing_forecasts(scope: &mut Scope<'_, Grid>) {
     if scope.twins::<Battery>().is_empty() {
         return;

@@ -80,7 +80,7 @@ impl Station {
         }
     }
 
-    /// Tells the comparison what the batteries would do now with the charge that they would have by following advice.
+    /// Gives the comparison what the batteries would do now with the charge that they would have by following advice.
     fn advise(&mut self, schedules: &[Schedule<'_, '_>], costs: &Costs<'_>, mut transformer_kw: f64) {
         for schedule in schedules {
             let Some(simulated) = self.comparison.batteries.get_mut(schedule.battery.twin.name()) else { continue };

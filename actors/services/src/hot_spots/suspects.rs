@@ -1,4 +1,4 @@
-//! Tells a defective sensor from a loud, polluted or quiet place.
+//! Distinguishes a defective sensor from a loud, polluted or quiet place.
 //!
 //! Both may be far from their neighbours. But a real place has the same traffic peaks, nights and weather, so its level
 //! rises and falls with theirs. That of a sensor which is stuck, erratic or has a large offset does not.

@@ -19,7 +19,7 @@ const DAYS_MIN: usize = 3;
 /// The base flow of a day needs so many of its hours, so that they include quiet ones.
 const BASE_HOURS_MIN: usize = 18;
 
-/// The flow of a known leak needs so many hours, before a further one can be told from it.
+/// The flow of a known leak needs so many hours, before a further one can be distinguished from it.
 const KNOWN_HOURS_MIN: usize = 3;
 
 /// A further burst adds at least this share to that flow, which varies with the pressure.

@@ -19,7 +19,7 @@ const HOURS_MIN: usize = 3;
 const DAYS_MIN: f64 = 10.0;
 const DAYS_MAX: f64 = 56.0;
 
-/// The noise of hours is good enough to tell it from the noise of whole days after so many days.
+/// The noise of hours is good enough to distinguish it from the noise of whole days after so many days.
 const DAYS_FOR_HOURS: f64 = 5.0;
 
 /// A variance from few days is uncertain. It counts 1 + this / days times, as in Student's distribution.

@@ -1,4 +1,4 @@
-//! Reads the network from the twins of pipes and gauges, and says which of them cannot be used.
+//! Reads the network from the twins of pipes and gauges, and reports which of them cannot be used.
 //!
 //! A node is known by its id in the utility's model. Twins that only have its number meet those that have both.
 

@@ -7,7 +7,7 @@ const THRESHOLD: u32 = 5;
 
 /// The visible cells of one period. A reader may know the city's exact total from elsewhere. So a small cell is hidden
 /// together with the next smallest ones, until their sum reaches the threshold. Equal cells are hidden together: a choice
-/// between them by name would tell which of the hidden ones is the small one.
+/// between them by name would reveal which of the hidden ones is the small one.
 pub(super) fn visible(counts: &BTreeMap<String, u32>) -> BTreeMap<&str, u32> {
     let mut rising: Vec<_> = counts.iter().map(|(district, count)| (*count, district.as_str())).collect();
     rising.sort_unstable();

@@ -85,7 +85,7 @@ fn no_small_cell_can_be_recovered_from_all_that_is_published() {
         let total = counts.iter().sum();
         let possible = explanations(cells, total);
         assert!(possible.contains(&counts), "{cells} is not the table of {counts:?}");
-        // A total of zero tells all by itself.
+        // A total of zero reveals all values by itself.
         for index in (0..3).filter(|index| counts[*index] < 5 && total > 0) {
             attacked += 1;
             assert!(possible.iter().any(|other| other[index] != counts[index]), "{cells} gives away {counts:?}");

@@ -1,4 +1,4 @@
-//! Finds the sensors that cannot be trusted, and says where they may hide or fake an incident.
+//! Finds the sensors that cannot be trusted, and reports where they may hide or fake an incident.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -14,7 +14,7 @@ use super::updates::{Event, Updates};
 use super::work::{self, Work};
 use crate::calendar::Calendar;
 
-/// A crew can undo its tap for this long before the citizen hears of it.
+/// A crew can undo its tap for this long before the citizen is notified.
 const UNDO_S: u64 = 60;
 /// For this long, a closed report opens again with its work order.
 const FOLLOWED_S: f64 = DAY_S;

@@ -26,7 +26,7 @@ impl Plant for City {
     const RULE: &str = "The chargers of all districts draw no more than the budget.";
     const STEPS_BEFORE_FAULT: usize = 5;
     const STEPS_WITH_FAULT: usize = 30;
-    // Nothing else tells what a district draws that is not steered. Its service reports only changes.
+    // Nothing else shows what a district draws that is not steered. Its service reports only changes.
     const UNDETECTABLE: Faults = &[(charging::POWER.key, &SensorFault::ALL)];
 
     fn build(harness: &mut Harness) -> Self {

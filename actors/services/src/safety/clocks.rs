@@ -30,7 +30,7 @@ pub(super) fn check_correction<P: Plant>(service: &Definition) {
         harness.compute();
         assert_eq!(plant.check(&harness), Ok(()), "step {step}: {}", P::RULE);
         assert_eq!(harness.problem(), "", "step {step}");
-        // `city_figures` keeps a time of registration, which only tells new services from known ones.
+        // `city_figures` keeps a time of registration, which only distinguishes new services from known ones.
         if step == P::STEPS_BEFORE_FAULT && service.kind != "city_figures" {
             assert!(!harness.stored().iter().any(|part| has_wrong_time(part)), "a field is missing in `stored_times!`");
         }

@@ -192,7 +192,7 @@ impl Flow {
         if self.is_cycle_track { BICYCLES_HEADWAY_S } else { HEADWAY_S }
     }
 
-    /// The vehicles that have passed the stop line since the last call. A count that began again tells nothing.
+    /// The vehicles that have passed the stop line since the last call. A count that began again is ignored.
     fn take_passed(&mut self) -> f64 {
         let passed = self.counted.saturating_sub(self.counted_before);
         self.counted_before = self.counted;

@@ -255,7 +255,7 @@ impl Loops {
 }
 
 impl Loop {
-    /// Returns the new vehicles. A count that began again, or rose by more than a vehicle a second, tells nothing.
+    /// Returns the new vehicles. A count that began again, or rose by more than a vehicle a second, is ignored.
     fn observe(&mut self, state: LoopState, elapsed_s: f64) -> f64 {
         let rise = u32::try_from(state.count.saturating_sub(self.count)).map_or(f64::INFINITY, f64::from);
         // One more may have been counted twice.

@@ -1,4 +1,4 @@
-//! Says for each bin why it is on a tour or on none, and for each truck what it does.
+//! Explains for each bin why it is on a tour or on none, and for each truck what it does.
 
 use kvarter_control::kinds::waste::reason;
 use kvarter_control::{HOUR_S, Reason, Scope, Time, kinds};

@@ -1,4 +1,4 @@
-//! Says why a pump runs or rests.
+//! Explains why a pump runs or rests.
 
 use kvarter_control::kinds::water_supply::{self, reason};
 use kvarter_control::{Reason, Scope, kinds};

@@ -64,7 +64,7 @@ pub(super) struct EdgeTown<'a> {
 }
 
 impl EdgeTown<'_> {
-    /// Runs the `chosen` rounds, or all if there are none, and judges the moves and the pump.
+    /// Runs the `chosen` rounds, or all if there are none, and checks the moves and the pump.
     pub(super) async fn run(mut self, chosen: &[EdgeRound]) -> anyhow::Result<()> {
         let ended = Box::pin(self.run_rounds(chosen)).await;
         let end = ended.as_ref().ok().copied().flatten();
@@ -145,7 +145,7 @@ impl EdgeTown<'_> {
             return server.signal(Signal::CONT);
         }
         if round == EdgeRound::CutOff {
-            // The worse order: it can reach the pump before the cluster can tell it of its successor.
+            // The worse order: it can reach the pump before the cluster can notify it of its successor.
             server.reconnect_to_broker();
             sleep(BROKER_ONLY).await;
         }

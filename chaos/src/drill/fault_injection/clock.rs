@@ -17,9 +17,9 @@ use crate::stage::{ClockShift, Clocks};
 
 /// Maximum deviation from the requested time, because the call itself takes time.
 const TOLERANCE: Duration = Duration::from_secs(15);
-/// A node's clock has the requested time within this: its library looks once a second, and the node has to answer.
+/// A node's clock has the requested time within this: its library polls once a second, and the node has to answer.
 const CLOCK_EFFECT_MAX: Duration = Duration::from_secs(10);
-/// Time between two jumps of a clock; nodes look at theirs once a second.
+/// Time between two jumps of a clock; nodes check theirs once a second.
 const JUMP_INTERVAL: Duration = Duration::from_millis(1_500);
 
 /// The node's wall clock is wrong for some time: see [`ClockFault::of_round`].

@@ -1,4 +1,4 @@
-//! Causes the situation of each rule, and judges what the gateway does.
+//! Causes the situation of each rule, and checks what the gateway does.
 //!
 //! Each calls [`Round::mark_caused`] when it has seen its situation occur. A violation before that breaks no rule, and
 //! leaves this one unchecked.

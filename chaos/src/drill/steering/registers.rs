@@ -51,7 +51,7 @@ impl Register {
         writes
     }
 
-    /// Reads after the first write, because a value from an earlier drill could not be judged.
+    /// Reads after the first write, because a value from an earlier drill could not be checked.
     async fn read(&self, stop: &CancellationToken, mut has_begun: watch::Receiver<bool>) -> Vec<RegisterRead> {
         let mut reads = Vec::new();
         // If the writer ends first, it has stopped too.

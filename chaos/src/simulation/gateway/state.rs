@@ -1,4 +1,5 @@
-//! What a gateway remembers across its connections, and what it says and does. Its batches are in the clients' records.
+//! What a gateway remembers across its connections, and what it sends and does. Its batches are in the clients'
+//! records.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,5 +1,5 @@
-//! Compares the gateways' readings with the feed, with the totals that their shard told, and with each replica's
-//! history. Pure.
+//! Compares the gateways' readings with the feed, with the totals that their shard acknowledged, and with each
+//! replica's history. Pure.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! Histories of one shard with one violation each, which the judge must find. The correct history passes.
+//! Histories of one shard with one violation each, which `verify` must find. The correct history passes.
 
 use std::sync::Arc;
 
@@ -131,7 +131,7 @@ fn sound() -> (History, Replicas) {
     (history, replicas)
 }
 
-/// The judge's violations after `change` to a correct history, without the one about too few commands.
+/// The violations after `change` to a correct history, without the one about too few commands.
 fn found(change: impl FnOnce(&mut History, &mut Replicas)) -> Vec<Violation> {
     let (mut history, mut replicas) = sound();
     change(&mut history, &mut replicas);

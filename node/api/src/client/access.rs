@@ -49,7 +49,8 @@ impl Client {
         self.call(None, request).await
     }
 
-    /// Erases a text from all personal attributes, and the person with that name. With `dry_run` it only says what it would erase.
+    /// Erases a text from all personal attributes, and the person with that name. With `dry_run` it only lists what it
+    /// would erase.
     pub async fn erase_personal_data(&self, text: &str, dry_run: bool) -> Result<Erasure, ApiError> {
         self.erase(ErasePersonalDataRequest { text: text.to_owned(), dry_run, with_mentions: false }).await
     }

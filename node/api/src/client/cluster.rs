@@ -107,12 +107,12 @@ impl Client {
         self.open(None, request).await.map(|(_node, parts)| parts)
     }
 
-    /// Says that the restore with which this cluster began is the right one.
+    /// Confirms that the restore with which this cluster began is the right one.
     pub async fn confirm_restore(&self) -> Result<Restore, ApiError> {
         self.call(None, ConfirmRestoreRequest {}).await
     }
 
-    /// Says that the clocks of the nodes are right, which ends the wait after a jump. Fails unless they show about `time`.
+    /// Confirms that the nodes' clocks are right, which ends the wait after a jump. Fails unless they show about `time`.
     pub async fn confirm_time(&self, time: std::time::SystemTime) -> Result<(), ApiError> {
         self.call(None, ConfirmTimeRequest { time: Some(time.into()) }).await.map(drop)
     }

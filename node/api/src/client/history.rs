@@ -57,7 +57,7 @@ impl HistoryStream {
 }
 
 impl TwinHistory {
-    /// Adds what another history says beside its points and events: its counts, its warnings, and how far back it goes.
+    /// Adds what another history has beside its points and events: its counts, its warnings, and how far back it goes.
     pub fn add_remarks(&mut self, other: Self) {
         let key = |time: &Timestamp| (time.seconds, time.nanos);
         self.first_time = self.first_time.into_iter().chain(other.first_time).min_by_key(key);

@@ -10,7 +10,7 @@ use tokio::time::Instant;
 
 use crate::v1::{DesiredAttribute, DesiredState, Priority};
 
-/// Time after the end of a value in which the cluster says what follows.
+/// Time after the end of a value in which the cluster sends what follows.
 const GRACE: Duration = Duration::from_secs(3);
 
 /// A connection that has lasted this long ends an outage, also if nothing has arrived on it.

@@ -42,7 +42,7 @@ impl FeedService for Feed {
         }
         assert_eq!(cursors.len(), SHARDS as usize, "a subscription that is resumed names every shard");
         let mut messages = vec![Ok(FeedMessage { beginnings: cursors.clone(), ..FeedMessage::default() })];
-        // Shards differ in speed, so that some have said nothing when the connection is lost.
+        // Shards differ in speed, so that some have sent nothing when the connection is lost.
         for step in 0..connection % 4 {
             let cursor = &mut cursors[(connection + step) % SHARDS as usize];
             cursor.index += 1;

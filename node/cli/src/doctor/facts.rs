@@ -51,7 +51,7 @@ pub(super) struct Facts {
     pub(super) without_hand_back: Known<Option<String>>,
     pub(super) plan: Known<Option<Vec<PartInFile>>>,
     pub(super) profiles: Known<Vec<LocalProfile>>,
-    /// DER. Empty if the node does not say.
+    /// DER. Empty if the node does not report it.
     pub(super) newest_authority: Known<Vec<u8>>,
 }
 

@@ -1,4 +1,4 @@
-//! `kvarter schedule put`: its options, and what it says about a schedule before and after storing it.
+//! `kvarter schedule put`: its options, and what it prints about a schedule before and after storing it.
 
 use std::collections::BTreeMap;
 

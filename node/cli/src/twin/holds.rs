@@ -172,7 +172,7 @@ impl Holds {
         })
     }
 
-    /// What to say if the options select no device, held or not.
+    /// The message if the options select no device, held or not.
     async fn mismatch(&self, client: &Client) -> anyhow::Result<Option<String>> {
         let mut selection = self.devices(client).await?;
         // A release changes values, and must be safe to repeat.

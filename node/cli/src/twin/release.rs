@@ -1,4 +1,4 @@
-//! `kvarter twin release`: ends desired values of one twin, and says what the device gets instead.
+//! `kvarter twin release`: ends desired values of one twin, and prints what the device gets instead.
 
 use std::time::Duration;
 

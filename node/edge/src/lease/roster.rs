@@ -55,7 +55,7 @@ impl Roster {
 
     /// The rows to write: with `own`, and without old and replaced ones. If there are too many, standbys are left out.
     ///
-    /// `is_replaced` is told whether a row has this server, and whether it is that of a standby.
+    /// `is_replaced` receives whether a row has this server, and whether it is that of a standby.
     pub(super) fn next_rows(
         &self,
         own: Option<Instance>,

@@ -1,4 +1,4 @@
-//! Where the notifier says what it has delivered, and what has failed.
+//! Where the notifier logs what it has delivered, and what has failed.
 
 use std::fmt::Display;
 use std::io;

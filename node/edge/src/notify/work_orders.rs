@@ -18,7 +18,7 @@ use super::notice::time;
 use crate::record::{Alarm, Severity, State, WorkDetails};
 
 const KIND: &str = "work_order";
-/// A list of work orders looks at all twins of the city.
+/// A list of work orders scans all twins of the city.
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
 
 /// `None` until they have been read.

@@ -10,7 +10,7 @@ use toml::{Table, Value};
 
 use super::faults::{Faults, joined};
 
-/// Also tells `faults` the lines of the keys. `None`: it is no TOML, and `faults` says why.
+/// Also gives `faults` the lines of the keys. `None`: it is no TOML, and `faults` says why.
 pub(super) fn read(file: &Path, faults: &mut Faults) -> Option<Table> {
     let bytes = std::fs::read(file).inspect_err(|error| {
         faults.add_at(None, "", &format!("it cannot be read (--config names another file): {error}"));

@@ -68,7 +68,7 @@ impl Outline {
         doubts
     }
 
-    /// Whether `server` is none of the endpoints. It may still be a further machine, and addresses tell no names.
+    /// Whether `server` is none of the endpoints. It may still be a further machine, and addresses reveal no names.
     fn may_be_mistyped(&self, server: &str) -> bool {
         let is_other_name = |host: &str| host.starts_with(char::is_alphabetic) && !is_same_server(host, server);
         self.cluster.is_some() && self.hosts().all(is_other_name)

@@ -1,4 +1,4 @@
-//! What a file may look like, what is said about a wrong one, and when a part must restart.
+//! What a file may look like, the errors for a wrong one, and when a part must restart.
 
 use super::test_harness::{Town, right};
 use super::*;

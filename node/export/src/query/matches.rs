@@ -19,7 +19,7 @@ pub async fn first(selection: TwinSelection, client: &Client) -> Result<Vec<Twin
     Ok(Vec::new())
 }
 
-/// What a command says when its selection is empty.
+/// What a command prints when its selection is empty.
 pub async fn none_text(selection: &TwinSelection, client: &Client) -> String {
     none(selection, client).await.to_string()
 }

@@ -1,4 +1,4 @@
-//! Says how a list is read, what is left out of it, and what looks wrong.
+//! Describes how a list is read, what is left out of it, and what looks wrong.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;

@@ -170,7 +170,7 @@ impl<'a> Surroundings<'a> {
             // Where another import has the start too, its reading counts until that import is undone.
             (Some(first), before) if !first.is_of_meter() => first.time_us == run[0].time_us || before.is_none(),
             (Some(_), _) => false,
-            // A meter's own readings on both sides tell all use between them.
+            // A meter's own readings on both sides determine all use between them.
             (None, before) => !(before.is_some_and(Stored::is_of_meter) && self.after.is_some_and(Stored::is_of_meter)),
         };
         let total = run[run.len() - 1].number();

@@ -83,7 +83,8 @@ impl Devices {
         Ok(())
     }
 
-    /// `id` may begin with its district. Otherwise `district` says it, unless that is empty. Fails if several devices fit.
+    /// `id` may begin with its district. Otherwise `district` gives it, unless that is empty. Fails if several devices
+    /// fit.
     pub(super) fn find(&self, id: &str, district: &str) -> Result<Option<&Registered>, String> {
         let mut found = match DeviceName::from_typed(id) {
             Ok(name) => self.named(last_part(name.as_str()), name.district()),

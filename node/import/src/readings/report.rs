@@ -91,7 +91,7 @@ impl Report {
         })
     }
 
-    /// Says how the file is read.
+    /// Describes how the file is read.
     pub(super) fn describe_file(&self, f: &mut impl fmt::Write) -> fmt::Result {
         let table = &self.table;
         let [first, last] = [self.first, self.last].map(|time| time::show(time, &table.zone));

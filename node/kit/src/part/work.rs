@@ -15,7 +15,7 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// An attempt that fails sooner does not interrupt a lasting failure.
 const ATTEMPT_GRACE: Duration = Duration::from_secs(5);
 
-/// Tells a supervisor of failures that the part retries by itself. If they last, a standby may get the part.
+/// Notifies a supervisor of failures that the part retries by itself. If they last, a standby may get the part.
 #[derive(Clone, Default)]
 pub struct WorkStatus(watch::Sender<Option<String>>);
 

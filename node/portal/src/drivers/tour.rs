@@ -118,7 +118,7 @@ async fn open_logbook(visit: &Visit, vehicle: &DeviceName) -> Result<Twin, Probl
     visit.city().current_twin(&name).await?.ok_or(Problem::Unavailable)
 }
 
-/// Tells the staff of a stop that could not be reached, or withdraws that.
+/// Notifies the staff of a stop that could not be reached, or withdraws that.
 fn work_order(visit: &Visit, round: &Round, task: &Task, state: State) -> Result<Device, Problem> {
     let description = text!(
         visit,

@@ -1,4 +1,4 @@
-//! Gives rounds their keys, seals those for the escrow, and tells staff when a key is in no backup or is missing.
+//! Gives rounds their keys, seals those for the escrow, and warns staff when a key is in no backup or is missing.
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;

@@ -1,7 +1,8 @@
-//! Finds and says which confirmed ballots a count lacks.
+//! Finds and reports which confirmed ballots a count lacks.
 //!
 //! Each ballot leaves an empty file, named by its receipt, in a directory of its round. That outlasts a restore to a
-//! time before the round had its key. A restored store lacks the latest notes, so the periods of restores are said too.
+//! time before the round had its key. A restored store lacks the latest notes, so the periods of restores are shown
+//! too.
 
 use std::collections::BTreeSet;
 use std::ops::Range;

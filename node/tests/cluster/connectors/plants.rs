@@ -1,4 +1,4 @@
-//! What the test of hand-back needs of a peer: devices that keep their last order for ever, unless they are told.
+//! What the test of hand-back needs of a peer: devices that keep their last order for ever, unless they are released.
 
 /// How the devices of a peer are steered.
 #[derive(Clone, Copy, Debug)]

@@ -1,5 +1,5 @@
 //! Measures the service for buildings, with counters of people and with opening hours instead, against fixed hours. These
-//! know when each building is open, and are tuned on the judged days.
+//! know when each building is open, and are tuned on the evaluated days.
 use std::ops::Range;
 
 use anyhow::bail;
@@ -56,7 +56,7 @@ pub(super) enum Hours {
 
 struct Outcome {
     metrics: UtilityMetrics,
-    /// What the service itself has counted on the judged days.
+    /// What the service itself has counted on the evaluated days.
     gain_kwh: f64,
 }
 
@@ -70,7 +70,7 @@ impl BuildingsPlan {
         let learnt = Box::pin(self.play(client, Hours::Learnt, &evaluated, log)).await?;
         let entered = Box::pin(self.play(client, Hours::Entered, &evaluated, log)).await?;
 
-        // The first of the two weeks before the judged days is the same for all fixed hours.
+        // The first of the two weeks before the evaluated days is the same for all fixed hours.
         let mut world = self.world(&evaluated);
         let settling = world.start()..evaluated.start - DAY * 7;
         BASELINE_OF_GAIN.drive(&mut world, settling.clone());

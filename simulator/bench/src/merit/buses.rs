@@ -109,7 +109,7 @@ async fn play(
     let mut play = in_steps(client, world, LANES).await?;
     set(client, SERVICE, &[CITY.to_owned()], &[mode("automatic")]).await?;
     let (mut snapshots, mut late, mut scores) = (VecDeque::<Snapshot>::new(), BTreeMap::new(), [Score::default(); 2]);
-    // Predictions exist for all of the time ahead when the first arrival is judged.
+    // Predictions exist for all of the time ahead when the first arrival is evaluated.
     let snapshots_from = from - SignedDuration::from_mins(AHEAD[1] + 2);
     while at < until {
         let before = at;

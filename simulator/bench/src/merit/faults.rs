@@ -31,7 +31,7 @@ const SOUND_STEPS: i32 = 12;
 /// What is played for a service.
 #[derive(Debug)]
 pub(crate) struct Plant {
-    /// Each with a kind that it needs. The first one is judged.
+    /// Each with a kind that it needs. The first one is evaluated.
     services: &'static [(&'static str, SimulatedKind)],
     /// Of the last service.
     settings: &'static [(&'static str, f64)],

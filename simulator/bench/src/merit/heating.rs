@@ -1,4 +1,4 @@
-//! Measures the service for district heating against a heat curve, which is tuned on the judged days until it serves
+//! Measures the service for district heating against a heat curve, which is tuned on the evaluated days until it serves
 //! the customers as well. A crew repairs the installations that the service's work orders name.
 use anyhow::bail;
 use clap::Args;

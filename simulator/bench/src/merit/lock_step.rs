@@ -37,7 +37,7 @@ pub(super) struct LockStep<'a> {
     logged_at: Instant,
 }
 
-/// Devices of these kinds in four new districts. Chargers are judged within `watched`.
+/// Devices of these kinds in four new districts. Chargers are evaluated within `watched`.
 pub(super) fn town(
     options: &CityOptions,
     kinds: &'static [SimulatedKind],

@@ -10,7 +10,7 @@ use tokio::time::{Instant, sleep};
 
 use super::{MeritError, PROGRESS_INTERVAL, DRAIN_TIMEOUT, SETTLE_MAX, mode, service_of, set};
 
-/// The first pause between two looks at the service. Later ones grow up to the second.
+/// The first pause between two polls of the service. Later ones grow up to the second.
 const PAUSE_MIN: Duration = Duration::from_millis(15);
 const PAUSE_MAX: Duration = Duration::from_millis(500);
 

@@ -18,9 +18,9 @@ use crate::page::Plot;
 
 const KINDS: [SimulatedKind; 3] =
     [SimulatedKind::WasteContainer, SimulatedKind::FleetVehicle, SimulatedKind::RoadSegment];
-/// Days that are not judged: the service learns, and the rounds find their rhythm.
+/// Days that are not evaluated: the service learns, and the rounds find their rhythm.
 const LEARNING_DAYS: u32 = 8;
-/// The service looks at these minutes of a day; at the second, the shift has just begun.
+/// The service runs at these minutes of a day; at the second, the shift has just begun.
 const STEP_MINUTES: [i64; 6] = [355, 362, 450, 540, 660, 850];
 /// Sets of intervals in days that rounds may have. The last one is a multiple of all.
 const INTERVALS: [&[u32]; 2] = [&[1, 2, 4, 8], &[1, 2, 3, 4, 6, 12]];

@@ -19,7 +19,7 @@ use layout::{LaneUse, layouts};
 
 /// Cars drive for at least this long before anybody asks, seconds.
 const WARM_UP_S: i64 = 15 * 60;
-/// For how long and how often the lanes of the phases are told, seconds. Reports can get lost, so a change is told
+/// For how long and how often the lanes of the phases are sent, seconds. Reports can get lost, so a change is sent
 /// twice.
 const REPORTED_FOR_S: i64 = 4;
 const REPORTED_EVERY_S: i64 = 300;
@@ -221,7 +221,7 @@ impl Traffic {
     }
 
     /// For each phase, a digit for each lane: 2 if all its cars may go, 1 if some, 0 if none may or their exits are
-    /// full. `None` if that is known: it is told after a change, after the start, and every five minutes.
+    /// full. `None` if that is known: it is sent after a change, after the start, and every five minutes.
     pub(crate) fn phase_lanes(&self, signal: Ordinal) -> Option<Vec<String>> {
         let junction = &self.junctions[signal as usize];
         let is_reported = self.is_reported(junction.changed_s);

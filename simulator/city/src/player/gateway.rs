@@ -36,7 +36,7 @@ pub(super) struct PlayerGateway {
 
 impl PlayerGateway {
     /// Opens a stream and attaches the devices `names` under their aliases. Starts the speaker and the listener, which
-    /// sends events to `heard` with the gateway's `number`.
+    /// sends events to `forward_tx` with the gateway's `number`.
     pub(super) async fn open(
         client: &Client,
         names: &[String],

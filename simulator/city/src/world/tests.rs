@@ -77,7 +77,7 @@ fn a_city_goes_on_from_any_moment_as_if_it_had_run_before() {
         readings
     };
     let middle = start() + SignedDuration::from_mins(317);
-    // Streets and the lanes of junctions are told after each start, and cars are counted from then on.
+    // Streets and the lanes of junctions are reported after each start, and cars are counted from then on.
     let after_start =
         [Signal::TrafficSignalPhaseLanes, Signal::TrafficSignalPhaseGreenMin, Signal::TrafficSignalLaneCounts];
     // Buses are on time at each start, vehicles at their depot, and stations as on the first day.

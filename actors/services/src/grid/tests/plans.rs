@@ -1,4 +1,4 @@
-//! What the battery plans for, how it says so, and what it gains.
+//! What the battery plans for, how it reports that, and what it gains.
 
 use kvarter_control::{Series, Tariffs};
 

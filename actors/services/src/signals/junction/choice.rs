@@ -1,4 +1,4 @@
-//! Chooses the phase of a junction, and says why. Start at [`Junction::choose`].
+//! Chooses the phase of a junction, and gives the reason. Start at [`Junction::choose`].
 //!
 //! Some plans are played forward in a queue model, and the first step of the one with the least delay is taken. A
 //! turning phase may have to come first. The longest wait of pedestrians overrides that, and the longest red overrides all.

@@ -129,7 +129,7 @@ fn the_gain_stays_near_the_true_one_when_a_device_is_silent_for_hours() {
         town.operate(40);
         town
     };
-    // The level tells an unusual use from the flow of a silent pump.
+    // The level distinguishes an unusual use from the flow of a silent pump.
     for (device, use_m3_h) in [("tank", 20.0), ("pump", 30.0), ("market", 20.0)] {
         let switched = play(Mode::Advise, "", use_m3_h);
         let town = play(Mode::Automatic, device, use_m3_h);

@@ -1,4 +1,4 @@
-//! Pumps that do what they were last told, for ever, and their gateway. A pump knows no end of a hold, and carries an
+//! Pumps that follow their last order for ever, and their gateway. A pump knows no end of a hold, and carries an
 //! order out only after a delay. The gateway keeps nothing across a restart.
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! What a reader is told about a trial in each state.
+//! What is shown about a trial in each state.
 
 use kvarter_api::v1::TrialAnnouncement;
 use kvarter_documents::trial::test_harness::finished;

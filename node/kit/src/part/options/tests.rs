@@ -1,4 +1,4 @@
-//! Tables that are read as options, and what is said about wrong ones.
+//! Tables that are read as options, and the errors for wrong ones.
 
 use super::*;
 

@@ -116,7 +116,7 @@ impl Road {
         Self { free_kmh: speed_percentile(&reports, 85), reports, truth: Truth::default() }
     }
 
-    /// Nobody has recorded the real jams, so they are judged with hindsight.
+    /// Nobody has recorded the real jams, so they are identified with hindsight.
     fn with_real_jams_excused(mut self) -> Self {
         for step in 0..self.reports.len() {
             let around =

@@ -43,7 +43,7 @@ pub(super) struct Naming {
     text: Option<String>,
 }
 
-/// What the services have said that they lack, in one play.
+/// What the services have reported that they lack, in one play.
 #[derive(Debug, Default)]
 pub(super) struct Complaints {
     /// By the time since the onset.
@@ -53,7 +53,7 @@ pub(super) struct Complaints {
 }
 
 impl Complaints {
-    /// What is also said in the `sound` play, such as that a device lacks a rating, names no fault. Without faulty
+    /// What is also reported in the `sound` play, such as that a device lacks a rating, names no fault. Without faulty
     /// devices, any text counts.
     pub(super) fn naming(&self, sound: &Self) -> Naming {
         let usual_clauses: BTreeSet<&str> = sound.texts.iter().flat_map(|(_, text)| text.split(", ")).collect();

@@ -1,4 +1,4 @@
-//! The dimming timer that uses least energy while drivers meet a given mean level of light. It is tuned on the judged day.
+//! The dimming timer that uses least energy while drivers meet a given mean level of light. Tuned on the evaluated day.
 //!
 //! A [`Switch`] turns its lamps on and off. Between two times it dims each lamp to its minimum: energy and light are both
 //! linear in the level, so dimming less and for longer into busier hours would use more.

@@ -2,7 +2,7 @@
 //!
 //! A device that has missed the release returns to its local control when the hold time of its last value is over. One
 //! whose kind has `safe_after_s` gets the safe state after that time. Both run in real time, of which a play takes almost
-//! none. A value that a service neither renews nor releases cannot be told from one that it still wants, and stays.
+//! none. A value that a service neither renews nor releases looks like one that it still wants, and stays.
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 

@@ -1,4 +1,4 @@
-//! How punctual buses are, and that it does not matter when one looks at them.
+//! How punctual buses are, and that it does not matter how often they are advanced.
 
 use jiff::SignedDuration;
 

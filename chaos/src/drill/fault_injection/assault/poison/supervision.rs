@@ -162,7 +162,7 @@ impl<'a> Streets<'a> {
         Ok(Self { ctx, other_district, stream, events, attributes, rounds: 0 })
     }
 
-    /// Sends a reading of each sensor before each attempt of `look`, until that succeeds.
+    /// Sends a reading of each sensor before each attempt of `check`, until that succeeds.
     async fn report_until(&mut self, check: impl AsyncFn() -> anyhow::Result<()>) -> anyhow::Result<()> {
         let attempt = async || {
             self.rounds += 1;
