@@ -15,6 +15,7 @@ mod timers;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use kvarter_conventions::time::SECOND_US;
 use prost::Message;
 
 use self::cases::CaseCounts;
@@ -308,5 +309,5 @@ fn cost(content: &Content) -> usize {
 
 #[expect(clippy::cast_precision_loss, reason = "seconds since 1970 are exact")]
 fn whole_seconds(micros: i64) -> f64 {
-    micros.div_euclid(1_000_000) as f64
+    micros.div_euclid(SECOND_US) as f64
 }

@@ -10,6 +10,7 @@ use std::time::Duration;
 use kvarter_access::{Permission, Rights};
 use kvarter_cluster::{LogIndex, Timestamp};
 use kvarter_conventions::district_of_short;
+use kvarter_conventions::time::SECOND_US;
 use kvarter_model::interval::Expectation;
 use prost::Message as _;
 
@@ -318,7 +319,7 @@ fn reporting(expectation: Expectation<'_>) -> message::Reporting {
     message::Reporting {
         interval_s: expectation.interval_s,
         source: expectation.source as u32,
-        silent_after_s: u32::try_from(expectation.silent_after_us() / 1_000_000).unwrap_or(u32::MAX),
+        silent_after_s: u32::try_from(expectation.silent_after_us() / SECOND_US).unwrap_or(u32::MAX),
     }
 }
 

@@ -1,6 +1,7 @@
 //! Readings in columns: filling and reading [`message::Readings`].
 
 use bytes::Bytes;
+use kvarter_conventions::time::SECOND_US;
 
 use crate::{AttributeNumber, DeviceNumber, message};
 use kvarter_control::{SensorPace, ValueRef, point_bits, point_from_bits};
@@ -17,7 +18,7 @@ pub const READING_BYTES: usize = 22;
 pub const UNCERTAIN_OFFSET: u32 = 1_000_000_000;
 
 /// A device's clock is wrong if it is further ahead of the shard's time.
-const CLOCK_AHEAD_MAX_US: i64 = 10 * 1_000_000;
+const CLOCK_AHEAD_MAX_US: i64 = 10 * SECOND_US;
 
 const NO_VALUE: u32 = 0;
 const NUMBER: u32 = 1;

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use kvarter_access::Target;
 use kvarter_cluster::{LogIndex, PageTable, Timestamp};
+use kvarter_conventions::time::to_micros;
 
 use crate::{DeviceNumber, Epoch, StreamId, message};
 
@@ -218,7 +219,7 @@ impl ShardState {
 
     /// Streams that have been unused for `age`.
     pub fn streams_to_expire(&self, now: Timestamp, age: Duration) -> impl Iterator<Item = StreamId> {
-        let horizon_us = now.0.saturating_sub(i64::try_from(age.as_micros()).unwrap_or(i64::MAX));
+        let horizon_us = now.0.saturating_sub(to_micros(age));
         self.streams().filter(move |(_, stream)| stream.used_us <= horizon_us).map(|(id, _)| id)
     }
 

@@ -4,15 +4,16 @@ use std::time::Duration;
 
 use kvarter_cluster::Timestamp;
 use kvarter_conventions::Backoff;
+use kvarter_conventions::time::MINUTE_US;
 
 const RESTART_BACKOFF: Backoff = Backoff { first: Duration::from_millis(500), max: Duration::from_secs(30) };
 
 /// An actor that ran for this long has recovered: the next failure is its first.
-const RECOVERED_AFTER_US: i64 = 60 * 1_000_000;
+const RECOVERED_AFTER_US: i64 = MINUTE_US;
 
 /// This many failures in a row put an actor into quarantine, where it is tried again at this interval.
 const FAILURES_MAX: u32 = 5;
-const QUARANTINE_US: i64 = 60 * 1_000_000;
+const QUARANTINE_US: i64 = MINUTE_US;
 
 /// An actor and those that it supervises.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -18,6 +18,7 @@ mod replicas;
 mod twins;
 
 use kvarter_api::v1::CommandState;
+use kvarter_conventions::time::SECOND_US;
 use serde::{Serialize, Serializer};
 
 pub(crate) use commands::{
@@ -83,7 +84,7 @@ pub(crate) enum Violation {
     RefusedCommandApplied { command: String },
     #[error("{command}: executed more than once")]
     EffectRepeated { command: String },
-    #[error("{command}: executed {:.3} s after its deadline", *.late_us as f64 / 1e6)]
+    #[error("{command}: executed {:.3} s after its deadline", *.late_us as f64 / SECOND_US as f64)]
     EffectLate { command: String, late_us: i64 },
     #[error("{command}: executed, but never issued")]
     EffectWithoutCommand { command: String },

@@ -32,6 +32,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
 use kvarter_bench::drill_device as device;
+use kvarter_conventions::time::SECOND_US;
 use tokio_util::sync::CancellationToken;
 
 use crate::journal::Journal;
@@ -99,5 +100,5 @@ impl Drill<'_> {
 
 /// Microseconds since 1970.
 pub(crate) fn micros(time: &prost_types::Timestamp) -> i64 {
-    time.seconds.saturating_mul(1_000_000).saturating_add(i64::from(time.nanos / 1_000))
+    time.seconds.saturating_mul(SECOND_US).saturating_add(i64::from(time.nanos / 1_000))
 }

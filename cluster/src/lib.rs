@@ -6,6 +6,7 @@
 mod backup;
 mod calendar;
 mod checkpoint;
+mod clock;
 mod cluster;
 mod feed;
 #[cfg(fuzzing)]

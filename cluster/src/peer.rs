@@ -57,7 +57,7 @@ const PING_TIMEOUT: Duration = Duration::from_secs(2);
 const JOIN_TIMEOUT: Duration = Duration::from_secs(7);
 /// How long a connection remembers a cancelled call, so that its late answer disturbs no other call. In effect as long
 /// as the connection lasts, since HTTP/2 uses the machine's clock, which no simulation controls.
-const GIVEN_UP_KEPT: Duration = Duration::from_secs(24 * 3600);
+const GIVEN_UP_KEPT: Duration = Duration::from_hours(24);
 const GIVEN_UP_CALLS_MAX: usize = 50;
 /// A node that answered within this time counts as reachable.
 pub(crate) const REACHABLE_WITHIN: Duration = Duration::from_secs(2);

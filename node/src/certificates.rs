@@ -13,6 +13,7 @@ use anyhow::{Context, anyhow};
 use jiff::Timestamp;
 use kvarter_cluster::Ports;
 use kvarter_conventions::health::EARLIER_COPIES_KEY;
+use kvarter_conventions::time::{DAY, SECOND_US};
 use rcgen::{
     BasicConstraints, CertificateParams, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyIdMethod, KeyPair,
     KeyUsagePurpose, date_time_ymd,
@@ -21,10 +22,9 @@ use x509_parser::certificate::X509Certificate;
 use x509_parser::extensions::{GeneralName, ParsedExtension};
 use x509_parser::pem::Pem;
 
-const DAY: Duration = Duration::from_secs(86_400);
 const AUTHORITY_AGE_MAX: Duration = DAY.saturating_mul(3_650);
 /// Machines whose clocks are behind by less accept new certificates at once.
-const CLOCK_SLACK: Duration = Duration::from_secs(3_600);
+const CLOCK_SLACK: Duration = Duration::from_hours(1);
 
 /// Within this time every node and client knows a new authority: kubelets check Secrets every minute or so.
 const PROPAGATION_MAX: Duration = Duration::from_secs(600);
@@ -37,7 +37,7 @@ pub(crate) use upkeep::{AUTHORITY, Renewal, Store, check_can_issue, keep};
 pub(crate) type Moment = u64;
 
 pub(crate) fn now() -> anyhow::Result<Moment> {
-    Ok(Moment::try_from(Ports::system().clock.now().0)? / 1_000_000)
+    Ok(Moment::try_from(Ports::system().clock.now().0)? / SECOND_US.unsigned_abs())
 }
 
 /// A certificate, its key, and the authorities to trust; all PEM.
@@ -238,7 +238,6 @@ mod tests {
     use super::*;
 
     const NOW: Moment = 1_800_000_000;
-    const DAYS: Moment = 86_400;
 
     fn node(hosts: &[&str]) -> Holder {
         Holder { subject: "node:*".to_owned(), hosts: hosts.iter().map(|host| (*host).to_owned()).collect(), days: 90 }
@@ -249,8 +248,8 @@ mod tests {
         let authority = Authority::new(NOW).unwrap();
         let held = authority.issue(&node(&["localhost", "*.kvarter"]), NOW).unwrap();
         let keeps = |hosts: &[&str], now| authority.vouches(&held, &node(hosts), now).unwrap();
-        assert!(keeps(&["localhost", "*.kvarter"], NOW + 59 * DAYS));
-        assert!(!keeps(&["localhost", "*.kvarter"], NOW + 61 * DAYS));
+        assert!(keeps(&["localhost", "*.kvarter"], NOW + 59 * DAY.as_secs()));
+        assert!(!keeps(&["localhost", "*.kvarter"], NOW + 61 * DAY.as_secs()));
         assert!(!keeps(&["localhost"], NOW));
     }
 
@@ -274,7 +273,7 @@ mod tests {
     fn a_new_authority_is_trusted_beside_the_old_one_and_takes_its_certificates_over() {
         let first = Authority::new(NOW).unwrap();
         let held = first.issue(&node(&[]), NOW).unwrap();
-        assert!(!first.is_due(NOW + 2_400 * DAYS).unwrap() && first.is_due(NOW + 2_500 * DAYS).unwrap());
+        assert!(!first.is_due(NOW + 2_400 * DAY.as_secs()).unwrap() && first.is_due(NOW + 2_500 * DAY.as_secs()).unwrap());
         let second = first.followed(NOW + 1).unwrap();
         assert!(
             first.is_known(NOW).unwrap() && !second.is_known(NOW + 600).unwrap() && second.is_known(NOW + 601).unwrap()
@@ -288,10 +287,10 @@ mod tests {
     fn one_wrong_clock_drops_no_authority() {
         let first = Authority::new(NOW).unwrap();
         let trusts_first = |later: &Authority| later.identity.trusted.contains(&first.identity.certificate);
-        let second = first.followed(NOW + 4_000 * DAYS).unwrap();
+        let second = first.followed(NOW + 4_000 * DAY.as_secs()).unwrap();
         assert!(trusts_first(&second));
         assert!(is_from_future(&second.identity.certificate, NOW).unwrap());
-        assert!(trusts_first(&second.followed(NOW + DAYS).unwrap()));
-        assert!(!trusts_first(&second.followed(NOW + 4_001 * DAYS).unwrap()));
+        assert!(trusts_first(&second.followed(NOW + DAY.as_secs()).unwrap()));
+        assert!(!trusts_first(&second.followed(NOW + 4_001 * DAY.as_secs()).unwrap()));
     }
 }

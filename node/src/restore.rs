@@ -11,6 +11,7 @@ use std::process::ExitCode;
 use anyhow::{Context as _, bail};
 use kvarter_cli::ConfirmRestoreArguments;
 use kvarter_cluster::Ports;
+use kvarter_conventions::time::MINUTE_US;
 use kvarter_server::Config;
 use kvarter_server::backup::{Recovery, Wanted, moment, time};
 use serde_json::json;
@@ -38,7 +39,7 @@ Without a destination, it fills the node of /etc/kvarter/node.toml if that exist
 
 const INSTALLED_SETTINGS: &str = "/etc/kvarter/node.toml";
 /// The time may come from another machine's clock.
-const CLOCKS_APART_MAX_US: i64 = 5 * 60 * 1_000_000;
+const CLOCKS_APART_MAX_US: i64 = 5 * MINUTE_US;
 const REHEARSAL_DIR: &str = ".kvarter/rehearsal";
 
 #[derive(Debug, clap::Args)]
@@ -263,11 +264,12 @@ fn is_in_future(at_us: i64, now_us: i64, latest_backup_us: i64) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use kvarter_conventions::time::HOUR_US;
+
     use super::*;
 
     #[test]
     fn a_clock_that_is_behind_the_backups_refuses_no_time() {
-        const HOUR_US: i64 = 3_600_000_000;
         assert!(is_in_future(12 * HOUR_US, 11 * HOUR_US, 10 * HOUR_US));
         assert!(!is_in_future(12 * HOUR_US, HOUR_US, 10 * HOUR_US));
     }

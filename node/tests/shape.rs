@@ -249,6 +249,38 @@ fn services_and_conditions_take_their_sentences_from_kinds() {
     assert!(sentences.is_empty(), "declare these in the `texts` of a kind: {sentences:#?}");
 }
 
+/// Whether a constant with this name and type is a unit of time, such as `DAY`, `HOUR_US` or `SECONDS_PER_DAY`.
+fn is_unit_of_time(name: &str, type_name: &str) -> bool {
+    let units = ["SECOND", "MINUTE", "HOUR", "DAY", "WEEK"];
+    let counts = "NS US MS S H NANOS MICROS MILLIS SECS MICROSECONDS MILLISECONDS SECONDS MINUTES HOURS DAYS";
+    let is_count = |word: &str| counts.split(' ').any(|count| count == word);
+    let words: Vec<&str> = name.trim_start_matches("ONE_").split('_').collect();
+    let is_named_so = match words[..] {
+        [unit] => units.contains(&unit),
+        [unit, count] => units.contains(&unit) && is_count(count),
+        [count, "PER" | "A" | "AN" | "IN", unit] => is_count(count) && (units.contains(&unit) || is_count(unit)),
+        _ => false,
+    };
+    let numbers = ["i32", "u32", "i64", "u64", "usize", "f64"];
+    is_named_so && (type_name.ends_with("Duration") || numbers.contains(&type_name))
+}
+
+#[test]
+fn units_of_time_are_defined_once() {
+    // The cluster cannot depend on the conventions, and the conventions cannot depend on jiff for `SignedDuration`.
+    let homes = ["actors/conventions/src/time.rs", "cluster/src/clock.rs", "simulator/bench/src/merit.rs"];
+    let mut files_with_units = BTreeSet::new();
+    for file in sources() {
+        let name = file.strip_prefix(root()).unwrap().to_str().unwrap();
+        let source = std::fs::read_to_string(&file).unwrap();
+        let mut constants = source.split("const ").skip(1).filter_map(|rest| rest.split_once(" =")?.0.split_once(": "));
+        if constants.any(|(constant, type_name)| is_unit_of_time(constant, type_name)) {
+            files_with_units.insert(name.to_owned());
+        }
+    }
+    assert_eq!(Vec::from_iter(files_with_units), homes, "import units of time from `kvarter_conventions::time`");
+}
+
 #[test]
 fn a_module_stands_beside_its_directory() {
     for file in sources() {

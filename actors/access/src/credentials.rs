@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use kvarter_conventions::time::DAY_US;
+
 use crate::{ChangeError, Credential, Identity, Policy, Proof, Refusal};
 
 /// Credentials of a cluster, including revoked certificates. Every change writes the whole policy.
@@ -12,7 +14,7 @@ pub const DIGEST_BYTES: usize = 32;
 /// Bytes of the digest in an id. Nobody can find a key with the same 80 bits as an admitted one.
 const ID_BYTES: usize = 10;
 /// A token or session that has ended is still listed for 30 days.
-const ENDED_KEPT_US: i64 = 30 * 24 * 3_600 * 1_000_000;
+const ENDED_KEPT_US: i64 = 30 * DAY_US;
 
 /// The id of the credential with this digest.
 pub fn credential_id(digest: &[u8]) -> String {

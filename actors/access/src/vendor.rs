@@ -9,9 +9,9 @@ use kvarter_conventions::duration_text;
 use crate::{Binding, ChangeError, Grant, Permission, Rights, Role, Scope, Target};
 
 /// The longest hold of a binding that names none. It covers a night.
-pub const VENDOR_HOLD_DEFAULT: Duration = Duration::from_secs(24 * 3_600);
+pub const VENDOR_HOLD_DEFAULT: Duration = Duration::from_hours(24);
 /// The longest hold that a binding can allow.
-pub const VENDOR_HOLD_MAX: Duration = Duration::from_secs(366 * 24 * 3_600);
+pub const VENDOR_HOLD_MAX: Duration = Duration::from_hours(366 * 24);
 
 impl Binding {
     /// `None` for other roles than `vendor`.
@@ -76,11 +76,11 @@ fn whole_seconds(time: Duration) -> u32 {
 
 #[cfg(test)]
 mod tests {
+    use kvarter_conventions::time::HOUR;
+
     use super::*;
     use crate::Policy;
     use crate::tests::root;
-
-    const HOUR: Duration = Duration::from_secs(3_600);
 
     fn binding(role: &str, district: &str) -> Binding {
         let scope = Scope { districts: vec![district.to_owned()], ..Scope::default() };

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use kvarter_conventions::time::as_u32::DAY_S;
+
 use crate::guard::trusted_value;
 use crate::{AttributeKey, Input, Time, Twins, mean};
 
@@ -9,7 +11,7 @@ use crate::{AttributeKey, Input, Time, Twins, mean};
 pub const COMPLETENESS: &str = "completeness";
 
 /// For a measurement without a declared age, seconds. Many lamps have power only at night.
-const AGE_MAX_S: u32 = 86_400;
+const AGE_MAX_S: u32 = DAY_S;
 
 /// The name of the attribute that states how complete the data of an indicator are.
 pub fn completeness_of(indicator: &str) -> String {

@@ -5,6 +5,8 @@
 
 use std::collections::BTreeMap;
 
+use kvarter_conventions::time::SECOND_US;
+
 use crate::{Time, Unstored};
 
 /// A correct time may be this far ahead of the cluster's clock, seconds: clocks differ, and shards allow readings a lead.
@@ -107,7 +109,7 @@ impl TimeField for u32 {
     fn replace_ahead(&mut self, latest: Time, replacement: Time) -> bool {
         let is_ahead = Time::from_seconds((*self).into()).is_ahead_of(latest);
         if is_ahead {
-            *self = Self::try_from(replacement.0 / 1_000_000).unwrap_or_default();
+            *self = Self::try_from(replacement.0 / SECOND_US).unwrap_or_default();
         }
         is_ahead
     }

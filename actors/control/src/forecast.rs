@@ -1,6 +1,6 @@
 //! The city's forecasts and its terms for electricity, from the record `city/forecast`. Each node keeps a copy.
 
-use crate::HOUR_S;
+use kvarter_conventions::time::as_f64::HOUR_S;
 
 /// A row holds until the next one, but no longer than this: a gap is not filled.
 const ROW_MAX_S: f64 = 6.0 * HOUR_S;

@@ -6,6 +6,7 @@ mod obedience;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
+use kvarter_conventions::time::HOUR;
 use kvarter_conventions::{district_of_short, last_part};
 
 use crate::kinds::alarm::text;
@@ -19,7 +20,7 @@ pub(crate) use obedience::Deviation;
 const NAMES_MAX: usize = 3;
 
 /// A new device raises no alarm until it has reported something, or for this long, seconds.
-const FIRST_REPORT_MAX_S: u64 = 3_600;
+const FIRST_REPORT_MAX_S: u64 = HOUR.as_secs();
 
 /// Why a service cannot use an input of a twin.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -53,7 +53,7 @@ pub use scope::Scope;
 pub use service::{Mode, Reach, Reading, STATE_BYTES_MAX, Service};
 pub use statistics::{mean, median};
 pub use text::{first_of, listed, record_name, truncate};
-pub use time::{DAY_S, HOUR_S, READING_LEAD_MAX_S, READING_LEAD_MAX_US, Time, UNOBSERVED_MAX};
+pub use time::{READING_LEAD_MAX_S, READING_LEAD_MAX_US, Time, UNOBSERVED_MAX};
 pub use trial::TrialDesign;
 pub use twin::{Twin, resolve};
 pub use twins::{Desired, Exclusion, Identity, Quality, Reported, TwinId, Twins};

@@ -4,15 +4,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use kvarter_conventions::Point;
+use kvarter_conventions::time::HOUR_US;
+use kvarter_conventions::time::as_f64::{DAY_S, HOUR_S};
 
 use crate::controller::Memory;
 use crate::guard::relative_name;
 use crate::kinds::alarm::text;
 use crate::twin::{View, resolve};
-use crate::weekly::{HOUR_US, local_us};
+use crate::weekly::local_us;
 use crate::{
-    Attribute, BASELINE, Change, Class, Context, DAY_S, Decisions, DesiredChange, Explained, Forecast, GAIN_METRICS,
-    Gain, Gains, HOUR_S, Identity, Kind, Mode, NewRecord, Numeric, POSSIBLE_GAIN_METRICS, REASON, Reach, Reason,
+    Attribute, BASELINE, Change, Class, Context, Decisions, DesiredChange, Explained, Forecast, GAIN_METRICS,
+    Gain, Gains, Identity, Kind, Mode, NewRecord, Numeric, POSSIBLE_GAIN_METRICS, REASON, Reach, Reason,
     Service, StoredReason, Text, Time, Twin, TwinId, Type, Usual, Value, ValueRef,
 };
 

@@ -27,10 +27,6 @@ use world::World;
 /// Monday, 2026-01-05, at midnight in Copenhagen.
 pub const START: Time = Time(1_767_567_600_000_000);
 
-pub const MINUTE: Duration = Duration::from_mins(1);
-pub const HOUR: Duration = Duration::from_hours(1);
-pub const DAY: Duration = Duration::from_hours(24);
-
 /// A location this many metres north of a fixed point.
 pub fn at(metres: f64) -> Point {
     #[expect(clippy::cast_possible_truncation, reason = "a test's few metres")]

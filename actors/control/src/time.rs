@@ -2,15 +2,14 @@
 
 use std::time::Duration;
 
-pub const HOUR_S: f64 = 3_600.0;
-pub const DAY_S: f64 = 24.0 * HOUR_S;
+use kvarter_conventions::time::{MINUTE_US, SECOND_US, to_duration, to_micros, to_seconds};
 
 /// After a longer gap in event time, what happened in it is unknown.
 pub const UNOBSERVED_MAX: Duration = Duration::from_mins(30);
 
 /// Shards accept readings that are this far ahead. Services of the city get them with that time.
-pub const READING_LEAD_MAX_US: i64 = 10 * 60 * 1_000_000;
-pub const READING_LEAD_MAX_S: f64 = READING_LEAD_MAX_US as f64 / 1e6;
+pub const READING_LEAD_MAX_US: i64 = 10 * MINUTE_US;
+pub const READING_LEAD_MAX_S: f64 = to_seconds(READING_LEAD_MAX_US);
 
 /// Microseconds since 1970.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -28,22 +27,22 @@ impl Time {
 
     /// Since 1970.
     pub fn seconds(self) -> f64 {
-        self.0 as f64 / 1e6
+        to_seconds(self.0)
     }
 
     #[expect(clippy::cast_possible_truncation, reason = "saturates")]
     pub fn plus_seconds(self, seconds: f64) -> Self {
-        Self(self.0.saturating_add((seconds * 1e6) as i64))
+        Self(self.0.saturating_add((seconds * SECOND_US as f64) as i64))
     }
 
     /// Zero if `earlier` is later.
     pub fn since(self, earlier: Self) -> Duration {
-        Duration::from_micros(u64::try_from(self.0.saturating_sub(earlier.0)).unwrap_or(0))
+        to_duration(self.0.saturating_sub(earlier.0))
     }
 
     /// The beginning of the period that contains it. Periods are counted from 1970.
     pub fn floor(self, period: Duration) -> Self {
-        let period_us = i64::try_from(period.as_micros()).unwrap_or(i64::MAX).max(1);
+        let period_us = to_micros(period).max(1);
         Self(self.0.div_euclid(period_us).saturating_mul(period_us))
     }
 }

@@ -1,12 +1,12 @@
 //! The typical week of an attribute: its mean value in each hour, and the usual deviation. Pure.
 
 use jiff::tz::TimeZone;
+use kvarter_conventions::time::{HOUR_US, SECOND_US};
 use prost::Message;
 
 use crate::Time;
 
 const HOURS: usize = 7 * 24;
-pub(crate) const HOUR_US: i64 = 3_600 * 1_000_000;
 
 /// Each value counts for at least one part in this many of its hour, so old ones are forgotten over some months.
 const MEMORY: u8 = 40;
@@ -104,7 +104,7 @@ impl WeeklyProfile {
 /// Local time in a time zone, microseconds since the start of 1970 in local time.
 pub(crate) fn local_us(at: Time, time_zone: &TimeZone) -> i64 {
     let moment = jiff::Timestamp::from_microsecond(at.0).unwrap_or_default();
-    at.0.saturating_add(i64::from(time_zone.to_offset(moment).seconds()) * 1_000_000)
+    at.0.saturating_add(i64::from(time_zone.to_offset(moment).seconds()) * SECOND_US)
 }
 
 /// Index in its week of an hour since 1970.

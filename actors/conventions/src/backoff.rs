@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use crate::time::to_micros;
+
 /// Pauses that double from `first` to `max`.
 #[derive(Clone, Copy, Debug)]
 pub struct Backoff {
@@ -22,7 +24,7 @@ impl Backoff {
 
     /// Same as [`Backoff::delay`], in microseconds.
     pub fn delay_us(self, failures: u32, random: u64) -> i64 {
-        i64::try_from(self.delay(failures, random).as_micros()).unwrap_or(i64::MAX)
+        to_micros(self.delay(failures, random))
     }
 }
 

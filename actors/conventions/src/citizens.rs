@@ -1,5 +1,7 @@
 //! What the portal and the shards agree on about citizens' records.
 
+use crate::time::DAY_S;
+
 /// Reports, comments and followers together. The rest of the district `city` is for ideas, alarms, tours and work.
 pub const REPORT_RECORDS_MAX: usize = 12_000;
 /// Ideas in all stages.
@@ -8,7 +10,7 @@ pub const IDEAS_MAX: usize = 3_000;
 pub const NEW_IDEAS_MAX: usize = 500;
 
 /// A cancelled round of voting can be counted for this long.
-pub const CANCELLED_ROUND_KEPT_S: i64 = 30 * 24 * 3_600;
+pub const CANCELLED_ROUND_KEPT_S: i64 = 30 * DAY_S;
 
 /// The `group` of the further attributes of a report that the portal's form asks for. They are erased with its text.
 pub const FORM_GROUP: &str = "form";

@@ -16,8 +16,7 @@ use pace::Pace;
 pub use verdict::RESTART_SHARE;
 use verdict::{Change, Verdict};
 
-const HOUR_US: i64 = 3_600_000_000;
-const DAY_US: i64 = 24 * HOUR_US;
+use crate::time::{DAY_US, SECOND_US};
 
 /// A change is compared with the rises of this long a time up to the last one. It always includes a weekend.
 pub const MEMORY_US: i64 = 8 * DAY_US;
@@ -26,7 +25,7 @@ pub const MEMORY_US: i64 = 8 * DAY_US;
 pub const LOOKAHEAD: usize = 4;
 
 /// A count may end this much before the next one begins, since two values cannot share a time. That is no gap.
-pub const HANDOVER_US: i64 = 1_000_000;
+pub const HANDOVER_US: i64 = SECOND_US;
 
 /// A jump of more than this many bursts is no use, however often it comes.
 const BURSTS_MAX: f64 = 10.0;

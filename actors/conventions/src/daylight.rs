@@ -1,9 +1,9 @@
 //! When the sun rises and sets, and when civil twilight begins and ends, to the nearest minute.
 
+use crate::time::{HOUR_US, MINUTE_US, SECOND_US};
 use crate::{Point, Sun};
 
-const MINUTE_US: i64 = 60_000_000;
-const HALF_DAY_US: i64 = 12 * 60 * MINUTE_US;
+const HALF_DAY_US: i64 = 12 * HOUR_US;
 /// The Earth turns by 1e-7 degrees in this time.
 const DEGREE_E7_US: i64 = 24;
 
@@ -70,7 +70,7 @@ impl SolarDay {
         if !is_up(up_us) {
             return Crossing { unix_us: nearest_minute(up_us), happens: false };
         }
-        while up_us.abs_diff(down_us) > 1_000_000 {
+        while up_us.abs_diff(down_us) > SECOND_US.unsigned_abs() {
             let middle_us = up_us.midpoint(down_us);
             if is_up(middle_us) {
                 up_us = middle_us;

@@ -4,6 +4,8 @@
 
 use std::time::Duration;
 
+use crate::time::{DAY, HOUR, HOUR_MS};
+
 const SHAPE: &str = "write a whole number and a unit, such as 500ms, 30s, 5m, 24h or 2d";
 
 /// Reads a whole number with its unit.
@@ -15,8 +17,8 @@ pub fn parse_duration(text: &str) -> Result<Duration, String> {
         "ms" => 1,
         "s" => 1_000,
         "m" => 60_000,
-        "h" => 3_600_000,
-        "d" => 24 * 3_600_000,
+        "h" => HOUR_MS,
+        "d" => 24 * HOUR_MS,
         _ => return Err(SHAPE.to_owned()),
     };
     let number = number.parse().ok().and_then(|number: u64| number.checked_mul(millis));
@@ -26,8 +28,8 @@ pub fn parse_duration(text: &str) -> Result<Duration, String> {
 /// In the largest unit that is exact. [`parse_duration`] reads it again if `time` is whole seconds.
 pub fn duration_text(time: Duration) -> String {
     match (time.as_secs(), time.subsec_nanos()) {
-        (seconds, 0) if seconds % 86_400 == 0 => format!("{}d", seconds / 86_400),
-        (seconds, 0) if seconds % 3_600 == 0 => format!("{}h", seconds / 3_600),
+        (seconds, 0) if seconds % DAY.as_secs() == 0 => format!("{}d", seconds / DAY.as_secs()),
+        (seconds, 0) if seconds % HOUR.as_secs() == 0 => format!("{}h", seconds / HOUR.as_secs()),
         (seconds, 0) if seconds % 60 == 0 => format!("{}m", seconds / 60),
         _ => format!("{time:?}"),
     }

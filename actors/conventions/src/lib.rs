@@ -1,6 +1,6 @@
 //! Conventions that nodes and clients share: the form of names ([`DeviceName`]), distances between places ([`Point`]),
 //! the sun ([`Sun`], [`SolarDay`]), public holidays ([`Country`]), names of units ([`unit_symbol`]), pauses between
-//! retries ([`Backoff`]), the use that a [`counter`] shows, and limits for connections.
+//! retries ([`Backoff`]), the use that a [`counter`] shows, units of [`time`], and limits for connections.
 //!
 //! Pure functions of their arguments: the caller provides time and randomness.
 
@@ -18,6 +18,7 @@ mod name;
 mod place;
 pub mod portal_store;
 mod sun;
+pub mod time;
 mod unit;
 pub mod upgrade;
 

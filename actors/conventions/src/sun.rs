@@ -5,8 +5,7 @@
 use std::f64::consts::PI;
 
 use crate::Point;
-
-const MICROSECONDS_A_DAY: f64 = 86_400e6;
+use crate::time::DAY_US;
 
 /// Julian day of 1970-01-01 00:00 UTC.
 const UNIX_EPOCH_JULIAN_DAY: f64 = 2_440_587.5;
@@ -29,7 +28,7 @@ impl Sun {
     /// The position at `unix_us`, microseconds since 1970-01-01 UTC.
     pub fn at(unix_us: i64) -> Self {
         #[expect(clippy::cast_precision_loss, reason = "a double tells microseconds apart for 285 years")]
-        let days = unix_us as f64 / MICROSECONDS_A_DAY;
+        let days = unix_us as f64 / DAY_US as f64;
         let t = (days + UNIX_EPOCH_JULIAN_DAY - J2000_JULIAN_DAY) / DAYS_A_JULIAN_CENTURY;
         let mean_longitude = rad(280.46646 + t * (36_000.769_83 + t * 0.000_303_2));
         let mean_anomaly = rad(357.52911 + t * (35_999.050_29 - t * 0.000_153_7));

@@ -5,21 +5,21 @@
 use std::time::Duration;
 
 use kvarter_control::{Kind as _, kinds};
+use kvarter_conventions::time::as_u32::DAY_S;
+use kvarter_conventions::time::{HOUR_US, SECOND_US};
 
 use crate::kind::{AlarmRule, Trigger};
 use crate::version::INTERVALS_VERSION;
 use crate::{Attribute, AttributeNumber, Catalog, Class, Input, Kind};
 
-const SECOND_US: i64 = 1_000_000;
-
 /// The longest interval that can be set, seconds: that of a meter that is read monthly.
-pub const SET_MAX_S: u32 = 31 * 86_400;
+pub const SET_MAX_S: u32 = 31 * DAY_S;
 
 /// No device is silent sooner, unless a rule states its own time.
 const SILENT_MIN_US: i64 = 300 * SECOND_US;
 
 /// Until its interval is known, a device may be a daily one with a slow clock.
-pub const LEARNING_SILENT_US: i64 = 30 * 3_600 * SECOND_US;
+pub const LEARNING_SILENT_US: i64 = 30 * HOUR_US;
 
 /// However fast its peers are, such a device may be an hourly one that loses two reports.
 pub const LEARNING_SILENT_MIN_US: i64 = 210 * 60 * SECOND_US;

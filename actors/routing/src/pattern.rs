@@ -2,9 +2,8 @@
 
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
+use kvarter_conventions::time::{DAY_S, HOUR_S};
 use serde::de::DeserializeOwned;
-
-const DAY_S: i64 = 24 * 3_600;
 
 /// The common part of some trips.
 pub struct Pattern {
@@ -29,7 +28,7 @@ pub type TripRow = (String, i64, String);
 
 /// The `trip_id` and `start_time` of a departure from `frequencies.txt`, which an import names `ID HH:MM:SS`.
 pub fn repeated_trip(id: &str, start_s: i64) -> Option<(&str, &str)> {
-    let start = || format!("{:02}:{:02}:{:02}", start_s / 3_600, start_s / 60 % 60, start_s % 60);
+    let start = || format!("{:02}:{:02}:{:02}", start_s / HOUR_S, start_s / 60 % 60, start_s % 60);
     id.rsplit_once(' ').filter(|(_, time)| *time == start())
 }
 

@@ -8,13 +8,12 @@ use jiff::SignedDuration;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
 use kvarter_control::Time;
+use kvarter_conventions::time::{DAY_MINUTES, MINUTE_US};
 use kvarter_conventions::{Horizon, Point, SolarDay, parse_duration};
 
 use crate::days::compact;
 
-const DAY_MINUTES: i64 = 24 * 60;
 const NOON_MINUTES: i64 = 12 * 60;
-const MINUTE_US: i64 = 60_000_000;
 /// With this, a window lies between the day before its date and the second day after.
 const OFFSET_MINUTES_MAX: i64 = 6 * 60;
 

@@ -11,6 +11,7 @@ use std::ops::Range;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
 use kvarter_control::Time;
+use kvarter_conventions::time::WEEK_H;
 use kvarter_conventions::{Country, Point};
 use serde::{Deserialize, Serialize};
 
@@ -24,8 +25,6 @@ use crate::times::dates_around;
 pub const RECORD_PREFIX: &str = "city/rota-";
 pub const RECEIVERS_MAX: usize = 30;
 pub const SWAPS_MAX: usize = 100;
-
-const WEEK_HOURS: i64 = 7 * 24;
 
 /// `Rota` in the API's `rota.proto` describes the fields.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -168,7 +167,7 @@ impl Rota {
 
     /// The index of the receiver whose week has `date`. `None` before the first day.
     fn turn(&self, date: Date) -> Option<usize> {
-        let week = date.duration_since(self.first_day).as_hours().div_euclid(WEEK_HOURS);
+        let week = date.duration_since(self.first_day).as_hours().div_euclid(WEEK_H);
         Some(usize::try_from(week).ok()? % self.receivers.len())
     }
 

@@ -7,7 +7,8 @@ use std::str::FromStr;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, ToSpan as _};
-use kvarter_control::{DAY_S, Time};
+use kvarter_control::Time;
+use kvarter_conventions::time::as_f64::DAY_S;
 use kvarter_conventions::{Country, Point};
 
 use crate::days::{Days, Weekdays};

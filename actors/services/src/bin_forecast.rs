@@ -4,9 +4,8 @@
 //! A doubted bin is never forecast as full: its `fullAt` is postponed, and `waste` plans from its `trustedLevel`.
 
 use kvarter_control::kinds::{self, WasteContainer, bin_forecast, waste_container};
-use kvarter_control::{
-    AttributeKey, Correction, DAY_S, HOUR_S, Kind as _, Reading, Scope, Service, Twin, stored_times,
-};
+use kvarter_control::{AttributeKey, Correction, Kind as _, Reading, Scope, Service, Twin, stored_times};
+use kvarter_conventions::time::as_f64::{DAY_S, HOUR_S};
 use prost::Message;
 
 use crate::rate::Rate;

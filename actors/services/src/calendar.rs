@@ -2,7 +2,9 @@
 
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
-use kvarter_control::{DAY_S, HOUR_S, Time};
+use kvarter_control::Time;
+use kvarter_conventions::time::SECOND_US;
+use kvarter_conventions::time::as_f64::{DAY_S, HOUR_S};
 
 /// Its days are local days since 1970.
 #[derive(Clone, Copy)]
@@ -10,7 +12,7 @@ pub(crate) struct Calendar<'a>(pub(crate) &'a TimeZone);
 
 impl Calendar<'_> {
     pub(crate) fn day(self, at_s: f64) -> i64 {
-        (time(at_s + self.offset_s(at_s)).0 / 1_000_000).div_euclid(86_400)
+        (time(at_s + self.offset_s(at_s)).0 / SECOND_US).div_euclid(kvarter_conventions::time::DAY_S)
     }
 
     /// When the clocks show `hour` on `day`.

@@ -15,8 +15,9 @@ use kvarter_control::kinds::traffic_flow_sensor::{
 };
 use kvarter_control::kinds::{self, TrafficFlowSensor, congestion};
 use kvarter_control::{
-    AttributeKey, Correction, HOUR_S, Kind as _, Reach, Reading, Scope, Service, Twin, Unstored, stored_times,
+    AttributeKey, Correction, Kind as _, Reach, Reading, Scope, Service, Twin, Unstored, stored_times,
 };
+use kvarter_conventions::time::as_f64::HOUR_S;
 use prost::Message;
 
 use crate::names::key;

@@ -11,7 +11,8 @@ use std::time::Duration;
 
 use kvarter_control::kinds::district_heating::{reason, text};
 use kvarter_control::kinds::{self, HeatMeter, HeatPlant, Weather, district_heating, heat_meter, heat_plant};
-use kvarter_control::{AttributeKey, Correction, HOUR_S, Kind as _, Reading, Scope, Service, Twin, mean, stored_times};
+use kvarter_control::{AttributeKey, Correction, Kind as _, Reading, Scope, Service, Twin, mean, stored_times};
+use kvarter_conventions::time::as_f64::HOUR_S;
 use prost::Message;
 
 use crate::names::first_few;

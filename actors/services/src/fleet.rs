@@ -12,10 +12,9 @@ use std::time::Duration;
 use kvarter_control::kinds::fleet::text;
 use kvarter_control::kinds::fleet_vehicle::ServiceProvided;
 use kvarter_control::kinds::{self, FleetVehicle, Tour, Zone, fleet};
-use kvarter_control::{
-    Correction, Gains, HOUR_S, Kind as _, Mode, Reach, Reason, Scope, Service, message, stored_times,
-};
+use kvarter_control::{Correction, Gains, Kind as _, Mode, Reach, Reason, Scope, Service, message, stored_times};
 use kvarter_conventions::Point;
+use kvarter_conventions::time::as_f64::HOUR_S;
 use kvarter_routing::{Action, Stop, StopId};
 use prost::Message;
 

@@ -30,8 +30,9 @@ use kvarter_control::kinds::electricity_meter::{TOTAL_ACTIVE_ENERGY_EXPORT, TOTA
 use kvarter_control::kinds::grid::{reason, text};
 use kvarter_control::kinds::{self, Transformer, grid, transformer};
 use kvarter_control::{
-    AttributeKey, Correction, Gain, Gains, HOUR_S, Kind as _, Scope, Service, Time, TrialDesign, mean, stored_times,
+    AttributeKey, Correction, Gain, Gains, Kind as _, Scope, Service, Time, TrialDesign, mean, stored_times,
 };
+use kvarter_conventions::time::as_f64::HOUR_S;
 use prost::Message;
 
 use self::area::Area;

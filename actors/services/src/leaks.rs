@@ -27,6 +27,7 @@ use std::time::Duration;
 use kvarter_control::kinds::leaks::text;
 use kvarter_control::kinds::{self, WaterGauge, WaterPipe, leaks, water_gauge, water_pump, water_tank};
 use kvarter_control::{AttributeKey, Kind as _, Reading, Scope, Service, Time, Twin, Unstored, first_of};
+use kvarter_conventions::time::{DAY_H, HOUR_US};
 use prost::Message;
 
 use crate::names::first_few;
@@ -34,11 +35,9 @@ use comparison::Record;
 use fit::Leak;
 use imported::Imported;
 use network::Network;
-use series::{DAY_H, DAY_SLOTS, Hour, Series};
+use series::{DAY_SLOTS, Hour, Series};
 use survey::Survey;
 use suspicion::{ACCEPTED_H, Location, Suspicion};
-
-const HOUR_US: i64 = 3_600_000_000;
 
 /// Further gauges are not used, nor further pumps and tanks: the effort grows with their square.
 const GAUGES_MAX: usize = 100;

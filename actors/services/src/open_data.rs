@@ -14,6 +14,7 @@ use std::time::Duration;
 use kvarter_control::kinds::data_set::{self, Content, Status};
 use kvarter_control::kinds::{self, DataSet, open_data};
 use kvarter_control::{Correction, Kind as _, Mode, Reach, Scope, Service, Time, Twin, Unstored, stored_times};
+use kvarter_conventions::time::SECOND_US;
 use prost::Message;
 
 use self::tally::Tally;
@@ -22,7 +23,6 @@ use self::tally::Tally;
 const FRESH_INTERVALS: i64 = 2;
 /// Each check lists all twins of the kind. So the next one waits this long for each, but at most half an interval.
 const PAUSE_PER_TWIN_S: f64 = 0.003;
-const SECOND_US: i64 = 1_000_000;
 
 #[derive(Message)]
 pub(crate) struct OpenData {

@@ -9,8 +9,10 @@ use kvarter_control::kinds::{
     self, Garage, ParkingBay, ParkingSign, garage, parking_bay, parking_guidance, parking_sign,
 };
 use kvarter_control::{
-    Attribute, AttributeKey, Correction, HOUR_S, Kind as _, Reading, Scope, Service, Time, Twin, stored_times,
+    Attribute, AttributeKey, Correction, Kind as _, Reading, Scope, Service, Time, Twin, stored_times,
 };
+use kvarter_conventions::time::MINUTE_US;
+use kvarter_conventions::time::as_f64::HOUR_S;
 use prost::Message;
 
 /// Statuses of garages that admit no cars, regardless of their counters.
@@ -28,7 +30,6 @@ const AHEAD: [Horizon; 3] = [
     Horizon { minutes: 30, forecast: garage::AVAILABLE_IN30_MINUTES, error: parking_guidance::ERROR_IN30_MINUTES },
     Horizon { minutes: 60, forecast: garage::AVAILABLE_IN60_MINUTES, error: parking_guidance::ERROR_IN60_MINUTES },
 ];
-const MINUTE_US: i64 = 60 * 1_000_000;
 
 /// Drivers arrive within the first of [`AHEAD`].
 const ON_ARRIVAL: usize = 0;

@@ -10,7 +10,8 @@ use std::time::Duration;
 
 use kvarter_control::kinds::ElectricityPrice;
 use kvarter_control::kinds::electricity_price::{COMING_PRICES, PRICE, QUARTER_PRICES};
-use kvarter_control::{AttributeKey, Gain, HOUR_S, Scope, Series, Service, Time, Twin, mean};
+use kvarter_control::{AttributeKey, Gain, Scope, Series, Service, Time, Twin, mean};
+use kvarter_conventions::time::as_f64::HOUR_S;
 
 /// For `READS`: a service learns the usual prices from the readings that it processes.
 pub(crate) const PRICES: AttributeKey = PRICE.key;

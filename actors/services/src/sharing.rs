@@ -7,10 +7,11 @@ use kvarter_control::kinds::sharing::{reason, text};
 use kvarter_control::kinds::sharing_station::{FormFactor, NUM_VEHICLES_AVAILABLE};
 use kvarter_control::kinds::{self, Job, SharingStation, job, sharing};
 use kvarter_control::{
-    AttributeKey, Correction, Gain, Gains, HOUR_S, Kind as _, Mode, Reach, Reading, Reason, Scope, Service, Time, Twin,
+    AttributeKey, Correction, Gain, Gains, Kind as _, Mode, Reach, Reading, Reason, Scope, Service, Time, Twin,
     record_name, stored_times,
 };
 use kvarter_conventions::Point;
+use kvarter_conventions::time::as_f64::HOUR_S;
 use prost::Message;
 
 use crate::names::key;

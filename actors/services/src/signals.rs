@@ -19,8 +19,9 @@ use kvarter_control::kinds::traffic_signal::{
 };
 use kvarter_control::kinds::{self, TrafficSignal, signals};
 use kvarter_control::{
-    AttributeKey, Correction, Gain, Gains, HOUR_S, Kind as _, Mode, Reading, Reason, Scope, Service, Time, Twin,
+    AttributeKey, Correction, Gain, Gains, Kind as _, Mode, Reading, Reason, Scope, Service, Time, Twin,
 };
+use kvarter_conventions::time::as_f64::HOUR_S;
 use prost::Message;
 use serde::Deserialize;
 

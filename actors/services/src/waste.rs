@@ -18,9 +18,8 @@ use kvarter_control::kinds::fleet_vehicle::{NEXT_SHIFT, ServiceProvided};
 use kvarter_control::kinds::waste::{reason, text};
 use kvarter_control::kinds::waste_container::{FILLING_LEVEL, Status};
 use kvarter_control::kinds::{self, FleetVehicle, Tour, WasteContainer, WorkOrder, Zone, waste, work_order};
-use kvarter_control::{
-    AttributeKey, Correction, DAY_S, Gains, HOUR_S, Kind as _, Mode, Reach, Scope, Service, record_name,
-};
+use kvarter_control::{AttributeKey, Correction, Gains, Kind as _, Mode, Reach, Scope, Service, record_name};
+use kvarter_conventions::time::as_f64::{DAY_S, HOUR_S};
 use kvarter_routing::{Action, Stop, StopId};
 use prost::Message;
 

@@ -24,8 +24,9 @@ use kvarter_control::kinds::water_supply::{reason, text};
 use kvarter_control::kinds::{self, WaterGauge, WaterPump, WaterTank};
 use kvarter_control::kinds::{electricity_meter, water_gauge, water_pump, water_supply};
 use kvarter_control::{
-    AttributeKey, Correction, Gain, Gains, HOUR_S, Kind as _, Mode, Reason, Scope, Service, TrialDesign, Twin,
+    AttributeKey, Correction, Gain, Gains, Kind as _, Mode, Reason, Scope, Service, TrialDesign, Twin,
 };
+use kvarter_conventions::time::as_f64::HOUR_S;
 use prost::Message;
 
 use crate::prices::{PRICES, coming_prices};

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use kvarter_conventions::Point;
 use kvarter_conventions::alarm::OUTAGE;
+use kvarter_conventions::time::as_u32::HOUR_S;
 
 use super::timers::Timers;
 use crate::message::ConditionSubject;
@@ -14,7 +15,7 @@ use crate::message::ConditionSubject;
 /// Time to connect again after a cause has ended. Longer than the pauses of gateways and connectors.
 const RECOVERY_MIN_S: u32 = 120;
 /// Enough for a sensor that reports daily.
-pub(super) const RECOVERY_MAX_S: u32 = 36 * 3_600;
+pub(super) const RECOVERY_MAX_S: u32 = 36 * HOUR_S;
 /// For an alarm whose condition is not found. Longer than the usual delays of clearing.
 const CLEARING_S: u32 = 300;
 /// An alarm that nothing explains any more stays in its group for its time of recovery, but at most this long.

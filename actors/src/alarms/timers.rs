@@ -6,6 +6,8 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use kvarter_conventions::time::SECOND_US;
+
 use crate::SERVICE_STATE_BYTES_MAX;
 
 /// Leaves room for what is stored beside the timers.
@@ -52,7 +54,7 @@ impl Timers {
             return true;
         }
         let (key, since_us) = self.before.remove_entry(key).unwrap_or_else(|| (key.to_owned(), self.now_us));
-        let due_us = since_us.saturating_add_unsigned(delay_s.saturating_mul(1_000_000));
+        let due_us = since_us.saturating_add_unsigned(delay_s.saturating_mul(SECOND_US.unsigned_abs()));
         self.running.push(Timer { key, since_us, due_us, severity_rank });
         due_us <= self.now_us
     }

@@ -10,6 +10,7 @@ use kvarter_control::kinds::{self, alarm, receiver};
 use kvarter_control::{AttributeKey, Kind as _, Mode, Value};
 use kvarter_conventions::alarm::is_shelved;
 use kvarter_conventions::is_drill_district;
+use kvarter_conventions::time::to_seconds;
 use kvarter_model::part::RECORD_PREFIX;
 
 use super::{parts, receivers};
@@ -84,7 +85,7 @@ impl TownHealth {
         let value = |key: AttributeKey| setting::value(kind, Some(record), key.name);
         let shelved_until_s = value(alarm::SHELVED_UNTIL.key).and_then(|until| until.as_ref().number());
         let is_out_of_service = value(alarm::OUT_OF_SERVICE.key) == Some(&Value::Boolean(true));
-        if is_shelved(shelved_until_s, is_out_of_service, now.0 as f64 / 1e6) {
+        if is_shelved(shelved_until_s, is_out_of_service, to_seconds(now.0)) {
             return;
         }
         let rule = value(alarm::RULE.key).and_then(Value::text).unwrap_or_default();

@@ -3,6 +3,7 @@
 use kvarter_cluster::Timestamp;
 use kvarter_control::kinds::alarm::text;
 use kvarter_conventions::district_of_short;
+use kvarter_conventions::time::DAY_US;
 
 use crate::AttributeNumber;
 use crate::kind::Kind;
@@ -10,7 +11,7 @@ use crate::message::Condition;
 use crate::state::TwinRef;
 
 /// The alarm ends after this time, or when a person sets the attribute again.
-const SHOWN_US: i64 = 24 * 3_600 * 1_000_000;
+const SHOWN_US: i64 = DAY_US;
 
 /// The holds of one attribute in one district are one alarm, whose members are their devices.
 pub(super) fn ended_early(kind: &Kind, twin: TwinRef<'_>, now: Timestamp) -> impl Iterator<Item = Condition> {

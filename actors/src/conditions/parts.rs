@@ -6,6 +6,7 @@ use kvarter_control::kinds::alarm::text;
 use kvarter_control::kinds::part;
 use kvarter_control::{AttributeKey, Value};
 use kvarter_conventions::health::CERTIFICATE_LEFT_MIN_S;
+use kvarter_conventions::time::SECOND_US;
 use kvarter_model::part::{RECORD_PREFIX, RENEWAL_AGE_MAX_S};
 
 use crate::kind::Kind;
@@ -31,7 +32,7 @@ pub(super) fn condition(kind: &Kind, record: TwinRef<'_>, now: Timestamp) -> Opt
     }
     let value = |key: AttributeKey| setting::value(kind, Some(record), key.name);
     let age_s = |key: AttributeKey| match value(key) {
-        Some(Value::Integer(time_s)) => Some((now.0 / 1_000_000).saturating_sub(*time_s)),
+        Some(Value::Integer(time_s)) => Some((now.0 / SECOND_US).saturating_sub(*time_s)),
         _ => None,
     };
     if age_s(part::RENEWED_AT.key).is_none_or(|age_s| age_s > RENEWAL_AGE_MAX_S) {
@@ -58,7 +59,7 @@ pub(super) fn certificate(kind: &Kind, record: TwinRef<'_>, now: Timestamp) -> O
         return None;
     };
     let end = jiff::Timestamp::from_second(end_s).ok()?;
-    let text = match end_s - now.0 / 1_000_000 {
+    let text = match end_s - now.0 / SECOND_US {
         ..0 => text::certificate_expired(end),
         0..CERTIFICATE_LEFT_MIN_S => text::certificate_ends(end),
         _ => return None,

@@ -2,6 +2,7 @@
 
 use kvarter_cluster::Timestamp;
 use kvarter_control::kinds::alarm::text;
+use kvarter_conventions::time::SECOND_US;
 
 use crate::kind::Kind;
 use crate::message::Condition;
@@ -28,7 +29,7 @@ pub(super) fn undelivered(kind: &Kind, record: TwinRef<'_>, now: Timestamp) -> O
     let value = |name| setting::value(kind, Some(record), name);
     let text = |name| value(name).and_then(Value::text).unwrap_or_default();
     let Value::Integer(renewed_s) = *value("renewedAt")? else { return None };
-    let (rule, cause, lasting_s) = if (now.0 / 1_000_000).saturating_sub(renewed_s) > UNSERVED_AFTER_S {
+    let (rule, cause, lasting_s) = if (now.0 / SECOND_US).saturating_sub(renewed_s) > UNSERVED_AFTER_S {
         let cause = text::no_notifier(record.name());
         ("unserved", cause, RENEWAL_DELAY_S)
     } else if !text("error").is_empty() {

@@ -2,6 +2,7 @@
 
 use kvarter_cluster::Timestamp;
 use kvarter_control::kinds::alarm::text;
+use kvarter_conventions::time::{DAY_US, MINUTE_US};
 
 use crate::AttributeNumber;
 use crate::kind::Kind;
@@ -9,10 +10,10 @@ use crate::message::{Condition, HandBack, Release};
 use crate::state::TwinRef;
 
 /// A release is delivered several times within this time.
-const CONFIRMATION_TIMEOUT_US: i64 = 120 * 1_000_000;
+const CONFIRMATION_TIMEOUT_US: i64 = 2 * MINUTE_US;
 
 /// A gateway that cannot hand back never confirms, so the alarm ends after this time.
-const IMPOSSIBLE_ALARM_US: i64 = 24 * 3_600 * 1_000_000;
+const IMPOSSIBLE_ALARM_US: i64 = DAY_US;
 
 /// A gateway that is not connected has an alarm of its own, and gets the release when it returns.
 pub(super) fn not_handed_back(kind: &Kind, twin: TwinRef<'_>, now: Timestamp) -> Option<Condition> {

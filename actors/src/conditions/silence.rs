@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use kvarter_control::kinds::alarm::text;
 use kvarter_conventions::district_of_short;
+use kvarter_conventions::time::as_u32::HOUR_S;
 use kvarter_model::interval::{Expectation, IntervalSource, LEARNING_SILENT_US};
 
 use super::Keys;
@@ -77,8 +78,8 @@ impl Silent<'_> {
 
 /// In the largest unit that is exact.
 fn interval_text(seconds: u32) -> String {
-    match (seconds % 3_600, seconds % 60) {
-        (0, _) => format!("{} h", seconds / 3_600),
+    match (seconds % HOUR_S, seconds % 60) {
+        (0, _) => format!("{} h", seconds / HOUR_S),
         (_, 0) => format!("{} min", seconds / 60),
         _ => format!("{seconds} s"),
     }

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use kvarter_control::kinds::{self, connector, part, receiver};
 use kvarter_control::{Kind as _, ValueRef, resolve};
 use kvarter_conventions::district_of_short;
+use kvarter_conventions::time::SECOND_US;
 use kvarter_model::modbus;
 use kvarter_model::part::RECORD_PREFIX;
 
@@ -201,7 +202,7 @@ fn subject(name: &str, alive_s: i64) -> ConditionSubject {
 }
 
 fn alive_s(twin: TwinRef<'_>, kind: &Kind) -> i64 {
-    let last_s = twin.last_sign_of_life_us(kind).unwrap_or(twin.registered_us()) / 1_000_000;
+    let last_s = twin.last_sign_of_life_us(kind).unwrap_or(twin.registered_us()) / SECOND_US;
     let is_offline = OFFLINE.iter().any(|name| value(twin, kind, name) == Some(ValueRef::Boolean(true)));
     // The Modbus connector repeats the last values of a lost device as uncertain.
     if is_offline || twin.reported().any(ReportedValue::is_uncertain) { last_s - LOSS_REPORT_S } else { last_s }
@@ -221,6 +222,6 @@ fn value<'t>(twin: TwinRef<'t>, kind: &Kind, attribute: &str) -> Option<ValueRef
 fn seconds(twin: TwinRef<'_>, kind: &Kind, attribute: &str) -> i64 {
     match value(twin, kind, attribute) {
         Some(ValueRef::Integer(time_s)) => time_s,
-        _ => twin.registered_us() / 1_000_000,
+        _ => twin.registered_us() / SECOND_US,
     }
 }

@@ -6,6 +6,7 @@ use std::time::Duration;
 use kvarter_access::Rights;
 use kvarter_cluster::Timestamp;
 use kvarter_conventions::CommandId;
+use kvarter_conventions::time::as_u32::HOUR_S;
 
 use crate::decide::services::STEP_PARTS_MAX;
 use crate::decide::{Decider, Effect};
@@ -21,10 +22,10 @@ use kvarter_control::truncate;
 
 pub const COMMAND_TIMEOUT_DEFAULT: Duration = Duration::from_secs(30);
 pub const COMMAND_TIMEOUT_MIN: Duration = Duration::from_secs(1);
-pub const COMMAND_TIMEOUT_MAX: Duration = Duration::from_secs(24 * 3600);
+pub const COMMAND_TIMEOUT_MAX: Duration = Duration::from_hours(24);
 
 /// How long a command's values are held if neither the caller nor the kind specifies it.
-const HOLD_DEFAULT_S: u32 = 4 * 3600;
+const HOLD_DEFAULT_S: u32 = 4 * HOUR_S;
 
 /// Acknowledgements in one request. Bounds the entry.
 const ACKNOWLEDGEMENTS_MAX: usize = 1_000;

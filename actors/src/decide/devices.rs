@@ -2,6 +2,7 @@
 
 use kvarter_access::{ORDER_KIND, Rights};
 use kvarter_control::Time;
+use kvarter_conventions::time::{DAY_US, to_micros};
 use kvarter_conventions::{DeviceName, KNOWN_AS_LABEL, district_of_short};
 use kvarter_model::interval::check_interval;
 
@@ -16,8 +17,6 @@ use crate::{DeviceNumber, TwinRef, setting};
 
 /// Devices in one request.
 const DEVICES_MAX: usize = 1_000;
-
-pub(super) const DAY_US: i64 = 24 * 3_600 * 1_000_000;
 
 const REGISTERED: u32 = 1;
 const UNCHANGED: u32 = 2;
@@ -219,7 +218,7 @@ impl Decider<'_> {
 
     /// When the name of a twin that is retired now is deleted.
     pub(super) fn name_kept_until_us(&self) -> i64 {
-        self.now.0.saturating_add(i64::try_from(self.limits.facts_age_max.as_micros()).unwrap_or(i64::MAX))
+        self.now.0.saturating_add(to_micros(self.limits.facts_age_max))
     }
 
     /// When a record that is closed now is retired.

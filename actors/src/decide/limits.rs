@@ -15,14 +15,14 @@ use crate::state::desired_values::{Bound, Place, DesiredValue, DesiredValues};
 use crate::version::LIMITS_VERSION;
 use crate::{AttributeNumber, DeviceNumber, Priority, TwinRef};
 use kvarter_control::{Value, ValueRef};
+use kvarter_conventions::time::{DAY_US, MINUTE_US, SECOND_US};
 
 const HOLDER: &str = "limit";
 const INTERLOCK: &str = "interlock";
-const MINUTE_US: f64 = 60e6;
 
 /// A device whose last reading is older than this is played back from a recording or a simulator: that reading is its
 /// time.
-const PRESENT_US: i64 = 24 * 3_600 * 1_000_000;
+const PRESENT_US: i64 = DAY_US;
 
 impl Decider<'_> {
     /// The limits that begin when `set` and `ended` change a device's desired values, and the places of those that end.
@@ -162,7 +162,7 @@ pub(crate) fn limited(attribute: &Attribute, before: &Value, wanted: &Value) -> 
     if before == wanted || !attribute.is_limited() {
         return None;
     }
-    let interval_us = i64::from(attribute.change_interval_s) * 1_000_000;
+    let interval_us = i64::from(attribute.change_interval_s) * SECOND_US;
     let numbers = before.as_ref().number().zip(wanted.as_ref().number());
     let Some((from, to)) = numbers.filter(|_| attribute.change_max > 0.0) else {
         return (interval_us > 0).then(|| (wanted.clone(), interval_us));
@@ -171,6 +171,6 @@ pub(crate) fn limited(attribute: &Attribute, before: &Value, wanted: &Value) -> 
     let reached =
         attribute.check(ValueRef::Number(from + change)).map_or_else(|_| wanted.clone(), |it| it.value.to_value());
     #[expect(clippy::cast_possible_truncation, reason = "at most a minute")]
-    let pause_us = (MINUTE_US * change.abs() / attribute.change_max) as i64;
+    let pause_us = (MINUTE_US as f64 * change.abs() / attribute.change_max) as i64;
     Some((if change == to - from { wanted.clone() } else { reached }, pause_us.max(interval_us)))
 }

@@ -5,6 +5,7 @@
 use std::sync::Arc;
 
 use kvarter_access::ORDER_KIND;
+use kvarter_conventions::time::{MINUTE_US, SECOND_US};
 
 use crate::authorization::forbidden;
 use crate::decide::Decider;
@@ -19,7 +20,7 @@ use kvarter_control::Value;
 const UNDO_DEPTH_MAX: usize = 4;
 
 /// How long a device without a controller and without a safe state is asked to return to its earlier value.
-const RETURN_US: i64 = 60 * 1_000_000;
+const RETURN_US: i64 = MINUTE_US;
 
 impl Decider<'_> {
     /// `FORBIDDEN` unless the cluster itself asks: an order's record says with whose rights it acts.
@@ -87,7 +88,7 @@ impl Decider<'_> {
             return self.successor(number, kind, desired);
         };
         let has_safe_state = desired.safe_value(kind).is_some();
-        let for_us = if has_safe_state { i64::from(kind.safe_after_s) * 1_000_000 } else { RETURN_US };
+        let for_us = if has_safe_state { i64::from(kind.safe_after_s) * SECOND_US } else { RETURN_US };
         Some(DesiredValue {
             until_us: Some(self.now.0.saturating_add(for_us)),
             tolerance: desired.tolerance,

@@ -4,6 +4,7 @@
 //! Only the leader applies the rules. Replicas follow the marks, so that their state does not depend on their catalog.
 
 use kvarter_control::{Plausibility, Previous, SensorPace, Time, ValueRef};
+use kvarter_conventions::time::SECOND_US;
 
 use crate::AttributeNumber;
 use crate::reading::ReadingMark;
@@ -133,7 +134,7 @@ impl Checked {
         Previous {
             value: self.number,
             observed: Time(self.observed_us),
-            unchanged_since: Time(self.observed_us - i64::from(self.unchanged_s) * 1_000_000),
+            unchanged_since: Time(self.observed_us - i64::from(self.unchanged_s) * SECOND_US),
             is_uncertain: self.is_uncertain,
             pace: self.pace,
         }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use kvarter_control::{REASON, StoredReason, reason_as_advice};
+use kvarter_conventions::time::SECOND_US;
 
 use crate::decide::releases::held_by;
 use crate::decide::services::{Metrics, StepValue, metric};
@@ -15,7 +16,7 @@ use crate::version::PROGRAMS_VERSION;
 use crate::{AttributeNumber, DeviceNumber, Priority, ShardState};
 
 /// After an outage, programs get this long to reach the new leader.
-const RECONNECTION_US: i64 = 30 * 1_000_000;
+const RECONNECTION_US: i64 = 30 * SECOND_US;
 
 /// So a hold may end a tenth of its time earlier than the last step has asked.
 const RENEWALS_PER_HOLD_MAX: i64 = 10;

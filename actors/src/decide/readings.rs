@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use kvarter_access::{Permission, Rights};
+use kvarter_conventions::time::SECOND_US;
 
 use crate::decide::plausibility::{Candidate, Checked};
 use crate::decide::services::StepValue;
@@ -21,7 +22,7 @@ use crate::{AttributeNumber, ConnectionNumber, DeviceNumber, StreamId};
 use kvarter_control::{GAIN_METRICS, POSSIBLE_GAIN_METRICS, Plausibility, READING_LEAD_MAX_US, Value, ValueRef};
 
 /// 2000-01-01 UTC; no correct clock of a device or a node was ever earlier.
-pub(super) const CLOCK_MIN_US: i64 = 946_684_800 * 1_000_000;
+pub(super) const CLOCK_MIN_US: i64 = 946_684_800 * SECOND_US;
 
 impl From<ValueError> for Rejection {
     fn from(error: ValueError) -> Self {

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use kvarter_cluster::LogIndex;
 use kvarter_conventions::district_of_short;
+use kvarter_conventions::time::SECOND_US;
 
 use crate::decide::desired::accept_desired;
 use crate::decide::programs::failed_programs;
@@ -248,5 +249,5 @@ fn abandonable<'a>(twin: TwinRef<'a>, catalog: &'a crate::Catalog) -> impl Itera
 /// Whether `holder` is a service that has not steered for `allowed_s`, counted from `since_us` at the earliest.
 fn is_inactive(state: &crate::ShardState, holder: &str, allowed_s: u32, now_us: i64, since_us: i64) -> bool {
     let steered_us = state.service(holder).map(|service| service.steered_us.max(since_us));
-    steered_us.is_some_and(|steered_us| now_us.saturating_sub(steered_us) >= i64::from(allowed_s) * 1_000_000)
+    steered_us.is_some_and(|steered_us| now_us.saturating_sub(steered_us) >= i64::from(allowed_s) * SECOND_US)
 }

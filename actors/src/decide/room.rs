@@ -5,9 +5,9 @@
 use std::collections::BTreeMap;
 
 use kvarter_conventions::district_of_short;
+use kvarter_conventions::time::DAY_US;
 
 use crate::decide::Decider;
-use crate::decide::devices::DAY_US;
 use crate::discarded::discarded;
 use crate::kind::Class;
 use crate::{TwinRef, message};

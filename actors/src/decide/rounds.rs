@@ -6,6 +6,8 @@
 use kvarter_control::kinds::{Ideas, ballot_box, idea, idea_round};
 use kvarter_control::{AttributeKey, Kind as _, ValueRef};
 use kvarter_conventions::citizens::CANCELLED_ROUND_KEPT_S;
+use kvarter_conventions::time::SECOND_US;
+use kvarter_conventions::time::as_f64::HOUR_S;
 
 use crate::authorization::forbidden;
 use crate::decide::Decider;
@@ -43,7 +45,7 @@ const STAGES: [&str; 4] = ["planned", "open", "closed", "counted"];
 const SERVICE: &str = "city/ideas";
 
 /// How far the time that a portal gives a cancellation may be from the shard's.
-const CANCELLATION_TOLERANCE_S: f64 = 3_600.0;
+const CANCELLATION_TOLERANCE_S: f64 = HOUR_S;
 
 impl Decider<'_> {
     /// Returns the values that end with the change.
@@ -124,7 +126,7 @@ impl Decider<'_> {
 
     /// What was due by this time may be counted or destroyed.
     fn due_until_s(&self) -> i64 {
-        self.confirmed.0 / 1_000_000
+        self.confirmed.0 / SECOND_US
     }
 
     /// Portals of earlier releases end a round by their own clocks. They seal it before they touch its boxes or its key.

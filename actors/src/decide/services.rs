@@ -3,6 +3,7 @@
 use std::cell::LazyCell;
 use std::collections::BTreeSet;
 
+use kvarter_conventions::time::{MINUTE_US, to_micros};
 use kvarter_conventions::{DeviceName, district_of_short, last_part};
 
 use crate::catalog::is_built_in_service;
@@ -24,7 +25,7 @@ use kvarter_control::{STATE_BYTES_MAX, Value, listed};
 pub const STEP_PARTS_MAX: usize = 20_000;
 
 /// A service in automatic mode takes a step within this time; otherwise it counts as gone.
-pub(crate) const SERVICE_GONE_US: i64 = 60 * 1_000_000;
+pub(crate) const SERVICE_GONE_US: i64 = MINUTE_US;
 
 /// A reported or derived value.
 pub(super) type StepValue = (DeviceNumber, AttributeNumber, Value);
@@ -214,7 +215,7 @@ impl Decider<'_> {
 
     /// Names of twins that were retired so recently that services may not know it yet.
     fn retired_lately(&self) -> BTreeSet<&str> {
-        let kept_us = i64::try_from(self.limits.facts_age_max.as_micros()).unwrap_or(i64::MAX);
+        let kept_us = to_micros(self.limits.facts_age_max);
         let since_us = self.now.0.saturating_add(kept_us).saturating_sub(SERVICE_GONE_US);
         let pages = self.scratch.twins.iter().filter(|(_, page)| page.due_us().is_some());
         let twins = pages.flat_map(|(_, page)| page.iter().map(|(_, twin)| twin));

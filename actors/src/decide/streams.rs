@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use kvarter_access::{Permission, Rights};
+use kvarter_conventions::time::{MINUTE_US, to_micros};
 
 use crate::decide::readings::CLOCK_MIN_US;
 use crate::decide::{Decider, Effect};
@@ -19,7 +20,7 @@ const ATTACH_MAX: usize = 10_000;
 const CLIENT_BYTES_MAX: usize = 256;
 
 /// A stream whose connection ended less than this ago will probably be resumed, and makes room for no other.
-pub(super) const CLOSED_MIN_US: i64 = 10 * 60 * 1_000_000;
+pub(super) const CLOSED_MIN_US: i64 = 10 * MINUTE_US;
 
 /// Connected streams are opened again regularly, so that they do not expire where they only receive commands. That
 /// makes a fact if they were unused for this fraction of the age at which streams expire.
@@ -27,7 +28,7 @@ pub(super) const REFRESH_PART: i64 = 4;
 
 /// Maximum time by which the clock of the node that issued a stream may be ahead of the shard's. No correct clock gives
 /// a later time.
-const ISSUED_AHEAD_MAX_US: i64 = 10 * 60 * 1_000_000;
+const ISSUED_AHEAD_MAX_US: i64 = 10 * MINUTE_US;
 
 impl Decider<'_> {
     pub(super) fn open_stream(&mut self, request: &message::OpenStream, rights: &Rights) -> Result<Reply, Failure> {
@@ -114,7 +115,7 @@ impl Decider<'_> {
     }
 
     fn stream_age_max_us(&self) -> i64 {
-        i64::try_from(self.limits.stream_age_max.as_micros()).unwrap_or(i64::MAX)
+        to_micros(self.limits.stream_age_max)
     }
 
     /// Deletes a stream.

@@ -1,6 +1,7 @@
 //! The results of requests. The properties of whole batches are in [`batches`].
 
 use kvarter_cluster::{ShardId, StateMachine};
+use kvarter_conventions::time::to_micros;
 
 use super::*;
 use crate::device::PendingDeliveries;
@@ -51,11 +52,6 @@ mod subjects;
 mod time;
 mod trials;
 mod vendors;
-
-const SECOND_US: i64 = 1_000_000;
-const HOUR_US: i64 = 3_600 * SECOND_US;
-const DAY_US: i64 = 24 * HOUR_US;
-const DAY: Duration = Duration::from_hours(24);
 
 /// One shard without a cluster: decisions are applied at once.
 #[derive(Default)]
@@ -138,7 +134,7 @@ impl Shard {
     }
 
     fn sweep_after(&mut self, time: Duration) {
-        self.now.0 += i64::try_from(time.as_micros()).unwrap();
+        self.now.0 += to_micros(time);
         self.commit(|decider| decider.sweep(100));
     }
 

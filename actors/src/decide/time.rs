@@ -1,6 +1,7 @@
 //! Turns the shard's time back, and notes what that needs to know about people's holds. `apply/time.rs` has the effects.
 
 use kvarter_cluster::Timestamp;
+use kvarter_conventions::time::MINUTE_US;
 
 use crate::decide::Decider;
 use crate::message::{self, ExpiredHold, fact};
@@ -9,7 +10,7 @@ use crate::state::desired_values::{Place, DesiredValue};
 use crate::version::TURN_BACK_VERSION;
 use crate::{Class, DeviceNumber};
 
-const SWEEP_DELAY_MAX_US: i64 = 5 * 60 * 1_000_000;
+const SWEEP_DELAY_MAX_US: i64 = 5 * MINUTE_US;
 
 impl Decider<'_> {
     /// Continues from an earlier time. No other fact may follow in this batch.

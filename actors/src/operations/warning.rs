@@ -2,6 +2,7 @@
 
 use kvarter_control::playbook::is_cap_token;
 use kvarter_control::{Value, ValueRef};
+use kvarter_conventions::time::as_f64::DAY_S;
 
 use super::{RecordWrite, require};
 
@@ -53,7 +54,7 @@ pub(super) fn check(write: &RecordWrite<'_>, now_s: f64) -> Result<(), String> {
     )?;
     let valid_s = seconds("expiresAt") - seconds("sentAt");
     require(
-        valid_s > 0.0 && valid_s <= VALID_DAYS * kvarter_control::DAY_S,
+        valid_s > 0.0 && valid_s <= VALID_DAYS * DAY_S,
         &format!("a warning must expire after it is sent, and within {VALID_DAYS} days"),
     )
 }

@@ -2,6 +2,7 @@
 
 use std::cmp::Ordering;
 
+use kvarter_conventions::time::SECOND_US;
 use kvarter_conventions::{Point, district_of_short};
 
 use super::search::Search;
@@ -68,7 +69,7 @@ impl<'f> Filter<'f> {
 
 fn has_sensor_id_within(twin: TwinRef<'_>, seconds: u32) -> bool {
     let stated_us = twin.sensor().map_or(0, |sensor| sensor.exchanged_us).max(twin.registered_us());
-    twin.state.time().0 - stated_us <= i64::from(seconds) * 1_000_000 && twin.stated_sensor_id().is_some()
+    twin.state.time().0 - stated_us <= i64::from(seconds) * SECOND_US && twin.stated_sensor_id().is_some()
 }
 
 fn is_so(desired: &DesiredValue, held: &message::HoldFilter) -> bool {

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use kvarter_cluster::LogIndex;
 use kvarter_control::{Time, Value};
 use kvarter_conventions::district_of_short;
+use kvarter_conventions::time::MINUTE_US;
 use kvarter_schedule::Schedule;
 use prost::Message as _;
 
@@ -27,7 +28,7 @@ const STEP_BYTES_MAX: usize = 256 * 1024;
 const RENEWALS_MAX: usize = 500;
 
 /// A value that ends sooner is renewed as urgently as a switching.
-const RENEWAL_SLACK_US: i64 = 2 * 60 * 1_000_000;
+const RENEWAL_SLACK_US: i64 = 2 * MINUTE_US;
 
 #[derive(Default)]
 pub(super) struct Planner {

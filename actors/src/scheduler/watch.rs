@@ -6,6 +6,7 @@ use std::time::Duration;
 use kvarter_control::kinds::alarm::text;
 use kvarter_control::kinds::schedule;
 use kvarter_control::{Reported, Time, ValueRef, resolve};
+use kvarter_conventions::time::SECOND_US;
 use kvarter_schedule::condition::{Condition, Latch, Sensor};
 use serde_json::{Value as Json, json};
 
@@ -19,8 +20,6 @@ const RECONNECT_MAX: Duration = Duration::from_secs(30);
 
 /// A sensor whose shard does not answer for this long is not trusted. Values that depend on it are held at least as long.
 const UNDECIDED_MAX: Duration = Duration::from_mins(4);
-
-const SECOND_US: i64 = 1_000_000;
 
 pub(super) struct Watch {
     /// As in the document.

@@ -127,8 +127,9 @@ impl EventTime {
 
 #[cfg(test)]
 mod tests {
-    use kvarter_control::test_harness::{MINUTE, START};
-    use kvarter_control::{DAY_S, HOUR_S};
+    use kvarter_control::test_harness::START;
+    use kvarter_conventions::time::MINUTE;
+    use kvarter_conventions::time::as_f64::{DAY_S, HOUR_S};
 
     use super::*;
 

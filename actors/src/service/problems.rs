@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use kvarter_cluster::Timestamp;
 use kvarter_control::kinds::alarm::text;
 use kvarter_control::{Correction, Mode, Time};
+use kvarter_conventions::time::{DAY_US, SECOND_US};
 use prost::{DecodeError, Message};
 
 use crate::catalog::is_built_in_service;
@@ -26,7 +27,7 @@ const OLD_FAILURE_MARK: &str = "its steps fail: ";
 const SILENCE_DELAY_S: u32 = 15;
 
 /// A loss is over at once, but is reported for a day, so that somebody sees it.
-const LOSS_SHOWN_US: i64 = 24 * 3_600 * 1_000_000;
+const LOSS_SHOWN_US: i64 = DAY_US;
 
 /// Part of a service's stored state, so that a new leader neither ends nor repeats an alarm.
 #[derive(Clone, PartialEq, Message)]
@@ -159,7 +160,7 @@ fn silence(kind: &Kind, twin: TwinRef<'_>, now: Timestamp) -> Option<message::Co
         Mode::Advise => "medium",
         Mode::Automatic => "high",
     };
-    let text = text::program_stopped(jiff::Timestamp::from_second(record.stepped_us / 1_000_000).ok()?);
+    let text = text::program_stopped(jiff::Timestamp::from_second(record.stepped_us / SECOND_US).ok()?);
     Some(message::Condition {
         lasting_s: SILENCE_DELAY_S,
         ..message::Condition::new(FAILED, severity, twin.name(), &text)

@@ -5,6 +5,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use kvarter_cluster::{LogIndex, NodeId, ProposeError, Pulse};
+use kvarter_conventions::time::SECOND_US;
 use ractor::{Actor, ActorProcessingErr, ActorRef, SupervisionEvent};
 use tokio::sync::oneshot;
 use tokio::task::AbortHandle;
@@ -168,7 +169,7 @@ impl Leading {
                 turns_back_to = calendar.settled().filter(|time| is_far_ahead(now, *time));
             }
             if let (Event::Begin, Some(to)) = (&event, turns_back_to) {
-                let by_s = (now.0 - to.0) / 1_000_000;
+                let by_s = (now.0 - to.0) / SECOND_US;
                 tracing::warn!(shard = %self.ctx.handle.id(), by_s, "the shard's time was ahead, and is turned back");
             }
             let ctx = DecisionContext {

@@ -15,6 +15,7 @@ use std::time::Duration;
 
 use kvarter_cluster::Timestamp;
 use kvarter_conventions::Backoff;
+use kvarter_conventions::time::{MINUTE_US, SECOND_US};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use self::times::DeviceTimes;
@@ -22,7 +23,7 @@ use crate::DeviceNumber;
 use crate::supervision::ActorState;
 
 /// An actor without work is kept for this long, since work for a device often comes in pairs.
-const IDLE_MAX_US: i64 = 5_000_000;
+const IDLE_MAX_US: i64 = 5 * SECOND_US;
 
 /// Waiting devices that get an actor in one tick. More would keep the node's threads from its connections for too long.
 const TICK_ACTIVATIONS_MAX: usize = 2_500;
@@ -32,7 +33,7 @@ const RESTART_BACKOFF: Backoff = Backoff { first: Duration::from_secs(1), max: D
 /// This many failures within [`FAILURE_WINDOW_US`] put a device into quarantine.
 const FAILURES_MAX: u32 = 5;
 
-const FAILURE_WINDOW_US: i64 = 600 * 1_000_000;
+const FAILURE_WINDOW_US: i64 = 10 * MINUTE_US;
 
 enum Slot<A> {
     /// The actor may still be starting; its messages wait in its mailbox.

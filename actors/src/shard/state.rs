@@ -17,6 +17,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use kvarter_cluster::{LogIndex, NodeId, Timestamp};
+use kvarter_conventions::time::SECOND_US;
 use prost::Message;
 use tokio::time::Instant;
 
@@ -37,7 +38,7 @@ const BEGIN_RETRY: Duration = Duration::from_millis(200);
 const SWEEP_FACTS_MAX: usize = 1_000;
 
 /// Interval of the search for devices whose service is gone, and for personal values without an end.
-const ABANDONED_INTERVAL_US: i64 = 10 * 1_000_000;
+const ABANDONED_INTERVAL_US: i64 = 10 * SECOND_US;
 
 /// Panics in one batch before it is closed, since each panic causes all previous work to be decided again.
 const DEFECTS_MAX: usize = 8;

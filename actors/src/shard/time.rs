@@ -3,10 +3,11 @@
 use std::time::Duration;
 
 use kvarter_cluster::Timestamp;
+use kvarter_conventions::time::SECOND_US;
 use tokio::time::Instant;
 
 /// A shard that is less far ahead lets the cluster's time catch up.
-const AHEAD_MAX_US: i64 = 10 * 1_000_000;
+const AHEAD_MAX_US: i64 = 10 * SECOND_US;
 
 /// Whether a shard's time has to be turned back.
 pub(super) fn is_far_ahead(shard_time: Timestamp, cluster_time: Timestamp) -> bool {
@@ -38,10 +39,11 @@ impl ShardTime {
 
 #[cfg(test)]
 mod tests {
+    use kvarter_conventions::time::HOUR_US;
+
     use super::*;
 
     const START: Timestamp = Timestamp(1_767_225_600_000_000);
-    const HOUR_US: i64 = 3_600_000_000;
 
     fn later(time: Timestamp, us: i64) -> Timestamp {
         Timestamp(time.0 + us)

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use kvarter_cluster::{DamagedBytes, LogIndex, PageContent};
+use kvarter_conventions::time::HOUR_US;
 
 use crate::state::page;
 use crate::{DeviceNumber, message};
@@ -10,7 +11,7 @@ use crate::{DeviceNumber, message};
 pub(crate) const PER_PAGE: u32 = 4;
 
 /// A receipt is kept for this long after the end of its command, microseconds of shard time.
-pub(crate) const RECEIPT_AGE_US: i64 = 3600 * 1_000_000;
+pub(crate) const RECEIPT_AGE_US: i64 = HOUR_US;
 
 /// Receipts per device.
 pub(crate) const RECEIPTS_MAX: usize = 16;

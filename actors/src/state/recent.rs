@@ -8,6 +8,7 @@
 use std::collections::BTreeMap;
 
 use kvarter_cluster::{DamagedBytes, PageContent};
+use kvarter_conventions::time::SECOND_US;
 
 use crate::reading::ReadingMark;
 use crate::state::header::KindIndex;
@@ -37,7 +38,7 @@ pub(crate) const WITHDRAWN_S: u32 = u32::MAX;
 /// [`ReportedValue::unchanged_s`] after the value of `last_us` was observed again. It counts the full seconds that the clock
 /// has passed, so that fractions do not get lost.
 pub(crate) fn still_unchanged_s(unchanged_s: u32, last_us: i64, observed_us: i64) -> u32 {
-    let total_s = i64::from(unchanged_s) + observed_us / 1_000_000 - last_us / 1_000_000;
+    let total_s = i64::from(unchanged_s) + observed_us / SECOND_US - last_us / SECOND_US;
     u32::try_from(total_s.max(0)).unwrap_or(u32::MAX)
 }
 

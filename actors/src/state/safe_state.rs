@@ -1,5 +1,7 @@
 //! What a kind says about the time after a hold: a safe state, or else the device's local control.
 
+use kvarter_conventions::time::SECOND_US;
+
 use crate::Priority;
 use crate::decide::SERVICE_GONE_US;
 use crate::kind::{Class, Kind};
@@ -9,7 +11,7 @@ use crate::state::desired_values::{SAFE_STATE, DesiredValue};
 const ABANDONED_AFTER_S: u32 = 600;
 
 #[expect(clippy::cast_possible_truncation, reason = "a minute")]
-const SERVICE_GONE_S: u32 = (SERVICE_GONE_US / 1_000_000) as u32;
+const SERVICE_GONE_S: u32 = (SERVICE_GONE_US / SECOND_US) as u32;
 
 impl DesiredValue {
     /// The safe state in place of this value. `None`: the device returns to its local control.
@@ -37,7 +39,7 @@ impl DesiredValue {
         if self.priority == Priority::Default {
             return Some(safe);
         }
-        let until_us = Some(end_us.saturating_add(i64::from(kind.safe_after_s) * 1_000_000));
+        let until_us = Some(end_us.saturating_add(i64::from(kind.safe_after_s) * SECOND_US));
         Some(DesiredValue { value: self.value.clone(), holder: "".into(), until_us, ..safe })
     }
 

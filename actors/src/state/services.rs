@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use kvarter_cluster::{DamagedBytes, PageContent};
+use kvarter_conventions::time::SECOND_US;
 
 use crate::message;
 use crate::state::page;
@@ -12,7 +13,7 @@ use crate::state::page;
 pub const SERVICE_STATE_BYTES_MAX: usize = 64 * 1024;
 
 /// A program that takes no step for this long has failed. One that steps once a minute may be late by half of that.
-const PROGRAM_SILENCE_MAX_US: i64 = 90 * 1_000_000;
+const PROGRAM_SILENCE_MAX_US: i64 = 90 * SECOND_US;
 
 /// The mode of active services before services had twins.
 pub(crate) const OLD_MODE_ACTIVE: u32 = 1;

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use kvarter_actors::ValueRef;
 use kvarter_cluster::{Clock as _, Jump, MetaError, ShardId, Timestamp, VERSION_MAX};
+use kvarter_conventions::time::HOUR_US;
 use kvarter_testing::eventually;
 use tokio::time::{Instant, sleep};
 
@@ -11,7 +12,6 @@ use super::test_harness::{TestCity, call_until_known};
 use super::samples;
 
 const SHARD: ShardId = ShardId(1);
-const HOUR_US: i64 = 3_600_000_000;
 const YEAR_US: i64 = 365 * 24 * HOUR_US;
 /// Longer than a node takes to follow its clocks, and to sweep.
 const SETTLED: Duration = Duration::from_secs(12);

@@ -25,6 +25,7 @@ use kvarter_actors::{
     AttributeNumber, City, CommandState, Criticality, DeviceNumber, Priority, StreamId, Value, ValueRef,
 };
 use kvarter_cluster::{LogIndex, NodeId, ShardId};
+use kvarter_conventions::time::MINUTE_US;
 use kvarter_testing::eventually;
 
 use test_harness::{TestCity, call, call_as, call_until_known, call_within};
@@ -43,7 +44,6 @@ const ENERGY_SAVED: u16 = 10;
 
 /// 2014-12-21 00:00 UTC: in Aarhus it is dark until 07:20.
 const MIDNIGHT_US: i64 = 1_419_120_000_000_000;
-const MINUTE_US: i64 = 60_000_000;
 
 async fn twin(city: &City, shard: ShardId, name: &str) -> message::Twin {
     match call(city, shard, samples::read_twin(name)).await.unwrap() {

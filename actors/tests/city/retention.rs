@@ -4,10 +4,10 @@
 use kvarter_actors::message::{self, shard_reply::Reply, shard_request::Request};
 use kvarter_actors::{Catalog, Decider, Limits, ShardState, ValueRef};
 use kvarter_cluster::{LogIndex, ShardId, StateMachine, Timestamp};
+use kvarter_conventions::time::WEEK_US;
 
 use crate::samples::{NOW_US, Row, attach, device, dimming, opening, patch, register, retire, submit};
 
-const WEEK_US: i64 = 7 * 24 * 3_600 * 1_000_000;
 const YEAR_WEEKS: u32 = 52;
 const LAMPS: u32 = 500;
 /// A lamp lasts for ten years.

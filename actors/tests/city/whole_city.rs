@@ -2,6 +2,7 @@
 
 use kvarter_control::kinds::{self, Luminaire, luminaire};
 use kvarter_control::{Definition, Kind as _, Mode, Reach, Scope, Service, Unstored};
+use kvarter_conventions::time::MINUTE_US;
 
 use super::*;
 

@@ -172,7 +172,7 @@ fn chance_of_too_few(pairs: u16, share: f64) -> f64 {
 
 #[cfg(test)]
 mod tests {
-    use kvarter_control::HOUR_S;
+    use kvarter_conventions::time::as_f64::HOUR_S;
 
     use super::*;
     use crate::test_harness::plan;

@@ -3,7 +3,8 @@
 use jiff::civil::{Date, Weekday};
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, ToSpan as _};
-use kvarter_control::{HOUR_S, Time};
+use kvarter_control::Time;
+use kvarter_conventions::time::as_f64::HOUR_S;
 use kvarter_conventions::{Country, Horizon, Point, SolarDay};
 
 use crate::{Block, Marks, TrialPlan};

@@ -1,8 +1,9 @@
 //! Recorded readings of a trial's meters, and a ledger that is filled from them.
 
 use jiff::tz::TimeZone;
-use kvarter_control::{HOUR_S, Time};
+use kvarter_control::Time;
 use kvarter_conventions::Point;
+use kvarter_conventions::time::as_f64::HOUR_S;
 
 use crate::ledger::Observation;
 use crate::prices::Rates;

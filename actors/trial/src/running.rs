@@ -5,9 +5,11 @@ use kvarter_control::kinds::alarm::text;
 use kvarter_control::kinds::trial::{BEGIN, BLOCKS, RESULT};
 use kvarter_control::kinds::{buildings, electricity_price, weather};
 use kvarter_control::{
-    AttributeKey, BASELINE, Context, Decisions, GAIN_METRICS, HOUR_S, Quality, Time, TwinId, Twins, Value, first_of,
+    AttributeKey, BASELINE, Context, Decisions, GAIN_METRICS, Quality, Time, TwinId, Twins, Value, first_of,
 };
 use kvarter_conventions::last_part;
+use kvarter_conventions::time::SECOND_US;
+use kvarter_conventions::time::as_f64::HOUR_S;
 
 use crate::account::Amounts;
 use crate::analysis::analyse;
@@ -134,7 +136,7 @@ impl RunningTrial {
 
     /// The derived attributes of its record. There is a result only after the last block.
     pub fn report(&self) -> Vec<(&'static str, Value)> {
-        let mut values = vec![BEGIN.with(self.ledger.begin().0 / 1_000_000)];
+        let mut values = vec![BEGIN.with(self.ledger.begin().0 / SECOND_US)];
         if self.ledger.has_begun() {
             values.push(BLOCKS.with(&encode_blocks(self.ledger.closed())));
         }

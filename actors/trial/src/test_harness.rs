@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use jiff::tz::TimeZone;
-use kvarter_control::{HOUR_S, Time, mean, median};
+use kvarter_control::{Time, mean, median};
+use kvarter_conventions::time::as_f64::HOUR_S;
 
 use crate::analysis::{analyse, pairs, t_test};
 use crate::plan::split_mix;

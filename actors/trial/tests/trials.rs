@@ -1,7 +1,8 @@
 //! The statistics of trials on generated series, and the stored forms that later versions must still read.
 
 use jiff::tz::TimeZone;
-use kvarter_control::{HOUR_S, Time, Value};
+use kvarter_control::{Time, Value};
+use kvarter_conventions::time::as_f64::HOUR_S;
 use kvarter_trial::test_harness::{Draws, Recording, Variant, plan};
 use kvarter_trial::{
     AnnounceError, Arm, Carrier, CounterHistory, Mark, MeterHistory, Quantity, Sample, Trial, TrialState, Verdict,

@@ -9,6 +9,7 @@ use futures::{StreamExt as _, stream};
 use kvarter_api::v1::{GetTwinHistoryRequest, HistoryPoint};
 use kvarter_api::{ApiError, Client};
 use kvarter_bench::{Ledger, LoadPlan, Serial};
+use kvarter_conventions::time::SECOND_US;
 use kvarter_simulator::wall_clock;
 use prost_types::Timestamp;
 use tokio::time::{Instant, sleep};
@@ -108,8 +109,8 @@ async fn compare(holders: &Holders<'_>, ledger: &Ledger, turn: usize) -> (u64, V
 async fn ask(node: &Client, ledger: &Ledger, turn: usize) -> Result<Vec<HistoryValue>, ApiError> {
     let devices = ledger.devices().len() as u64;
     let time = |observed_us: i64| Timestamp {
-        seconds: observed_us.div_euclid(1_000_000),
-        nanos: i32::try_from(observed_us.rem_euclid(1_000_000) * 1_000).expect("less than a second"),
+        seconds: observed_us.div_euclid(SECOND_US),
+        nanos: i32::try_from(observed_us.rem_euclid(SECOND_US) * 1_000).expect("less than a second"),
     };
     let rounds = ledger.sent().div_ceil(devices);
     let (mut values, now_us) = (Vec::new(), wall_clock().as_microsecond());

@@ -4,6 +4,7 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use anyhow::{anyhow, bail, ensure};
+use kvarter_conventions::time::HOUR;
 use kvarter_kit::parse_duration;
 use kvarter_kit::similar::closest;
 use kvarter_simulator::Draw;
@@ -83,7 +84,7 @@ impl FromStr for Time {
         ensure!(
             time <= DURATION_MAX,
             "`{text}` is too long: a drill lasts at most {} h",
-            DURATION_MAX.as_secs() / 3_600
+            DURATION_MAX.as_secs() / HOUR.as_secs()
         );
         Ok(Self(time))
     }

@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use kvarter_actors::City;
 use kvarter_cluster::{Execution, LogIndex, MemoryStorage, Ports, ShardId, Storage, TlsIdentity, VERSION_MAX};
+use kvarter_conventions::time::to_seconds;
 use kvarter_server::Config;
 use kvarter_server::test_harness::TestNode;
 use parking_lot::{MappedMutexGuard, Mutex, MutexGuard};
@@ -220,7 +221,7 @@ impl Context {
     }
 
     pub(super) fn note(&self, what: &str) {
-        let elapsed_s = self.time.elapsed_us() as f64 / 1e6;
+        let elapsed_s = to_seconds(self.time.elapsed_us());
         self.trace.lock().push(format!("{elapsed_s:>10.3} {what}"));
     }
 

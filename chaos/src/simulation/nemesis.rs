@@ -5,6 +5,7 @@ use std::fmt;
 use std::time::Duration;
 
 use kvarter_cluster::ShardId;
+use kvarter_conventions::time::{DAY_US, HOUR_US};
 use rand::RngExt as _;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom as _;
@@ -20,8 +21,6 @@ const BURST_US: u64 = 150_000;
 
 /// The largest error that the clock of a running node gets.
 pub(super) const SKEW_MAX_US: i64 = 3_000_000;
-const HOUR_US: i64 = 3_600 * 1_000_000;
-const DAY_US: i64 = 24 * HOUR_US;
 /// Errors of clocks at boot: local time for UTC, dates beyond the retention of history, and an empty battery.
 const BOOT_ERRORS_US: [i64; 6] =
     [2 * HOUR_US, -2 * HOUR_US, 100 * DAY_US, 100 * DAY_US + 2 * HOUR_US, 365 * DAY_US, -9_000 * DAY_US];

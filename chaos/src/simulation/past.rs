@@ -27,7 +27,7 @@ pub(super) const BACKUP_DIR: &str = "/backup";
 /// Duration of the load before the backup, and of that after the restore.
 const LOAD_TIME: Duration = Duration::from_millis(400);
 /// Between the backup and the restore. Gateways can still resume their streams then.
-const OUTAGE_MAX: Duration = Duration::from_secs(6 * 3_600);
+const OUTAGE_MAX: Duration = Duration::from_hours(6);
 /// Long enough for subscribers to get the last entries, and for requested checkpoints.
 const SETTLING_TIME: Duration = Duration::from_millis(200);
 const STEP_MAX: Duration = Duration::from_secs(60);

@@ -219,9 +219,9 @@ impl Link {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use kvarter_conventions::time::SECOND;
 
-    const SECOND: Duration = Duration::from_secs(1);
+    use super::*;
 
     /// How long a packet to node 2 takes, if the impairment lasts for five seconds.
     async fn transit_s(caller: Caller, impairment: Impairment) -> u64 {

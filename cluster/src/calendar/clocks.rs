@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::NodeId;
+use crate::clock::MINUTE_US;
 
 /// Clocks further from the median are wrong, microseconds. Receivers of commands tolerate the same difference.
 pub(super) const FAR_US: u64 = 500_000;
 /// Synchronisation may set a good clock back by this much.
-const STEP_BACK_MAX_US: i64 = 60 * 1_000_000;
+const STEP_BACK_MAX_US: i64 = MINUTE_US;
 
 /// The nodes whose clocks are far from the median, given how far each is ahead of one of them, microseconds.
 ///

@@ -5,12 +5,13 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::clocks::{FAR_US, Vote, vote};
+use crate::clock::{MINUTE_US, to_micros};
 use crate::wire::TimeRecord;
 
 /// How long a jump is ignored. The clocks of a cluster are not set at the same moment.
 const DOUBT: Duration = Duration::from_secs(10);
 /// A longer time between two comparisons was a pause of the process, and is no running time.
-const STEP_MAX_US: i64 = 60 * 1_000_000;
+const STEP_MAX_US: i64 = MINUTE_US;
 
 /// How much is known about the time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -108,6 +109,6 @@ impl State {
     }
 
     fn passed_us(&self, at: Instant) -> i64 {
-        i64::try_from(at.duration_since(self.at).as_micros()).unwrap_or(i64::MAX)
+        to_micros(at.duration_since(self.at))
     }
 }

@@ -3,12 +3,10 @@
 use std::time::Duration;
 
 use super::*;
+use crate::clock::{DAY_S, HOUR_S, SECOND_US};
 
-const SECOND_US: i64 = 1_000_000;
 const BEGIN_S: i64 = 1_767_225_600;
-const HOUR: i64 = 3_600;
-const DAY: i64 = 24 * HOUR;
-const YEAR: i64 = 365 * DAY;
+const YEAR_S: i64 = 365 * DAY_S;
 
 struct Node {
     state: State,
@@ -27,7 +25,7 @@ impl Node {
 
     /// Returns the errors of the cluster's time and of the confirmed time at the end, seconds.
     fn run(&mut self, seconds: i64, errors_s: &[i64]) -> (i64, i64) {
-        let step_s = if seconds >= HOUR { 60 } else { 1 };
+        let step_s = if seconds >= HOUR_S { 60 } else { 1 };
         (0..seconds / step_s).for_each(|_| self.step(step_s, errors_s));
         let now_us = self.state.now_us((self.true_s + errors_s[0]) * SECOND_US, self.at);
         (now_us / SECOND_US - self.true_s, self.state.confirmed_us(now_us, self.at) / SECOND_US - self.true_s)
@@ -47,7 +45,7 @@ impl Node {
 
 #[test]
 fn a_jump_that_other_clocks_contradict_is_not_believed() {
-    for error_s in [2 * HOUR, YEAR, -2 * HOUR, -50 * YEAR] {
+    for error_s in [2 * HOUR_S, YEAR_S, -2 * HOUR_S, -50 * YEAR_S] {
         assert_eq!(Node::after(60).run(60, &[error_s, 0, 0]), (0, 0));
         assert_eq!(Node::after(60).run(60, &[0, error_s, 0]), (0, 0));
     }
@@ -55,10 +53,10 @@ fn a_jump_that_other_clocks_contradict_is_not_believed() {
 
 #[test]
 fn of_two_clocks_the_earlier_counts_unless_it_is_before_the_record() {
-    assert_eq!(Node::after(60).run(1, &[YEAR, 0]), (0, 0), "both clocks have reached that time");
-    assert_eq!(Node::after(0).run(DAY, &[-HOUR, 0]), (0, -DAY), "only one has");
-    assert_eq!(Node::after(0).run(1, &[YEAR, -2]).0, -2);
-    assert_eq!(Node::after(0).run(1, &[-20 * HOUR, -100]).0, -100);
+    assert_eq!(Node::after(60).run(1, &[YEAR_S, 0]), (0, 0), "both clocks have reached that time");
+    assert_eq!(Node::after(0).run(DAY_S, &[-HOUR_S, 0]), (0, -DAY_S), "only one has");
+    assert_eq!(Node::after(0).run(1, &[YEAR_S, -2]).0, -2);
+    assert_eq!(Node::after(0).run(1, &[-20 * HOUR_S, -100]).0, -100);
 }
 
 #[test]
@@ -68,16 +66,16 @@ fn the_first_record_needs_clocks_that_agree_and_begins_no_later_than_the_stored_
         state.begin_record(&clocks_s.map(|clock_s| clock_s * SECOND_US), stored_us);
         state.record.map(|record| record.confirmed_us / SECOND_US)
     };
-    assert_eq!(begun([YEAR, DAY], Some(YEAR * SECOND_US), None), None);
-    assert_eq!(begun([DAY, DAY], Some(YEAR * SECOND_US), None), Some(DAY));
-    assert_eq!(begun([YEAR, YEAR], None, Some(DAY * SECOND_US)), Some(DAY));
+    assert_eq!(begun([YEAR_S, DAY_S], Some(YEAR_S * SECOND_US), None), None);
+    assert_eq!(begun([DAY_S, DAY_S], Some(YEAR_S * SECOND_US), None), Some(DAY_S));
+    assert_eq!(begun([YEAR_S, YEAR_S], None, Some(DAY_S * SECOND_US)), Some(DAY_S));
 }
 
 #[test]
 fn one_clock_confirms_nothing_unless_the_cluster_has_one_node() {
     let mut node = Node::after(0);
-    assert_eq!(node.run(60, &[HOUR]), (HOUR, -60));
-    assert_eq!(node.run(1, &[HOUR, 0]), (0, 0), "the second clock counts at once");
+    assert_eq!(node.run(60, &[HOUR_S]), (HOUR_S, -60));
+    assert_eq!(node.run(1, &[HOUR_S, 0]), (0, 0), "the second clock counts at once");
     node.state.witnesses_min = 1;
     assert_eq!(node.run(60, &[0]), (0, 0));
 }
@@ -86,27 +84,27 @@ fn one_clock_confirms_nothing_unless_the_cluster_has_one_node() {
 fn a_jump_is_believed_only_after_a_while() {
     let mut node = Node::after(0);
     node.run(1, &[0; 3]);
-    assert_eq!(node.run(10, &[HOUR; 3]), (0, -10));
-    assert_eq!(node.run(1, &[HOUR; 3]), (HOUR, HOUR));
+    assert_eq!(node.run(10, &[HOUR_S; 3]), (0, -10));
+    assert_eq!(node.run(1, &[HOUR_S; 3]), (HOUR_S, HOUR_S));
     assert_eq!(node.run(11, &[0; 3]), (0, 0));
 }
 
 #[test]
 fn a_long_pause_is_confirmed_after_three_days_of_running_time() {
-    let mut node = Node::after(2 * DAY);
-    assert_eq!(node.run(3 * DAY, &[0; 3]), (0, -5 * DAY));
+    let mut node = Node::after(2 * DAY_S);
+    assert_eq!(node.run(3 * DAY_S, &[0; 3]), (0, -5 * DAY_S));
     assert_eq!(node.jump(), Some(Jump::Forward { wait: Duration::from_mins(1) }));
     assert_eq!(node.run(60, &[0; 3]), (0, 0));
 
-    node.step(10 * DAY, &[0; 3]);
-    assert_eq!(node.run(1, &[0; 3]), (0, -10 * DAY - 1), "a stopped process does not run");
+    node.step(10 * DAY_S, &[0; 3]);
+    assert_eq!(node.run(1, &[0; 3]), (0, -10 * DAY_S - 1), "a stopped process does not run");
 }
 
 #[test]
 fn a_further_jump_waits_anew_and_a_correction_ends_the_wait() {
     let mut node = Node::after(0);
-    node.run(2 * DAY, &[10 * DAY; 3]);
-    assert_eq!(node.run(2 * DAY, &[YEAR; 3]), (YEAR, -4 * DAY));
+    node.run(2 * DAY_S, &[10 * DAY_S; 3]);
+    assert_eq!(node.run(2 * DAY_S, &[YEAR_S; 3]), (YEAR_S, -4 * DAY_S));
     assert_eq!(node.run(11, &[0; 3]), (0, 0));
     assert_eq!(node.jump(), None);
 }
@@ -114,7 +112,7 @@ fn a_further_jump_waits_anew_and_a_correction_ends_the_wait() {
 #[test]
 fn clocks_that_are_all_far_behind_are_never_followed() {
     let mut node = Node::after(60);
-    assert_eq!(node.run(4 * DAY, &[-10 * YEAR; 3]), (-60, -4 * DAY - 60));
+    assert_eq!(node.run(4 * DAY_S, &[-10 * YEAR_S; 3]), (-60, -4 * DAY_S - 60));
     assert_eq!(node.jump(), Some(Jump::Back));
     assert_eq!(node.run(11, &[0; 3]), (0, 0));
 }

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use prost::Message as _;
 
+use crate::clock::to_micros;
 use crate::log::LogStore;
 use crate::{LogIndex, ShardId, Timestamp, wire};
 
@@ -68,7 +69,7 @@ pub(super) fn last_run(log: &LogStore) -> Option<Timestamp> {
 }
 
 pub(super) fn later(at: Timestamp, by: Duration) -> Timestamp {
-    Timestamp(at.0.saturating_add(i64::try_from(by.as_micros()).unwrap_or(i64::MAX)))
+    Timestamp(at.0.saturating_add(to_micros(by)))
 }
 
 #[cfg(test)]

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use super::retention::later;
 use super::{Core, disk, upkeep};
+use crate::clock::to_micros;
 use crate::log::Scrub;
 use crate::meta::SCRUB_VERSION;
 use crate::ports::storage::{in_no_hurry, off_threads};
@@ -64,7 +65,7 @@ pub(super) async fn scrub_if_due(core: &Arc<Core>, now: Timestamp) -> Timestamp 
 /// Stands for the last scrub of a node that had none. It is in the past, so the first one only comes earlier.
 fn before_first(node: NodeId, now: Timestamp, age: Duration) -> Scrub {
     let phase = u32::try_from(node.0 % u64::from(PHASES)).expect("it is below PHASES");
-    let early_us = i64::try_from((age / PHASES * phase).as_micros()).unwrap_or(i64::MAX);
+    let early_us = to_micros(age / PHASES * phase);
     let at = Timestamp(now.0.saturating_sub(early_us));
     Scrub { at, closed: 0, copied_at: at }
 }

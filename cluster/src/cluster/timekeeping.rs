@@ -6,6 +6,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::Core;
+use crate::clock::MINUTE_US;
 use crate::meta::TIME_VERSION;
 use crate::wire::meta_change::Change;
 use crate::wire::{TimeRecord, TimeRecorded};
@@ -13,7 +14,7 @@ use crate::{MetaError, Timestamp};
 
 const INTERVAL: Duration = Duration::from_millis(500);
 /// The stored record is renewed when it is this old. A crash loses as much running time.
-const RECORD_AGE_US: u64 = 60 * 1_000_000;
+const RECORD_AGE_US: u64 = MINUTE_US.unsigned_abs();
 /// Fewer failed renewals in a row may be a change of leader. A warning follows each run of this many.
 const FAILURES_PER_WARNING: u64 = 20;
 /// A person confirms the time that the clocks show, to within this.

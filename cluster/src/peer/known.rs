@@ -13,10 +13,11 @@ use tonic::transport::Channel;
 use super::calls::Line;
 use super::{Peers, REACHABLE_WITHIN};
 use crate::calendar::far_clocks;
+use crate::clock::to_micros;
 use crate::{DiskId, NodeId, ShardId, Term, Timestamp, wire};
 
 /// Within this time two clocks with slightly different speeds do not drift apart by as much as counts as wrong.
-const CLOCK_KNOWN_FOR: Duration = Duration::from_secs(3600);
+const CLOCK_KNOWN_FOR: Duration = Duration::from_hours(1);
 
 /// Another node.
 pub(super) struct Known {
@@ -73,7 +74,7 @@ impl Known {
         *self.identity.write() = wire::Identity { version: identity.version.max(1), ..identity.clone() };
         *self.round_trip.lock() = Some(round_trip);
         // Its clock was read at some moment of the round trip. A slow answer must not make it look wrong.
-        let latest_us = identity.clock_us.saturating_add(i64::try_from(round_trip.as_micros()).unwrap_or(i64::MAX));
+        let latest_us = identity.clock_us.saturating_add(to_micros(round_trip));
         *self.clock.lock() = Some((Timestamp(wall.0.clamp(identity.clock_us, latest_us)), asked + round_trip));
     }
 }

@@ -101,11 +101,10 @@ fn machine_time() -> SystemTime {
 
 #[cfg(test)]
 mod tests {
+    use kvarter_conventions::time::DAY;
     use tokio::time::advance;
 
     use super::*;
-
-    const DAY: Duration = Duration::from_secs(86_400);
 
     async fn respond(clock: &ClusterClock, time: SystemTime, round_trip: Duration) {
         let sent = Instant::now();

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 use kvarter_api::Client;
+use kvarter_conventions::time::SECOND_US;
 use kvarter_kit::output::Output;
 use kvarter_records::conversion::timestamp;
 use serde_json::json;
@@ -86,7 +87,7 @@ fn pack(to: impl Write, files: &Files, now_us: i64) -> io::Result<()> {
         let mut header = Header::new_gnu();
         header.set_size(text.len() as u64);
         header.set_mode(0o644);
-        header.set_mtime(u64::try_from(now_us / 1_000_000).unwrap_or_default());
+        header.set_mtime(u64::try_from(now_us / SECOND_US).unwrap_or_default());
         archive.append_data(&mut header, path, text.as_bytes())?;
     }
     archive.into_inner()?.flush()

@@ -17,6 +17,7 @@ use futures::future::try_join_all;
 use jiff::Timestamp;
 use kvarter_api::{Client, DistrictName};
 use kvarter_conventions::Backoff;
+use kvarter_conventions::time::HOUR_S;
 use kvarter_kit::gtfs_realtime::FeedMessage;
 use kvarter_kit::part::Grant;
 use kvarter_kit::{random, through_outages};
@@ -39,7 +40,7 @@ const TIMETABLE_REFRESH: Duration = Duration::from_secs(60);
 /// After failures, the pause grows to this multiple of the usual one.
 const BACKOFF_FACTOR: u32 = 3;
 /// A longer `Retry-After` counts as this.
-const RETRY_AFTER_MAX_S: i64 = 3_600;
+const RETRY_AFTER_MAX_S: i64 = HOUR_S;
 
 const EXAMPLES: &str = "\
 Examples:

@@ -6,10 +6,10 @@
 
 use std::time::{Duration, Instant};
 
+use kvarter_conventions::time::{DAY_MINUTES, MINUTE_US};
 use kvarter_history::{Aggregation, Draft, Query, Search, Series, SegmentStore, Value};
 
-const MINUTE_US: i64 = 60_000_000;
-const MINUTES: i64 = 7 * 24 * 60;
+const MINUTES: i64 = 7 * DAY_MINUTES;
 const ROWS_MAX: usize = 500_000;
 const SEARCHES: u32 = 20;
 

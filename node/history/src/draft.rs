@@ -8,9 +8,10 @@ use std::num::NonZeroU32;
 
 use fnv::FnvHashMap;
 pub(crate) use texts::TextId;
+use kvarter_conventions::time::HOUR_US;
 use texts::Texts;
 
-use crate::row::{AFTER_GAP, Event, HOUR_US, IMPORT_PREFIX, Row, Series, UNCERTAIN, Value};
+use crate::row::{AFTER_GAP, Event, IMPORT_PREFIX, Row, Series, UNCERTAIN, Value};
 
 /// Binary zeros before the hash of an index that may end a nearly empty draft.
 const RARE: usize = 16;

@@ -6,8 +6,6 @@ use std::sync::Arc;
 
 use kvarter_conventions::district_of_short;
 
-pub(crate) const HOUR_US: i64 = 3_600 * 1_000_000;
-
 /// In the column `who` of a reading with that quality. A column of its own would be another format of the files, which
 /// nodes of different versions exchange.
 pub(crate) const UNCERTAIN: &str = "uncertain";

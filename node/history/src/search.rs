@@ -12,6 +12,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use kvarter_conventions::counter::Source;
+use kvarter_conventions::time::DAY_US;
 
 use self::loaded::LoadedRows;
 pub use self::many::{ManySeries, Reach};
@@ -21,7 +22,7 @@ use crate::segment_store::{HistoryError, SegmentStore};
 use crate::summary::{Aggregation, Found, Periods, Point, Query, Summarizer};
 
 /// How far outside of a span its neighbouring readings are searched. Long enough for a meter that reports monthly.
-const NEIGHBOUR_DISTANCE_MAX_US: i64 = 35 * 24 * 3_600 * 1_000_000;
+const NEIGHBOUR_DISTANCE_MAX_US: i64 = 35 * DAY_US;
 
 #[derive(Debug, thiserror::Error)]
 pub enum SearchError {

@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use kvarter_conventions::time::SECOND_US;
 use parquet::errors::ParquetError;
 
 pub use self::merging::{Merge, MergeLimits};
@@ -331,7 +332,7 @@ impl Segment {
     fn unreadable(path: &Path, entries: Entries) -> Result<Self, HistoryError> {
         let metadata = std::fs::metadata(path).map_err(HistoryError::at(path))?;
         let times = Times { first_us: 0, last_us: i64::MAX };
-        let committed_us = metadata.mtime().saturating_mul(1_000_000);
+        let committed_us = metadata.mtime().saturating_mul(SECOND_US);
         Ok(Self {
             path: path.into(),
             times,

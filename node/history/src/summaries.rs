@@ -8,6 +8,7 @@ mod counts;
 use std::time::Duration;
 
 use kvarter_conventions::counter::Source;
+use kvarter_conventions::time::HOUR_US;
 
 use crate::row::{Role, Row, Series, Value};
 use crate::summary::{self, Aggregation};
@@ -16,7 +17,7 @@ use crate::sums::Lasting;
 /// The rows that stand for the readings of a period: their minimum, maximum and mean, and the last one.
 const PERIOD_ROWS: usize = 4;
 /// No mean spans a longer pause, since a later upload may fill it.
-const PAUSE_MAX_US: i64 = 3 * 3_600_000_000;
+const PAUSE_MAX_US: i64 = 3 * HOUR_US;
 
 /// How a series of a device is summarised, and what keeps its count if it is a counter. `None`: it has no summaries.
 pub type Measured = Option<(Lasting, Source)>;

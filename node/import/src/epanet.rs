@@ -20,8 +20,9 @@ mod twins;
 use super::assets::{Assets, counted};
 use super::inp::Inp;
 pub use gauges::Gauges;
+use kvarter_conventions::time::as_u32::HOUR_S;
 use kvarter_kit::progress::Progress;
-use model::{HOUR_S, Model};
+use model::Model;
 use simulation::Simulation;
 
 /// Those that are read, and those that only concern the display.

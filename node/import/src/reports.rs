@@ -8,13 +8,13 @@ use csv::StringRecord;
 use jiff::Zoned;
 use jiff::civil::{DateTime, datetime};
 use kvarter_conventions::name_part;
+use kvarter_conventions::time::DAY_MINUTES;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::readings::times::Times;
 use crate::sheet::{Content, Sheet};
 
 const EPOCH: DateTime = datetime(1970, 1, 1, 0, 0, 0, 0);
-const DAY_MINUTES: i64 = 24 * 60;
 /// The service tells this many keys apart.
 const KEYS: u64 = 1 << 20;
 

@@ -8,7 +8,7 @@ use kvarter_conventions::Backoff;
 use tokio::time::{Instant, sleep};
 
 /// A connector ends after the cluster has been unavailable for this long. Streams are forgotten after a week.
-pub const OUTAGE_MAX: Duration = Duration::from_secs(24 * 3_600);
+pub const OUTAGE_MAX: Duration = Duration::from_hours(24);
 
 const CLUSTER_BACKOFF: Backoff = Backoff { first: Duration::from_millis(200), max: Duration::from_secs(5) };
 

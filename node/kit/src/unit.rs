@@ -1,5 +1,6 @@
 //! Units as lists and messages write them, and the conversion between those of one quantity.
 
+use kvarter_conventions::time::as_f64::{DAY_S, HOUR_S};
 use kvarter_conventions::unit_code;
 
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -41,10 +42,10 @@ const UNITS: [(Quantity, f64, &[&str]); 43] = [
     (Quantity::Energy, 1.0, &["wh"]),
     (Quantity::Energy, 1e3, &["kwh"]),
     (Quantity::Energy, 1e6, &["mwh"]),
-    (Quantity::Energy, 1e9 / 3600.0, &["gj"]),
+    (Quantity::Energy, 1e9 / HOUR_S, &["gj"]),
     (Quantity::Flow, 1.0, &["l/h", "l/t"]),
     (Quantity::Flow, 60.0, &["l/min"]),
-    (Quantity::Flow, 3600.0, &["l/s", "l/sek"]),
+    (Quantity::Flow, HOUR_S, &["l/s", "l/sek"]),
     (Quantity::Flow, 1e3 / 24.0, &["m3/d", "m3/døgn"]),
     (Quantity::Flow, 1e3, &["m3/h", "m3/t", "m3/time"]),
     (Quantity::Flow, 3.6e6, &["m3/s"]),
@@ -58,8 +59,8 @@ const UNITS: [(Quantity, f64, &[&str]); 43] = [
     (Quantity::Pressure, 9806.65, &["mvs", "mh2o"]),
     (Quantity::Time, 1.0, &["s", "sek", "sekunder", "seconds"]),
     (Quantity::Time, 60.0, &["min", "minutter", "minutes"]),
-    (Quantity::Time, 3600.0, &["h", "timer", "hours"]),
-    (Quantity::Time, 86_400.0, &["d", "dage", "døgn", "days"]),
+    (Quantity::Time, HOUR_S, &["h", "timer", "hours"]),
+    (Quantity::Time, DAY_S, &["d", "dage", "døgn", "days"]),
     (Quantity::Share, 1.0, &["%", "pct", "procent", "percent"]),
     (Quantity::Share, 0.1, &["‰", "promille"]),
 ];

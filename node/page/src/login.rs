@@ -32,7 +32,7 @@ const LOGIN_MAX_S: i64 = 15 * 60;
 /// A command line redeems its code at once; the clocks of nodes may differ.
 const CODE_S: i64 = 120;
 /// Nodes cannot know when a token was last used, so a command line's session from a personal link has a fixed length.
-const LINKED_TOKEN_MAX: Duration = Duration::from_secs(30 * 24 * 3600);
+const LINKED_TOKEN_MAX: Duration = Duration::from_hours(30 * 24);
 /// Fits a code with a thousand groups.
 const TOKEN_REQUEST_BYTES_MAX: usize = 256 << 10;
 const TOKEN_REQUEST_WAIT: Duration = Duration::from_secs(10);

@@ -8,6 +8,7 @@ use axum::Router;
 use axum::routing::get;
 use http::HeaderMap;
 use jiff::SignedDuration;
+use kvarter_conventions::time::DAY_MINUTES;
 use url::form_urlencoded::byte_serialize;
 
 use crate::data::{DataSet, Format, Part, public};
@@ -29,11 +30,11 @@ const LANGUAGES: &str = "bg:BUL ca:CAT cs:CES cy:CYM da:DAN de:DEU el:ELL en:ENG
 const FREQUENCIES: [(&str, i64); 7] = [
     ("UPDATE_CONT", 59),
     ("HOURLY", 60),
-    ("DAILY", 24 * 60),
-    ("WEEKLY", 7 * 24 * 60),
-    ("MONTHLY", 31 * 24 * 60),
-    ("QUARTERLY", 92 * 24 * 60),
-    ("ANNUAL", 366 * 24 * 60),
+    ("DAILY", DAY_MINUTES),
+    ("WEEKLY", 7 * DAY_MINUTES),
+    ("MONTHLY", 31 * DAY_MINUTES),
+    ("QUARTERLY", 92 * DAY_MINUTES),
+    ("ANNUAL", 366 * DAY_MINUTES),
 ];
 
 const THEMES: [(&str, &str); 13] = [

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use http::HeaderMap;
 use ipnet::IpNet;
+use kvarter_conventions::time::as_f64::HOUR_S;
 use kvarter_kit::guard::RateLimit;
 use kvarter_kit::log;
 use parking_lot::Mutex;
@@ -32,7 +33,6 @@ const CLIENT_BALLOTS_MAX: u32 = 20;
 const BURST_S: f64 = 10.0;
 /// Clients that a rate remembers.
 const CLIENTS_KEPT: usize = 50_000;
-const HOUR_S: f64 = 3600.0;
 const LOG_PAUSE_S: f64 = 60.0;
 
 /// An IPv4 address, or an IPv6 network of 56 bits, which a household commonly has.

@@ -6,12 +6,12 @@ mod registration;
 pub mod schedule;
 pub mod value;
 
+use kvarter_conventions::time::SECOND_US;
 use prost_types::Timestamp;
 
 pub use kind::{from_public as kind_from_public, to_public as kind_to_public};
 pub use registration::Registration;
 
-const SECOND_US: i64 = 1_000_000;
 /// Characters of an error's text.
 pub const TEXT_CHARS_MAX: usize = 512;
 

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use kvarter_api::v1::{GainBaseline, PeriodGains, Twin, TwinHistory, Value, ValuedGain};
 use kvarter_control::{GAIN_METRICS, POSSIBLE_GAIN_METRICS};
+use kvarter_conventions::time::DAY_US;
 
 use crate::conversion::microseconds;
 
-const DAY_US: i64 = 86_400_000_000;
 /// The history of a new cluster begins with its first reading, which may come this long after the first twins.
 const FIRST_READING_DELAY_US: i64 = DAY_US;
 

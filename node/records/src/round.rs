@@ -3,6 +3,7 @@
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::v1::{Kind, Value};
 use kvarter_conventions::citizens::CANCELLED_ROUND_KEPT_S;
+use kvarter_conventions::time::HOUR_S;
 
 use crate::Record;
 use crate::kinds::IdeaRound;
@@ -10,7 +11,7 @@ use crate::kinds::idea_round::{self, Status};
 use crate::rows::{self, idea_round::Ballot};
 
 /// The time in which the cluster lets staff close a cancelled round, and an hour for clocks that differ.
-const CANCELLED_KEPT: SignedDuration = SignedDuration::from_secs(CANCELLED_ROUND_KEPT_S + 3_600);
+const CANCELLED_KEPT: SignedDuration = SignedDuration::from_secs(CANCELLED_ROUND_KEPT_S + HOUR_S);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Stage {

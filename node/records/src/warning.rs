@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use kvarter_api::Warning;
 use kvarter_api::v1::{PreparedWarning, Value, WarningObstacle};
 use kvarter_control::playbook::{DraftWarning, Step, Words, is_cap_token};
+use kvarter_conventions::time::HOUR_S;
 use kvarter_model::CITY;
 
 use crate::kinds::warning::{self, MessageType};
@@ -64,7 +65,7 @@ impl NextMessage<'_> {
             _ => {}
         }
         let mut content = BTreeMap::from_iter(self.drafted(&draft));
-        let valid_s = self.valid_s.unwrap_or(i64::from(draft.hours) * 3_600);
+        let valid_s = self.valid_s.unwrap_or(i64::from(draft.hours) * HOUR_S);
         let mut expires_s = self.now_s.saturating_add(valid_s);
         if let Some(current) = current {
             content.extend(continuation(current));

@@ -33,6 +33,7 @@ mod vault;
 
 use std::str::FromStr as _;
 
+use kvarter_conventions::time::SECOND_US;
 use prost_types::Timestamp;
 
 pub use contents::{Contents, PartContents};
@@ -47,7 +48,7 @@ pub use vault::Vault;
 pub fn moment(text: &str) -> Result<i64, String> {
     let time = Timestamp::from_str(text)
         .map_err(|_malformed| "a time looks like 2026-12-18T21:30:00Z, or 2026-12-18T22:30:00+01:00".to_owned())?;
-    Ok(time.seconds * 1_000_000 + i64::from(time.nanos / 1_000))
+    Ok(time.seconds * SECOND_US + i64::from(time.nanos / 1_000))
 }
 
 /// RFC 3339.

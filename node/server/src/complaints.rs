@@ -7,6 +7,7 @@ use kvarter_actors::City;
 use kvarter_actors::alarm_text;
 use kvarter_cluster::{DiskState, Jump};
 use kvarter_conventions::health::{BACKUP_AGE_MAX_S, BACKUP_AHEAD_MAX_S};
+use kvarter_conventions::time::SECOND_US;
 
 use crate::access::ClientClocks;
 use crate::access::expiry::Expiry;
@@ -46,14 +47,14 @@ pub(crate) async fn watch(
             is_clock_wrong: cluster.is_clock_wrong(),
             are_clocks_split: cluster.calendar().is_split(),
             jump: cluster.calendar().jump(),
-            latest_backup: backup::latest::latest_us(&cluster.meta()).map(|latest_us| latest_us / 1_000_000),
+            latest_backup: backup::latest::latest_us(&cluster.meta()).map(|latest_us| latest_us / SECOND_US),
             is_copying_late: history.is_copying_late(),
             is_history_damaged: history.has_damaged_files(),
             lacks_room_for_history: history.lacks_room(),
             lacks_room_for_summaries: history.summaries_lack_room(),
             is_scrub_put_off: cluster.is_scrub_put_off(),
         };
-        let mut complaints = found.complaints(cluster.ports().clock.now().0 / 1_000_000);
+        let mut complaints = found.complaints(cluster.ports().clock.now().0 / SECOND_US);
         complaints.extend(audit.complaints());
         complaints.extend(expiry.complaints());
         if found.jump.is_none() {

@@ -16,6 +16,7 @@ use std::time::Duration;
 use kvarter_access::Binding;
 use kvarter_actors::{CityConfig, TimeZone};
 use kvarter_cluster::{ClusterConfig, InitialNode, NodeId, TlsIdentity, VERSION_MAX, Who};
+use kvarter_conventions::time::HOUR;
 use kvarter_page::OidcConfig;
 use serde::{Deserialize, Serialize};
 
@@ -172,7 +173,7 @@ pub struct Retention {
 
 impl Retention {
     fn age(&self) -> Duration {
-        Duration::from_secs(if self.seconds > 0 { self.seconds } else { self.hours * 3600 })
+        Duration::from_secs(if self.seconds > 0 { self.seconds } else { self.hours * HOUR.as_secs() })
     }
 }
 
@@ -345,7 +346,7 @@ impl Config {
             district_devices_max: self.city.district_devices_max,
             device_actors_max: self.city.device_actors_max,
             inbox_requests_max: self.city.inbox_requests_max,
-            stream_age_max: Duration::from_secs(self.city.stream_age_max_hours * 3600),
+            stream_age_max: Duration::from_secs(self.city.stream_age_max_hours * HOUR.as_secs()),
             // Entries that a service has yet to read stay in the log for twice as long, plus the time until the next
             // check.
             facts_age_max: self.retention.age() * 5 / 2,

@@ -13,6 +13,7 @@ mod town;
 
 use kvarter_actors::{City, Criticality, ShardCounters};
 use kvarter_cluster::{FailureDomain, NodeId, ShardHandle, ShardId};
+use kvarter_conventions::time::{SECOND_US, to_seconds};
 use opentelemetry::KeyValue;
 use opentelemetry::metrics::Meter;
 use tokio::sync::watch;
@@ -50,7 +51,7 @@ pub(crate) fn observe(
 fn observe_backups(show: &Instruments<'_>) {
     let description = "When the latest backup began, as seconds since 1970; 0 if none is recorded";
     show.seconds("kvarter.backup.latest", description, |city| {
-        one(backup::latest::latest_us(&city.cluster().meta()).map_or(0.0, |latest_us| (latest_us / 1_000_000) as f64))
+        one(backup::latest::latest_us(&city.cluster().meta()).map_or(0.0, |latest_us| (latest_us / SECOND_US) as f64))
     });
     show.gauge("kvarter.backup.failed", "1 if the last attempt at a backup has failed", |city| {
         one(u64::from(backup::latest::failed_us(&city.cluster().meta()).is_some()))
@@ -62,11 +63,11 @@ fn observe_backups(show: &Instruments<'_>) {
 
 fn observe_clock(show: &Instruments<'_>) {
     show.seconds("kvarter.clock.time", "The cluster time, as seconds since 1970", |city| {
-        one(city.cluster().ports().clock.now().0 as f64 / 1e6)
+        one(to_seconds(city.cluster().ports().clock.now().0))
     });
     show.seconds("kvarter.clock.offset", "How far this node's clock is ahead of the cluster time", |city| {
         let offset_us = city.cluster().clock_offset_us(city.cluster().node());
-        offset_us.map_or_else(Vec::new, |offset_us| one(offset_us as f64 / 1e6))
+        offset_us.map_or_else(Vec::new, |offset_us| one(to_seconds(offset_us)))
     });
     let description = "0 while no time has a majority of the clocks, or a jump of the clocks is not confirmed";
     show.gauge("kvarter.clock.trusted", description, |city| {

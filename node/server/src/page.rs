@@ -10,6 +10,7 @@ use std::sync::Arc;
 use axum::Router;
 use futures::StreamExt as _;
 use kvarter_cluster::{Cluster, NodeId, PortTls, TlsIdentity, TlsRefused};
+use kvarter_conventions::time::SECOND_US;
 use kvarter_languages::Languages;
 use kvarter_page::{Links, Neighbour, Nodes, Page, PageConfig, Provider, Proxies, WriteCsv, origin_of};
 use parking_lot::Mutex;
@@ -61,11 +62,11 @@ impl Nodes for Neighbours {
     }
 
     fn now(&self) -> i64 {
-        self.cluster.ports().clock.now().0 / 1_000_000
+        self.cluster.ports().clock.now().0 / SECOND_US
     }
 
     fn confirmed(&self) -> i64 {
-        self.cluster.confirmed_time().0 / 1_000_000
+        self.cluster.confirmed_time().0 / SECOND_US
     }
 }
 

@@ -4,9 +4,10 @@
 mod tests;
 
 use anyhow::{bail, ensure};
+use kvarter_conventions::time::DAY;
 use kvarter_kit::log;
 
-use super::{Authority, DAY, Holder, Identity, Moment, end, is_from_future, timestamp};
+use super::{Authority, Holder, Identity, Moment, end, is_from_future, timestamp};
 
 /// Without `--renew`, a new authority replaces a certificate only this long before its end, when its alarm is a week old.
 const TAKEOVER_LEFT_S: u64 = 7 * DAY.as_secs();

@@ -6,6 +6,7 @@ use std::time::{Duration, SystemTime};
 use anyhow::{Context as _, ensure};
 use kvarter_api::v1::{Device, PatchDesiredRequest, Priority, Twin, Value};
 use kvarter_api::{Client, DeviceName, TwinSelection};
+use kvarter_conventions::time::DAY;
 use kvarter_simulator::setting;
 use tokio::process::Command;
 use tokio::time::{sleep, timeout};
@@ -20,7 +21,6 @@ const VOTERS: usize = 24;
 /// Keeps the voters below the portal's limits.
 const PAUSE: Duration = Duration::from_millis(250);
 const VOTE_TIMEOUT: Duration = Duration::from_mins(5);
-const DAY_S: u64 = 86_400;
 
 #[derive(Clone, Copy)]
 enum Stage {
@@ -121,7 +121,7 @@ impl Citizens {
         let now_s = SystemTime::UNIX_EPOCH.elapsed()?.as_secs();
         for (index, number) in (0..).zip(winners.split_whitespace()) {
             let idea = format!("idea-{number}");
-            let steps = serde_json::json!([now_s, "The work is ordered", now_s + index * 30 * DAY_S, "Ready for use"]);
+            let steps = serde_json::json!([now_s, "The work is ordered", now_s + index * 30 * DAY.as_secs(), "Ready for use"]);
             self.set(&idea, "steps", &steps.to_string()).await?;
             if index == 0 {
                 self.set(&idea, "status", "done").await?;

@@ -32,7 +32,7 @@ use super::supervision::{ProcessChange, Supervision};
 const FORMATION_MAX: Duration = Duration::from_secs(120);
 
 /// The link to the page waits this long to be opened.
-const PAGE_VALID: Duration = Duration::from_secs(24 * 3600);
+const PAGE_VALID: Duration = Duration::from_hours(24);
 
 /// The default mode of services, which is safe in a simulated town.
 const AUTOMATIC: &str = "automatic";

@@ -3,6 +3,7 @@ use std::fmt::Write;
 use std::time::Duration;
 
 use kvarter_cluster::NodeId;
+use kvarter_conventions::time::HOUR;
 
 use kvarter_simulator::PlayStatus;
 
@@ -116,7 +117,7 @@ impl Status {
 /// Hours, minutes and seconds.
 fn clock(elapsed: Duration) -> String {
     let seconds = elapsed.as_secs();
-    format!("{}:{:02}:{:02}", seconds / 3600, seconds / 60 % 60, seconds % 60)
+    format!("{}:{:02}:{:02}", seconds / HOUR.as_secs(), seconds / 60 % 60, seconds % 60)
 }
 
 fn milliseconds(time_ms: f64) -> String {

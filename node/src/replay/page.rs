@@ -8,10 +8,9 @@ use kvarter_actors::replay::Episode;
 use kvarter_actors::{TwinRef, ValueRef};
 use kvarter_api::v1::Kind;
 use kvarter_control::kinds::Lighting;
-use kvarter_control::{
-    BASELINE, Currency, DAY_S, GAIN_METRICS, HOUR_S, Kind as _, POSSIBLE_GAIN_METRICS, StoredReason, Time,
-};
+use kvarter_control::{BASELINE, Currency, GAIN_METRICS, Kind as _, POSSIBLE_GAIN_METRICS, StoredReason, Time};
 use kvarter_conventions::district_of_short;
+use kvarter_conventions::time::as_f64::{DAY_S, HOUR_S};
 use kvarter_documents::report::{STYLE, render};
 use kvarter_languages::{Language, text};
 use maud::{DOCTYPE, Markup, PreEscaped, html};

@@ -5,7 +5,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// Between two warnings about the same outage.
-const REMINDER_PAUSE: Duration = Duration::from_secs(24 * 3600);
+const REMINDER_PAUSE: Duration = Duration::from_hours(24);
 /// Between any two warnings.
 const WARNING_PAUSE: Duration = Duration::from_secs(600);
 

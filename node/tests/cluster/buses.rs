@@ -4,6 +4,7 @@
 use kvarter_api::TwinSelection;
 use kvarter_cluster::Ports;
 use kvarter_conventions::last_part;
+use kvarter_conventions::time::DAY_S;
 use prost_types::Timestamp;
 use serde_json::{Value as Json, json};
 use tokio::io::AsyncWriteExt as _;
@@ -13,7 +14,6 @@ use crate::test_harness::{ProcessCluster, set};
 
 const SERVICE: &str = "city/public-transport";
 const STOPS: [&str; 4] = ["north/stop-1", "north/stop-2", "south/stop-3", "south/stop-4"];
-const DAY_S: i64 = 86_400;
 
 /// The trips that a stop shows.
 async fn shown(cluster: &ProcessCluster, stop: &str) -> Vec<Json> {

@@ -54,7 +54,11 @@ const SETTLE_MAX: Duration = Duration::from_secs(120);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// The district of services of the whole city.
 const CITY: &str = "city";
+// The units as jiff's signed durations. `kvarter-conventions` cannot have them, because it does not depend on jiff.
+const MINUTE: SignedDuration = SignedDuration::from_mins(1);
+const HOUR: SignedDuration = SignedDuration::from_hours(1);
 const DAY: SignedDuration = SignedDuration::from_hours(24);
+const WEEK: SignedDuration = SignedDuration::from_hours(7 * 24);
 const LANES: u32 = 3;
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(30);
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(10);

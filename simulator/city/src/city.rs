@@ -27,6 +27,7 @@ pub(crate) mod utilities;
 use std::collections::BTreeSet;
 
 use jiff::{SignedDuration, Timestamp};
+use kvarter_conventions::time::MINUTE_S;
 
 use crate::causes::Sky;
 use crate::device::DeviceIndex;
@@ -54,7 +55,6 @@ use utilities::Utilities;
 
 /// The most recent skies, by minute.
 const SKIES: usize = 8;
-const MINUTE_S: i64 = 60;
 
 #[derive(Clone, Debug)]
 pub(crate) struct SimulatedCity {

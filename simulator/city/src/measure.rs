@@ -16,6 +16,7 @@ pub(crate) mod waste;
 pub(crate) mod water;
 
 use jiff::{SignedDuration, Timestamp};
+use kvarter_conventions::time::as_f64::HOUR_S;
 
 use crate::causes::{Causes, Sky};
 use crate::city::SimulatedCity;
@@ -184,7 +185,7 @@ impl<'a> Site<'a> {
     }
 
     pub(crate) fn hours_since(&self, moment: Timestamp) -> f64 {
-        self.at.duration_since(moment).as_secs_f64() / 3_600.0
+        self.at.duration_since(moment).as_secs_f64() / HOUR_S
     }
 
     fn sum_since(&self, sum: Sum, moment: Timestamp) -> f64 {

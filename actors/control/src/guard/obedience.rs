@@ -5,12 +5,13 @@
 
 use std::collections::BTreeMap;
 
+use kvarter_conventions::time::DAY;
 use prost::Message;
 
 use crate::{Fault, Finding, Input, Inspection, Time, TwinId, Twins, ValueRef};
 
 /// A device that was released is tried again this long after it began to deviate, seconds.
-const RETRY_AFTER_S: u64 = 24 * 3_600;
+const RETRY_AFTER_S: u64 = DAY.as_secs();
 
 /// A device follows a number if it is off by no more than this, or by this share: it rounds, or it reports what it measures.
 const ROUNDING_MAX: f64 = 0.5;

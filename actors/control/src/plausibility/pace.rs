@@ -3,6 +3,8 @@
 //! A rest is the time from the first to the last of successive equal readings. Only one that has ended is learnt, so a
 //! sensor gains nothing by staying stuck.
 
+use kvarter_conventions::time::HOUR;
+
 use super::{Plausibility, Previous};
 use crate::Time;
 
@@ -15,7 +17,7 @@ const GRADE_MAX: u8 = 31;
 /// The bit of a sensor that has changed by less than `coarse_step`.
 const FINE: u8 = 32;
 /// No plant is steered by readings that are this far apart, so waiting for a third delays no fallback.
-const DAILY_MIN_S: u64 = 20 * 3_600;
+const DAILY_MIN_S: u64 = 20 * HOUR.as_secs();
 
 /// What is known about one attribute of one device. Its six bits are in the log and in pages.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -115,9 +117,9 @@ impl Plausibility {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use kvarter_conventions::time::DAY_US;
 
-    const DAY_US: i64 = 86_400_000_000;
+    use super::*;
 
     /// Levels in percent, and for how many days each is reported.
     const SLOW_CYCLE: [(u8, usize); 3] = [(0, 7), (20, 7), (40, 7)];

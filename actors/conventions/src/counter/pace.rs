@@ -1,7 +1,8 @@
 //! What a counter did in its last week of use. Older days are forgotten entirely, so two callers that began at
 //! different times come to the same steps.
 
-use super::{DAY_US, HOUR_US, MEMORY_US, Mark, Plateau, Step};
+use super::{MEMORY_US, Mark, Plateau, Step};
+use crate::time::{DAY_US, HOUR_US};
 
 /// A counter that is in use every day pauses for at most this long, also when summer time ends.
 const DAILY_PAUSE_MAX_US: i64 = 26 * HOUR_US;

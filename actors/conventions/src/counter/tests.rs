@@ -4,6 +4,7 @@ use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 
 use super::*;
+use crate::time::{DAY_US, HOUR_US};
 
 const HOURS: usize = 20 * 24;
 

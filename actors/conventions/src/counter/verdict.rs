@@ -1,7 +1,8 @@
 //! Decides what one change of a counter's value means, from its pace and from the values that follow.
 
 use super::pace::{Pace, Peak};
-use super::{BURSTS_MAX, DAY_US, HOUR_US, LOOKAHEAD, MEMORY_US, Mark, Plateau, Source};
+use super::{BURSTS_MAX, LOOKAHEAD, MEMORY_US, Mark, Plateau, Source};
+use crate::time::{DAY_US, HOUR_US};
 
 /// A rise of up to this many times the largest recent one is ordinary.
 const ORDINARY_FACTOR: f64 = 2.0;

@@ -15,6 +15,7 @@ use crate::AttributeNumber;
 use crate::kind::{Attribute, Kind, ValueType};
 use crate::version::{CLEAR_DELAY_VERSION, GUARDS_VERSION};
 use kvarter_control::ValueRef;
+use kvarter_conventions::time::to_micros;
 
 /// From the least important; as in Smart Data Models Alert.
 const SEVERITIES: [&str; 5] = ["informational", "low", "medium", "high", "critical"];
@@ -130,7 +131,7 @@ impl AlarmRule {
     }
 
     pub fn lasting_us(&self) -> i64 {
-        i64::try_from(self.lasting.as_micros()).unwrap_or(i64::MAX)
+        to_micros(self.lasting)
     }
 }
 

@@ -4,11 +4,10 @@
 //! state has a copy.
 
 use kvarter_conventions::citizens::FORM_GROUP;
+use kvarter_conventions::time::DAY_US;
 
 use crate::kind::{Attribute, Class, Kind, ValueType};
 use crate::{AttributeNumber, Catalog};
-
-const DAY_US: i64 = 24 * 3_600 * 1_000_000;
 
 impl Attribute {
     pub fn is_personal(&self) -> bool {

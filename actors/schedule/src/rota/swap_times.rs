@@ -5,6 +5,7 @@ use std::ops::Range;
 use jiff::civil::{Date, DateTime};
 use jiff::tz::TimeZone;
 use kvarter_control::Time;
+use kvarter_conventions::time::SECOND_US;
 use kvarter_conventions::{Country, Point};
 
 use super::{PlannedSwap, Rota, clock_hours, malformed};
@@ -70,7 +71,7 @@ impl SwapTimes {
                 let mut span = time(begin)..time(end);
                 // The start of summer time has moved the begin past the end. Move the end, too.
                 if span.is_empty() {
-                    span.end = Time(span.start.0 + end.duration_since(begin).as_secs() * 1_000_000);
+                    span.end = Time(span.start.0 + end.duration_since(begin).as_secs() * SECOND_US);
                 }
                 vec![span]
             }

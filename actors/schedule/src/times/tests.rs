@@ -1,6 +1,7 @@
 //! Windows, holidays and the sun, against an independent calculation and published tables.
 
 use jiff::civil::date;
+use kvarter_conventions::time::as_f64::DAY_S;
 use kvarter_conventions::{Horizon, SolarDay};
 use serde_json::json;
 

@@ -10,6 +10,7 @@ use kvarter_control::kinds::building::OnHolidays;
 use kvarter_control::kinds::buildings::{CLOSING_DAYS, PUBLIC_HOLIDAYS, PublicHolidays, text};
 use kvarter_control::{Scope, Time, Twin};
 use kvarter_conventions::Country;
+use kvarter_conventions::time::DAY_S;
 use serde_json::Value;
 
 use super::Buildings;
@@ -95,7 +96,7 @@ fn normal(group: &str) -> String {
 }
 
 fn date(day: i64) -> Option<Date> {
-    let midnight = Timestamp::from_second(day * 24 * 3_600).ok()?;
+    let midnight = Timestamp::from_second(day * DAY_S).ok()?;
     Some(TimeZone::UTC.to_datetime(midnight).date())
 }
 

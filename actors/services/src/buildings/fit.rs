@@ -2,8 +2,9 @@
 
 use kvarter_control::kinds::Building;
 use kvarter_control::kinds::building::{ENERGY_CONSUMED, TEMPERATURE};
-use kvarter_control::{DAY_S, HOUR_S, Time, Twin, UNOBSERVED_MAX, stored_times};
+use kvarter_control::{Time, Twin, UNOBSERVED_MAX, stored_times};
 use kvarter_conventions::counter::{Counter, Mark, Source};
+use kvarter_conventions::time::as_f64::{DAY_S, HOUR_S};
 use prost::Message;
 
 use super::balance::{AIR, HeatBalance, Step, TERMS, Temperatures, efficiency};

@@ -1,7 +1,8 @@
 //! Optimum start and stop, from a model of how fast a building warms and cools.
 
 use kvarter_control::kinds::{Building, buildings};
-use kvarter_control::{Correction, HOUR_S, Scope, StoredTimes, Time, Twin};
+use kvarter_control::{Correction, Scope, StoredTimes, Time, Twin};
+use kvarter_conventions::time::as_f64::HOUR_S;
 use prost::Message;
 
 use super::Buildings;

@@ -6,7 +6,8 @@ use std::time::Duration;
 use kvarter_control::kinds::Building;
 use kvarter_control::kinds::building::{OPENING_HOURS, PEOPLE_OCCUPANCY};
 use kvarter_control::kinds::buildings::text;
-use kvarter_control::{DAY_S, HOUR_S, Scope, Time, Twin};
+use kvarter_control::{Scope, Time, Twin};
+use kvarter_conventions::time::as_f64::{DAY_S, HOUR_S};
 
 use super::Buildings;
 use super::calendar::{self, Calendar};

@@ -2,7 +2,8 @@
 
 use kvarter_control::kinds::Building;
 use kvarter_control::kinds::building::PLAN;
-use kvarter_control::{HOUR_S, Scope, Twin};
+use kvarter_control::{Scope, Twin};
+use kvarter_conventions::time::as_f64::HOUR_S;
 
 use super::heating::{Conditions, ThermalModel};
 use super::occupancy::{Occupancy, Schedule};

@@ -8,7 +8,8 @@ use kvarter_control::kinds::building::{
 };
 use kvarter_control::kinds::buildings::text;
 use kvarter_control::kinds::{Building, buildings};
-use kvarter_control::{Gain, HOUR_S, Mode, Scope, Time, Twin};
+use kvarter_control::{Gain, Mode, Scope, Time, Twin};
+use kvarter_conventions::time::as_f64::HOUR_S;
 use prost::Message;
 
 use super::balance::{HeatBalance, Step, Temperatures};

@@ -4,7 +4,8 @@
 
 use kvarter_control::kinds::Building;
 use kvarter_control::kinds::building::TEMPERATURE;
-use kvarter_control::{HOUR_S, Twin, stored_times};
+use kvarter_control::{Twin, stored_times};
+use kvarter_conventions::time::as_f64::HOUR_S;
 use prost::Message;
 
 /// Between two readings, a room changes by no more than this, kelvin, and this much more for each hour. Assumed.

@@ -2,7 +2,8 @@
 
 use kvarter_control::kinds::ev_charger::{ChargingState, DEPARTURE_TIME, ENERGY_NEEDED};
 use kvarter_control::kinds::{EvCharger, charging};
-use kvarter_control::{HOUR_S, Scope, Time, Twin};
+use kvarter_control::{Scope, Time, Twin};
+use kvarter_conventions::time::as_f64::HOUR_S;
 
 use super::session::{Session, Visit};
 use super::{Charging, HEADROOM, UNKNOWN_CAR_W, power_min_w, rating_w, stays};

@@ -7,7 +7,8 @@ use std::time::Duration;
 use kvarter_control::kinds::charging::text;
 use kvarter_control::kinds::transformer::ACTIVE_POWER;
 use kvarter_control::kinds::{EvCharger, Solar, Transformer, charging, ev_charger, solar};
-use kvarter_control::{DAY_S, Scope, Time, Twin};
+use kvarter_control::{Scope, Time, Twin};
+use kvarter_conventions::time::as_f64::DAY_S;
 use prost::Message;
 
 use super::{Charging, drawn_w, solar_power};

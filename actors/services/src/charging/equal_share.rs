@@ -5,7 +5,8 @@ use std::cmp::Reverse;
 
 use kvarter_control::kinds::charging::reason;
 use kvarter_control::kinds::ev_charger::CHARGING_LIMIT;
-use kvarter_control::{HOUR_S, Reason, Scope, Time, kinds, mean};
+use kvarter_control::{Reason, Scope, Time, kinds, mean};
+use kvarter_conventions::time::as_f64::HOUR_S;
 
 use super::car::Car;
 use super::connection::Connection;

@@ -2,8 +2,10 @@
 
 use kvarter_control::kinds::ev_charger::{ChargingState, ENERGY_NEEDED, PLAN, POWER_RATING, TRANSFORMER};
 use kvarter_control::kinds::{Solar, Transformer, solar, transformer};
-use kvarter_control::test_harness::{HOUR, Harness, MINUTE, START};
+use kvarter_control::test_harness::{Harness, START};
 use kvarter_control::{Mode, Series};
+use kvarter_conventions::time::as_f64::HOUR_S;
+use kvarter_conventions::time::{HOUR, MINUTE};
 
 use super::tests::{busy_street, limits_w, obey, plug, street, total_w};
 use super::*;

@@ -1,7 +1,8 @@
 //! Simulates the baseline, in which all cars of a connection charge at once with equal shares, and compares the cars'
 //! energy with it in each car's `ledger`. Chargers that the service does not steer are not counted.
 
-use kvarter_control::{Gain, HOUR_S, Mode, Scope, Time};
+use kvarter_control::{Gain, Mode, Scope, Time};
+use kvarter_conventions::time::as_f64::HOUR_S;
 use prost::Message;
 
 use super::car::{Car, limit_max_w};

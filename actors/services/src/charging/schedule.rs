@@ -4,7 +4,8 @@
 use kvarter_control::kinds::charging::reason;
 use kvarter_control::kinds::ev_charger::PLAN;
 use kvarter_control::kinds::{self, EvCharger};
-use kvarter_control::{HOUR_S, Reason, Scope, Time, Twin};
+use kvarter_control::{Reason, Scope, Time, Twin};
+use kvarter_conventions::time::as_f64::HOUR_S;
 
 use super::Charging;
 use super::car::{Car, Postponed, RESERVE_H};

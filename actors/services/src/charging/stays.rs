@@ -1,6 +1,8 @@
 //! Learns how long the cars of a charger stay and what they take, for those that name no departure.
 
-use kvarter_control::{HOUR_S, Time};
+use kvarter_control::Time;
+use kvarter_conventions::time::as_f64::HOUR_S;
+use kvarter_conventions::time::as_u32::DAY_MINUTES;
 use prost::Message;
 
 use super::session::Visit;
@@ -14,8 +16,6 @@ const SIMILAR_MIN: usize = 10;
 
 /// Stays are similar if they begin this near to the same time of day, minutes.
 const SIMILAR_MINUTES: u32 = 120;
-
-const DAY_MINUTES: u32 = 24 * 60;
 
 #[derive(Clone, Copy, PartialEq, Message)]
 pub(super) struct Stay {

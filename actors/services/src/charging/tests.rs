@@ -7,7 +7,8 @@ use kvarter_control::kinds::ev_charger::{
     ChargingState, DEPARTURE_TIME, ENERGY_NEEDED, LIMIT_EXPIRES, POWER_MIN, POWER_RATING,
 };
 use kvarter_control::kinds::{ElectricityPrice, Solar, solar};
-use kvarter_control::test_harness::{HOUR, Harness, MINUTE, at};
+use kvarter_control::test_harness::{Harness, at};
+use kvarter_conventions::time::{HOUR, MINUTE};
 
 use super::*;
 

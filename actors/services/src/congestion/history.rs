@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use kvarter_control::{DAY_S, READING_LEAD_MAX_S, Time};
+use kvarter_control::{READING_LEAD_MAX_S, Time};
+use kvarter_conventions::time::as_f64::DAY_S;
 
 use super::detector::JAM_END;
 

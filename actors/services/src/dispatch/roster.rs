@@ -5,8 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use kvarter_control::kinds::fleet_vehicle::{self, ServiceProvided, ServiceStatus};
 use kvarter_control::kinds::tour::{self, Status, text};
 use kvarter_control::kinds::{FleetVehicle, Tour, Zone};
-use kvarter_control::{DAY_S, Scope, Service, Time, Twin, listed, record_name};
+use kvarter_control::{Scope, Service, Time, Twin, listed, record_name};
 use kvarter_conventions::Point;
+use kvarter_conventions::time::as_f64::DAY_S;
 use kvarter_routing::{Action, Area, Body, Stop, StopId, vehicle_record};
 use serde_json::json;
 

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use kvarter_control::kinds::fleet_vehicle::ServiceStatus;
 use kvarter_control::kinds::tour::text;
-use kvarter_control::{HOUR_S, Scope, Service};
+use kvarter_control::{Scope, Service};
+use kvarter_conventions::time::as_f64::HOUR_S;
 use kvarter_routing::Action;
 
 use super::{Crew, Roster};

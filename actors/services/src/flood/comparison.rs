@@ -3,7 +3,8 @@
 //! Each basin has a counterpart that gets the same rain. Its gate is open while the service steers the real one, and holds
 //! the limit while the service only advises. Flows are m³/h.
 
-use kvarter_control::{HOUR_S, Mode, Scope};
+use kvarter_control::{Mode, Scope};
+use kvarter_conventions::time::as_f64::HOUR_S;
 use prost::Message;
 
 use super::Flood;

@@ -4,7 +4,8 @@ use kvarter_control::Series;
 use kvarter_control::kinds::basin::{MINUTES_LEFT, OPENING, OUTFLOW, VOLUME};
 use kvarter_control::kinds::flood_level::CURRENT_LEVEL;
 use kvarter_control::kinds::weather;
-use kvarter_control::test_harness::{Harness, MINUTE, at};
+use kvarter_control::test_harness::{Harness, at};
+use kvarter_conventions::time::MINUTE;
 
 use super::*;
 

@@ -1,6 +1,7 @@
 //! How fast the volume of a basin or the level at a station rises, and whether its sensor is frozen or erratic.
 
-use kvarter_control::{HOUR_S, Time, stored_times};
+use kvarter_control::{Time, stored_times};
+use kvarter_conventions::time::as_f64::HOUR_S;
 use prost::Message;
 
 use super::comparison::Counterpart;

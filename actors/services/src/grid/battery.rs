@@ -6,7 +6,8 @@ use kvarter_control::kinds::battery::{METER, PLAN, POWER_SETPOINT, TRANSFORMER};
 use kvarter_control::kinds::electricity_meter::TOTAL_ACTIVE_POWER;
 use kvarter_control::kinds::grid::{reason, text};
 use kvarter_control::kinds::{self, ElectricityMeter};
-use kvarter_control::{HOUR_S, Reason, Scope, Twin};
+use kvarter_control::{Reason, Scope, Twin};
+use kvarter_conventions::time::as_f64::HOUR_S;
 
 use super::area::Area;
 use super::purpose::{Action, Purpose};

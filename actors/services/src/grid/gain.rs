@@ -10,7 +10,8 @@ use std::ops::Range;
 
 use kvarter_control::kinds::battery::POWER_SETPOINT;
 use kvarter_control::kinds::grid::text;
-use kvarter_control::{Gain, HOUR_S, Mode, Scope, Time, stored_times};
+use kvarter_control::{Gain, Mode, Scope, Time, stored_times};
+use kvarter_conventions::time::as_f64::HOUR_S;
 use prost::Message;
 
 use super::Grid;

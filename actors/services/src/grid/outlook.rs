@@ -2,7 +2,8 @@
 
 use kvarter_control::kinds::grid::text;
 use kvarter_control::kinds::{Battery, ElectricityPrice, grid};
-use kvarter_control::{HOUR_S, Scope, Time, mean};
+use kvarter_control::{Scope, Time, mean};
+use kvarter_conventions::time::as_f64::HOUR_S;
 use prost::Message;
 
 use super::Grid;

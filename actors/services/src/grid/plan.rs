@@ -4,7 +4,8 @@
 //! room for unexpected sun, and energy for unexpected load.
 
 use kvarter_control::kinds::battery::PLAN;
-use kvarter_control::{HOUR_S, Scope};
+use kvarter_control::Scope;
+use kvarter_conventions::time::as_f64::HOUR_S;
 
 use super::area::Area;
 use super::battery::Battery;

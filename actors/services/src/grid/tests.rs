@@ -7,7 +7,8 @@ use kvarter_control::kinds::{
     Building, Charging, ElectricityPrice, EvCharger, Solar, WindTurbine, battery, building, charging,
     electricity_price, ev_charger, solar, wind_turbine,
 };
-use kvarter_control::test_harness::{Harness, MINUTE};
+use kvarter_control::test_harness::Harness;
+use kvarter_conventions::time::MINUTE;
 
 use super::*;
 

@@ -2,12 +2,10 @@
 //! it varies around that.
 
 use kvarter_control::Time;
+use kvarter_conventions::time::{DAY_H, HOUR_US};
 use prost::Message;
 
 use super::measure::Measure;
-
-pub(super) const HOUR_US: i64 = 3_600 * 1_000_000;
-pub(super) const DAY_H: i64 = 24;
 
 /// An hour is learnt after this time, when it is no longer compared with what is usual.
 const LEARNT_AFTER_H: i64 = 6;

@@ -2,9 +2,10 @@
 
 use kvarter_control::kinds::{self, air_quality, hot_spots, noise};
 use kvarter_control::{Attribute, AttributeKey, Scope, Time};
+use kvarter_conventions::time::{DAY_H, HOUR_US};
 
 use super::HotSpots;
-use super::day::{DAY_H, HOUR_US, hour_of};
+use super::day::hour_of;
 use super::series::AGES;
 
 /// An episode is so many spreads above what is expected. Chosen on half a year of noise from Dublin.

@@ -1,6 +1,8 @@
 //! One measure of one sensor in the last 24 full hours, arranged so that a decision finds each hour without a search.
 
-use super::day::{DAY_H, Day, Hour};
+use kvarter_conventions::time::DAY_H;
+
+use super::day::{Day, Hour};
 use super::measure::{Limits, Measure};
 
 /// The hours of a day. An hour is addressed by its age, which is 0 for the last full one.

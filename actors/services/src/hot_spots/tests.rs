@@ -6,9 +6,9 @@ use kvarter_control::kinds::WorkOrder;
 use kvarter_control::kinds::air_quality::NO2;
 use kvarter_control::kinds::noise::LAEQ;
 use kvarter_control::kinds::work_order::{STATUS, Status};
-use kvarter_control::test_harness::{HOUR, Harness, MINUTE, SensorFault, at};
+use kvarter_control::test_harness::{Harness, SensorFault, at};
+use kvarter_conventions::time::{DAY_H, HOUR, MINUTE};
 
-use super::day::DAY_H;
 use super::*;
 
 /// A name, and its value in each hour.

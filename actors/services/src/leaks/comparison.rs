@@ -3,6 +3,7 @@
 use kvarter_control::kinds::leaks::text;
 use kvarter_control::kinds::{WaterGauge, WaterPump, WaterTank, water_gauge};
 use kvarter_control::{Scope, Twin, mean, median};
+use kvarter_conventions::time::DAY_H;
 use prost::Message;
 
 use super::burst::{Burst, RecentFlows};
@@ -13,7 +14,7 @@ use super::network::Network;
 use super::night::{self, Nights};
 use super::noise::{self, Noise};
 use super::regularity::Regularity;
-use super::series::{self, DAY_H, Day, Hour, Series};
+use super::series::{self, Day, Hour, Series};
 use super::steady::{self, SteadyFlow};
 use super::suspicion::{self, ACCEPTED_H, REPAIRED_SHARE, Suspicion};
 use super::{INFLUENCES_MAX, Leaks, days_to_learn, hour_of, is_inflow};

@@ -4,12 +4,13 @@
 //! Only what the other gauges do not explain counts as drift, so a change of use or a small leak is not learnt. A day
 //! is learnt a day later, and only if no leak was found meanwhile. Inflows are not corrected: their slow rise is a leak.
 
+use kvarter_conventions::time::DAY_H;
 use prost::Message;
 
 use super::cholesky::{Cholesky, dot};
 use super::fit::{Deviation, FAULTY_SCORE, MAP_ERROR};
 use super::network::Network;
-use super::series::{DAY_H, Hour};
+use super::series::Hour;
 
 /// Standard deviations of a new gauge's offset, bar, and of its rate, bar a day: 0.25 % a year of a range of 10 bar.
 const FIRST_OFFSET_BAR: f64 = 1e-3;

@@ -7,11 +7,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use kvarter_control::kinds::water_gauge;
 use kvarter_control::{Reading, Scope, Time};
+use kvarter_conventions::time::{DAY_H, HOUR_US};
 use prost::Message;
 
 use super::comparison::{Record, Sensor};
-use super::series::{self, DAY_H, Hour, Series};
-use super::{GAUGES_MAX, HOUR_US, INFLUENCES_MAX, Leaks, hour_of};
+use super::series::{self, Hour, Series};
+use super::{GAUGES_MAX, INFLUENCES_MAX, Leaks, hour_of};
 use crate::change::Means;
 
 /// The newest hours of a device that are kept: five weeks. More would not fit into its stored state.

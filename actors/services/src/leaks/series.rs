@@ -4,12 +4,11 @@
 //! gauges first, and then the influences.
 
 use kvarter_control::mean;
+use kvarter_conventions::time::{DAY_H, WEEK_H};
 use prost::Message;
 
 use super::cholesky::{Cholesky, dot};
 
-pub(super) const DAY_H: i64 = 24;
-const WEEK_H: i64 = 7 * DAY_H;
 pub(super) const DAY_SLOTS: usize = 24;
 pub(super) const WEEK_SLOTS: usize = 7 * DAY_SLOTS;
 

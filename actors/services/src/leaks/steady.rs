@@ -4,10 +4,11 @@
 //! tell them apart. Each hour is weighted by its own noise. All variances are learnt from the zone's sound days.
 
 use kvarter_control::mean;
+use kvarter_conventions::time::DAY_H;
 use prost::Message;
 
 use super::night::{DEVIATION_MIN_M3_H, END_HOUR, Excess};
-use super::series::{DAY_H, Day, Hour};
+use super::series::{Day, Hour};
 
 /// The local hours up to this one are evaluated as they end. By day, a holiday could look like a leak.
 pub(super) const LAST_HOUR: i64 = END_HOUR + 2;

@@ -8,7 +8,8 @@ use std::collections::BTreeMap;
 use kvarter_control::kinds::leaks::text;
 use kvarter_control::kinds::water_pipe::{self, Valve};
 use kvarter_control::kinds::{WaterGauge, WaterPipe};
-use kvarter_control::{Attribute, AttributeKey, HOUR_S, Twin};
+use kvarter_control::{Attribute, AttributeKey, Twin};
+use kvarter_conventions::time::as_f64::HOUR_S;
 
 use super::is_inflow;
 use super::network::{Gauge, Pipe};

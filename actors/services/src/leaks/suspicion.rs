@@ -7,11 +7,11 @@ use jiff::Timestamp;
 use kvarter_control::kinds::leaks::text;
 use kvarter_control::kinds::{WaterGauge, WaterPipe, WorkOrder, work_order};
 use kvarter_control::{Scope, record_name};
+use kvarter_conventions::time::DAY_H;
 use prost::Message;
 
 use super::burst::Burst;
 use super::comparison::Zone;
-use super::series::DAY_H;
 use super::{FOUND_SCORE, Leaks};
 use crate::work_orders::{order_work, withdraw_work};
 

@@ -4,8 +4,10 @@ use jiff::Timestamp;
 use kvarter_control::kinds::water_gauge::{INFLOW, PRESSURE};
 use kvarter_control::kinds::water_pipe::{self, Valve};
 use kvarter_control::kinds::{WaterPump, WaterTank, work_order};
-use kvarter_control::test_harness::{HOUR, Harness};
-use kvarter_control::{Attribute, HOUR_S};
+use kvarter_control::test_harness::Harness;
+use kvarter_control::Attribute;
+use kvarter_conventions::time::as_f64::HOUR_S;
+use kvarter_conventions::time::{DAY_H, HOUR};
 
 use super::*;
 

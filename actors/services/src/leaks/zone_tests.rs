@@ -2,9 +2,10 @@
 
 use kvarter_control::kinds::water_gauge::INFLOW;
 use kvarter_control::kinds::{WaterGauge, WorkOrder, leaks, work_order};
-use kvarter_control::test_harness::{HOUR, Harness, START};
+use kvarter_control::test_harness::{Harness, START};
+use kvarter_conventions::time::{DAY_H, HOUR};
 
-use super::{DAY_H, Leaks, hour_of};
+use super::{Leaks, hour_of};
 
 /// Returns the texts of the open work orders. `flow_m3_h` gets a meter, the hours since the start, and the use.
 fn pass(town: &mut Harness, hours: i64, flow_m3_h: impl Fn(&str, i64, f64) -> Option<f64>) -> Vec<String> {

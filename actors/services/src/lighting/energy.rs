@@ -1,7 +1,8 @@
 //! Adds up the energy that lamps use, and what the service has saved against the town's previous control.
 
 use kvarter_control::kinds::{Luminaire, lighting, luminaire};
-use kvarter_control::{HOUR_S, Mode, Scope, Time, Twin, mean};
+use kvarter_control::{Mode, Scope, Time, Twin, mean};
+use kvarter_conventions::time::as_f64::HOUR_S;
 
 use super::power::{Power, reports_defect};
 use super::{Light, Lighting, outage};

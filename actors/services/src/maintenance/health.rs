@@ -7,14 +7,13 @@ use kvarter_control::kinds::Luminaire;
 use kvarter_control::kinds::maintenance::text;
 use kvarter_control::{Time, Twin, stored_times};
 use kvarter_conventions::counter::{Counter, Source};
+use kvarter_conventions::time::DAY_US;
 use prost::Message;
 
 use super::power::{Power, Sample};
 use super::trend::{Signal, Trend};
 use crate::change::{Means, Rise};
 use crate::rate::Rate;
-
-const DAY_US: i64 = 86_400_000_000;
 
 /// What a counter has added in a longer gap belongs to several days, and is left out.
 const COUNT_GAP_MAX: Duration = Duration::from_hours(36);

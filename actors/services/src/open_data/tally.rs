@@ -7,13 +7,12 @@ use kvarter_control::kinds::data_set::{self, Content};
 use kvarter_control::kinds::{DataSet, open_data};
 use kvarter_control::{Scope, Time, Twin, ValueRef, stored_times};
 use kvarter_conventions::district_of_short;
+use kvarter_conventions::time::{DAY, HOUR, SECOND_US};
 use prost::Message;
 use serde_json::{Value as Json, json};
 
-use super::{OpenData, SECOND_US, cells, last_update};
+use super::{OpenData, cells, last_update};
 
-const HOUR: Duration = Duration::from_hours(1);
-const DAY: Duration = Duration::from_hours(24);
 /// Counts are held back for this long, so that they do not show where people are now.
 const DELAY: Duration = Duration::from_mins(15);
 /// Lists of twins are up to ten seconds old, so newer records are left to the next run.

@@ -1,7 +1,8 @@
 //! An attack on the published counts, and the counts of records and of silent devices.
 
 use kvarter_control::kinds::{PresenceSensor, Report, presence_sensor};
-use kvarter_control::test_harness::{HOUR, Harness};
+use kvarter_control::test_harness::Harness;
+use kvarter_conventions::time::{HOUR, SECOND_US};
 use serde_json::Value as Json;
 
 use super::*;

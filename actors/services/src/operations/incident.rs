@@ -7,7 +7,8 @@ use kvarter_control::kinds::incident_entry::Event;
 use kvarter_control::kinds::operations::text;
 use kvarter_control::kinds::{self, alarm};
 use kvarter_control::playbook::Playbook;
-use kvarter_control::{DAY_S, HOUR_S, Twin, first_of, stored_times};
+use kvarter_control::{Twin, first_of, stored_times};
+use kvarter_conventions::time::as_f64::{DAY_S, HOUR_S};
 use prost::Message;
 
 use super::City;

@@ -6,8 +6,9 @@ use kvarter_control::kinds::incident_entry::Event;
 use kvarter_control::kinds::operations::text;
 use kvarter_control::kinds::{Alarm, FloodLevel, Weather, incident};
 use kvarter_control::playbook::Playbook;
-use kvarter_control::{HOUR_S, Kind as _, first_of, stored_times};
+use kvarter_control::{Kind as _, first_of, stored_times};
 use kvarter_conventions::district_of_short;
+use kvarter_conventions::time::as_f64::HOUR_S;
 use prost::Message;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 

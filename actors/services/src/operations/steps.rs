@@ -6,7 +6,8 @@ use kvarter_control::kinds::operations::text;
 use kvarter_control::kinds::warning::MessageType;
 use kvarter_control::kinds::{IncidentStep, Receiver, Warning, WorkOrder, incident, warning, work_order};
 use kvarter_control::playbook::{Notification, Playbook, Step};
-use kvarter_control::{HOUR_S, Twin, Value};
+use kvarter_control::{Twin, Value};
+use kvarter_conventions::time::as_f64::HOUR_S;
 
 use super::City;
 use super::incident::Incident;

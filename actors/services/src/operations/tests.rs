@@ -8,6 +8,7 @@ use kvarter_control::kinds::{
 };
 use kvarter_control::test_harness::{Harness, at};
 use kvarter_control::{Kind, record_name};
+use kvarter_conventions::time::as_f64::HOUR_S;
 
 use super::*;
 
@@ -135,7 +136,7 @@ fn steps_wait_for_people_happen_once_and_end_with_the_incident() {
     let opened_s = harness.in_force(FIRST, incident::OPENED_AT).unwrap();
     assert_eq!(
         harness.in_force("city/incident-1-step-2-work", kinds::work_order::EXPECTED_BY),
-        Some(opened_s + 4.0 * kvarter_control::HOUR_S)
+        Some(opened_s + 4.0 * HOUR_S)
     );
 
     harness.set("city/incident-1-step-3", step::DECISION, Decision::Skip);

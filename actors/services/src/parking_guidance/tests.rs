@@ -3,6 +3,7 @@
 use kvarter_control::kinds::garage::{AVAILABLE_IN15_MINUTES, AVAILABLE_IN60_MINUTES, TOTAL_SPOT_NUMBER};
 use kvarter_control::kinds::parking_guidance::{AVAILABLE_SPOT_NUMBER, ERROR_IN60_MINUTES};
 use kvarter_control::test_harness::{Harness, START, at};
+use kvarter_conventions::time::MINUTE_US;
 
 use super::*;
 

@@ -6,6 +6,7 @@ use kvarter_control::kinds::PublicTransport;
 use kvarter_control::kinds::public_transport::reason;
 use kvarter_control::{Reason, Time};
 use kvarter_conventions::last_part;
+use kvarter_conventions::time::HOUR_S;
 
 use super::tour::{Tour, Visit};
 
@@ -15,7 +16,7 @@ const CHANGE_BUS_S: i64 = 60;
 const HOLD_MAX_S: i64 = 3 * 60;
 const HOLD_LAST_MAX_S: i64 = 10 * 60;
 /// The next bus of the line is so far away if there is none.
-const NO_NEXT_S: i64 = 3_600;
+const NO_NEXT_S: i64 = HOUR_S;
 /// Part of a bus's passengers who change to a given line at a given stop. Assumed.
 const CHANGING: f64 = 0.02;
 

@@ -6,6 +6,7 @@ use kvarter_control::kinds::bus::CurrentStatus::{InTransitTo, StoppedAt};
 use kvarter_control::kinds::bus::OCCUPANCY;
 use kvarter_control::kinds::{bus_stop, timetable as record};
 use kvarter_control::test_harness::Harness;
+use kvarter_conventions::time::MINUTE_S;
 use serde::Serialize;
 use serde_json::{Value as Json, json};
 
@@ -13,7 +14,6 @@ use super::*;
 
 /// Monday, 2026-06-01, 10:00 UTC.
 const TEN_S: i64 = 1_780_308_000;
-const MINUTE_S: i64 = 60;
 
 struct Town {
     city: Harness,

@@ -4,7 +4,9 @@
 
 use kvarter_control::kinds::report::{self, Status};
 use kvarter_control::kinds::{Report, WorkOrder, work_order};
-use kvarter_control::{Attribute, DAY_S, Mode, Scope, Twin};
+use kvarter_control::{Attribute, Mode, Scope, Twin};
+use kvarter_conventions::time::DAY_MINUTES;
+use kvarter_conventions::time::as_f64::DAY_S;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::Reports;
@@ -236,7 +238,7 @@ impl<'a> Case<'_, 'a> {
     }
 
     fn entry(&self, opened_s: i64, closed_s: Option<i64>) -> Entry {
-        let minute = self.day(opened_s) * 24 * 60 + whole(self.calendar().hour(opened_s as f64) * 60.0);
+        let minute = self.day(opened_s) * DAY_MINUTES + whole(self.calendar().hour(opened_s as f64) * 60.0);
         let days = closed_s.map(|closed_s| self.day(closed_s) - self.day(opened_s));
         Entry::new(minute, xxh3_64(self.report.name().as_bytes()), days)
     }

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use kvarter_conventions::time::DAY_MINUTES;
 use prost::Message;
 
 /// With this share, about 80 % of the promises were kept in the reports of three cities.
@@ -18,8 +19,6 @@ pub(super) const PROMISE_DAYS_MAX: i64 = 90;
 /// At 8 bytes for an entry, these two keep the state within its limit.
 const ENTRIES_MAX: usize = 45_000;
 const CATEGORIES_MAX: usize = 500;
-
-const DAY_MINUTES: i64 = 24 * 60;
 
 /// One report in one number, which orders reports by time: its local minute since 1970, a key, and the days it took.
 #[derive(Clone, Copy)]

@@ -1,9 +1,10 @@
 //! Reports from their arrival to their end.
 
-use kvarter_control::DAY_S;
 use kvarter_control::kinds::report::{self, Status};
 use kvarter_control::kinds::{Luminaire, WasteContainer, alarm, report_category, work_order};
-use kvarter_control::test_harness::{DAY, Harness, START, at};
+use kvarter_control::test_harness::{Harness, START, at};
+use kvarter_conventions::time::DAY;
+use kvarter_conventions::time::as_f64::DAY_S;
 use serde_json::{Value, json};
 
 use super::*;

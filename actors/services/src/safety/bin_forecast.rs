@@ -5,7 +5,7 @@ use std::time::Duration;
 use kvarter_control::kinds::WasteContainer;
 use kvarter_control::kinds::waste_container::{FILLING_LEVEL, FORECAST_AT, FULL_AT};
 use kvarter_control::test_harness::{Harness, SensorFault};
-use kvarter_control::{DAY_S, HOUR_S};
+use kvarter_conventions::time::as_f64::{DAY_S, HOUR_S};
 
 use super::{Faults, Plant, require};
 

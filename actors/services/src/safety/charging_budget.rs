@@ -2,7 +2,8 @@
 
 use kvarter_control::Mode;
 use kvarter_control::kinds::{Charging, charging, charging_budget};
-use kvarter_control::test_harness::{Harness, MINUTE, SensorFault};
+use kvarter_control::test_harness::{Harness, SensorFault};
+use kvarter_conventions::time::MINUTE;
 
 use super::{Faults, Plant, require};
 

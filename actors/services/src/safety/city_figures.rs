@@ -4,7 +4,8 @@ use kvarter_control::kinds::{
     AirQuality, Charging, HotSpots, Lighting, ParkingGuidance, air_quality, charging, city_figures, hot_spots,
     lighting, parking_guidance,
 };
-use kvarter_control::test_harness::{HOUR, Harness, SensorFault};
+use kvarter_control::test_harness::{Harness, SensorFault};
+use kvarter_conventions::time::HOUR;
 
 use super::{Faults, Plant, require};
 

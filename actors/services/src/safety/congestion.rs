@@ -2,7 +2,8 @@
 
 use kvarter_control::kinds::traffic_flow_sensor::{AVERAGE_VEHICLE_SPEED, INTENSITY, OCCUPANCY, TRAVEL_TIME};
 use kvarter_control::kinds::{TrafficFlowSensor, congestion};
-use kvarter_control::test_harness::{Harness, MINUTE, SensorFault};
+use kvarter_control::test_harness::{Harness, SensorFault};
+use kvarter_conventions::time::MINUTE;
 
 use super::{Faults, Plant};
 

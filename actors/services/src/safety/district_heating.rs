@@ -1,7 +1,8 @@
 //! A plant with surplus heat and a boiler, which give no more than their set points, in a morning with rising demand.
 
 use kvarter_control::kinds::{HeatMeter, HeatPlant, HeatSource, Weather, heat_meter, heat_plant, heat_source, weather};
-use kvarter_control::test_harness::{Harness, MINUTE, SensorFault};
+use kvarter_control::test_harness::{Harness, SensorFault};
+use kvarter_conventions::time::MINUTE;
 
 use super::{Faults, Plant, require};
 

@@ -1,7 +1,8 @@
 //! Heavy rain on a basin whose outflow is limited, and on an underpass whose pump has a float switch of its own.
 
 use kvarter_control::kinds::{Basin, FloodLevel, Pump, Weather, basin, flood_level, pump, weather};
-use kvarter_control::test_harness::{Harness, MINUTE};
+use kvarter_control::test_harness::Harness;
+use kvarter_conventions::time::MINUTE;
 
 use super::{Plant, require};
 

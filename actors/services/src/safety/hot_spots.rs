@@ -1,7 +1,8 @@
 //! A street whose noise and air are above the limits only in the rush hour, in which the faults begin.
 
 use kvarter_control::kinds::{AirQuality, Noise, WorkOrder, air_quality, hot_spots, noise};
-use kvarter_control::test_harness::{Harness, MINUTE, at};
+use kvarter_control::test_harness::{Harness, at};
+use kvarter_conventions::time::MINUTE;
 
 use super::{Plant, require};
 

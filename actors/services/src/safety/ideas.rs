@@ -1,7 +1,8 @@
 //! An open round whose budget, costs and ideas somebody changes in each step.
 
 use kvarter_control::kinds::{Idea, IdeaRound, idea, idea_round};
-use kvarter_control::test_harness::{HOUR, Harness};
+use kvarter_control::test_harness::Harness;
+use kvarter_conventions::time::HOUR;
 
 use super::Plant;
 

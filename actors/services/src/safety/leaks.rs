@@ -3,7 +3,8 @@
 
 use kvarter_control::kinds::{WaterGauge, WaterPump, WaterTank, WorkOrder};
 use kvarter_control::kinds::{water_gauge, water_pipe, water_pump, water_tank};
-use kvarter_control::test_harness::{HOUR, Harness};
+use kvarter_control::test_harness::Harness;
+use kvarter_conventions::time::HOUR;
 
 use super::Plant;
 use crate::leaks::tests::add_pipes;

@@ -1,8 +1,9 @@
 //! Groups of lamps, batteries and solar plants in a cold spell. The last device of each group wears out.
 
 use kvarter_control::kinds::{Luminaire, WorkOrder, battery, luminaire, solar, work_order};
-use kvarter_control::test_harness::{HOUR, Harness, SensorFault};
+use kvarter_control::test_harness::{Harness, SensorFault};
 use kvarter_control::{Attribute, Kind, Text};
+use kvarter_conventions::time::HOUR;
 
 use super::{Faults, Plant, require};
 

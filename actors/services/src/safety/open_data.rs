@@ -3,7 +3,8 @@
 use kvarter_control::Kind as _;
 use kvarter_control::kinds::data_set::{self, Content};
 use kvarter_control::kinds::{PresenceSensor, WasteContainer, open_data, presence_sensor, waste_container};
-use kvarter_control::test_harness::{Harness, MINUTE};
+use kvarter_control::test_harness::Harness;
+use kvarter_conventions::time::MINUTE;
 
 use super::{Plant, require};
 use crate::open_data::tests::publish;

@@ -2,7 +2,8 @@
 
 use kvarter_control::kinds::alarm::Severity;
 use kvarter_control::kinds::{Alarm, FloodLevel, Incident, Weather, flood_level, weather};
-use kvarter_control::test_harness::{Harness, MINUTE, at};
+use kvarter_control::test_harness::{Harness, at};
+use kvarter_conventions::time::MINUTE;
 
 use super::{Plant, require};
 use crate::operations::tests::{apply_examples, raise};

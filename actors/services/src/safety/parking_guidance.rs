@@ -2,7 +2,8 @@
 
 use kvarter_control::kinds::garage::{OCCUPIED_SPOT_NUMBER, STATUS, Status, TOTAL_SPOT_NUMBER};
 use kvarter_control::kinds::{Garage, ParkingBay, ParkingSign, parking_bay, parking_sign};
-use kvarter_control::test_harness::{Harness, MINUTE, SensorFault, at};
+use kvarter_control::test_harness::{Harness, SensorFault, at};
+use kvarter_conventions::time::MINUTE;
 
 use super::{Faults, Plant, require};
 

@@ -4,7 +4,8 @@ use kvarter_control::kinds::bus::{
     CURRENT_STATUS, CURRENT_STOP_SEQUENCE, CurrentStatus, DELAY, DEPARTURES, OCCUPANCY, TRIP_ID,
 };
 use kvarter_control::kinds::{Bus, BusStop, bus_stop, timetable};
-use kvarter_control::test_harness::{Harness, MINUTE, SensorFault};
+use kvarter_control::test_harness::{Harness, SensorFault};
+use kvarter_conventions::time::MINUTE;
 use serde_json::json;
 
 use super::{Faults, Plant};

@@ -2,7 +2,8 @@
 
 use kvarter_control::kinds::citizen_reports::{self, ServiceCode};
 use kvarter_control::kinds::{CitizenReports, Luminaire, Report, WorkOrder, report};
-use kvarter_control::test_harness::{HOUR, Harness, at};
+use kvarter_control::test_harness::{Harness, at};
+use kvarter_conventions::time::HOUR;
 
 use super::{Plant, require};
 

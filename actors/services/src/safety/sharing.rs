@@ -2,7 +2,8 @@
 
 use kvarter_control::kinds::sharing_station::{CAPACITY, FORM_FACTOR, FormFactor, NUM_VEHICLES_AVAILABLE};
 use kvarter_control::kinds::{Job, SharingStation, job};
-use kvarter_control::test_harness::{Harness, MINUTE, SensorFault, at};
+use kvarter_control::test_harness::{Harness, SensorFault, at};
+use kvarter_conventions::time::MINUTE;
 
 use super::{Faults, Plant, require};
 

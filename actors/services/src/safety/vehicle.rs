@@ -4,11 +4,11 @@ use kvarter_control::kinds::fleet_vehicle::{self, ServiceProvided, ServiceStatus
 use kvarter_control::kinds::{FleetVehicle, RoadSegment, road_segment};
 use kvarter_control::test_harness::{Harness, at};
 use kvarter_conventions::Point;
+use kvarter_conventions::time::DAY_S;
 use kvarter_routing::{Action, Stop};
 
 use crate::dispatch::test_harness::stops;
 
-const DAY_S: i64 = 86_400;
 /// In UTC.
 const SHIFT_S: std::ops::Range<i64> = 0..14 * 3_600;
 

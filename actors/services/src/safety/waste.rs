@@ -3,11 +3,11 @@
 
 use std::time::Duration;
 
-use kvarter_control::HOUR_S;
 use kvarter_control::kinds::fleet_vehicle::{PLANNED_TOURS, ServiceProvided};
 use kvarter_control::kinds::waste_container::{self, FILLING_LEVEL, Status, StoredWasteKind};
 use kvarter_control::kinds::{WasteContainer, waste};
 use kvarter_control::test_harness::{Harness, SensorFault, at};
+use kvarter_conventions::time::as_f64::HOUR_S;
 use kvarter_routing::Action;
 use serde_json::Value;
 

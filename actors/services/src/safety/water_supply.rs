@@ -4,7 +4,8 @@ use std::ops::Range;
 
 use kvarter_control::kinds::{ElectricityPrice, WaterGauge, WaterPump, WaterTank};
 use kvarter_control::kinds::{electricity_price, water_gauge, water_pump, water_tank};
-use kvarter_control::test_harness::{Harness, MINUTE};
+use kvarter_control::test_harness::Harness;
+use kvarter_conventions::time::MINUTE;
 
 use super::{Plant, require};
 

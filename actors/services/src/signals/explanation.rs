@@ -5,7 +5,8 @@ use std::time::Duration;
 use kvarter_control::kinds::signals::reason;
 use kvarter_control::kinds::traffic_signal::REASON;
 use kvarter_control::kinds::{self, TrafficSignal};
-use kvarter_control::{HOUR_S, Mode, Reason, Scope, StoredReason, Twin};
+use kvarter_control::{Mode, Reason, Scope, StoredReason, Twin};
+use kvarter_conventions::time::as_f64::HOUR_S;
 
 use super::Signals;
 use super::junction::{Cause, Choice};

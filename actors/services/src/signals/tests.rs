@@ -2,6 +2,7 @@
 
 use kvarter_control::kinds::traffic_signal::{CONTROL_MODE, FAULT_LEVEL, PHASE_GREEN_MIN, REASON};
 use kvarter_control::test_harness::Harness;
+use kvarter_conventions::time::as_f64::HOUR_S;
 
 use super::*;
 use crate::safety::signals::{Crossing, LOOP_SIGNAL, MAIN, SIDE, SIGNAL};

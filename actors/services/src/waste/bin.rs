@@ -2,7 +2,8 @@
 
 use kvarter_control::kinds::WasteContainer;
 use kvarter_control::kinds::waste_container::{FILLING_LEVEL, STATUS, Status, StoredWasteKind};
-use kvarter_control::{DAY_S, HOUR_S, Twin};
+use kvarter_control::Twin;
+use kvarter_conventions::time::as_f64::{DAY_S, HOUR_S};
 use kvarter_routing::{Task, Visit};
 use xxhash_rust::xxh3::xxh3_64;
 

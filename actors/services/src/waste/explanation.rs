@@ -1,8 +1,9 @@
 //! Explains for each bin why it is on a tour or on none, and for each truck what it does.
 
 use kvarter_control::kinds::waste::reason;
-use kvarter_control::{HOUR_S, Reason, Scope, Time, kinds};
+use kvarter_control::{Reason, Scope, Time, kinds};
 use kvarter_conventions::last_part;
+use kvarter_conventions::time::as_f64::HOUR_S;
 
 use super::Waste;
 use super::bin::{Bin, Horizon};

@@ -8,7 +8,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{Hash as _, Hasher};
 
 use kvarter_control::kinds::{fleet_vehicle, waste_container};
-use kvarter_control::{DAY_S, HOUR_S, Scope, Unstored, stored_times};
+use kvarter_control::{Scope, Unstored, stored_times};
+use kvarter_conventions::time::SECOND_US;
+use kvarter_conventions::time::as_f64::{DAY_S, HOUR_S};
 use kvarter_routing::{Step, StopId, Tour};
 use prost::Message;
 use serde_json::{Value, json};
@@ -485,5 +487,5 @@ fn situation(town: &Town<'_>, day: i64, mut hasher: impl Hasher) -> u64 {
 
 /// A cell with a time.
 fn seconds(at_s: f64) -> Value {
-    json!(time(at_s.round()).0 / 1_000_000)
+    json!(time(at_s.round()).0 / SECOND_US)
 }

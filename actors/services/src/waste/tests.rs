@@ -4,7 +4,9 @@ use kvarter_control::STATE_BYTES_MAX;
 use kvarter_control::kinds::fleet_vehicle::{self, ServiceStatus};
 use kvarter_control::kinds::waste_container::{FILLING_DEVIATION, FILLING_RATE, FORECAST_AT, FULL_AT, STATUS};
 use kvarter_control::kinds::{RoadSegment, road_segment, tour};
-use kvarter_control::test_harness::{DAY, Harness, START, at};
+use kvarter_control::test_harness::{Harness, START, at};
+use kvarter_conventions::time::DAY;
+use kvarter_conventions::time::as_f64::{DAY_S, HOUR_S};
 
 use super::*;
 use crate::dispatch::test_harness::{add_vehicle, drive, plan, serve, stops, tour};

@@ -1,7 +1,8 @@
 //! What one run of the service knows about the bins and the trucks.
 
 use kvarter_control::kinds::waste_container::FILLING_LEVEL;
-use kvarter_control::{DAY_S, mean};
+use kvarter_control::mean;
+use kvarter_conventions::time::as_f64::DAY_S;
 use kvarter_routing::{Task, Vehicle};
 
 use super::bin::{Bin, Horizon, Rules};

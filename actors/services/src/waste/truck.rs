@@ -5,7 +5,8 @@ use std::hash::{Hash, Hasher};
 use kvarter_control::kinds::FleetVehicle;
 use kvarter_control::kinds::fleet_vehicle::{NEXT_SHIFT, WASTE_KINDS};
 use kvarter_control::kinds::waste_container::StoredWasteKind;
-use kvarter_control::{DAY_S, Twin, Type as _, ValueRef};
+use kvarter_control::{Twin, Type as _, ValueRef};
+use kvarter_conventions::time::as_f64::DAY_S;
 use kvarter_routing::{Area, Body, Vehicle, Visit};
 
 use super::bin::bit;

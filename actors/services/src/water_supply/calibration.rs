@@ -2,7 +2,8 @@
 //!
 //! A rated flow can be far from the truth, and two pumps on one main lift much less than twice as much as one.
 
-use kvarter_control::{HOUR_S, Time, stored_times};
+use kvarter_control::{Time, stored_times};
+use kvarter_conventions::time::as_f64::HOUR_S;
 use prost::Message;
 
 use super::tank::FULL_PERCENT;

@@ -5,7 +5,8 @@
 
 use kvarter_control::kinds::water_supply::{reason, text};
 use kvarter_control::kinds::{self, WaterTank};
-use kvarter_control::{Gain, HOUR_S, Mode, Reason, Scope, Twin, mean};
+use kvarter_control::{Gain, Mode, Reason, Scope, Twin, mean};
+use kvarter_conventions::time::as_f64::HOUR_S;
 
 use super::counterpart::{Counterpart, Switch};
 use super::plan::Situation;

@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use kvarter_control::kinds::WaterTank;
-use kvarter_control::{HOUR_S, Time, Twin, mean};
+use kvarter_control::{Time, Twin, mean};
+use kvarter_conventions::time::as_f64::HOUR_S;
 
 use super::tank::{FULL_PERCENT, Lift, Tank};
 use crate::storage::{self, Choice};

@@ -8,7 +8,9 @@ use std::collections::BTreeMap;
 
 use kvarter_control::kinds::water_supply::text;
 use kvarter_control::kinds::{WaterPump, WaterTank, water_pump};
-use kvarter_control::{HOUR_S, Scope, Twin, stored_times};
+use kvarter_control::{Scope, Twin, stored_times};
+use kvarter_conventions::time::WEEK_H;
+use kvarter_conventions::time::as_f64::HOUR_S;
 use prost::Message;
 
 use super::counterpart::Switch;
@@ -23,10 +25,8 @@ const UNPUMPED_SHARE_MAX: f64 = 0.1;
 /// A profile needs a week with a few gaps, since the use has a weekly pattern, hours.
 const SEEN_MIN_H: f64 = 164.0;
 
-const WEEK_H: f64 = 7.0 * 24.0;
-
 /// Its rates forget older days, so more than four weeks do not improve it, hours.
-const SEEN_MAX_H: f64 = SEEN_MIN_H + 3.0 * WEEK_H;
+const SEEN_MAX_H: f64 = SEEN_MIN_H + 3.0 * WEEK_H as f64;
 
 /// Until then, its energy in expensive hours may be off by this share of all its energy.
 const ERROR_MAX: f64 = 0.01;
@@ -203,7 +203,7 @@ impl Profile {
         if self.setup.has_flow_meters {
             return used_m3 / daily(&self.flow_m3_h).max(1e-3);
         }
-        if self.planned_h < WEEK_H {
+        if self.planned_h < WEEK_H as f64 {
             self.planned_m3 += used_m3;
             self.planned_h += hours;
             return hours / 24.0;

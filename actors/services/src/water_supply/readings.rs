@@ -1,7 +1,8 @@
 //! What the sensors of a tank and its pumps show about the period since the last decision, and which of them have a gap.
 
 use kvarter_control::kinds::{WaterTank, water_pump, water_tank};
-use kvarter_control::{HOUR_S, Scope, Service as _, Twin};
+use kvarter_control::{Scope, Service as _, Twin};
+use kvarter_conventions::time::as_f64::HOUR_S;
 
 use super::tank::Tank;
 use super::{Pump, WaterSupply, station};

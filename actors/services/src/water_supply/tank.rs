@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use kvarter_control::kinds::water_supply::text;
 use kvarter_control::kinds::{WaterTank, water_pump, water_tank};
-use kvarter_control::{HOUR_S, Time, Twin, stored_times};
+use kvarter_control::{Time, Twin, stored_times};
+use kvarter_conventions::time::as_f64::HOUR_S;
 use prost::Message;
 
 use super::Pump;

@@ -1,6 +1,7 @@
 //! A device that is out of service gets nothing new and raises no alarm, until a person puts it back.
 
 use kvarter_control::{Inspection, Time, TwinId, Twins as _};
+use kvarter_conventions::time::{DAY_US, HOUR_US};
 
 use super::hand_back::{LAMP, PUMP, connect, hold, release, sent, service_holds, shard, wait};
 use super::*;

@@ -1,5 +1,7 @@
 //! What is wrong in a shard, grouped by cause.
 
+use kvarter_conventions::time::HOUR_US;
+
 use super::*;
 use crate::conditions::Scan;
 

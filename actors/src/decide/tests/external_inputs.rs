@@ -1,5 +1,7 @@
 //! The guards for the inputs of a service that runs outside of the cluster.
 
+use kvarter_conventions::time::SECOND_US;
+
 use super::commands::taken;
 use super::*;
 use crate::{Kind, TwinValue, external_inputs};

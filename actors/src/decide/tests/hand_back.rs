@@ -1,5 +1,7 @@
 //! However the last desired value ends, the twin keeps a release until the gateway has confirmed it.
 
+use kvarter_conventions::time::SECOND_US;
+
 use super::commands::{set_mode, step, taken};
 use super::conditions::found;
 use super::*;

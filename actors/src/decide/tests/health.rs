@@ -1,5 +1,7 @@
 //! The states of parts, receivers, services and alarms that metrics report.
 
+use kvarter_conventions::time::SECOND_US;
+
 use super::commands::{set_mode, step, taken};
 use super::rounds::record;
 use super::*;

@@ -1,5 +1,7 @@
 //! Holders of attributes: priorities, ends, commands that set attributes, and safe states.
 
+use kvarter_conventions::time::{HOUR_US, SECOND_US};
+
 use super::*;
 use crate::state::CommandState;
 

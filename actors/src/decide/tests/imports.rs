@@ -1,5 +1,7 @@
 //! Old readings from files.
 
+use kvarter_conventions::time::DAY_US;
+
 use super::authorization::binding;
 use super::*;
 use crate::request::samples::import;

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use kvarter_conventions::time::SECOND_US;
 use proptest::prelude::*;
 
 use super::*;

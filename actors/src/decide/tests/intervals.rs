@@ -1,5 +1,6 @@
 //! Set and learnt intervals, as alarms and reads show them.
 
+use kvarter_conventions::time::HOUR_US;
 use kvarter_model::interval::{IntervalSource, SET_MAX_S};
 
 use super::conditions::attached;

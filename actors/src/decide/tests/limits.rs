@@ -1,5 +1,7 @@
 //! Limits of the kind for changes of desired values.
 
+use kvarter_conventions::time::SECOND_US;
+
 use super::*;
 use crate::state::desired_values::Bound;
 

@@ -1,6 +1,7 @@
 //! Imported lists, and their undo.
 
 use kvarter_access::Rights;
+use kvarter_conventions::time::{DAY, SECOND_US};
 
 use super::authorization::binding;
 use super::moves::relocate;

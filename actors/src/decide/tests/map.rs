@@ -1,5 +1,7 @@
 //! What a map shows of a shard.
 
+use kvarter_conventions::time::DAY_US;
+
 use super::*;
 
 const NORMAL: u32 = 1;

@@ -1,5 +1,7 @@
 //! A device has one twin after a move, however its steps are repeated, delayed or restored.
 
+use kvarter_conventions::time::{DAY, DAY_US, HOUR_US, SECOND_US};
+
 use super::authorization::binding;
 use super::conditions::{alarm, found, is_over};
 use super::hand_back::{LAMP, PUMP, hold, sent, service_holds, shard};

@@ -1,12 +1,12 @@
 //! Undoing the commands of orders, and who may write the record of one.
 
 use kvarter_access::ORDER_KIND;
+use kvarter_conventions::time::HOUR;
 
 use super::*;
 use crate::DesiredValue;
 
 const LAMP: &str = "a/lamp-0";
-const HOUR: Duration = Duration::from_secs(3_600);
 
 impl Shard {
     fn hold(&mut self, priority: Priority, holder: &str, level: f64, hold_for: Duration) {

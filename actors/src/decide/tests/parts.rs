@@ -1,6 +1,7 @@
 //! The records of the parts of `kvarter edge`: who writes them, when they are accepted, and their conditions.
 
 use kvarter_access::{Binding, Scope};
+use kvarter_conventions::time::SECOND_US;
 
 use super::rounds::{record, setting};
 use super::*;

@@ -1,6 +1,7 @@
 //! Personal attributes: who sees and sets them, when their values end, and their erasure.
 
 use kvarter_access::Binding;
+use kvarter_conventions::time::{DAY, to_micros};
 
 use super::*;
 
@@ -37,7 +38,7 @@ fn has(shard: &Shard, text: &str) -> bool {
 }
 
 fn sweep_after(shard: &mut Shard, time: Duration) {
-    shard.now.0 += i64::try_from(time.as_micros()).unwrap();
+    shard.now.0 += to_micros(time);
     shard.commit(|decider| {
         decider.limit_personal(100);
         decider.sweep(100)

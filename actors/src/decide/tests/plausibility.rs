@@ -1,5 +1,6 @@
 //! Readings with the quality *uncertain*, and what alarm rules and interlocks do with them.
 
+use kvarter_conventions::time::{DAY_US, MINUTE_US};
 use proptest::collection::vec;
 use proptest::prelude::*;
 
@@ -22,8 +23,6 @@ attributes:
 alarms: ['full high: level > 80']
 interlocks: ['outflow <= 0 while level <= 10']
 ";
-
-const MINUTE_US: i64 = 60_000_000;
 
 fn shard_with(kind: &str) -> Shard {
     let mut shard = Shard::new();

@@ -1,6 +1,7 @@
 //! The programs of external services: one copy steps, a failed one loses its devices, and advice gains nothing.
 
 use kvarter_cluster::Timestamp;
+use kvarter_conventions::time::SECOND_US;
 
 use super::commands::taken;
 use super::*;
@@ -17,7 +18,6 @@ source: s
 baseline: {en: a timer}
 attributes: [{number: 10, name: gain, type: number, unit: MTQ}]
 ";
-const SECOND_US: i64 = 1_000_000;
 
 fn shard_in(mode: &str) -> Shard {
     let mut shard = Shard::new();

@@ -1,5 +1,7 @@
 //! The outcomes of readings.
 
+use kvarter_conventions::time::MINUTE_US;
+
 use super::*;
 
 const LEVEL: u16 = 1;
@@ -69,13 +71,12 @@ fn an_older_reading_is_in_the_feed_but_not_in_the_twin() {
 
 #[test]
 fn a_value_from_a_clock_that_is_ahead_yields_to_the_next_right_one() {
-    const MINUTE: i64 = 60_000_000;
     let mut shard = Shard::with_lamps(1);
-    assert_eq!(shard.submit(&[(0, LEVEL, 0, level(1.0)), (0, LEVEL, 9 * MINUTE, level(99.0))]).outcomes, [1, 1]);
+    assert_eq!(shard.submit(&[(0, LEVEL, 0, level(1.0)), (0, LEVEL, 9 * MINUTE_US, level(99.0))]).outcomes, [1, 1]);
     assert_eq!(shard.submit(&[(0, LEVEL, 1, level(2.0))]).outcomes, [1]);
     assert_eq!(value_of(&shard, LEVEL), (crate::Value::Number(2.0), 1, 1));
     // Also within one batch.
-    let rows = [(0, LEVEL, 8 * MINUTE, level(98.0)), (0, LEVEL, 2, level(3.0)), (0, LEVEL, 1, level(4.0))];
+    let rows = [(0, LEVEL, 8 * MINUTE_US, level(98.0)), (0, LEVEL, 2, level(3.0)), (0, LEVEL, 1, level(4.0))];
     assert_eq!(shard.submit(&rows).outcomes, [1, 1, 2]);
     assert_eq!(value_of(&shard, LEVEL), (crate::Value::Number(3.0), 2, 1));
 }

@@ -1,5 +1,7 @@
 //! Records: priorities of their values, when they close, and when twins are deleted.
 
+use kvarter_conventions::time::DAY;
+
 use super::*;
 
 fn set_status(shard: &mut Shard, priority: Priority, status: &str) {

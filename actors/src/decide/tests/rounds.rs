@@ -1,5 +1,7 @@
 //! Rounds of voting and their ballot boxes. Every caller here has an admin's rights.
 
+use kvarter_conventions::time::{DAY, DAY_US};
+
 use super::commands::{step, taken};
 use super::*;
 use crate::message::PatchDesired;

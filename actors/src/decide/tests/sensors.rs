@@ -1,5 +1,7 @@
 //! A twin and its counters continue when its sensor is exchanged.
 
+use kvarter_conventions::time::{HOUR_US, SECOND_US};
+
 use super::*;
 use crate::message::{ExchangeSensor, ReadingRejection};
 

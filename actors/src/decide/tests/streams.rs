@@ -1,5 +1,6 @@
 //! Streams: which clients may resume them, what they accepted, when they expire.
 
+use kvarter_conventions::time::to_micros;
 use proptest::collection::vec;
 use proptest::prelude::{any, prop_assert, prop_assert_eq, proptest};
 
@@ -144,7 +145,7 @@ fn opening_an_open_stream_again_is_free_and_keeps_it_alive() {
     let mut shard = Shard::with_lamps(1);
     shard.ask(open(1, "gateway", 1));
     assert!(shard.facts.facts.is_empty());
-    shard.now.0 += i64::try_from(shard.limits.stream_age_max.as_micros()).unwrap() / REFRESH_PART;
+    shard.now.0 += to_micros(shard.limits.stream_age_max) / REFRESH_PART;
     shard.ask(open(1, "gateway", 1));
     assert_eq!(shard.state.stream(StreamId(1)).unwrap().used_us, shard.now.0);
 }
@@ -227,7 +228,7 @@ fn a_shard_that_was_closed_by_a_ticket_from_the_future_is_open_again() {
     shard.commit(|decider| decider.push(fact::Fact::StreamOpened(opened)));
     expire(&mut shard);
     assert_eq!(shard.state.streams_expired_us(), i64::MAX);
-    let age_us = i64::try_from(shard.limits.stream_age_max.as_micros()).unwrap();
+    let age_us = to_micros(shard.limits.stream_age_max);
     let now_us = shard.now.0;
     assert_eq!(shard.refusal(open_issued(3, now_us - age_us)).reason(), FailureReason::StreamExpired);
     assert!(matches!(shard.ask(open_issued(3, now_us - age_us + 1)), Reply::StreamOpened(_)));

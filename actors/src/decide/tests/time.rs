@@ -1,5 +1,7 @@
 //! A shard whose time jumps ahead, and is turned back.
 
+use kvarter_conventions::time::{DAY, DAY_US, HOUR_US};
+
 use super::conditions::found;
 use super::*;
 use crate::state::CommandState;

@@ -1,5 +1,6 @@
 //! What a shard lets callers and services write into the records of trials.
 
+use kvarter_conventions::time::DAY;
 use kvarter_trial::TrialPlan;
 use kvarter_trial::test_harness::plan;
 

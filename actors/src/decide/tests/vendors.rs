@@ -1,6 +1,7 @@
 //! What a caller with the role `vendor` may set, end and replace.
 
 use kvarter_access::{Binding, Rights};
+use kvarter_conventions::time::HOUR_MS;
 
 use super::authorization::binding;
 use super::*;
@@ -10,7 +11,6 @@ use crate::state::desired_values::Bound;
 const LAMP: &str = "a/lamp-0";
 const VENDOR: &str = "client:lumen";
 const TOWN: &str = "client:town";
-const HOUR_MS: u64 = 3_600_000;
 
 fn vendor() -> Binding {
     binding("vendor", None, None).with_hold_max(Duration::from_millis(2 * HOUR_MS)).unwrap()

@@ -1,11 +1,10 @@
 //! The deliveries of a device actor and their times, without clock and actor.
 
+use kvarter_conventions::time::SECOND_US;
 use proptest::prelude::*;
 
 use super::*;
 use crate::ValueRef;
-
-const SECOND_US: i64 = 1_000_000;
 
 fn at(now_us: i64) -> DeviceContext {
     DeviceContext { now: Timestamp(now_us), random: 7 }

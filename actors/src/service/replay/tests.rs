@@ -1,6 +1,6 @@
 //! Replays of two water gauges that report once an hour.
 
-use kvarter_control::HOUR_S;
+use kvarter_conventions::time::as_f64::HOUR_S;
 
 use super::*;
 use crate::request::samples;

@@ -5,6 +5,7 @@ mod restarts;
 use kvarter_cluster::Timestamp;
 use kvarter_control::kinds::{self, Luminaire, lighting, luminaire};
 use kvarter_control::{Input, Kind as _, Scope, Service, ValueRef};
+use kvarter_conventions::time::MINUTE_US;
 use prost::Message;
 
 use super::*;
@@ -14,8 +15,6 @@ use crate::message::shard_request::Request;
 use crate::request::samples;
 use crate::service::step;
 use crate::service::test_harness::{SERVICE, TestShard};
-
-const MINUTE_US: i64 = 60 * 1_000_000;
 
 /// Counts its readings, and sets each lamp to the last value that it received.
 #[derive(Clone, PartialEq, Message)]

@@ -3,7 +3,8 @@
 use jiff::tz::TimeZone;
 use kvarter_cluster::Timestamp;
 use kvarter_control::kinds::{self, Luminaire, cabinet, lighting, luminaire};
-use kvarter_control::{AttributeKey, Gain, Gains, HOUR_S, Kind as _, Scope, Service, TrialDesign, ValueRef};
+use kvarter_control::{AttributeKey, Gain, Gains, Kind as _, Scope, Service, TrialDesign, ValueRef};
+use kvarter_conventions::time::as_f64::HOUR_S;
 use kvarter_trial::test_harness::plan;
 use kvarter_trial::{Arm, Mark, Quantity, Trial, TrialPlan, TrialState, Verdict};
 use prost::Message;

@@ -5,6 +5,8 @@
 //!
 //! This is part of `apply`. Any change of its results needs a new cluster version.
 
+use kvarter_conventions::time::SECOND_US;
+
 /// The intervals that can be learnt, minutes. Few steps keep texts stable, and the groups of a scan large.
 const STEPS_MIN: [u32; 19] = [1, 2, 3, 5, 10, 15, 20, 30, 45, 60, 90, 120, 180, 240, 360, 480, 720, 1_080, 1_440];
 
@@ -45,7 +47,7 @@ impl Cadence {
 
     /// When the shard got the newest reading; zero: there was none.
     pub(crate) fn arrived_us(self) -> i64 {
-        i64::from(self.arrived_s) * 1_000_000
+        i64::from(self.arrived_s) * SECOND_US
     }
 
     /// `None` during the first round. Zero for a minute or less, which is not resolved.
@@ -114,7 +116,7 @@ impl Cadence {
 }
 
 fn seconds(time_us: i64) -> u32 {
-    u32::try_from(time_us.max(0) / 1_000_000).unwrap_or(u32::MAX)
+    u32::try_from(time_us.max(0) / SECOND_US).unwrap_or(u32::MAX)
 }
 
 fn step_s(step: u8) -> u32 {

@@ -2,7 +2,8 @@
 
 use jiff::Timestamp;
 use kvarter_control::kinds::trial::BLOCKS;
-use kvarter_control::{HOUR_S, kinds};
+use kvarter_control::kinds;
+use kvarter_conventions::time::as_f64::HOUR_S;
 
 use super::*;
 use crate::account::Metered;

@@ -1,7 +1,7 @@
 //! Correct histories, and modified copies in which the checker must find each violation.
-use super::*;
+use kvarter_conventions::time::SECOND_US;
 
-const SECOND_US: i64 = 1_000_000;
+use super::*;
 
 /// The three sources' records of three commands: one succeeded, one failed, one expired undelivered.
 #[derive(Clone)]

@@ -5,6 +5,7 @@ use std::time::Duration;
 use anyhow::{Context, ensure};
 use async_trait::async_trait;
 use kvarter_api::Client;
+use kvarter_conventions::time::SECOND_US;
 use kvarter_kit::calendar::Calendar;
 use kvarter_local::NodeProcess;
 use kvarter_simulator::wall_clock;
@@ -115,12 +116,12 @@ async fn ahead_us(client: &Client) -> anyhow::Result<i64> {
     let status = client.cluster_status().await?;
     let node = status.nodes.iter().find(|node| node.id == status.answered_by);
     let offset = node.and_then(|node| node.clock_offset).context("it does not report its clock")?;
-    Ok(Calendar::of(&status).now.as_microsecond() + offset.seconds * 1_000_000 - wall_clock().as_microsecond())
+    Ok(Calendar::of(&status).now.as_microsecond() + offset.seconds * SECOND_US - wall_clock().as_microsecond())
 }
 
 /// Whether a clock that is `ahead_us` ahead has the requested shift.
 fn shows(shift: ClockShift, ahead_us: i64) -> bool {
-    let wanted_us = shift.ahead_s * 1_000_000;
+    let wanted_us = shift.ahead_s * SECOND_US;
     Duration::from_micros(ahead_us.abs_diff(wanted_us)) <= TOLERANCE
 }
 

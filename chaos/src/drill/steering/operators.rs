@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use kvarter_api::v1::{Argument, Command, IssueCommandRequest, Value, value};
 use kvarter_api::{ApiError, Client, CommandName, DeviceName};
+use kvarter_conventions::time::to_micros;
 use kvarter_simulator::wall_clock;
 use tokio::time::{Instant, sleep, timeout_at};
 use tokio_util::sync::CancellationToken;
@@ -69,7 +70,7 @@ impl Operator {
             IssueOutcome::Accepted => self.watch(&name, timeout + END_MAX).await,
             IssueOutcome::Refused | IssueOutcome::Unknown => Vec::new(),
         };
-        let timeout_us = i64::try_from(timeout.as_micros()).unwrap_or(i64::MAX);
+        let timeout_us = to_micros(timeout);
         IssuedCommand { name: name.into(), called_us, answered_us, timeout_us, outcome, receipts }
     }
 

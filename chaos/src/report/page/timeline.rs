@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use kvarter_conventions::time::as_f64::HOUR_S;
 use kvarter_kit::counted;
 use maud::{Markup, html};
 
@@ -62,7 +63,7 @@ impl TimeAxis {
     fn ticks(self) -> impl Iterator<Item = f64> {
         let least_s = self.end_s / f64::from(TICKS);
         let steps_s = [1.0, 2.0, 5.0, 10.0, 15.0, 30.0, 60.0, 120.0, 300.0, 600.0, 900.0, 1_800.0];
-        let whole_hours_s = (least_s / 3_600.0).ceil() * 3_600.0;
+        let whole_hours_s = (least_s / HOUR_S).ceil() * HOUR_S;
         let step_s = steps_s.into_iter().find(|&step_s| step_s >= least_s).unwrap_or(whole_hours_s);
         (0..=TICKS).map(move |tick| f64::from(tick) * step_s).filter(move |&time_s| time_s <= self.end_s)
     }

@@ -94,7 +94,7 @@ impl SimulatedHost {
             election_timeout_max: Duration::from_secs(1),
             retention_bytes: 1 << 30,
             retention_entries: 1_000_000,
-            retention_age: Duration::from_secs(3600),
+            retention_age: Duration::from_hours(1),
             disk_free_min_percent: 5,
             ballast_bytes: 1 << 20,
             sync_timeout: Duration::from_secs(3),

@@ -4,6 +4,8 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::SystemTime;
 
+use kvarter_conventions::time::to_micros;
+
 use super::ReportError;
 use crate::DeviceName;
 use crate::v1::{Kind, Reading, Value, reading, value};
@@ -88,7 +90,7 @@ impl Roster {
         let kind = &self.member(alias).expect("an alias in use has its member").kind;
         // The cluster rejects a time before 1970 like any other absurd one.
         let since_1970 = observed.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
-        let observed_us = i64::try_from(since_1970.as_micros()).unwrap_or(i64::MAX);
+        let observed_us = to_micros(since_1970);
         let mut readings = Vec::with_capacity(values.len());
         for (name, value) in values {
             let Some(attribute) = kind.attributes.iter().find(|attribute| attribute.name == name) else {

@@ -5,6 +5,7 @@ use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::Client;
 use kvarter_api::v1::{ClusterStatus, NodeStatus};
+use kvarter_conventions::time::as_f64::{DAY_S, HOUR_S};
 use kvarter_kit::calendar::Calendar;
 use kvarter_kit::output::{self, Output};
 use kvarter_kit::time;
@@ -104,7 +105,7 @@ fn difference(offset: SignedDuration) -> String {
 
 fn roughly(time: SignedDuration) -> String {
     let seconds = time.as_secs_f64();
-    let units = [(86_400.0, "days"), (3_600.0, "hours"), (60.0, "minutes")];
+    let units = [(DAY_S, "days"), (HOUR_S, "hours"), (60.0, "minutes")];
     let (unit_s, unit) = units.into_iter().find(|(unit_s, _)| seconds >= *unit_s).unwrap_or((1.0, "seconds"));
     format!("{:.1} {unit}", seconds / unit_s)
 }

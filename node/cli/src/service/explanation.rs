@@ -8,6 +8,7 @@ use jiff::tz::TimeZone;
 use kvarter_api::v1::{InputFault, InputLack, InputState};
 use kvarter_control::{Input, first_of};
 use kvarter_conventions::district_of_short;
+use kvarter_conventions::time::{DAY, HOUR};
 use kvarter_kit::time;
 use kvarter_records::catalog::Kinds;
 use kvarter_records::input_check::{Service, is_needed};
@@ -298,7 +299,7 @@ pub(super) fn age_max(input: &Input) -> String {
 pub(super) fn duration_text(duration: Duration) -> String {
     let seconds = duration.as_secs();
     let fits = |unit_s: u64| seconds >= 10 * unit_s || (seconds >= unit_s && seconds.is_multiple_of(unit_s));
-    let unit = [(86_400, "d"), (3_600, "h"), (60, "min")].into_iter().find(|(unit_s, _)| fits(*unit_s));
+    let unit = [(DAY.as_secs(), "d"), (HOUR.as_secs(), "h"), (60, "min")].into_iter().find(|(unit_s, _)| fits(*unit_s));
     let (unit_s, symbol) = unit.unwrap_or((1, "s"));
     format!("{} {symbol}", seconds / unit_s)
 }

@@ -4,6 +4,7 @@ use jiff::tz::TimeZone;
 use kvarter_api::v1::{self, Device, Kind, KindClass, Quality, ReportedAttribute, ServiceActivity, Twin, Value};
 use kvarter_api::{DeviceName, headline};
 use kvarter_control::Time;
+use kvarter_conventions::time::DAY_S;
 use kvarter_records::catalog::Kinds;
 use kvarter_records::input_check::{Service, Snapshot};
 use serde_json::{Value as Json, json};
@@ -14,7 +15,6 @@ use super::instance::Instance;
 use super::list;
 
 const NOW_S: i64 = 1_800_000_000;
-const DAY_S: i64 = 86_400;
 
 /// An external service, so that these tests do not depend on what the built-in ones declare.
 fn filling() -> Kind {

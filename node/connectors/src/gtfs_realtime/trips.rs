@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use kvarter_api::v1::{Twin, Value};
 use kvarter_api::{ApiError, Client, DistrictName, TwinSelection};
+use kvarter_conventions::time::{DAY_S, HOUR_S};
 use kvarter_conventions::{ID_LABEL, Point, last_part, short};
 use kvarter_kit::or_empty;
 use kvarter_records::Record;
@@ -12,8 +13,8 @@ use kvarter_records::kinds::timetable;
 use kvarter_routing::{Pattern, TripRow, repeated_trip};
 
 /// A bus may report its trip this long before the start, and this long after the planned end.
-const BEFORE_S: i64 = 2 * 3_600;
-const AFTER_S: i64 = 3 * 3_600;
+const BEFORE_S: i64 = 2 * HOUR_S;
+const AFTER_S: i64 = 3 * HOUR_S;
 /// A `start_time` may differ from the timetable by this, since some operators round to minutes.
 const START_TOLERANCE_S: i64 = 59;
 /// The same for a repeated trip, whose departures need not be exact.
@@ -161,13 +162,12 @@ impl Trip {
 
 /// `00:10:00` and `24:10:00` are the same.
 fn clock_distance_s(one_s: i64, other_s: i64) -> i64 {
-    const DAY_S: i64 = 24 * 3_600;
     (one_s - other_s).rem_euclid(DAY_S).min((other_s - one_s).rem_euclid(DAY_S))
 }
 
 fn seconds_of(time: &str) -> Option<i64> {
     let mut parts = time.split(':').map(|part| part.trim().parse::<u8>().ok().map(i64::from));
-    Some(parts.next()?? * 3_600 + parts.next()?? * 60 + parts.next()??)
+    Some(parts.next()?? * HOUR_S + parts.next()?? * 60 + parts.next()??)
 }
 
 async fn list<T>(

@@ -9,6 +9,7 @@ use std::time::{Duration, SystemTime};
 use jiff::Timestamp;
 use kvarter_api::v1::{AttributeCondition, Comparison, Kind, Quality, Twin, TwinFilter, Value};
 use kvarter_api::{ApiError, DeviceName};
+use kvarter_conventions::time::DAY_S;
 use kvarter_kit::whole;
 use kvarter_records::modbus::{ADDRESS, ERROR, INDEX, MODEL, STATUS, UNIT, WRITES};
 use tokio::sync::mpsc;
@@ -26,7 +27,6 @@ use crate::observation::{Refusal, is_same_name, listed, quoted};
 const LISTING_PAUSES: u32 = 20;
 const LISTING_PAUSE_SHORT: Duration = Duration::from_secs(2);
 const LISTING_PAUSE_LONG: Duration = Duration::from_secs(10);
-const DAY_S: i64 = 86_400;
 
 pub(super) struct Listing {
     pub(super) began_at: Instant,

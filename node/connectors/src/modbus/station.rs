@@ -12,6 +12,7 @@ use std::time::{Duration, SystemTime};
 
 use kvarter_api::v1::{Priority, Value};
 use kvarter_api::{DesiredSetting, DeviceCommand};
+use kvarter_conventions::time::HOUR_MS;
 use kvarter_kit::random;
 use kvarter_records::modbus::STATUS;
 use kvarter_trace::Span;
@@ -35,7 +36,7 @@ use crate::trace::OrderTrace;
 /// On a busy line, sound units get this many times the duration of a probe before the next one.
 const PROBE_PAUSES: u32 = 9;
 /// The longest interval of polls.
-const OFFSET_MS: u64 = 3_600_000;
+const OFFSET_MS: u64 = HOUR_MS;
 
 pub(super) struct Station {
     units: RefCell<Vec<Served>>,

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, anyhow, bail, ensure};
 use kvarter_api::DeviceName;
+use kvarter_conventions::time::as_u32::DAY_S;
 use kvarter_kit::part::FencedStream;
 use kvarter_kit::random;
 use kvarter_kit::text_file::read_secret;
@@ -23,7 +24,7 @@ use crate::key_error::{Suspicion, at_key, suspect};
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 const KEEP_ALIVE_S: u16 = 30;
 /// Long enough for a holiday.
-const SESSION_EXPIRY_S: u32 = 14 * 24 * 3_600;
+const SESSION_EXPIRY_S: u32 = 14 * DAY_S;
 
 #[derive(Debug, Default, clap::Args)]
 #[command(next_help_heading = "Broker")]

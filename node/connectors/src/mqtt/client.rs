@@ -6,6 +6,7 @@ use std::convert::Infallible;
 use std::time::Duration;
 
 use anyhow::{Context as _, anyhow, bail, ensure};
+use kvarter_conventions::time::as_u32::DAY_S;
 use tokio::io::{AsyncRead, BufReader};
 use tokio::sync::{Semaphore, mpsc};
 use tokio::time::timeout;
@@ -15,7 +16,7 @@ use super::packet::{self, FAILURE, Incoming, Outgoing, Publish, SUBSCRIPTION_ID,
 use super::{orders, session};
 
 /// For how long the broker keeps a message for a subscriber that is away: a day.
-const MESSAGE_EXPIRY_S: u32 = 24 * 3_600;
+const MESSAGE_EXPIRY_S: u32 = DAY_S;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MqttMessage {

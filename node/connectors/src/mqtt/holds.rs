@@ -14,7 +14,7 @@ use crate::mapping::DownRules;
 const VALIDITY_MIN: Duration = Duration::from_secs(30);
 /// For the first message with a person's value that the device reports already, which the cluster does not repeat. Any
 /// other would change a device that returns long after the hold has ended.
-const PERSONS_VALIDITY: Duration = Duration::from_secs(365 * 24 * 3_600);
+const PERSONS_VALIDITY: Duration = Duration::from_hours(365 * 24);
 
 /// The desired value of an attribute, or its release.
 #[derive(Clone, Debug, PartialEq)]

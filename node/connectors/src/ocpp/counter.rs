@@ -5,6 +5,7 @@
 //! since the final reading can add what is missing, but nothing can take back too much. All constants are assumed.
 
 use jiff::{SignedDuration, Timestamp};
+use kvarter_conventions::time::as_f64::HOUR_S;
 use kvarter_records::rows;
 use kvarter_records::rows::ev_charger::MeterOffsets;
 use serde_json::{Value as Json, json};
@@ -407,7 +408,7 @@ impl Counter {
 }
 
 fn energy_wh(power_w: f64, from: Timestamp, until: Timestamp) -> f64 {
-    power_w * until.duration_since(from).as_secs_f64().max(0.0) / 3_600.0
+    power_w * until.duration_since(from).as_secs_f64().max(0.0) / HOUR_S
 }
 
 fn first_step_wh(from: Timestamp, until: Timestamp) -> f64 {

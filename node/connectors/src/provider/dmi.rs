@@ -1,12 +1,13 @@
 //! The request and the answer of DMI's forecast model HARMONIE DINI, through its EDR interface. Pure.
 
 use kvarter_api::v1::Point;
+use kvarter_conventions::time::HOUR_S;
 use kvarter_records::kinds::weather;
 use serde_json::Value as Json;
 use url::Url;
 
 use super::fetch::Request;
-use super::series::{HOUR_S, Series, parse_time, rounded};
+use super::series::{Series, parse_time, rounded};
 use super::weather::Forecast;
 use crate::observation::Refusal;
 

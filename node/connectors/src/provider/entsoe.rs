@@ -4,12 +4,13 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use kvarter_conventions::time::{DAY_S, HOUR_S};
 use kvarter_kit::printable;
 use serde::Deserialize;
 use url::Url;
 
 use super::fetch::Request;
-use super::series::{DAY_S, HOUR_S, QUARTER_S, Series, parse_time, steps, timestamp};
+use super::series::{QUARTER_S, Series, parse_time, steps, timestamp};
 use crate::observation::{Refusal, quoted};
 
 pub(super) const ADDRESS: &str = "https://web-api.tp.entsoe.eu";

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use kvarter_conventions::time::MINUTE_S;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
@@ -9,7 +10,7 @@ use super::Provider;
 use super::cache::{Cache, Memory};
 use super::fetch::{Answer, Failure, Request};
 use super::schedule::{Moment, Schedule};
-use super::series::{MINUTE_S, floor, timestamp};
+use super::series::{floor, timestamp};
 use crate::observation::{Field, Refusal};
 
 /// The clock, randomness, the provider's server, the cluster and the log.

@@ -3,9 +3,8 @@
 use std::time::Duration;
 
 use kvarter_conventions::Backoff;
+use kvarter_conventions::time::{DAY_S, HOUR_S, MINUTE_S};
 use serde::{Deserialize, Serialize};
-
-use super::series::{DAY_S, HOUR_S, MINUTE_S};
 
 /// The strictest limit that Energi Data Service has had is one call a minute.
 const PAUSE_MIN_S: i64 = MINUTE_S;

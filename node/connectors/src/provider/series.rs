@@ -4,14 +4,12 @@ use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
+use kvarter_conventions::time::MINUTE_S;
 use serde_json::Value as Json;
 
 use crate::observation::{Field, Refusal, quoted};
 
-pub(super) const MINUTE_S: i64 = 60;
 pub(super) const QUARTER_S: i64 = 15 * MINUTE_S;
-pub(super) const HOUR_S: i64 = 60 * MINUTE_S;
-pub(super) const DAY_S: i64 = 24 * HOUR_S;
 
 /// The years 2000 to 2200. Within them, no calculation with days fails.
 const PLAUSIBLE_TIMES_S: std::ops::Range<i64> = 946_684_800..7_258_118_400;

@@ -5,12 +5,13 @@ use std::fmt;
 
 use anyhow::{Context as _, ensure};
 use kvarter_api::v1::Point;
+use kvarter_conventions::time::{HOUR_S, MINUTE_S};
 use kvarter_records::kinds::weather;
 use serde::{Deserialize, Serialize};
 use url::Url;
 
 use super::fetch::Request;
-use super::series::{HOUR_S, MINUTE_S, Series, field_at, floor, rounded, steps, timestamp};
+use super::series::{Series, field_at, floor, rounded, steps, timestamp};
 use super::{Polling, PollingArguments, Provider, dmi, met};
 use crate::key_error::suspect;
 use crate::observation::{Field, Refusal};

@@ -5,11 +5,11 @@ use kvarter_api::v1::{
     Trial, TrialBlock, TrialControl, TrialCovariate, TrialGain, TrialMark, TrialMarkCount, TrialMeasure, TrialPlan,
     TrialResult, TrialSideEffect, TrialState, TrialVerdict,
 };
+use kvarter_conventions::time::DAY_S;
 use kvarter_kit::time;
 
 /// Noon of 1 December 2026 in Copenhagen.
 const BEGIN_S: i64 = 1_796_122_800;
-const DAY_S: i64 = 86_400;
 
 /// In four pairs of nights, the service `quay/lamps` saved 25 of 100 kWh, and 5 EUR, a night.
 pub fn finished() -> Trial {

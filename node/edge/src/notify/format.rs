@@ -1,6 +1,7 @@
 //! The request bodies that each kind of webhook expects. Pure.
 
 use anyhow::bail;
+use kvarter_conventions::time::HOUR_S;
 use serde::Serialize;
 use serde_json::{Value, json};
 
@@ -11,7 +12,7 @@ use crate::record::{Alarm, Severity, State};
 
 const PAGERDUTY_SUMMARY_BYTES_MAX: usize = 1_024;
 /// Alertmanager resolves an alert that is not repeated within this time. It outlasts a restart of all notifiers.
-const ALERT_LIFETIME_S: i64 = 3_600;
+const ALERT_LIFETIME_S: i64 = HOUR_S;
 /// Longer than Alertmanager's default `group_wait`, so that a sample is passed on.
 const SAMPLE_LIFETIME_S: i64 = 120;
 /// How far a notifier's clock may be ahead of Alertmanager's.

@@ -4,6 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use kvarter_conventions::time::HOUR;
 use serde::{Deserialize, Serialize};
 
 use super::notice::{Change, Event};
@@ -12,7 +13,7 @@ use crate::record::{Alarm, Related, Severity, State};
 /// Alarms that a message names beside the one that it is about. It counts all.
 const RELATED_MAX: usize = 5;
 /// Alarms that follow an outage begin within this time after its end, seconds.
-const AFTER_OUTAGE_S: u64 = 3_600;
+const AFTER_OUTAGE_S: u64 = HOUR.as_secs();
 /// It follows the less severe alarms of a connector's devices, and tells people nothing new.
 const SUMMARY_RULE: &str = "source_failing";
 

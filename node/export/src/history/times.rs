@@ -7,6 +7,7 @@ use std::io::{self, Write};
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use kvarter_api::v1::HistoryOutline;
+use kvarter_conventions::time::as_f64::HOUR_S;
 use kvarter_import::sheet::Writer;
 use kvarter_kit::time;
 
@@ -50,7 +51,7 @@ impl Times {
     }
 
     pub(super) fn write_exact(&self, writer: &mut Writer<impl Write>, time: Timestamp) -> io::Result<()> {
-        let offset_hours = || f64::from(self.zone.to_offset(time).seconds()) / 3_600.0;
+        let offset_hours = || f64::from(self.zone.to_offset(time).seconds()) / HOUR_S;
         match self.resolution {
             Resolution::Raw => {
                 writer.number(offset_hours())?;
@@ -59,7 +60,7 @@ impl Times {
             Resolution::Hour => writer.number(offset_hours()),
             Resolution::Day | Resolution::Month => {
                 let end = self.index(time).and_then(|index| self.borders.get(index + 1)).map_or(time, |(end, _)| *end);
-                writer.number(end.duration_since(time).as_secs_f64() / 3_600.0)
+                writer.number(end.duration_since(time).as_secs_f64() / HOUR_S)
             }
         }
     }

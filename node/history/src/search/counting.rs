@@ -3,15 +3,16 @@
 use std::ops::Range;
 
 use kvarter_conventions::counter::{MEMORY_US, Source};
+use kvarter_conventions::time::{DAY_US, HOUR_US};
 
 use super::{NEIGHBOUR_DISTANCE_MAX_US, Search, SearchError};
 use crate::row::{Event, Row};
 use crate::summary::{Aggregation, Query, Tally};
 
 /// Most meters have risen within this time before any reading: a day.
-pub(super) const USUAL_PAUSE_US: i64 = 24 * 3_600 * 1_000_000;
+pub(super) const USUAL_PAUSE_US: i64 = DAY_US;
 /// The first look beyond the next reading: an hour. Each further one is twice as long.
-const FIRST_WINDOW_US: i64 = 3_600 * 1_000_000;
+const FIRST_WINDOW_US: i64 = HOUR_US;
 
 impl Search<'_> {
     /// Visits the rows of the span, and tallies them if the series is a counter's. `before` and `after` are its neighbours.
@@ -103,7 +104,6 @@ mod tests {
     use super::*;
     use crate::{Point, Series, SegmentStore, Value};
 
-    const HOUR_US: i64 = 3_600_000_000;
     const HOURS: i64 = 20 * 24;
 
     /// Lamps that use 7 kWh in each of 14 hours a day, with a fault from the hour `begin` on.

@@ -3,17 +3,17 @@
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
+use kvarter_conventions::time::{DAY, to_micros};
+
 use super::{Bounds, HistoryError, Merge, Segment, SegmentStore};
 use crate::file::{Detail, Footer};
 use crate::summaries::Summaries;
 use crate::sums::{SUMS_DAYS, Sums};
 
-const DAY_S: u64 = 24 * 3_600;
-
 /// The newest file of sums is written again for each file that expires, until it has this size.
 const SUMS_FILE_BYTES: u64 = 1 << 20;
 /// Or until it covers this time, since a file is deleted as a whole.
-const SUMS_FILE_SPAN: Duration = Duration::from_secs(366 * DAY_S);
+const SUMS_FILE_SPAN: Duration = Duration::from_hours(366 * 24);
 
 impl SegmentStore {
     /// Whether the files fill most of their room, and at their rate so far will be deleted before their age.
@@ -60,7 +60,7 @@ impl SegmentStore {
         }
         // From the newest sums, so that a clock that is wrong by years ends none while there is time to make a backup.
         let newest_sums_us = self.expired_us().unwrap_or(0).min(bounds.confirmed_us);
-        let oldest_sums_us = before(newest_sums_us, Duration::from_secs(SUMS_DAYS * DAY_S));
+        let oldest_sums_us = before(newest_sums_us, Duration::from_secs(SUMS_DAYS * DAY.as_secs()));
         while let [oldest, _, ..] = &self.segments[..]
             && oldest.footer.detail == Detail::Sums
             && oldest.footer.committed_us < oldest_sums_us
@@ -168,5 +168,5 @@ fn times_us<'a>(segments: impl Iterator<Item = &'a Segment> + Clone) -> Option<R
 }
 
 fn before(time_us: i64, age: Duration) -> i64 {
-    time_us.saturating_sub(i64::try_from(age.as_micros()).unwrap_or(i64::MAX))
+    time_us.saturating_sub(to_micros(age))
 }

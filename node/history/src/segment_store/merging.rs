@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::fs::File;
 use std::sync::Arc;
 
+use kvarter_conventions::time::DAY_US;
 use parquet::errors::ParquetError;
 
 use super::{HistoryError, Segment, SegmentStore};
@@ -16,7 +17,6 @@ use crate::ranges::{Entries, name};
 use crate::reduction::Reduction;
 use crate::sums::Sums;
 
-const DAY_US: i64 = 24 * 3_600 * 1_000_000;
 /// Summaries are merged within fixed periods of this length, which are the same on all replicas.
 const SUMMARIES_SPAN_US: i64 = 30 * DAY_US;
 

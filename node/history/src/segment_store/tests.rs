@@ -3,14 +3,13 @@
 use std::ops::Range;
 
 use bytes::Bytes;
+use kvarter_conventions::time::{HOUR_US, MINUTE_US};
 use proptest::prelude::*;
 use tempfile::TempDir;
 
 use super::*;
 use crate::{Aggregation, Event, Found, Query, Search, SearchError, Series, Sums, UndoneImports, Value, is_sound};
 
-const MINUTE_US: i64 = 60_000_000;
-const HOUR_US: i64 = 60 * MINUTE_US;
 const LAMP: Series<'static> = Series { device: "a/lamp-7", attribute: "dimmingLevel" };
 
 /// An hour of reports of each device, one a minute.

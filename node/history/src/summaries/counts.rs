@@ -5,12 +5,11 @@
 //! the counter's past is also ordinary with it, and only such rises are joined.
 
 use kvarter_conventions::counter::{Counter, Source};
+use kvarter_conventions::time::{DAY_US, HOUR_US};
 
-use crate::row::{HOUR_US, Role, Row};
+use crate::row::{Role, Row};
 use crate::summary::count;
 
-/// The rule remembers days in UTC.
-const DAY_US: i64 = 24 * HOUR_US;
 /// A longer pause may turn out to be a standstill, or show that the counter is not in use all day.
 const PAUSE_KEPT_US: i64 = 6 * HOUR_US;
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use kvarter_conventions::time::{DAY_US, HOUR_US};
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 use tempfile::TempDir;
@@ -10,8 +11,6 @@ use super::*;
 use crate::{Bounds, Draft, Event, Point, Query, Search, SegmentStore, Sums, UndoneImports};
 
 const QUARTER_US: i64 = 900_000_000;
-const HOUR_US: i64 = 4 * QUARTER_US;
-const DAY_US: i64 = 24 * HOUR_US;
 const DAYS: i64 = 16;
 /// Of the town's time zone.
 const OFFSET_US: i64 = -5 * HOUR_US;

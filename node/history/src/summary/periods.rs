@@ -3,9 +3,11 @@
 //! Unlike equal parts of a span, a period without readings has a point too: with the value that holds, and with its own
 //! share of a counter's increase.
 
+use kvarter_conventions::time::HOUR_US;
+
 use super::part::{Balance, Part};
 use super::{Found, Point, Points, Query};
-use crate::row::{Event, HOUR_US, Role, Row};
+use crate::row::{Event, Role, Row};
 use crate::search::SearchError;
 
 pub(crate) struct Periods {

@@ -4,12 +4,13 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use kvarter_conventions::counter::{Counter, LOOKAHEAD, Mark, Source, Step};
+use kvarter_conventions::time::DAY_US;
 
 use super::{Point, Query};
 use crate::row::{Event, Role, Row};
 
 /// Only the days before it tell what a longer pause or gap means: a day.
-const PLAIN_STEP_MAX_US: i64 = 24 * 3_600 * 1_000_000;
+const PLAIN_STEP_MAX_US: i64 = DAY_US;
 
 pub(crate) struct Tally<'a> {
     query: Query,

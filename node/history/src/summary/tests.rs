@@ -1,11 +1,10 @@
 //! Each aggregation, with times in minutes.
 
 use kvarter_conventions::counter::Source;
+use kvarter_conventions::time::MINUTE_US;
 use proptest::prelude::*;
 
 use super::*;
-
-const MINUTE_US: i64 = 60_000_000;
 
 fn row(minute: i64, event: Event, value: Value) -> Row {
     Row { time_us: minute * MINUTE_US, event, value, who: "".into() }

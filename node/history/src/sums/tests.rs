@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use kvarter_conventions::time::{DAY_US, HOUR_US};
 use proptest::prelude::*;
 use tempfile::TempDir;
 
@@ -11,8 +12,6 @@ use crate::file::Reader;
 use crate::in_order::each_series;
 use crate::{Bounds, Draft, Query, Search, SegmentStore};
 
-const HOUR_US: i64 = 3_600_000_000;
-const DAY_US: i64 = 24 * HOUR_US;
 const SERVICE: &str = "quay/lighting";
 const LAMP: &str = "quay/lamp";
 const ATTRIBUTES: [(&str, Aggregation); 3] =

@@ -4,9 +4,6 @@ use super::options::Options;
 use super::rules::Rule;
 use crate::inp::{Curve, interpolate};
 
-pub(super) const HOUR_S: u32 = 3_600;
-pub(super) const DAY_S: u32 = 24 * HOUR_S;
-
 pub(super) struct Model<'t> {
     pub(super) options: Options<'t>,
     pub(super) nodes: Vec<Node<'t>>,

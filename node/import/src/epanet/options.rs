@@ -1,9 +1,9 @@
 //! The sections `[OPTIONS]` and `[TIMES]`: units, the formula for head loss, and the clock.
 
-use super::model::{DAY_S, HOUR_S};
+use kvarter_conventions::time::as_u32::{DAY_S, HOUR_S};
+
 use crate::inp::{FOOT_M, GALLON_M3, Inp, Row};
 
-const DAY: f64 = DAY_S as f64;
 const CUBIC_FOOT_M3: f64 = FOOT_M * FOOT_M * FOOT_M;
 /// Metres of water.
 const PSI_M: f64 = FOOT_M / 0.4333;
@@ -15,15 +15,15 @@ const VISCOSITY_M2_S: f64 = 1.1e-5 * FOOT_M * FOOT_M;
 const FLOW_UNITS: [(&str, (f64, bool)); 12] = [
     ("CFS", (CUBIC_FOOT_M3, true)),
     ("GPM", (GALLON_M3 / 60.0, true)),
-    ("MGD", (1e6 * GALLON_M3 / DAY, true)),
-    ("IMGD", (4_546.09 / DAY, true)),
-    ("AFD", (43_560.0 * CUBIC_FOOT_M3 / DAY, true)),
+    ("MGD", (1e6 * GALLON_M3 / DAY_S as f64, true)),
+    ("IMGD", (4_546.09 / DAY_S as f64, true)),
+    ("AFD", (43_560.0 * CUBIC_FOOT_M3 / DAY_S as f64, true)),
     ("LPS", (1e-3, false)),
     ("LPM", (1e-3 / 60.0, false)),
-    ("MLD", (1e3 / DAY, false)),
+    ("MLD", (1e3 / DAY_S as f64, false)),
     ("CMS", (1.0, false)),
-    ("CMH", (1.0 / 3_600.0, false)),
-    ("CMD", (1.0 / DAY, false)),
+    ("CMH", (1.0 / HOUR_S as f64, false)),
+    ("CMD", (1.0 / DAY_S as f64, false)),
     ("SI", (1e-3, false)),
 ];
 
@@ -171,18 +171,18 @@ pub(super) fn stem(row: &Row<'_>, index: usize) -> String {
 pub(super) fn seconds(row: &Row<'_>, index: usize) -> anyhow::Result<u32> {
     let text = row.text(index, "time")?;
     let part = |(part, per_hour): (&str, f64)| Some(part.parse::<f64>().ok()? / per_hour);
-    let value: Option<f64> = text.splitn(3, ':').zip([1.0, 60.0, 3_600.0]).map(part).sum();
+    let value: Option<f64> = text.splitn(3, ':').zip([1.0, 60.0, f64::from(HOUR_S)]).map(part).sum();
     let value = value.filter(|value| (0.0..1e9).contains(value));
     let value = value.ok_or_else(|| row.error(format!("`{text}` is not a time: write it like 1.5 or 1:30")))?;
     let hours = match row.keyword(index + 1).as_str() {
         "AM" => value % 12.0,
         "PM" => value % 12.0 + 12.0,
-        unit if unit.starts_with("SEC") => value / 3_600.0,
+        unit if unit.starts_with("SEC") => value / f64::from(HOUR_S),
         unit if unit.starts_with("MIN") => value / 60.0,
         unit if unit.starts_with("DAY") => value * 24.0,
         _ => value,
     };
-    Ok(whole_seconds((hours * 3_600.0).round()))
+    Ok(whole_seconds((hours * f64::from(HOUR_S)).round()))
 }
 
 #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "saturates")]

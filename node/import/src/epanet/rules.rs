@@ -1,8 +1,9 @@
 //! The sections `[CONTROLS]` and `[RULES]`, which switch pumps and valves. A control is a rule with one condition.
 
 use anyhow::{bail, ensure};
+use kvarter_conventions::time::as_u32::DAY_S;
 
-use super::model::{DAY_S, Setting};
+use super::model::Setting;
 use super::options::seconds;
 use super::read::Reader;
 use crate::inp::{Inp, Row};

@@ -5,9 +5,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::ensure;
+use kvarter_conventions::time::as_u32::{DAY_S, HOUR_S};
 
 use super::balance::{Balance, Status};
-use super::model::{DAY_S, HOUR_S, LinkKind, Model, NodeKind, Setting};
+use super::model::{LinkKind, Model, NodeKind, Setting};
 use super::options::whole_seconds;
 use super::rules::{Condition, Quantity};
 

@@ -2,17 +2,16 @@
 
 use std::collections::{BTreeMap, HashMap};
 
+use kvarter_conventions::time::as_u32::HOUR_S;
 use kvarter_records::kinds::{water_pipe, water_pump, water_tank};
 use kvarter_records::{Change, clear, set};
 
 use super::head_loss::hazen_williams_coefficient;
-use super::model::{HOUR_S, Link, LinkKind, Model, PumpCurve, Valve};
+use super::model::{Link, LinkKind, Model, PumpCurve, Valve};
 use super::simulation::{Simulation, Usual};
 use super::supply::supplies;
 use crate::assets::{Asset, Assets, names, set_rounded};
 use crate::inp::midpoint;
-
-const HOUR: f64 = HOUR_S as f64;
 
 pub(super) fn add(model: &Model<'_>, simulation: &Simulation, assets: &mut Assets) -> anyhow::Result<()> {
     let tanks = add_tanks(model, assets)?;
@@ -42,7 +41,7 @@ fn add_pumps(model: &Model<'_>, tanks: &BTreeMap<usize, String>, assets: &mut As
     for ((index, link), name) in pumps.clone().zip(names(pumps.map(|(_, link)| ("pump", link.id)))) {
         let head_curve = match &link.kind {
             LinkKind::Pump { curve: PumpCurve::Points(points), .. } => {
-                let points: Vec<_> = points.iter().map(|&(flow_m3_s, head_m)| (flow_m3_s * HOUR, head_m)).collect();
+                let points: Vec<_> = points.iter().map(|&(flow_m3_s, head_m)| (flow_m3_s * f64::from(HOUR_S), head_m)).collect();
                 set(water_pump::HEAD_CURVE, &assets.curve(link.id, &points))
             }
             _ => clear(water_pump::HEAD_CURVE),
@@ -79,7 +78,7 @@ fn add_pipes(model: &Model<'_>, simulation: &Simulation, assets: &mut Assets) ->
             set(water_pipe::END_NODE, numbers[end]),
             set(water_pipe::START_NODE_ID, model.nodes[start].id),
             set(water_pipe::END_NODE_ID, model.nodes[end].id),
-            set_rounded(water_pipe::USUAL_FLOW, usual.flow_m3_s * HOUR),
+            set_rounded(water_pipe::USUAL_FLOW, usual.flow_m3_s * f64::from(HOUR_S)),
             set(water_pipe::CLOSED, usual.open_s == 0),
         ];
         properties.extend(resistance(model, link, usual));

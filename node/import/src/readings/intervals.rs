@@ -7,12 +7,12 @@ use std::ops::Range;
 use anyhow::{Context as _, bail, ensure};
 use jiff::tz::TimeZone;
 use jiff::{Span, Timestamp, Zoned};
+use kvarter_conventions::time::HOUR_US;
 use kvarter_kit::{counted, time};
 
 use super::series::{Reading, Series};
 use crate::sheet::rounded;
 
-const HOUR_US: i64 = 3_600 * 1_000_000;
 /// A reading below this share of the one before has fallen. Meters correct themselves by less.
 const FALLEN: f64 = 0.99;
 /// With so many rising values, and no falling one, they are probably a counter's.

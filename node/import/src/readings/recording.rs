@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use anyhow::ensure;
 use jiff::Zoned;
+use kvarter_conventions::time::DAY_US;
 use kvarter_kit::progress::note;
 
 use super::report::Report;
@@ -13,7 +14,6 @@ use super::table::Table;
 use super::{Devices, ReadingsOptions};
 use crate::sheet::rounded;
 
-const DAY_US: i64 = 86_400_000_000;
 /// A meter may be read once a month.
 const GAP_DAYS_MIN: i64 = 31;
 

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use jiff::Timestamp;
+use kvarter_conventions::time::DAY_US;
 use kvarter_conventions::unit_symbol;
 use kvarter_kit::{counted, time};
 use serde::Serialize;
@@ -160,7 +161,6 @@ impl fmt::Display for Report {
 
 /// The devices that are silent at the end of the table for three times their longest gap, and for a day at least.
 pub(super) fn ended_early(table: &Table) -> Vec<(String, Timestamp)> {
-    const DAY_US: i64 = 86_400_000_000;
     let last_us = |series: &Series| Some(series.readings.last()?.time_us);
     let end_us = table.series.iter().filter_map(last_us).max().unwrap_or_default();
     let by_device = table.series.chunk_by(|one, other| one.device == other.device);

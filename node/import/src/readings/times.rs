@@ -9,12 +9,12 @@ use jiff::civil::DateTime;
 use jiff::fmt::strtime;
 use jiff::tz::{AmbiguousOffset, Offset, TimeZone};
 use jiff::{SignedDuration, Timestamp, Zoned};
+use kvarter_conventions::time::DAY_US;
+use kvarter_conventions::time::as_f64::DAY_S;
 use kvarter_kit::time;
 
 use super::columns::{Columns, Field};
 use super::zones;
-
-const DAY_US: i64 = 24 * 3_600 * 1_000_000;
 
 /// Microseconds since 1970.
 #[derive(Clone, Copy)]
@@ -185,7 +185,7 @@ fn joined(date: &str, time: &str) -> String {
 fn parse_serial(text: &str) -> Option<DateTime> {
     const YEARS_2000_TO_2099: Range<f64> = 36_526.0..73_051.0;
     let days = text.replace(',', ".").parse::<f64>().ok().filter(|days| YEARS_2000_TO_2099.contains(days))?;
-    let elapsed = SignedDuration::from_secs_f64((days * 86_400.0).round());
+    let elapsed = SignedDuration::from_secs_f64((days * DAY_S).round());
     jiff::civil::date(1899, 12, 30).at(0, 0, 0, 0).checked_add(elapsed).ok()
 }
 

@@ -2,6 +2,7 @@
 
 use jiff::SignedDuration;
 use jiff::tz::{Offset, TimeZone};
+use kvarter_conventions::time::as_f64::HOUR_S;
 use kvarter_kit::time;
 
 use crate::devices::{Heading, plain};
@@ -99,7 +100,7 @@ pub(super) fn read_offset(text: &str) -> Option<TimeZone> {
     if hours > OFFSET_HOURS_MAX {
         return None;
     }
-    let offset = SignedDuration::try_from_secs_f64(sign * hours * 3_600.0).ok()?;
+    let offset = SignedDuration::try_from_secs_f64(sign * hours * HOUR_S).ok()?;
     Some(Offset::try_from(offset).ok()?.to_time_zone())
 }
 

@@ -8,6 +8,7 @@ use anyhow::bail;
 use calamine::{Data, ExcelDateTime, Reader as _, SheetType, SheetVisible, Sheets};
 use jiff::SignedDuration;
 use jiff::civil::DateTime;
+use kvarter_conventions::time::as_f64::DAY_S;
 
 use super::source::{Content, Source, Spool};
 use crate::remark;
@@ -129,7 +130,6 @@ fn shown(number: f64, format: &str) -> String {
 }
 
 fn time_text(time: &ExcelDateTime) -> String {
-    const DAY_S: f64 = 86_400.0;
     // A time of day or a duration has no date. 24:00 is a whole day.
     if time.is_duration() || time.as_f64() <= 1.0 {
         let seconds = (time.as_f64() * DAY_S).round();

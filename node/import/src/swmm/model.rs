@@ -3,6 +3,7 @@
 use std::collections::{HashMap, HashSet};
 
 use anyhow::ensure;
+use kvarter_conventions::time::as_f64::HOUR_S;
 
 use super::{crowns, storage};
 use crate::inp::{Curve, FOOT_M, GALLON_M3, Inp, Row};
@@ -12,10 +13,10 @@ const HECTARE_M2: f64 = 1e4;
 
 /// Each unit of flow in m³/h, and whether all other units are then US customary.
 const FLOW_UNITS: [(&str, (f64, bool)); 6] = [
-    ("CFS", (3_600.0 * FOOT_M * FOOT_M * FOOT_M, true)),
+    ("CFS", (HOUR_S * FOOT_M * FOOT_M * FOOT_M, true)),
     ("GPM", (60.0 * GALLON_M3, true)),
     ("MGD", (1e6 * GALLON_M3 / 24.0, true)),
-    ("CMS", (3_600.0, false)),
+    ("CMS", (HOUR_S, false)),
     ("LPS", (3.6, false)),
     ("MLD", (1e3 / 24.0, false)),
 ];

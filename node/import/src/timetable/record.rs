@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use jiff::civil::Date;
+use kvarter_conventions::time::DAY_S;
 use kvarter_records::kinds::Timetable;
 use kvarter_records::kinds::timetable::{DEPARTURE_TIMES, FIRST_DAY, OPERATING_DAYS, TRIPS};
 use kvarter_records::rows::timetable::{DepartureTimes, Trips};
@@ -11,8 +12,6 @@ use kvarter_records::{Attribute, Kind as _, Type, rows};
 use super::calendar::{Period, days_after};
 
 pub(super) const KIND: &str = Timetable::NAME;
-
-const DAY_S: i64 = 24 * 3_600;
 
 /// Texts by attribute.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]

@@ -65,11 +65,10 @@ pub async fn unless_stuck<T>(silence_max: Duration, work: impl Future<Output = T
 
 #[cfg(test)]
 mod tests {
+    use kvarter_conventions::time::MINUTE;
     use tokio::time::{Instant, sleep};
 
     use super::*;
-
-    const MINUTE: Duration = Duration::from_secs(60);
 
     #[tokio::test(start_paused = true)]
     async fn only_a_long_attempt_withdraws_a_failure() {

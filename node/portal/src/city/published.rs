@@ -11,6 +11,7 @@ use kvarter_api::v1::{
     Twin, TwinHistory,
 };
 use kvarter_api::{ApiError, PUBLISHED_POINTS_MAX};
+use kvarter_conventions::time::DAY_S;
 use kvarter_records::kinds::data_set;
 use parking_lot::Mutex;
 use prost::Message as _;
@@ -283,7 +284,7 @@ impl Search {
 
     async fn counts(&self, seconds: Range<i64>) -> Result<Table, Problem> {
         // The counts of a day are stored on the next one.
-        const LATE_S: i64 = 2 * 86_400;
+        const LATE_S: i64 = 2 * DAY_S;
         let request = GetTwinHistoryRequest {
             name: self.set.record(),
             attribute: data_set::COUNTS.key.name.to_owned(),

@@ -1,6 +1,7 @@
 //! The list of data sets, and the page of each.
 
 use axum::extract::Path;
+use kvarter_conventions::time::DAY_MINUTES;
 use maud::{Markup, html};
 
 use super::table::as_text;
@@ -135,8 +136,8 @@ fn last_update(visit: &Visit, set: &DataSet) -> String {
 }
 
 fn frequency(visit: &Visit, minutes: i64) -> String {
-    if minutes % 1_440 == 0 {
-        text!(visit, "portal-data-every-days", count = minutes / 1_440)
+    if minutes % DAY_MINUTES == 0 {
+        text!(visit, "portal-data-every-days", count = minutes / DAY_MINUTES)
     } else if minutes % 60 == 0 {
         text!(visit, "portal-data-every-hours", count = minutes / 60)
     } else {

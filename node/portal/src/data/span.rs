@@ -5,10 +5,10 @@ use std::ops::Range;
 use jiff::Timestamp;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
+use kvarter_conventions::time::DAY_S;
 
 use super::Part;
 
-const DAY_S: i64 = 86_400;
 /// Periods are lengthened until a file has no more rows. Its GeoJSON then still fits a download.
 pub(super) const ROWS_MAX: usize = 50_000;
 /// As the API allows.

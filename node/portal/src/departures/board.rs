@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use kvarter_api::v1::{Attribute, Twin, Value};
 use kvarter_conventions::district_of_short;
+use kvarter_conventions::time::{DAY_S, HOUR_S};
 use kvarter_records::Record;
 use kvarter_records::kinds::{self, bus, timetable};
 use kvarter_records::rows::{self, bus_stop::Arrivals};
@@ -18,8 +19,8 @@ use crate::Listed;
 /// A bus that is silent for longer has no live time.
 pub(super) const SILENT_MAX_S: i64 = 180;
 /// A bus that is further from a planned time runs the same trip of another day.
-pub(super) const DEVIATION_S: i64 = 3 * 3_600;
-const AHEAD_S: i64 = 24 * 3_600;
+pub(super) const DEVIATION_S: i64 = 3 * HOUR_S;
+const AHEAD_S: i64 = DAY_S;
 /// A departure stays for the time that a bus stands at the stop.
 const BOARDING_S: i64 = 45;
 const ROWS: usize = 10;

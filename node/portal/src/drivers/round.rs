@@ -5,6 +5,7 @@ use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use jiff::Timestamp;
 use kvarter_control::{Attribute, Kind, Text};
 use kvarter_conventions::Point;
+use kvarter_conventions::time::{DAY_S, HOUR_S};
 use kvarter_records::Record;
 use kvarter_records::sentences::Sentences;
 use kvarter_routing::StopId;
@@ -123,7 +124,7 @@ impl Tap {
             [State::Open, State::Done, State::Inaccessible].into_iter().find(|it| it.name() == form.text("state"))?;
         let at = Timestamp::from_millisecond(form.text("at").parse().ok()?).ok()?;
         // A clock that is days off would hide the task.
-        let is_plausible = (-3_600..7 * 86_400).contains(&now.duration_since(at).as_secs());
+        let is_plausible = (-HOUR_S..7 * DAY_S).contains(&now.duration_since(at).as_secs());
         Some(Self { task: StopId(form.text("task").parse().ok()?), state, at: if is_plausible { at } else { now } })
     }
 }

@@ -5,6 +5,7 @@ mod stops;
 use jiff::Timestamp;
 use kvarter_api::DeviceName;
 use kvarter_api::v1::{Device, Twin};
+use kvarter_conventions::time::HOUR_S;
 use kvarter_records::conversion::value::point_to_public;
 use kvarter_records::kinds::logbook::{INACCESSIBLE, LAST_STOP, SERVED, STATUS, Status};
 use kvarter_records::kinds::{WorkOrder, work_order};
@@ -16,7 +17,7 @@ use crate::reports::record::{in_city, with_given};
 use crate::{Problem, Visit, text};
 
 /// Marks from before midnight are kept for this long, so that the services get them.
-const KEPT_S: i64 = 3_600;
+const KEPT_S: i64 = HOUR_S;
 
 /// The tour as the services have planned it.
 struct Plan {

@@ -5,6 +5,7 @@ use axum::extract::Path;
 use axum::response::{IntoResponse as _, Redirect};
 use http::HeaderMap;
 use http::header::{COOKIE, SET_COOKIE};
+use kvarter_conventions::time::as_u32::DAY_S;
 use kvarter_records::idea::Idea;
 use kvarter_records::kinds::idea::{SUPPORTER_KEYS, SUPPORTERS};
 use kvarter_records::set;
@@ -17,7 +18,7 @@ use crate::{Answer, Form, Problem, Visit, icon, secret, text};
 /// The kind has room for 500 keys of this length.
 const KEY_DIGITS: usize = 8;
 /// The longest time for support.
-const COOKIE_AGE_S: u32 = 366 * 86_400;
+const COOKIE_AGE_S: u32 = 366 * DAY_S;
 /// Other portals, staff and the service may change the idea at the same time.
 const ATTEMPTS_MAX: usize = 5;
 

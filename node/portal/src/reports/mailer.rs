@@ -205,13 +205,13 @@ fn compose(origin: &str, zone: &TimeZone, catalog: &Catalog, follower: &Follower
 
 #[cfg(test)]
 mod tests {
+    use kvarter_conventions::time::SECOND;
     use kvarter_languages::test_harness::{language, untranslated};
     use kvarter_records::report::Update;
 
     use super::*;
 
     const NOW: Timestamp = Timestamp::constant(1_800_000_000, 0);
-    const SECOND: SignedDuration = SignedDuration::from_secs(1);
 
     fn follower(email: &str) -> Follower {
         Follower {

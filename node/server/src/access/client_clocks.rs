@@ -6,10 +6,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kvarter_actors::alarm_text;
+use kvarter_conventions::time::{MINUTE_US, to_micros};
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-const TOLERANCE_US: u64 = 60_000_000;
+const TOLERANCE_US: u64 = MINUTE_US.unsigned_abs();
 /// After a caller's last call with a wrong time. A right one ends nothing, since several programs can share a subject
 /// and an address.
 const KEPT: Duration = Duration::from_secs(40);
@@ -38,7 +39,7 @@ struct WrongClock {
 impl WrongClock {
     /// It is compared again, since the cluster's time may have been the wrong one.
     fn is_proven(&self, now_us: i64) -> bool {
-        let elapsed_us = i64::try_from(self.last_call.elapsed().as_micros()).unwrap_or(i64::MAX);
+        let elapsed_us = to_micros(self.last_call.elapsed());
         let shown_us = self.stated_us.saturating_add(elapsed_us);
         let may_be_latency = shown_us < now_us && self.last_call - self.first_call < BEHIND_FOR_MIN;
         shown_us.abs_diff(now_us) > TOLERANCE_US && !may_be_latency
@@ -78,11 +79,10 @@ impl ClientClocks {
 
 #[cfg(test)]
 mod tests {
+    use kvarter_conventions::time::HOUR_US;
     use tokio::time::advance;
 
     use super::*;
-
-    const HOUR_US: i64 = 3_600_000_000;
 
     fn machine(number: u8) -> IpAddr {
         [10, 0, 0, number].into()

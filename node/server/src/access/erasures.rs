@@ -8,6 +8,7 @@ use bytes::Bytes;
 use kvarter_actors::City;
 use kvarter_actors::message::{EraseValues, Failure, PastErasure};
 use kvarter_cluster::MetaView;
+use kvarter_conventions::time::DAY_US;
 use prost::{DecodeError, Message};
 use tokio::time::sleep;
 
@@ -18,7 +19,7 @@ use crate::api::{ask, route};
 /// Name among the meta group's documents.
 pub(crate) const DOCUMENT: &str = "access/erasures";
 /// Three times as long as backups reach back by default. A digest confirms a guessed address, so it expires.
-const KEPT_US: i64 = 90 * 24 * 3_600 * 1_000_000;
+const KEPT_US: i64 = 90 * DAY_US;
 /// Every erasure writes the whole list. Each sort has its own limit, so that visitors of the portal cannot displace digests.
 const DIGESTS_MAX: usize = 1_000;
 const RECORDS_MAX: usize = 5_000;

@@ -9,6 +9,7 @@ use kvarter_access::{Policy, Proof};
 use kvarter_actors::alarm_text as text;
 use kvarter_cluster::{Cluster, TlsIdentity};
 use kvarter_conventions::health::{AUTHORITY_LEFT_MIN_S, CERTIFICATE_LEFT_MIN_S, EARLIER_COPIES_KEY};
+use kvarter_conventions::time::SECOND_US;
 use parking_lot::Mutex;
 use prost_types::Timestamp;
 use tokio::task::JoinSet;
@@ -59,7 +60,7 @@ async fn watch(cluster: Arc<Cluster>, uses: Uses) {
         }
         let clock_us = cluster.ports().clock.now().0;
         // Clients go by their clocks, so they refuse the node even while a jump waits.
-        let refusal = uses.expiry.0.lock().invalidity(clock_us / 1_000_000);
+        let refusal = uses.expiry.0.lock().invalidity(clock_us / SECOND_US);
         if refusal != logged
             && let Some(cause) = &refusal
         {
@@ -68,7 +69,7 @@ async fn watch(cluster: Arc<Cluster>, uses: Uses) {
         logged = refusal;
         // A renewal at a time that is not confirmed could get wrong dates.
         let now_us = if cluster.calendar().jump().is_some() { cluster.confirmed_time().0 } else { clock_us };
-        let mut complaints = uses.expiry.0.lock().check(now_us / 1_000_000);
+        let mut complaints = uses.expiry.0.lock().check(now_us / SECOND_US);
         complaints.extend(uses.inspect(|seen| check_clients(seen, &policy, now_us)));
         uses.expiry.0.lock().complaints = complaints;
         tokio::time::sleep(CHECK_INTERVAL).await;
@@ -163,8 +164,8 @@ fn check_clients(seen: &BTreeMap<String, Use>, policy: &Policy, now_us: i64) -> 
             last.remove(subject);
         }
     }
-    let now_s = now_us / 1_000_000;
-    let ends = last.into_iter().filter_map(|(subject, used)| Some((used.until_us? / 1_000_000, subject)));
+    let now_s = now_us / SECOND_US;
+    let ends = last.into_iter().filter_map(|(subject, used)| Some((used.until_us? / SECOND_US, subject)));
     let mut due: Vec<_> = ends.filter(|(end_s, _)| *end_s < now_s + CERTIFICATE_LEFT_MIN_S).collect();
     // The latest first, so that clients that are long gone do not hide the next one.
     due.sort_unstable_by(|one, other| other.cmp(one));
@@ -200,12 +201,12 @@ fn time(seconds: i64) -> Timestamp {
 #[cfg(test)]
 mod tests {
     use kvarter_access::Identity;
+    use kvarter_conventions::time::DAY_S;
 
     use super::*;
 
     /// 2030-01-01
     const END_S: i64 = 1_893_456_000;
-    const DAY_S: i64 = 86_400;
 
     fn call(uses: &Uses, client: &str, end_s: i64) {
         let identity = Identity {

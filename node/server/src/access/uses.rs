@@ -15,6 +15,7 @@ use bytes::Bytes;
 use futures::future::join_all;
 use kvarter_access::{Identity, Proof};
 use kvarter_cluster::{Cluster, NodeId};
+use kvarter_conventions::time::SECOND_US;
 use parking_lot::Mutex;
 use prost::Message;
 use tokio::task::spawn_blocking;
@@ -97,7 +98,7 @@ impl Uses {
         let key = if identity.credential.is_empty() { &identity.subject } else { &identity.credential };
         let uses = &mut self.table.lock().uses;
         // Busy callers are noted once a second.
-        if uses.get(key).is_some_and(|known| known.last_us.abs_diff(now_us) < 1_000_000) {
+        if uses.get(key).is_some_and(|known| known.last_us.abs_diff(now_us) < SECOND_US.unsigned_abs()) {
             return;
         }
         let until_us = until_us.or_else(|| uses.get(key)?.until_us);

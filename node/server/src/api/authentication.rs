@@ -8,6 +8,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use http::Request;
 use http::header::AUTHORIZATION;
 use kvarter_access::{Identity, Policy, Proof, Refusal, credential_id};
+use kvarter_conventions::time::SECOND_US;
 use kvarter_page::{BrowserAddress, Session};
 use prost::Message as _;
 use ring::digest::{Digest, SHA256, digest};
@@ -37,7 +38,7 @@ impl Certificate {
         Some(Self {
             subject: subject.to_owned(),
             key_digest: digest(&SHA256, certificate.public_key().raw),
-            until_us: certificate.validity().not_after.timestamp().saturating_mul(1_000_000),
+            until_us: certificate.validity().not_after.timestamp().saturating_mul(SECOND_US),
         })
     }
 }

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use http::{HeaderMap, Request};
 use kvarter_actors::{CallContext, Criticality};
+use kvarter_conventions::time::HOUR;
 
 /// Deadline of a call that sets none.
 pub(crate) const DEADLINE_DEFAULT: Duration = Duration::from_secs(5);
@@ -60,7 +61,7 @@ fn grpc_timeout(metadata: &HeaderMap) -> Option<Duration> {
     }
     let count: u64 = digits.parse().ok()?;
     match unit {
-        "H" => Some(Duration::from_secs(count * 3600)),
+        "H" => Some(Duration::from_secs(count * HOUR.as_secs())),
         "M" => Some(Duration::from_secs(count * 60)),
         "S" => Some(Duration::from_secs(count)),
         "m" => Some(Duration::from_millis(count)),

@@ -13,6 +13,7 @@ use kvarter_actors::message::{self, Failure};
 use kvarter_actors::{CITY, CallContext, Catalog, City, Criticality, Kind, TimeZone, check_may_register};
 use kvarter_cluster::{Opaque, Ports, ShardId};
 use kvarter_conventions::DeviceName;
+use kvarter_conventions::time::SECOND_US;
 use kvarter_languages::Languages;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
@@ -145,7 +146,7 @@ impl Caller {
     }
 
     pub(crate) fn now_s(&self) -> i64 {
-        self.ports().clock.now().0 / 1_000_000
+        self.ports().clock.now().0 / SECOND_US
     }
 
     pub(crate) fn wording(&self) -> Wording {

@@ -9,6 +9,7 @@ use kvarter_api::v1::node_status::State;
 use kvarter_api::v1::{Calendar, ClusterStatus, DistrictStatus, NodeStatus, ShardStatus};
 use kvarter_cluster::{Cluster, FailureDomain, Jump, NodeId, NodeRecord, Phase, ShardId, ShardRecord};
 use kvarter_control::kinds::alarm::text;
+use kvarter_conventions::time::to_micros;
 use kvarter_records::sentences::complaint_code;
 use prost_types::Timestamp;
 
@@ -122,7 +123,7 @@ fn shard_status(cluster: &Cluster, shard: ShardId, record: Option<&ShardRecord>,
 
 fn ago(cluster: &Cluster, time: Duration) -> Timestamp {
     let now = cluster.ports().clock.now().0;
-    timestamp(now.saturating_sub(i64::try_from(time.as_micros()).unwrap_or(i64::MAX)))
+    timestamp(now.saturating_sub(to_micros(time)))
 }
 
 /// A node that hangs cannot add that complaint itself.

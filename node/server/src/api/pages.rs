@@ -8,6 +8,7 @@ use kvarter_api::v1::page_service_server::PageService;
 use kvarter_api::v1::{
     CreatePersonalLinkRequest, LogOutRequest, LogOutResponse, OpenPageRequest, OpenPageResponse, PersonalLink,
 };
+use kvarter_conventions::time::SECOND_US;
 use kvarter_page::{Links, Session};
 use ring::rand::{SystemRandom, generate};
 use tonic::{Request, Response, Status};
@@ -19,9 +20,9 @@ use crate::api::conversion::timestamp;
 use crate::api::status;
 
 const VALID_FOR: Duration = Duration::from_secs(600);
-const VALID_MAX: Duration = Duration::from_secs(7 * 24 * 3600);
+const VALID_MAX: Duration = Duration::from_hours(7 * 24);
 /// The session of a personal link ends after this time, so that a forgotten browser does not have access for good.
-const PERSONAL_SESSION_MAX: Duration = Duration::from_secs(180 * 24 * 3600);
+const PERSONAL_SESSION_MAX: Duration = Duration::from_hours(180 * 24);
 
 pub(crate) struct Pages {
     /// `None`: this node serves no page.
@@ -56,7 +57,7 @@ impl PageService for Pages {
             generate(&SystemRandom::new()).expect("the system has random numbers").expose();
         let random = caller.ports().random.next_u64();
         let link = change(&caller, |policy, _, now_us| {
-            let until_us = now_us + PERSONAL_SESSION_MAX.as_secs().cast_signed() * 1_000_000;
+            let until_us = now_us + PERSONAL_SESSION_MAX.as_secs().cast_signed() * SECOND_US;
             let session = NewSession { digest: &digest, until_us };
             let identity = policy.begin_linked_session(caller.identity(), &person, session, random, now_us)?;
             Ok(PersonalLink {

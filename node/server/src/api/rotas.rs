@@ -11,7 +11,9 @@ use kvarter_api::v1::{
     StoredRota, Value,
 };
 use kvarter_control::kinds::{self, alarms, receiver, rota};
-use kvarter_control::{DAY_S, Kind, Time};
+use kvarter_control::{Kind, Time};
+use kvarter_conventions::time::SECOND_US;
+use kvarter_conventions::time::as_f64::DAY_S;
 use kvarter_conventions::{Country, DeviceName};
 use kvarter_records::conversion::kind_to_public;
 use kvarter_records::{Record, patch, set};
@@ -25,7 +27,6 @@ use crate::api::twins::{self, batch, list};
 
 const DAYS_DEFAULT: u32 = 35;
 const DAYS_MAX: u32 = 366;
-const SECOND_US: i64 = 1_000_000;
 
 pub(crate) struct Rotas;
 

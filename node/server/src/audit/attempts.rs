@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use jiff::Timestamp;
+use kvarter_conventions::time::SECOND_US;
 
 use super::{Entry, Outcome};
 
@@ -94,7 +95,7 @@ impl Attempts {
     pub(super) fn take_counts(&mut self) -> Vec<Entry> {
         let counted = self.counts.iter_mut().filter(|(_, (count, _))| *count > 0);
         let entries = counted.map(|(entry, (count, last_us))| {
-            let last = Timestamp::from_second(*last_us / 1_000_000).unwrap_or_default();
+            let last = Timestamp::from_second(*last_us / SECOND_US).unwrap_or_default();
             let summary = format!("{} (repeated, last at {last})", entry.summary).trim_start().to_owned();
             Entry { count: Some(std::mem::take(count)), summary, ..entry.clone() }
         });

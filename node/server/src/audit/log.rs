@@ -8,6 +8,7 @@ use std::sync::{Arc, OnceLock};
 
 use kvarter_actors::alarm_text;
 use kvarter_cluster::{Calendar, Clock as _, Ports};
+use kvarter_conventions::time::DAY_US;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::task::spawn_blocking;
@@ -24,7 +25,6 @@ const PENDING_BYTES_MAX: usize = 32 << 20;
 const FILLING_PERCENT: u64 = 80;
 /// Callers that the complaint about denials names.
 const NAMED_CALLERS: usize = 3;
-const DAY_US: i64 = 24 * 3_600 * 1_000_000;
 
 pub(crate) struct AuditLog {
     files: Files,

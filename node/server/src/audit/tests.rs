@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
 
 use kvarter_cluster::{Clock, Ports, Timestamp};
+use kvarter_conventions::time::DAY_S;
 use tempfile::TempDir;
 
 use super::attempts::{ALARM_DENIALS_MIN, CALLER_ATTEMPTS_MAX, PERIOD};
@@ -14,7 +15,6 @@ use super::files::{FileIndex, Files};
 use super::{AuditFilter, AuditLog, AuditPage, Entry, Outcome, copies, search};
 use crate::config;
 
-const DAY_S: i64 = 24 * 3_600;
 const CONFIG: config::Audit = config::Audit { days: 400, bytes: 1 << 30 };
 
 struct SetClock(AtomicI64);

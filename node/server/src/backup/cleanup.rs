@@ -5,11 +5,11 @@
 use std::collections::BTreeSet;
 
 use futures::future::try_join_all;
+use kvarter_conventions::time::DAY_US;
 
 use super::files::Objects;
 use super::inventory::{BackupInventory, foreign_note};
 use super::manifest::{self, MANIFESTS, Manifest};
-use super::timeline::DAY_US;
 use super::{Retention, Vault, running, state};
 
 /// Between two checks for other backups.

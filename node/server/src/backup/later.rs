@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use anyhow::Context as _;
 use bytes::Bytes;
 use kvarter_access::{LaterPolicy, Policy};
+use kvarter_conventions::time::MINUTE_US;
 use prost::Message as _;
 
 use super::manifest::Manifest;
@@ -17,7 +18,7 @@ use crate::api::timestamp;
 /// Sentences about single roles and credentials.
 const LISTED_MAX: usize = 16;
 /// An erasure is listed before the shards have done it. This is more than that takes, with the error of the clocks.
-const ERASURE_MAX_US: i64 = 10 * 60 * 1_000_000;
+const ERASURE_MAX_US: i64 = 10 * MINUTE_US;
 
 const ADMIN_LOST: &str = "warning: no admin remains in the stored roles. Unless the nodes' settings have one, add \
     `access.grants = [\"admin=client:NAME\"]` for a client with a certificate";
@@ -141,10 +142,10 @@ fn read_erasures(documents: &Documents) -> anyhow::Result<Erasures> {
 mod tests {
     use kvarter_access::{Binding, Subject};
     use kvarter_actors::message::PastErasure;
+    use kvarter_conventions::time::HOUR_US;
 
     use super::*;
 
-    const HOUR_US: i64 = 3_600_000_000;
     const CHOSEN_US: i64 = 10 * HOUR_US;
     const ANNA: &str = "anna@example.org";
 

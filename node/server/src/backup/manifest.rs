@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use anyhow::{Context as _, ensure};
 use kvarter_api::v1::ClusterStatus;
+use kvarter_conventions::time::{MINUTE_US, SECOND_US};
 use serde::{Deserialize, Serialize};
 
 use super::Vault;
@@ -14,7 +15,7 @@ use crate::api::microseconds;
 const FORMAT: u32 = 1;
 pub(super) const MANIFESTS: &str = "manifests";
 /// Earlier releases did not note how long they took to copy the state. This is more.
-const COPYING_MAX_US: i64 = 10 * 60 * 1_000_000;
+const COPYING_MAX_US: i64 = 10 * MINUTE_US;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Manifest {
@@ -106,7 +107,7 @@ impl Manifest {
     pub(super) fn new(status: &ClusterStatus, began_us: i64, last_number: Option<i64>) -> Self {
         let number = match last_number {
             // The microseconds keep two backups apart that follow the same one.
-            Some(last) if last >= began_us => last.saturating_add(1 + began_us.rem_euclid(1_000_000)),
+            Some(last) if last >= began_us => last.saturating_add(1 + began_us.rem_euclid(SECOND_US)),
             _ => began_us,
         };
         let unconfirmed = status.unconfirmed_restore();

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use kvarter_conventions::time::DAY_US;
+
 use super::inventory::BackupInventory;
 use super::manifest::Manifest;
-use super::timeline::DAY_US;
 
 /// Every backup of this time is kept, and before it the last one of each day.
 const ALL_KEPT_US: i64 = 2 * DAY_US;
@@ -84,9 +85,10 @@ pub(super) fn day(manifest: &Manifest) -> i64 {
 
 #[cfg(test)]
 mod tests {
+    use kvarter_conventions::time::HOUR_US;
+
     use super::*;
 
-    const HOUR_US: i64 = DAY_US / 24;
     const MONTH: Retention = Retention { days: 30, count: None };
 
     fn keep(manifests: &mut Vec<Manifest>, retention: Retention) {

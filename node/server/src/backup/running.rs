@@ -9,6 +9,7 @@ use std::task::Poll;
 use std::time::Duration;
 
 use anyhow::anyhow;
+use kvarter_conventions::time::MINUTE_US;
 use ring::rand::{SecureRandom as _, SystemRandom};
 use tokio::time::Instant;
 
@@ -18,7 +19,7 @@ use super::files::{is_digest, short_digest};
 const FOLDER: &str = "running";
 const RENEWAL_INTERVAL: Duration = Duration::from_secs(30);
 /// An older marker is of a backup that was killed, or hangs.
-const ABANDONED_US: u64 = 5 * 60 * 1_000_000;
+const ABANDONED_US: u64 = 5 * MINUTE_US.unsigned_abs();
 
 pub(super) struct Marker<'a> {
     vault: &'a Vault,

@@ -11,6 +11,7 @@ use kvarter_actors::{Catalog, ShardState};
 use kvarter_api::v1::{ClusterStatus, ErrorReason, ShardStatus};
 use kvarter_api::{ApiError, Client};
 use kvarter_cluster::{LogIndex, ShardId, StateMachine as _, backup_end, backup_state, cut_backup};
+use kvarter_conventions::time::{DAY_US, HOUR_US};
 use kvarter_history::{Cut, Draft, Footer};
 use tokio::time::Instant;
 
@@ -21,11 +22,11 @@ use crate::history::rows;
 
 pub(super) const FOLDER_PREFIX: &str = "shard-";
 /// A state is reused for a day, so that later backups do not have what was erased since.
-const REUSED_MAX_US: i64 = 24 * 3_600 * 1_000_000;
+const REUSED_MAX_US: i64 = DAY_US;
 /// Entries up to this size never cause a new state, however short the old one is.
 const BEHIND_BYTES: u64 = 64 << 20;
 /// The entries of a file of history are of one hour, unless it was merged.
-const FILE_SPAN_MAX_US: i64 = 3_600 * 1_000_000;
+const FILE_SPAN_MAX_US: i64 = HOUR_US;
 /// The times of two sound nodes differ by less.
 const SKEW_MAX_US: i64 = 2_000_000;
 
@@ -226,7 +227,7 @@ mod tests {
     fn entries_that_are_dated_in_the_future_are_restored_with_their_backup() {
         let piece = Piece { began_us: 40, copied_us: Some(45), ..Piece::default() };
         let mut dates = EntryDates::default();
-        for time_us in [10, timeline::DAY_US, 20, 30, timeline::DAY_US, 44] {
+        for time_us in [10, DAY_US, 20, 30, DAY_US, 44] {
             dates.push(&piece, time_us);
         }
         assert_eq!([15, 25, 40, 50].map(|until_us| timeline::count_until(&dates.dates_us, until_us)), [1, 3, 5, 6]);

@@ -7,6 +7,7 @@ use anyhow::{bail, ensure};
 use kvarter_api::Client;
 use kvarter_cluster::ShardId;
 use kvarter_conventions::portal_store::{self, VOTE_SEALED_KEY};
+use kvarter_conventions::time::DAY_US;
 use kvarter_history::range;
 use tokio::time::Instant;
 
@@ -17,7 +18,6 @@ use super::inventory::BackupInventory;
 use super::manifest::Manifest;
 use super::running::Marker;
 use super::sources::{Copier, Listing};
-use super::timeline::DAY_US;
 use super::{Retention, Vault, moves, retention, state, time};
 use crate::access::Uses;
 use crate::api::microseconds;

@@ -1,6 +1,6 @@
 //! Finds a time among backups or log entries, whose order is certain but whose dates may come from wrong clocks. Pure.
 
-pub(super) const DAY_US: i64 = 24 * 3_600 * 1_000_000;
+use kvarter_conventions::time::DAY_US;
 
 /// How many of the events with these dates had happened at `until_us`.
 ///

@@ -7,6 +7,7 @@ use kvarter_actors::{Attribute, Catalog, Summary, ValueType};
 use kvarter_api::v1::{self, HistoryEvent, HistoryPoint, HistoryState, TwinHistory, value::Kind};
 use kvarter_cluster::NodeId;
 use kvarter_control::StoredReason;
+use kvarter_conventions::time::to_seconds;
 use kvarter_history::{Aggregation, Event, Found, Gap, Point, Row, State, Value};
 
 use crate::api::{attribute_to_public, microseconds, timestamp};
@@ -91,7 +92,7 @@ fn whole_second(time_us: i64) -> prost_types::Timestamp {
 }
 
 fn point(point: &Point) -> HistoryPoint {
-    let state = |state: &State| HistoryState { value: value(&state.value), duration_s: state.duration_us as f64 / 1e6 };
+    let state = |state: &State| HistoryState { value: value(&state.value), duration_s: to_seconds(state.duration_us) };
     HistoryPoint {
         time: Some(timestamp(point.time_us)),
         value: value(&point.value),

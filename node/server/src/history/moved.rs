@@ -9,6 +9,7 @@ use kvarter_actors::{Catalog, City, message};
 use kvarter_api::v1::TwinHistory;
 use kvarter_cluster::ShardId;
 use kvarter_conventions::district_of_short;
+use kvarter_conventions::time::HOUR_US;
 use kvarter_history::{Row, Search, SearchError};
 use tonic::Status;
 
@@ -24,7 +25,7 @@ const GROUP_BYTES_MAX: usize = 32 << 20;
 /// Memory for the rows of one series: about 4,700,000 numbers.
 const SERIES_BYTES_MAX: usize = 256 << 20;
 /// A device's clock may be ahead, so its former name can have readings from after the move.
-const CLOCK_MARGIN_US: i64 = 3_600 * 1_000_000;
+const CLOCK_MARGIN_US: i64 = HOUR_US;
 
 /// A name that a twin had.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, prost::Message)]

@@ -17,7 +17,7 @@ use super::replica::Replica;
 const REPAIR_BACKOFF: Backoff = Backoff { first: Duration::from_millis(500), max: Duration::from_secs(60) };
 /// Between two files, so that verifying leaves the disk to the log.
 const SCRUB_PAUSE: Duration = Duration::from_millis(200);
-const SCRUB_INTERVAL: Duration = Duration::from_secs(24 * 3_600);
+const SCRUB_INTERVAL: Duration = Duration::from_hours(24);
 
 /// Verifies all files now and then daily, so that damage is found while another replica has a sound copy. Never ends.
 pub(super) async fn scrub(replica: &Arc<Replica>) {

@@ -5,13 +5,11 @@ use jiff::Timestamp;
 use kvarter_actors::{Attribute, CITY, Catalog, Class, Kind, READINGS_HEARD, TimeZone, completeness_of};
 use kvarter_control::{BASELINE, GAIN_METRICS, POSSIBLE_GAIN_METRICS};
 use kvarter_conventions::counter::Source;
+use kvarter_conventions::time::{DAY_S, HOUR_S};
 use kvarter_history::{Aggregation, Lasting, Measured, Series};
 
 use super::answer::aggregation;
 use super::policy::{SummaryPolicy, is_measured};
-
-const HOUR_S: i64 = 3_600;
-const DAY_S: i64 = 24 * HOUR_S;
 
 const RETIREMENTS: Lasting = Lasting { aggregation: Aggregation::State, range: f64::MIN..=f64::MAX };
 

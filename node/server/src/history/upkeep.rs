@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kvarter_actors::version::{MERGING_VERSION, SUMS_VERSION};
+use kvarter_conventions::time::DAY;
 use kvarter_history::{Bounds, MergeLimits, Series, SegmentStore, Summaries, Sums};
 use tokio::time::{sleep, timeout};
 
@@ -14,7 +15,6 @@ use super::{History, in_background, sums};
 
 /// Between two looks for work.
 const PAUSE: Duration = Duration::from_secs(30);
-const DAY_S: u64 = 24 * 3_600;
 
 impl History {
     /// Never ends. The recorder prunes too, since a busy shard can fill its room within a pause.
@@ -111,8 +111,8 @@ impl History {
             is_excluded: &|device| policy.excludes(device),
             measured: &|kind, series| sums::measured(&policy, catalog.kind(kind)?, series),
             hour_of: &|time_us| sums::hour_of(city.time_zone(), time_us),
-            hours_age: Duration::from_secs(settings.hourly_days * DAY_S),
-            days_age: Duration::from_secs(settings.daily_days * DAY_S),
+            hours_age: Duration::from_secs(settings.hourly_days * DAY.as_secs()),
+            days_age: Duration::from_secs(settings.daily_days * DAY.as_secs()),
             bytes: self.room(replica, settings.summary_bytes, SegmentStore::summary_bytes),
         };
         let lasting = |series: Series<'_>| sums::lasting(&catalog, series);
@@ -123,7 +123,7 @@ impl History {
     pub(super) fn bounds(&self, replica: &Replica) -> Bounds {
         let settings = &self.0.settings;
         Bounds {
-            age: Duration::from_secs(settings.days * DAY_S),
+            age: Duration::from_secs(settings.days * DAY.as_secs()),
             confirmed_us: replica.city.cluster().confirmed_time().0,
             bytes: self.room(replica, settings.bytes, SegmentStore::bytes),
         }

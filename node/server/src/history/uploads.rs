@@ -29,7 +29,7 @@ const POLL_INTERVAL: Duration = Duration::from_secs(5);
 /// Nobody has to know of shorter failures: what is missing is copied later.
 const FAILING_MAX: Duration = Duration::from_secs(10 * 60);
 /// Between two checks for duplicates. The cluster from which this one was restored may still upload a file each hour.
-const SWEEP_PAUSE: Duration = Duration::from_secs(60 * 60);
+const SWEEP_PAUSE: Duration = Duration::from_hours(1);
 
 const TOWNS: &str = "towns";
 

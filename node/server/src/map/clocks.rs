@@ -6,9 +6,10 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use kvarter_actors::message::GatewayClock;
+use kvarter_conventions::time::HOUR_US;
 
 /// A gateway whose newest data is older than this when it arrives plays a recording or a simulation.
-const RECORDED_US: i64 = 3_600_000_000;
+const RECORDED_US: i64 = HOUR_US;
 
 #[derive(Default)]
 pub(super) struct Clocks {
@@ -65,9 +66,9 @@ impl Clocks {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use kvarter_conventions::time::DAY_US;
 
-    const DAY_US: i64 = 24 * RECORDED_US;
+    use super::*;
 
     fn part(stream: &'static str, behind_us: Option<i64>, devices: u32) -> GatewayClock {
         GatewayClock { stream: stream.into(), behind_us, devices }

@@ -10,6 +10,7 @@ use kvarter_actors::message::{
 };
 use kvarter_api::v1::{MapState, MapUpdate};
 use kvarter_cluster::ShardId;
+use kvarter_conventions::time::SECOND_US;
 use tokio::sync::broadcast;
 use tokio::time::Instant;
 
@@ -237,7 +238,7 @@ impl Table {
         let rows = || numbers.iter().map(|number| &self.rows[*number as usize]);
         let new_until = numbers.last().map_or(0, |last| *last as usize + 1);
         let new_from = numbers.first().map_or(0, |first| known.clamp(*first as usize, new_until));
-        let lag = |lag_us: i64| (lag_us > 0).then_some(prost_types::Duration { seconds: lag_us / 1_000_000, nanos: 0 });
+        let lag = |lag_us: i64| (lag_us > 0).then_some(prost_types::Duration { seconds: lag_us / SECOND_US, nanos: 0 });
         MapUpdate {
             devices: numbers.to_vec(),
             latitudes: rows().map(|row| row.latitude).collect(),

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use kvarter_access::{ChangeError, Identity, Login, NewSession, Policy, Subject};
 use kvarter_cluster::Cluster;
+use kvarter_conventions::time::{SECOND_US, to_micros};
 use kvarter_page::{Account, Admission, ApiAddress, Begun, Evidence, Refusal, Session};
 use ring::digest::Digest;
 use tokio::task::spawn_blocking;
@@ -94,12 +95,12 @@ impl Admission for PolicyAdmission {
         from: IpAddr,
     ) -> Result<Begun, Refusal> {
         let now_us = self.access.now_us();
-        let until_us = now_us.saturating_add(i64::try_from(length.as_micros()).unwrap_or(i64::MAX));
+        let until_us = now_us.saturating_add(to_micros(length));
         let session = NewSession { digest: digest.as_ref(), until_us };
         let describe = |identity: Identity, policy: &Policy| {
             let name = policy.name_of(&identity.subject).unwrap_or_default().to_owned();
             let until_us = policy.credentials.get(&identity.credential).and_then(|it| it.until_us).unwrap_or(until_us);
-            let begun = Begun { session: personal_session(&identity, now_us), name, until: until_us / 1_000_000 };
+            let begun = Begun { session: personal_session(&identity, now_us), name, until: until_us / SECOND_US };
             (identity, begun)
         };
         let (claimed, summary) = match &evidence {
@@ -110,7 +111,7 @@ impl Admission for PolicyAdmission {
             Evidence::Link(linked) => (self.identity(linked)?, "by a personal link"),
         };
         let issued_us = match &evidence {
-            Evidence::Code(_, issued_s) => Some(issued_s.saturating_mul(1_000_000)),
+            Evidence::Code(_, issued_s) => Some(issued_s.saturating_mul(SECOND_US)),
             Evidence::Account(_) | Evidence::Link(_) => None,
         };
         let begun = match evidence {

@@ -5,6 +5,9 @@ use crate::repository::Source;
 const DURATIONS: [(&str, f64); 4] =
     [("from_millis(", 0.001), ("from_secs(", 1.0), ("from_mins(", 60.0), ("from_hours(", 3_600.0)];
 
+/// The file that defines the units of time. Its first definition of a name is the `i64`, which has no casts.
+const UNITS_OF_TIME: &str = "actors/conventions/src/time.rs";
+
 pub(super) struct Constant<'a> {
     pub(super) path: &'a str,
     pub(super) name: &'a str,
@@ -31,11 +34,12 @@ impl<'a> Constant<'a> {
     /// In seconds for a duration.
     pub(super) fn value(&self, all: &[Self]) -> f64 {
         let Self { path, name, expression, .. } = self;
-        // A constant of the same file, or the only one with that name.
+        // A constant of the same file, a unit of time, or the only one with that name.
         let other = |wanted: &str| {
             let named: Vec<_> = all.iter().filter(|other| other.name == wanted).collect();
             let only = if named.len() == 1 { named.first() } else { None };
-            Some(named.iter().find(|other| other.path == *path).or(only)?.value(all))
+            let of_file = |file: &str| named.iter().find(|other| other.path == file);
+            Some(of_file(path).or(of_file(UNITS_OF_TIME)).or(only)?.value(all))
         };
         evaluate(expression, &other).unwrap_or_else(|| panic!("{path}: the manual cannot compute {name} ={expression}"))
     }

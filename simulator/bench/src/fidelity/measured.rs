@@ -3,6 +3,8 @@ use std::path::Path;
 
 use jiff::Timestamp;
 use jiff::civil::DateTime;
+use kvarter_conventions::time::DAY_S;
+use kvarter_conventions::time::as_f64::HOUR_S;
 use kvarter_simulator::recorded::{GARAGES, ParkingRow, TRAFFIC, TrafficRow, read, utc};
 use kvarter_simulator::{LocalTime, ReplayError, parse_time};
 use serde::Deserialize;
@@ -56,7 +58,7 @@ pub(super) fn traffic(dir: &Path) -> Result<Vec<Statistic>, ReplayError> {
 pub(super) fn garages(dir: &Path) -> Result<Vec<Statistic>, ReplayError> {
     let share = |row: ParkingRow| {
         // The reader assumes UTC, so its result has the local time.
-        let hour = row.update_time.as_second().rem_euclid(86_400) as f64 / 3_600.0;
+        let hour = row.update_time.as_second().rem_euclid(DAY_S) as f64 / HOUR_S;
         (LocalTime::of(row.update_time).day_type, hour, row.vehicle_count / row.total_spaces.max(1.0))
     };
     Ok(statistics::garages(read(dir, GARAGES)?.into_iter().map(share)))
@@ -66,7 +68,7 @@ pub(super) fn bins(dir: &Path) -> Result<Vec<Statistic>, ReplayError> {
     let mut rows = read::<BinRow>(dir, BINS)?;
     rows.sort_by_key(|row| row.collected_local);
     let emptying = |row: BinRow| {
-        let day = row.collected_local.duration_since(DateTime::ZERO).as_secs_f64() / 86_400.0;
+        let day = row.collected_local.duration_since(DateTime::ZERO).as_secs_f64() / DAY_S as f64;
         (row.site_id, day, row.fill_before_pct.map(|percent| percent / 100.0 * FULL_SHARE))
     };
     Ok(statistics::bins(rows.into_iter().map(emptying)))

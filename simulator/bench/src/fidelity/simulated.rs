@@ -2,6 +2,7 @@
 use std::collections::BTreeMap;
 
 use jiff::{SignedDuration, Timestamp};
+use kvarter_conventions::time::as_f64::{DAY_S, HOUR_S};
 use kvarter_simulator::{DeviceIndex, LocalTime, Signal, SimulatedKind, TimedReading, World, electricity_price};
 
 use super::Statistic;
@@ -43,7 +44,7 @@ pub(super) fn bins(seed: u64, days: u32) -> Vec<Statistic> {
     let fillings = numbers(seed, bins, ("2025-06-03T00:00:00Z", days), &[Signal::WasteContainerFillingLevel]);
     statistics::bins(fillings.filter_map(|(of, filling)| {
         let before = last.insert(of.device, filling)?;
-        let day = of.observed.as_second() as f64 / 86_400.0;
+        let day = of.observed.as_second() as f64 / DAY_S;
         (filling < before - EMPTIED_FALL).then_some((of.device, day, Some(before.min(FULL_SHARE))))
     }))
 }
@@ -73,7 +74,7 @@ pub(super) fn sessions(seed: u64, days: u32) -> Vec<Statistic> {
                 sessions.push(Session {
                     arrival_hour: LocalTime::of(since).hour,
                     energy_kwh: Some(seen.register_kwh - register_kwh),
-                    duration_h: Some(reading.observed.duration_since(since).as_secs_f64() / 3_600.0),
+                    duration_h: Some(reading.observed.duration_since(since).as_secs_f64() / HOUR_S),
                 });
                 seen.since = None;
             }

@@ -85,17 +85,16 @@ pub(super) async fn run<F: Future<Output = bool> + Send + 'static>(
 mod tests {
     use std::time::Duration;
 
+    use kvarter_conventions::time::SECOND;
     use tokio::time::sleep;
     use tokio_util::sync::CancellationToken;
 
     use super::*;
     use crate::load::course::{Pace, Phase};
 
-    const S: Duration = Duration::from_secs(1);
-
     fn course(calls_per_s: f64, duration: Duration, warm_up: Duration) -> Course {
         let pace = Pace::Steady { records_per_s: calls_per_s };
-        let phase = Phase { pace, records_per_request: 1, records_max: 1, warm_up, duration, drain_timeout: 30 * S };
+        let phase = Phase { pace, records_per_request: 1, records_max: 1, warm_up, duration, drain_timeout: 30 * SECOND };
         Course::begin(phase, &CancellationToken::new())
     }
 
@@ -105,7 +104,7 @@ mod tests {
             sleep(Duration::from_millis(30)).await;
             number % 10 != 0
         };
-        let report = run(course(100.0, 5 * S, S), call).await;
+        let report = run(course(100.0, 5 * SECOND, SECOND), call).await;
         assert_eq!((report.answered, report.errors), (450, 50));
         assert!((29.0..32.0).contains(&report.latency.p99_ms), "{report:?}");
         assert!(!report.is_rate_reached, "a tenth failed: {report:?}");
@@ -115,10 +114,10 @@ mod tests {
     async fn calls_that_wait_for_room_show_it() {
         // 2,000 calls are due per second, and each takes a second, so half of them wait for another second.
         let call = |_number| async {
-            sleep(S).await;
+            sleep(SECOND).await;
             true
         };
-        let report = run(course(2_000.0, S, Duration::ZERO), call).await;
+        let report = run(course(2_000.0, SECOND, Duration::ZERO), call).await;
         assert_eq!(report.answered, 2_000);
         assert!(report.latency.max_ms > 1_400.0, "{report:?}");
     }

@@ -236,6 +236,8 @@ impl Course {
 
 #[cfg(test)]
 mod tests {
+    use kvarter_conventions::time::SECOND;
+
     use super::*;
 
     /// Answers after a fixed time.
@@ -252,10 +254,8 @@ mod tests {
         }
     }
 
-    const S: Duration = Duration::from_secs(1);
-
     fn phase(pace: Pace) -> Phase {
-        Phase { pace, records_per_request: 4, records_max: 4, warm_up: S, duration: 11 * S, drain_timeout: 10 * S }
+        Phase { pace, records_per_request: 4, records_max: 4, warm_up: SECOND, duration: 11 * SECOND, drain_timeout: 10 * SECOND }
     }
 
     async fn drive(phase: Phase, clients: usize, service: Duration) -> AnswerRecorder {
@@ -307,19 +307,19 @@ mod tests {
             assert!(phase.due_count(due + instant) >= record);
             assert!(phase.due_count(due.saturating_sub(instant)) <= record);
         }
-        assert_eq!(phase.due_count(900 * S), 27_500);
+        assert_eq!(phase.due_count(900 * SECOND), 27_500);
     }
 
     #[tokio::test(start_paused = true)]
     async fn what_is_due_already_goes_along_and_nothing_is_left_out() {
         let steady = Pace::Steady { records_per_s: 1_001.0 };
-        let phase = Phase { records_per_request: 5, records_max: 50, duration: 4 * S, ..phase(steady) };
+        let phase = Phase { records_per_request: 5, records_max: 50, duration: 4 * SECOND, ..phase(steady) };
         let course = Course::begin(phase, &CancellationToken::new());
         let mut requests = Vec::new();
         while let Some(request) = course.next().await {
             requests.push(request);
             // While the first request is in progress, more records become due.
-            sleep(if requests.len() == 1 { S } else { Duration::ZERO }).await;
+            sleep(if requests.len() == 1 { SECOND } else { Duration::ZERO }).await;
         }
         let end = requests.iter().fold(0, |end, request| {
             assert_eq!(request.first, end);
@@ -332,15 +332,15 @@ mod tests {
     async fn streams_beside_each_other_take_turns() {
         let phase = Phase { records_max: 40, ..phase(Pace::Steady { records_per_s: 4.0 }) };
         let course = Course::begin(phase, &CancellationToken::new());
-        let (first, second) = (course.beside(Duration::ZERO), course.beside(S / 2));
+        let (first, second) = (course.beside(Duration::ZERO), course.beside(SECOND / 2));
         let (first, second) = (first.next().await.unwrap(), second.next().await.unwrap());
-        assert_eq!((first.begun, first.records), (3 * S / 4, 4));
-        assert_eq!((second.begun, second.records), (5 * S / 4, 4));
+        assert_eq!((first.begun, first.records), (3 * SECOND / 4, 4));
+        assert_eq!((second.begun, second.records), (5 * SECOND / 4, 4));
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_number_of_records_is_written_once_however_long_it_takes() {
-        let recorder = drive(phase(Pace::Once { records: 4_002 }), 3, S).await;
-        assert_eq!((recorder.accepted, recorder.last_answer), (4_002, 334 * S));
+        let recorder = drive(phase(Pace::Once { records: 4_002 }), 3, SECOND).await;
+        assert_eq!((recorder.accepted, recorder.last_answer), (4_002, 334 * SECOND));
     }
 }

@@ -12,12 +12,11 @@ use kvarter_simulator::{
 };
 
 use super::lock_step::{LockStep, town};
-use super::{DAY, Metric, Merit, MeritError, city, number_of, set_twin, settled};
+use super::{DAY, Metric, HOUR, Merit, MeritError, city, number_of, set_twin, settled};
 
 const SERVICE: &str = "buildings";
 const KINDS: [SimulatedKind; 3] = [SimulatedKind::Building, SimulatedKind::Weather, SimulatedKind::ElectricityPrice];
 const STEP: SignedDuration = SignedDuration::from_mins(10);
-const HOUR: SignedDuration = SignedDuration::from_hours(1);
 /// As the service has them.
 const COMFORT_C: f64 = 20.5;
 pub(super) const BASELINE_OF_GAIN: FixedHours = FixedHours { lead_h: 4, setback_c: 16.0, air_percent: 75.0 };

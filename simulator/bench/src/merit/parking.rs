@@ -8,13 +8,12 @@ use jiff::{SignedDuration, Timestamp};
 use kvarter_api::Client;
 use kvarter_simulator::{ReplayError, World, recorded, wall_clock};
 
-use super::{Metric, Merit, Scene, Turn, number_of, service_of, settled};
+use super::{Metric, Merit, Scene, Turn, WEEK, number_of, service_of, settled};
 use crate::page::Plot;
 
 const SERVICE: &str = "parking_guidance";
 /// Minutes ahead, and the service's attribute with the mean absolute error for them.
 const AHEAD: [(i32, &str); 3] = [(15, "errorIn15Minutes"), (30, "errorIn30Minutes"), (60, "errorIn60Minutes")];
-const WEEK: SignedDuration = SignedDuration::from_hours(7 * 24);
 /// If two reports are further apart, the values between them are unknown.
 const GAP_MAX: SignedDuration = SignedDuration::from_mins(62);
 

@@ -1,6 +1,5 @@
 //! Measures how chargers, heat pumps and batteries share the transformers of a town, without services and with them.
 use clap::Args;
-use jiff::SignedDuration;
 use jiff::civil::date;
 use kvarter_api::Client;
 use kvarter_simulator::SimulatedKind::{
@@ -10,9 +9,8 @@ use kvarter_simulator::{ChargingMetrics, FaultProfile, Preset, Signal, midnight}
 
 use super::buildings::{DISCOMFORT, discomfort};
 use super::lock_step::{LockStep, town};
-use super::{DAY, Metric, Merit, city};
+use super::{DAY, Metric, MINUTE, Merit, city};
 
-const MINUTE: SignedDuration = SignedDuration::from_mins(1);
 /// With 48 chargers, 24 buildings and 6 batteries.
 const DEVICES: u32 = 2_900;
 

@@ -8,6 +8,8 @@ use clap::Args;
 use jiff::civil::date;
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::Client;
+use kvarter_conventions::time::DAY_MINUTES;
+use kvarter_conventions::time::as_f64::HOUR_S;
 use kvarter_routing::{Action, Body, Planning, Problem, Step, Stop, StopId, Task, Vehicle, Visit};
 use kvarter_simulator::{
     CityOptions, FleetMetrics, Preset, RecordedBins, SimulatedBin, SimulatedKind, World, midnight,
@@ -182,7 +184,7 @@ impl WastePlan {
 /// The stops of each truck, for bins with their expected levels.
 fn tours(world: &World, due: &[(&SimulatedBin, f64)]) -> Vec<Vec<Stop>> {
     let truck = &world.vehicles()[0];
-    let (place, capacity, until_s) = (truck.place, truck.capacity, (truck.shift.1 - truck.shift.0) * 3_600.0);
+    let (place, capacity, until_s) = (truck.place, truck.capacity, (truck.shift.1 - truck.shift.0) * HOUR_S);
     let vehicle = Vehicle {
         place,
         from_s: 0.0,
@@ -215,7 +217,7 @@ fn tours(world: &World, due: &[(&SimulatedBin, f64)]) -> Vec<Vec<Stop>> {
 
 /// All days that can be played have summer time.
 fn moment(day: u32, minute: i64) -> Timestamp {
-    midnight(date(2025, 4, 7)) + SignedDuration::from_mins(i64::from(day) * 24 * 60 + minute)
+    midnight(date(2025, 4, 7)) + SignedDuration::from_mins(i64::from(day) * DAY_MINUTES + minute)
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@ use std::sync::LazyLock;
 use jiff::Timestamp;
 use jiff::civil::{Date, Weekday, date};
 use jiff::tz::TimeZone;
+use kvarter_conventions::time::{DAY_S, HOUR_S};
 
 /// Danish time by the rule of the European Union, so no time zone database is needed.
 static DANISH_TIME: LazyLock<TimeZone> =
@@ -44,8 +45,8 @@ impl LocalTime {
             Weekday::Sunday => DayType::Sunday,
         };
         let second = moment.as_second() + i64::from(offset.seconds());
-        let hour = second.rem_euclid(86_400) as f64 / 3_600.0;
-        Self { day_type, hour, day_of_year: date.day_of_year(), day: second.div_euclid(86_400) }
+        let hour = second.rem_euclid(DAY_S) as f64 / HOUR_S as f64;
+        Self { day_type, hour, day_of_year: date.day_of_year(), day: second.div_euclid(DAY_S) }
     }
 
     pub(crate) fn is_weekend(&self) -> bool {
@@ -62,10 +63,10 @@ impl LocalTime {
 /// the offset at noon is used for all hours.
 pub(crate) fn moment_of(day: i64, hour: f64) -> Timestamp {
     let at = |second: i64| Timestamp::from_second(second).unwrap_or(Timestamp::MAX);
-    let offset = DANISH_TIME.to_offset(at(day * 86_400 + 11 * 3_600));
+    let offset = DANISH_TIME.to_offset(at(day * DAY_S + 11 * HOUR_S));
     #[expect(clippy::cast_possible_truncation, reason = "seconds of a day")]
-    let second = (hour * 3_600.0) as i64;
-    at(day * 86_400 + second - i64::from(offset.seconds()))
+    let second = (hour * HOUR_S as f64) as i64;
+    at(day * DAY_S + second - i64::from(offset.seconds()))
 }
 
 /// The moment at which `date` begins in Denmark.

@@ -4,6 +4,7 @@
 //! Energinet, www.energidataservice.dk, CC BY 4.0): mean 91 EUR/MWh, 112 in the calmest fifth of hours and 61 in the
 //! windiest, 98 on weekdays and 74 on weekends, 3 % of hours below zero.
 use jiff::Timestamp;
+use kvarter_conventions::time::{DAY_S, HOUR_S};
 
 use super::calendar::LocalTime;
 use super::traffic::{Hours, at_hour};
@@ -39,7 +40,7 @@ pub(crate) fn price(seed: u64, moment: Timestamp, local: &LocalTime, weather: &W
     let quarter = moment.as_second().div_euclid(QUARTER_S) * QUARTER_S;
     // Fuel prices, neighbouring markets and outages vary over days; further variation is hourly.
     let market =
-        26.0 * wave(seed, Subject::Price, 4 * 86_400, quarter) + 16.0 * wave(seed, Subject::Price, 3 * 3_600, quarter);
+        26.0 * wave(seed, Subject::Price, 4 * DAY_S, quarter) + 16.0 * wave(seed, Subject::Price, 3 * HOUR_S, quarter);
     bent(usual + wind + weekday + cloud + market)
 }
 

@@ -7,11 +7,11 @@
 //! (Energinet, www.energidataservice.dk, CC BY 4.0), has an autocorrelation of 0.86 after 6 hours, 0.40 after a day and
 //! 0.19 after two.
 use jiff::Timestamp;
+use kvarter_conventions::time::HOUR_S;
 
 use super::calendar::LocalTime;
 use crate::draw::{Subject, interpolated, wave};
 
-const HOUR_S: i64 = 3_600;
 /// Light of a clear sky with the sun overhead, lux and watts per square metre.
 const ILLUMINANCE_MAX_LX: f64 = 110_000.0;
 const RADIATION_MAX_W_M2: f64 = 1_000.0;

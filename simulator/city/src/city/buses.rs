@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use jiff::Timestamp;
+use kvarter_conventions::time::HOUR_S;
 
 use super::plan::{Ordinal, Plan};
 use crate::causes::Causes;
@@ -30,7 +31,7 @@ const LOCAL_TRAFFIC: f64 = 0.2;
 const LOCAL_TRAFFIC_S: i64 = 40 * 60;
 /// The traffic of a day differs from the usual one by this deviation, for some hours. Assumed.
 const DAYS: f64 = 0.06;
-const DAYS_S: i64 = 3 * 3_600;
+const DAYS_S: i64 = 3 * HOUR_S;
 /// Deviation between drivers. Assumed.
 const DRIVERS: f64 = 0.04;
 /// Usual time at a stop. With passengers, doors take the second time, and each person who gets on the third. Assumed.
@@ -213,7 +214,7 @@ impl Buses {
         let direction = pattern.line * 2 + u32::from(pattern.is_back);
         let usual = Draw::new(self.seed, Subject::Bus, stop, i64::from(direction)).between(least, most);
         let mut draw = Draw::new(self.seed, Subject::Bus, bus, visit.arrives_s);
-        let waiting = usual * street.people * gap_s.clamp(0, GAP_MAX_S) as f64 / 3_600.0;
+        let waiting = usual * street.people * gap_s.clamp(0, GAP_MAX_S) as f64 / HOUR_S as f64;
         let aboard = visit.aboard;
         let off = if is_last { aboard } else { draw.count(aboard * GET_OFF).min(aboard) };
         let on = if is_last { 0.0 } else { draw.count(waiting).min(PLACES - aboard + off) };

@@ -3,6 +3,7 @@
 //! Arrivals, energy and duration are drawn from the distributions of 6,878 sessions in Trondheim, 2018 to 2020
 //! (Sørensen and others, Data in Brief 2021, CC BY 4.0). Assumed: a charger has a car on three days of four.
 use jiff::{SignedDuration, Timestamp};
+use kvarter_conventions::time::as_f64::HOUR_S;
 
 use super::fault_profile::milliseconds;
 use super::plan::Ordinal;
@@ -139,7 +140,7 @@ impl Charger {
         }
         let arrivals: [(f64, f64); 25] = std::array::from_fn(|hour| (ARRIVALS[hour], hour as f64));
         let arrives = moment_of(day, draw.of_quantiles(&arrivals));
-        let leaves = arrives + milliseconds(draw.of_quantiles(&CONNECTED_H) * 3_600.0);
+        let leaves = arrives + milliseconds(draw.of_quantiles(&CONNECTED_H) * HOUR_S);
         let (energy_kwh, car) = (draw.of_quantiles(&ENERGY_KWH), draw.share());
         let power_w = CAR_W.iter().find(|(share, _)| car < *share).map_or(0.0, |(_, power_w)| *power_w);
         Some(Session { day, arrives, leaves, energy_kwh, power_w })
@@ -158,7 +159,7 @@ impl Charger {
             }
             let (from, to) = (session.arrives.max(self.updated), session.leaves.min(moment));
             if from < to && self.unlocked != Some(session.day) {
-                let hours = to.duration_since(from).as_secs_f64() / 3_600.0;
+                let hours = to.duration_since(from).as_secs_f64() / HOUR_S;
                 let possible = session.power_w.min(self.limit_w) / 1_000.0 * hours;
                 let taken = possible.min(session.energy_kwh - self.delivered_kwh).max(0.0);
                 self.delivered_kwh += taken;

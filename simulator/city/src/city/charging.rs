@@ -4,7 +4,9 @@
 //! It reads the chargers' true state, not their reports.
 use std::collections::BTreeSet;
 
-use jiff::{SignedDuration, Timestamp};
+use jiff::Timestamp;
+use kvarter_conventions::time::MINUTE;
+use kvarter_conventions::time::as_f64::HOUR_S;
 use serde::Serialize;
 
 use super::SimulatedCity;
@@ -12,7 +14,6 @@ use super::charger::Session;
 use super::plan::{District, Ordinal, Plan};
 use crate::signal::SimulatedKind;
 
-const MINUTE: SignedDuration = SignedDuration::from_mins(1);
 /// A car that leaves with a smaller share of its requested energy counts as not served.
 const ENOUGH: f64 = 0.99;
 
@@ -99,7 +100,7 @@ impl Watched {
             metrics.cars += 1;
             metrics.wanted_kwh += left.energy_kwh;
             metrics.got_kwh += got_kwh;
-            let spare_h = left.leaves.duration_since(left.arrives).as_secs_f64() / 3_600.0
+            let spare_h = left.leaves.duration_since(left.arrives).as_secs_f64() / HOUR_S
                 - 1_000.0 * left.energy_kwh / left.power_w.min(charger.rating_w);
             if spare_h >= 0.25 {
                 metrics.possible_kwh += left.energy_kwh;

@@ -6,6 +6,7 @@
 //! reported like broken ones. All rates are assumptions: together about 20 reports a day in a city of the size of
 //! Aarhus.
 use jiff::{SignedDuration, Timestamp};
+use kvarter_conventions::time::as_f64::HOUR_S;
 
 use super::SimulatedCity;
 use crate::causes::Sky;
@@ -35,7 +36,7 @@ pub(super) fn complaints(
     sky: &Sky,
 ) -> Vec<(&'static str, Place)> {
     let (plan, Site { kind: own, ordinal, causes, .. }) = (&city.plan, Site::new(city, channel, at, sky));
-    let hours = CHECK_INTERVAL.as_secs_f64() / 3_600.0 * causes.people;
+    let hours = CHECK_INTERVAL.as_secs_f64() / HOUR_S * causes.people;
     let when = at.as_second().div_euclid(CHECK_INTERVAL.as_secs());
     let chance_about = |device: DeviceIndex| Draw::new(plan.seed, Subject::Report, device.0, when);
     let mut complaints = Vec::new();

@@ -3,14 +3,14 @@
 //! Measured defaults are derived from the five-minute traffic feed of Aarhus, 2014 (City of Aarhus, Open Data DK, CC BY
 //! 4.0), and from four LoRaWAN bins, 2016 (A. C. Lundin, DTU smart-trash pilot, MIT). The others are marked as assumed.
 use jiff::{SignedDuration, Timestamp};
+use kvarter_conventions::time::DAY_S;
+use kvarter_conventions::time::as_f64::HOUR_S;
 use serde::{Deserialize, Serialize};
 
 use crate::device::DeviceIndex;
 use crate::draw::{Draw, Subject};
 use crate::signal::{Signal, SimulatedKind, Value};
 
-const DAY_S: i64 = 86_400;
-const HOUR_S: f64 = 3_600.0;
 /// Shortest outage, hours.
 const OUTAGE_MIN_H: f64 = 1.0;
 /// The value that loggers send when a measurement failed.

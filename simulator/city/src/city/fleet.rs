@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
 use jiff::{SignedDuration, Timestamp};
+use kvarter_conventions::time::HOUR_S;
 use kvarter_routing::{Action, Area, Stop, Street, Streets};
 use serde_json::json;
 
@@ -136,7 +137,7 @@ impl SimulatedCity {
             self.fleet.next_s += STEP_S;
             let sky = self.sky(at);
             let causes = Causes::of(&sky, &self.course.effect(at, 0.5));
-            if at.as_second() % 3_600 == 0 {
+            if at.as_second() % HOUR_S == 0 {
                 for bin in 0..self.plan.count(SimulatedKind::WasteContainer) {
                     let site = Site::new(self, self.plan.device(SimulatedKind::WasteContainer, bin), at, &sky);
                     self.fleet.metrics.overflow_h += u32::from(site.is_amiss());
@@ -162,7 +163,7 @@ impl SimulatedCity {
         let streets = fleet.streets(&self.plan, &fleet.vehicles[number]).clone();
         let (driven_m, served) = fleet.vehicles[number].go_on(&streets, at, STEP_S as f64, speed_m_s);
         fleet.metrics.driven_km += driven_m / 1_000.0;
-        fleet.metrics.worked_h += STEP_S as f64 / 3_600.0;
+        fleet.metrics.worked_h += STEP_S as f64 / HOUR_S as f64;
         let Some(stop) = served else { return };
         fleet.metrics.barred_stops += u32::from(!streets.admits(stop.place));
         match stop.action {

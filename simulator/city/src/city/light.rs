@@ -4,7 +4,8 @@
 //! It reads the lamps' true state, not their reports.
 use std::collections::BTreeSet;
 
-use jiff::{SignedDuration, Timestamp};
+use jiff::Timestamp;
+use kvarter_conventions::time::MINUTE;
 use serde::Serialize;
 
 use super::SimulatedCity;
@@ -12,9 +13,6 @@ use super::plan::{District, Ordinal, Plan};
 use crate::device::DeviceIndex;
 use crate::measure::{Site, lights, roads};
 use crate::signal::SimulatedKind;
-
-const MINUTE: SignedDuration = SignedDuration::from_mins(1);
-const MINUTES_AN_HOUR: f64 = 60.0;
 
 /// Results for the lighting of a district.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
@@ -123,9 +121,9 @@ impl LightMetrics {
                 self.drivers.add(*flow.get_or_insert_with(|| roads::street_flow(&lamp)), glow.level);
                 self.pedestrians.add(lamp.causes.people, glow.level);
             }
-            self.energy_kwh += glow.power_w / MINUTES_AN_HOUR / 1_000.0;
+            self.energy_kwh += glow.power_w / 60.0 / 1_000.0;
             if !glow.is_dark {
-                self.daylight_kwh += glow.light_w() / MINUTES_AN_HOUR / 1_000.0;
+                self.daylight_kwh += glow.light_w() / 60.0 / 1_000.0;
             }
             is_dark |= glow.is_dark;
             is_unsafe |= glow.is_dark && !glow.is_defective && glow.level < glow.minimum;

@@ -3,6 +3,7 @@
 //! A meter's register is its own scale times such a sum, so it rises in line with the reported power, and a world that
 //! begins later shows the same registers. Changes by scenarios in single districts are not included.
 use jiff::{SignedDuration, Timestamp};
+use kvarter_conventions::time::HOUR_S;
 
 use super::scenario::Course;
 use crate::causes::sun::sun_height;
@@ -12,7 +13,6 @@ use crate::device::Place;
 
 /// 2025-01-01 UTC: all meters were installed then, and show no consumption before.
 const FITTED_S: i64 = 1_735_689_600;
-const HOUR_S: i64 = 3_600;
 /// The sine of the sun's elevation changes by less than this in half an hour.
 const HALF_HOUR_SUN_MAX: f64 = 0.14;
 

@@ -7,6 +7,7 @@ use std::{fs, io};
 
 use jiff::civil::Time;
 use jiff::{SignedDuration, Timestamp};
+use kvarter_conventions::time::HOUR_S;
 use serde::Deserialize;
 
 use super::fault_profile::{FaultProfile, milliseconds};
@@ -186,10 +187,10 @@ impl Course {
     /// The scenario in a world that begins at `start`.
     pub(crate) fn new(scenario: Option<&Scenario>, start: Timestamp, usual: FaultProfile) -> Self {
         let changes = scenario.map(|scenario| scenario.changes.as_slice()).unwrap_or_default();
-        let midnight = start - milliseconds(LocalTime::of(start).hour * 3_600.0);
+        let midnight = start - milliseconds(LocalTime::of(start).hour * HOUR_S as f64);
         let act = |change: &Change| {
             let at = SignedDuration::from_hours(24 * i64::from(change.day))
-                + SignedDuration::from_secs(i64::from(change.at.hour()) * 3_600 + i64::from(change.at.minute()) * 60);
+                + SignedDuration::from_secs(i64::from(change.at.hour()) * HOUR_S + i64::from(change.at.minute()) * 60);
             let from = midnight + at;
             // They were checked when the file was read.
             let fault_profile = change.fault_profile_over(&usual).ok().filter(|_| !change.fault_settings.is_empty());

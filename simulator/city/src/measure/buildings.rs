@@ -1,4 +1,6 @@
 //! Heat and water of houses, and public buildings.
+use kvarter_conventions::time::as_f64::{DAY_S, HOUR_S};
+
 use super::{Site, choice, rounded};
 use crate::city::registers::Sum;
 use crate::city::utilities::building::Building;
@@ -7,7 +9,7 @@ use crate::draw::Subject;
 use crate::signal::{Signal, Value};
 
 /// Mean water use of a household in litres a second: 100 m³ a year. Assumed, based on Danish use.
-const HOUSEHOLD_L_S: f64 = 100_000.0 / (365.0 * 86_400.0);
+const HOUSEHOLD_L_S: f64 = 100_000.0 / (365.0 * DAY_S);
 /// One meter in this many measures a main, beginning with the first.
 const MAIN_EVERY: u32 = 500;
 /// Litres a second of a main, and how much of the daily variation is visible behind its reservoir: as in the
@@ -44,10 +46,10 @@ pub(super) fn water_value(site: &Site<'_>, signal: Signal) -> Option<Value> {
     Some(match signal {
         Signal::WaterMeterWaterConsumption => rounded(volume_m3(site)),
         // Litres an hour: code E32.
-        Signal::WaterMeterMaxFlow => rounded(if is_open { mean_l_s(site) * 3_600.0 * 2.2 } else { 0.0 }),
+        Signal::WaterMeterMaxFlow => rounded(if is_open { mean_l_s(site) * HOUR_S * 2.2 } else { 0.0 }),
         Signal::WaterMeterMinFlow => {
             let least = if is_main(site) { 1.0 - MAIN_DAY_SHARE } else { leak(site) };
-            rounded(if is_open { mean_l_s(site) * 3_600.0 * least } else { 0.0 })
+            rounded(if is_open { mean_l_s(site) * HOUR_S * least } else { 0.0 })
         }
         Signal::WaterMeterAlarmStopsLeaks => Value::Boolean(is_leaking(site)),
         Signal::WaterMeterAlarmTamper => Value::Boolean(site.chance_today(0.0005)),

@@ -2,6 +2,7 @@
 use std::ops::Range;
 
 use jiff::{SignedDuration, Timestamp};
+use kvarter_conventions::time::DAY_S;
 
 use super::{Site, choice, rounded};
 use crate::causes::Causes;
@@ -175,9 +176,9 @@ fn was_defective(site: &Site<'_>, at: Timestamp) -> bool {
 /// From when to its failure a lamp wears out, if that has begun and it is not replaced yet.
 fn ageing(site: &Site<'_>) -> Option<Range<Timestamp>> {
     let (span, shift) = (i64::from(AGEING_SPAN_DAYS), i64::from(site.ordinal % AGEING_SPAN_DAYS));
-    let first_day = (site.at.as_second() / 86_400 + shift) / span * span - shift;
+    let first_day = (site.at.as_second() / DAY_S + shift) / span * span - shift;
     let mut draw = site.draw(Subject::Ageing, first_day);
-    let day = |days: u32| Timestamp::from_second((first_day + i64::from(days)) * 86_400).ok();
+    let day = |days: u32| Timestamp::from_second((first_day + i64::from(days)) * DAY_S).ok();
     let (begins, days) = draw.chance(AGEING).then(|| (draw.below(55), 15 + draw.below(45)))?;
     Some(day(begins)?..day(begins + days)?).filter(|span| (span.start..span.end + REPLACED_AFTER).contains(&site.at))
 }

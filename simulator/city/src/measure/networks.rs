@@ -1,4 +1,6 @@
 //! The devices of a district's networks for heat, drinking water and storm water. `city::utilities` has their state.
+use kvarter_conventions::time::as_f64::HOUR_S;
+
 use super::{Site, rounded};
 use crate::city::utilities::heat::{HeatNetwork, SOURCES};
 use crate::city::utilities::water::{self, MAINS};
@@ -58,7 +60,7 @@ pub(super) fn basin_value(site: &Site<'_>, signal: Signal) -> Option<Value> {
     let (basins, index) = (site.city.utilities.basins.get(&site.district().0)?, site.ordinal as usize % 2);
     Some(rounded(match signal {
         Signal::BasinVolume => basins.volumes_m3[index],
-        Signal::BasinOutflow => basins.outflows_m3_s[index] * 3_600.0,
+        Signal::BasinOutflow => basins.outflows_m3_s[index] * HOUR_S,
         Signal::BasinOpening => site.wanted_number(signal).unwrap_or(100.0),
         Signal::BasinCapacity => water::BASIN_M3,
         Signal::BasinOutflowMax => 250.0,

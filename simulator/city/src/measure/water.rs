@@ -1,5 +1,6 @@
 //! Water levels during rain, and the pumps that lower them.
 use jiff::SignedDuration;
+use kvarter_conventions::time::as_f64::HOUR_S;
 
 use super::{Site, choice, rounded};
 use crate::signal::{Signal, SimulatedKind, Value};
@@ -27,7 +28,7 @@ const PUMPING_H: f64 = 0.75;
 /// Range of the flow at full speed in m³/h, and the power per flow in kW. Assumed: 6 m of lift at an efficiency of two
 /// thirds.
 const LIFTED_M3_H: (f64, f64) = (200.0, 1_500.0);
-const KW_PER_M3_H: f64 = 9.81 * 6.0 / 3_600.0 / 0.66;
+const KW_PER_M3_H: f64 = 9.81 * 6.0 / HOUR_S / 0.66;
 
 pub(super) fn flood_value(site: &Site<'_>, signal: Signal) -> Option<Value> {
     let level = || level_m(site) + 0.005 * site.noise(Signal::FloodLevelCurrentLevel).bell();

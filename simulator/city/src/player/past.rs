@@ -14,6 +14,7 @@ use std::time::{Duration, SystemTime};
 
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::{ApiError, Client, DeviceName, v1};
+use kvarter_conventions::time::{DAY_S, HOUR_S};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
@@ -22,8 +23,6 @@ use super::{PlayError, Player};
 use crate::clock::wall_clock;
 use crate::signal::{Signal, TimedReading};
 
-const HOUR_S: i64 = 3_600;
-const DAY_S: i64 = 24 * HOUR_S;
 /// `leaks` needs three whole weeks.
 const LEARNING_S: i64 = 22 * DAY_S;
 /// `lighting` advises for so long before it steers. It decides on the readings themselves, so they can come in large

@@ -6,6 +6,7 @@ use jiff::{SignedDuration, Timestamp};
 use kvarter_api::v1::{Device, PatchDesiredRequest, Priority, Twin, Value};
 use kvarter_api::{Client, DeviceName, TwinSelection};
 use kvarter_conventions::last_part;
+use kvarter_conventions::time::HOUR_S;
 use tokio::task::JoinSet;
 
 use super::PlayError;
@@ -19,7 +20,7 @@ const ROUND_INTERVAL: SignedDuration = SignedDuration::from_secs(15);
 /// The crew is done this long after a real person's report, and takes the job after half of the time.
 const REPAIR_S: i64 = 120;
 /// The same for simulated reports, of which a visitor should find some open.
-const SIMULATED_REPAIR_S: i64 = 3_600;
+const SIMULATED_REPAIR_S: i64 = HOUR_S;
 const SIMULATED_LAMP_REPAIR_S: i64 = 600;
 /// Reports that wait for the staff of a town with a past.
 const WAITING_AT_START: i64 = 4;

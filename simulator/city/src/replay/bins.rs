@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 use jiff::civil::DateTime;
+use kvarter_conventions::time::as_f64::DAY_S;
 use serde::Deserialize;
 
 use crate::draw::interpolated;
@@ -65,7 +66,7 @@ impl RecordedBins {
             let Ok(at) = time.trim_end_matches('Z').parse::<DateTime>() else {
                 return Err(RecordedBinsError::NoTime { file: file.to_owned(), time });
             };
-            let day = at.duration_since(DateTime::ZERO).as_secs_f64() / 86_400.0;
+            let day = at.duration_since(DateTime::ZERO).as_secs_f64() / DAY_S;
             let sensed = distance_reading.map(|cm| (1.0 - f64::from(cm) / DEPTH_CM).max(0.0));
             let level = sensed.or(fill_before_pct.map(|percent| f64::from(percent) / 100.0 * FULL_SCALE));
             bins.entry((site_id, sensed.is_some())).or_default().extend(level.map(|level| (day, level)));
@@ -104,7 +105,7 @@ impl RecordedBins {
     /// The recording of a simulated bin, and its time. Bins that share one are days apart in it.
     fn of(&self, bin: u32, at: Timestamp) -> (&Recording, f64) {
         let (shift, number) = (bin as usize / self.0.len(), bin as usize % self.0.len());
-        (&self.0[number], at.as_second() as f64 / 86_400.0 + shift as f64)
+        (&self.0[number], at.as_second() as f64 / DAY_S + shift as f64)
     }
 }
 

@@ -3,6 +3,8 @@
 use kvarter_control::Series;
 use kvarter_control::kinds::weather;
 use kvarter_control::test_harness::SensorFault;
+use kvarter_conventions::time::HOUR;
+use kvarter_conventions::time::as_f64::HOUR_S;
 
 use super::*;
 

@@ -1,6 +1,8 @@
 //! What the battery plans for, how it reports that, and what it gains.
 
 use kvarter_control::{Series, Tariffs};
+use kvarter_conventions::time::MINUTE;
+use kvarter_conventions::time::as_f64::HOUR_S;
 
 use super::*;
 use crate::grid::battery::{EFFICIENCY, stored_kw};

@@ -5,7 +5,8 @@ use std::time::Duration;
 use kvarter_control::kinds::lighting::PreviousControl;
 use kvarter_control::kinds::luminaire::{ACTIVE_POWER, DIMMING_LEVEL, POWER_RATING, STATUS, Status};
 use kvarter_control::kinds::{Cabinet, ElectricityPrice, TrafficFlowSensor, cabinet, electricity_price};
-use kvarter_control::test_harness::{Harness, MINUTE, at};
+use kvarter_control::test_harness::{Harness, at};
+use kvarter_conventions::time::MINUTE;
 
 use super::*;
 use crate::lighting::tests::{add_lamp, level_after, street};

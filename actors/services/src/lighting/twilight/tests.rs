@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use kvarter_control::Mode;
 use kvarter_control::kinds::luminaire::{ACTIVE_POWER, DAYTIME_LEVEL, DIMMING_LEVEL};
-use kvarter_control::test_harness::{Harness, MINUTE, at};
+use kvarter_control::test_harness::{Harness, at};
+use kvarter_conventions::time::MINUTE;
 
 use super::*;
 use crate::lighting::tests::{level_after, street};

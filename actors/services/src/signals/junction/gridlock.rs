@@ -4,6 +4,7 @@
 //! saturated junction is no gridlock: its queues grow too, but each green serves vehicles.
 
 use kvarter_control::{Correction, StoredTimes};
+use kvarter_conventions::time::as_f64::HOUR_S;
 use prost::Message;
 
 /// Fewer standing vehicles are no queue, and queues must grow by as many. A parked car does neither.
@@ -15,8 +16,8 @@ const STALLED_MAX_S: f64 = 120.0;
 /// The signal keeps its own plan for this long after its queues have moved again, seconds: several cycles.
 const OWN_PLAN_S: f64 = 600.0;
 /// That time doubles, up to a limit, if the next gridlock follows within this one: the service may be its cause.
-const REPEATED_WITHIN_S: f64 = 3_600.0;
-const OWN_PLAN_MAX_S: f64 = 4.0 * 3_600.0;
+const REPEATED_WITHIN_S: f64 = HOUR_S;
+const OWN_PLAN_MAX_S: f64 = 4.0 * HOUR_S;
 
 /// What is remembered of the queues of a junction.
 #[derive(Clone, Copy, PartialEq, Message)]

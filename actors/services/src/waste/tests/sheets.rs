@@ -2,6 +2,7 @@
 
 use kvarter_control::kinds::fleet_vehicle::{COMPARTMENTS, DAYS_OFF, PLANNED_TOURS, SHIFT_START, STOPS, WASTE_KINDS};
 use kvarter_control::kinds::waste_container::{PLANNED_EMPTYINGS, STORED_WASTE_KIND, StoredWasteKind};
+use kvarter_conventions::time::DAY;
 use serde_json::Value;
 
 use super::*;

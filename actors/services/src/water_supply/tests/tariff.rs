@@ -1,5 +1,7 @@
 //! Plans and gains under a tariff with cheap nights.
 
+use kvarter_conventions::time::as_f64::HOUR_S;
+
 use super::*;
 
 /// A tank of 1,000 m³ and a use of 20 m³/h. Its pump lifts 80 m³/h with 16 kW, and has level switches at 75 and 99 %.

@@ -3,6 +3,7 @@
 use jiff::tz::TimeZone;
 use kvarter_api::v1::{Attribute, HistoryEvent, HistoryPoint, HistoryState, TwinHistory, Value};
 use kvarter_conventions::counter::Mark;
+use kvarter_conventions::time::as_f64::HOUR_S;
 use kvarter_conventions::unit_symbol;
 use kvarter_import::value;
 use kvarter_kit::time;
@@ -163,7 +164,7 @@ fn duration(seconds: f64) -> String {
     match seconds {
         ..120.0 => format!("{seconds:.0} s"),
         ..7_200.0 => format!("{:.0} min", seconds / 60.0),
-        _ => format!("{:.1} h", seconds / 3_600.0),
+        _ => format!("{:.1} h", seconds / HOUR_S),
     }
 }
 

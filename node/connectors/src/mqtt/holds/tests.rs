@@ -1,8 +1,9 @@
 //! What a device is sent for a series of deliveries.
 
+use kvarter_conventions::time::HOUR_S;
+
 use super::*;
 
-const HOUR_S: i64 = 3_600;
 const LORAWAN: DownRules = DownRules { repeat_after: Duration::from_secs(3_600), states_end: false, replaces: false };
 
 fn at(second: i64) -> Timestamp {

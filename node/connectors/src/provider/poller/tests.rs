@@ -3,11 +3,11 @@
 use std::cell::RefCell;
 use std::path::Path;
 
+use kvarter_conventions::time::HOUR_S;
 use tokio::time::Instant;
 
 use super::*;
 use crate::provider::prices::tests::{at, co2, day_ahead, energinet};
-use crate::provider::series::HOUR_S;
 use crate::provider::weather::Institute;
 use crate::provider::weather::tests::{met_answer, weather};
 

@@ -1,5 +1,6 @@
 //! Tests of prices from answers as Energi Data Service documents them.
 
+use kvarter_conventions::time::HOUR_S;
 use serde_json::{Value as Json, json};
 
 use super::*;

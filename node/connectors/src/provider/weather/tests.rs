@@ -1,5 +1,6 @@
 //! Tests of the weather from answers as MET Norway and DMI document them.
 
+use kvarter_conventions::time::HOUR_S;
 use serde_json::json;
 
 use super::*;

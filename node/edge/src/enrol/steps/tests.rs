@@ -1,11 +1,10 @@
 //! The steps of an enrolment, from a new cluster to removed parts and changed keys.
 
+use kvarter_conventions::time::DAY;
 use prost_types::Timestamp;
 
 use super::*;
 use crate::plan::test_harness::right;
-
-const DAY: Duration = Duration::from_secs(24 * 3_600);
 
 fn connector(name: &str, token: WantedToken, districts: &[&str]) -> WantedPart {
     let rights = vec![right("gateway", districts)];

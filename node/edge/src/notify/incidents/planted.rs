@@ -6,11 +6,12 @@ use std::ops::Range;
 
 use kvarter_control::kinds::alarm::Severity::{self, Critical, High, Low, Medium};
 use kvarter_conventions::Point;
+use kvarter_conventions::time::HOUR_S;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 /// Times are seconds since the evening began.
-pub(super) const ONSET_S: i64 = 3_600;
-pub(super) const END_S: i64 = 6 * 3_600;
+pub(super) const ONSET_S: i64 = HOUR_S;
+pub(super) const END_S: i64 = 6 * HOUR_S;
 /// The period of the service `alarms`.
 pub(super) const TICK_S: i64 = 5;
 const SIDE_M: i64 = 6_000;

@@ -1,5 +1,7 @@
 //! One part on a few servers, second by second. The first server begins as its holder.
 
+use kvarter_conventions::time::DAY;
+
 use super::PartState::{Blocked, Crashing, Failing, Sound, Unfit};
 use super::*;
 
@@ -39,25 +41,23 @@ fn events(servers: &[PartState], seconds: u64) -> Vec<String> {
     events
 }
 
-const DAY_S: u64 = 86_400;
-
 #[test]
 fn a_part_that_fails_on_its_own_server_moves_to_one_where_it_works() {
-    assert_eq!(events(&[Unfit, Unfit, Sound], DAY_S), ["60 s: moves to 2"]);
-    assert_eq!(events(&[Failing, Failing, Sound], DAY_S), ["60 s: moves to 1", "121 s: moves to 2"]);
-    assert_eq!(events(&[Crashing, Sound], DAY_S), ["0 s: moves to 1"]);
+    assert_eq!(events(&[Unfit, Unfit, Sound], DAY.as_secs()), ["60 s: moves to 2"]);
+    assert_eq!(events(&[Failing, Failing, Sound], DAY.as_secs()), ["60 s: moves to 1", "121 s: moves to 2"]);
+    assert_eq!(events(&[Crashing, Sound], DAY.as_secs()), ["0 s: moves to 1"]);
 }
 
 #[test]
 fn a_dead_broker_moves_nothing() {
-    assert_eq!(events(&[Unfit; 3], DAY_S), [""; 0]);
+    assert_eq!(events(&[Unfit; 3], DAY.as_secs()), [""; 0]);
 }
 
 #[test]
 fn a_common_cause_that_no_probe_finds_is_tried_once_on_each_server() {
     for state in [Failing, Crashing] {
         assert_eq!(events(&[state; 2], 15 * 60).len(), 2);
-        assert_eq!(events(&[state; 2], DAY_S).len(), 2);
+        assert_eq!(events(&[state; 2], DAY.as_secs()).len(), 2);
     }
 }
 

@@ -4,6 +4,7 @@ use std::cell::Cell;
 use std::collections::BTreeSet;
 
 use kvarter_conventions::counter::Source;
+use kvarter_conventions::time::DAY_US;
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 use tempfile::TempDir;
@@ -11,7 +12,6 @@ use tempfile::TempDir;
 use super::*;
 use crate::{Aggregation, Draft, Event, Query, Value};
 
-const DAY_US: i64 = 86_400_000_000;
 const DAYS: i64 = 120;
 const DEVICES: i64 = 12;
 const ATTRIBUTES: [(&str, Aggregation); 4] = [

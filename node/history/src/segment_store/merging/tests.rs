@@ -3,12 +3,12 @@
 use std::path::Path;
 use std::time::Duration;
 
+use kvarter_conventions::time::HOUR_US;
 use tempfile::TempDir;
 
 use super::*;
 use crate::{Bounds, Draft, Event, Row, Value};
 
-const HOUR_US: i64 = DAY_US / 24;
 const ANY: MergeLimits = MergeLimits { entry: u64::MAX, bytes: u64::MAX };
 
 /// A file of one entry for each hour. Each has a late reading, and a text that only it has.

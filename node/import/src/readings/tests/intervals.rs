@@ -1,9 +1,10 @@
 //! Use in each interval becomes a counter, which fits history.
 
+use kvarter_conventions::time::HOUR_US;
+
 use super::super::counters::{Stored, join};
 use super::*;
 
-const HOUR_US: i64 = 3_600 * 1_000_000;
 const SUMMED: &[&str] = &["--device", "meter", "--map", "totalActiveEnergyImport=use", "--per-interval"];
 
 /// Each reading of the counter as `day hour=value`, in UTC.

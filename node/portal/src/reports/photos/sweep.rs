@@ -8,6 +8,7 @@ use std::convert::Infallible;
 use std::time::Duration;
 
 use jiff::Timestamp;
+use kvarter_conventions::time::DAY_S;
 use kvarter_kit::calendar::Calendar;
 use kvarter_records::Record;
 use kvarter_records::kinds::{self, report};
@@ -23,7 +24,6 @@ const SWEEP_PAUSE: Duration = Duration::from_secs(30);
 const DELETE_PAUSE: Duration = Duration::from_millis(100);
 const NOTES: &str = "expiry";
 const KEPT_DAYS_DEFAULT: u32 = 30;
-const DAY_S: i64 = 86_400;
 /// The lifetime of `photoLinks`. After it, the report would say in any timeline that the photo has expired.
 const LIFETIME_S: i64 = 365 * DAY_S;
 

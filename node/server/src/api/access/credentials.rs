@@ -22,7 +22,7 @@ use crate::api::conversion::{microseconds, timestamp, timestamp_if_any};
 use crate::api::status;
 
 /// How long the old credentials of a client may stay valid after a rotation.
-pub(crate) const GRACE_MAX: Duration = Duration::from_secs(90 * 24 * 3_600);
+pub(crate) const GRACE_MAX: Duration = Duration::from_hours(90 * 24);
 
 pub(super) async fn list(caller: &Caller, request: &ListCredentialsRequest) -> Result<ListCredentialsResponse, Status> {
     let uses = caller.access().all_uses().await;

@@ -8,6 +8,7 @@ use kvarter_actors::message::{self, PastErasure};
 use kvarter_api::v1::{ErasePersonalDataRequest, ErasedValue, Erasure};
 use kvarter_cluster::ShardId;
 use kvarter_conventions::DeviceName;
+use kvarter_conventions::time::to_micros;
 use tonic::Status;
 
 use super::change;
@@ -41,7 +42,7 @@ pub(super) async fn erase(caller: &Caller, request: ErasePersonalDataRequest) ->
         let erased = erase_in(caller, shard, &request, &mut erasure).await;
         erased.map_err(|failed| if dry_run { failed } else { incomplete(&failed) })?;
     }
-    let within_us = i64::try_from(caller.scrubbed_within().as_micros()).unwrap_or(i64::MAX);
+    let within_us = to_micros(caller.scrubbed_within());
     Ok(Erasure { files_clean_time: Some(timestamp(caller.access().now_us().saturating_add(within_us))), ..erasure })
 }
 

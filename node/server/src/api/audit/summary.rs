@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use kvarter_access::{Policy, Role, Subject};
 use kvarter_actors::Catalog;
 use kvarter_api::v1::{self, value};
+use kvarter_conventions::time::{DAY_S, HOUR_S};
 use kvarter_conventions::{CommandName, DeviceName, DistrictName, ServiceName};
 use prost_reflect::{DynamicMessage, FieldDescriptor, ReflectMessage as _, Value};
 
@@ -279,7 +280,7 @@ fn enum_word(field: &FieldDescriptor, number: i32) -> Option<String> {
 }
 
 fn duration(duration: prost_types::Duration) -> String {
-    let units = [(86_400, "d"), (3_600, "h"), (60, "m")];
+    let units = [(DAY_S, "d"), (HOUR_S, "h"), (60, "m")];
     match units.into_iter().find(|(unit_s, _)| duration.seconds > 0 && duration.seconds % unit_s == 0) {
         Some((unit_s, unit)) => format!("{}{unit}", duration.seconds / unit_s),
         None => format!("{}s", duration.seconds),

@@ -18,7 +18,7 @@ use crate::wording::{Worded, Wording};
 pub(crate) const PATCH_ATTRIBUTES_MAX: usize = 256;
 
 const HOLD_TIME_MIN: Duration = Duration::from_secs(1);
-const HOLD_TIME_MAX: Duration = Duration::from_secs(366 * 24 * 3600);
+const HOLD_TIME_MAX: Duration = Duration::from_hours(366 * 24);
 
 /// A twin with the attribute names from `catalog`.
 pub(crate) fn to_public(twin: message::Twin, catalog: &Catalog, wording: &Wording, now_s: i64) -> v1::Twin {

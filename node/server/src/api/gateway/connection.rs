@@ -49,7 +49,7 @@ const MOVE_MAX: Duration = Duration::from_secs(5);
 /// Between two hints that another node leads, with jitter. After a node joins or leaves, leaders change for a while.
 const HINT_PAUSE_MAX: Duration = Duration::from_secs(30);
 /// Between two refreshes of a stream in its shards, with jitter, so that a shard to which it sends nothing keeps it ...
-const REFRESH_PAUSE_MAX: Duration = Duration::from_secs(3600);
+const REFRESH_PAUSE_MAX: Duration = Duration::from_hours(1);
 /// ... and at most this fraction of the age at which shards forget a stream.
 const REFRESH_PART: u32 = 8;
 /// Between two checks of what is due, such as whether the node is cut off from the others.

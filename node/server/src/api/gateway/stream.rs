@@ -19,6 +19,7 @@ use super::shard_session::{AttachShare, AttachingDevice, ShardSession, ShardSess
 use super::stream_context::{CallId, Effect, StreamContext};
 use super::tick::{Departure, Pipelining};
 use super::ticket::StreamTicket;
+use crate::api::microseconds;
 
 /// Readings that may await their acknowledgement. Beyond this no batch is read; the last one read may exceed it.
 pub(crate) const READINGS_IN_FLIGHT_MAX: usize = 65_536;
@@ -283,7 +284,7 @@ impl Stream {
                 let problem = format!("the release of attribute {} has no `until_time`", received.attribute);
                 return Err(Ended::Misuse { field: "acknowledgements.releases", problem });
             };
-            let end_us = until.seconds.saturating_mul(1_000_000).saturating_add((until.nanos / 1_000).into());
+            let end_us = microseconds(until);
             self.acknowledge(received.alias, confirmation(received.attribute, end_us));
         }
         self.advance();

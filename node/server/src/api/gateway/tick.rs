@@ -6,6 +6,7 @@
 use std::time::Duration;
 
 use kvarter_cluster::Timestamp;
+use kvarter_conventions::time::to_micros;
 
 /// A client counts as awaiting its acknowledgements after this many batches in a row that found all readings
 /// acknowledged. Fewer happen by chance.
@@ -40,7 +41,7 @@ impl Pipelining {
 
 /// The time until the wall clock next shows a multiple of `period`: at most `period`, whatever the clock shows.
 pub(super) fn until_tick(now: Timestamp, period: Duration) -> Duration {
-    let period_us = i64::try_from(period.as_micros()).unwrap_or(i64::MAX).max(1);
+    let period_us = to_micros(period).max(1);
     period.saturating_sub(Duration::from_micros(now.0.rem_euclid(period_us).unsigned_abs()))
 }
 

@@ -3,6 +3,7 @@
 use jiff::tz::TimeZone;
 use jiff::{Span, Timestamp, Zoned};
 use kvarter_api::v1::{HistoryPeriod, ReadHistoryRequest};
+use kvarter_conventions::time::DAY_US;
 use tonic::Status;
 
 use crate::api::conversion::microseconds;
@@ -13,7 +14,6 @@ use crate::history::HistoryQuery;
 pub(super) const PERIODS_MAX: usize = 100_000;
 /// Periods in one query to a replica.
 const QUERY_PERIODS_MAX: usize = 10_000;
-const DAY_US: i64 = 24 * 3_600 * 1_000_000;
 /// 1 January 2000 in UTC. No reading is older.
 const FIRST_US: i64 = 946_684_800_000_000;
 

@@ -17,6 +17,7 @@ use kvarter_api::v1::{
     CommandState, HaltCause, HoldFilter, OrderPlan, OrderState, StartOrderRequest, TwinFilter, UndoOrderRequest,
 };
 use kvarter_cluster::ShardId;
+use kvarter_conventions::time::MINUTE_US;
 use kvarter_conventions::{CommandId, DeviceName, last_part};
 use prost::Message as _;
 use tokio::time::sleep;
@@ -37,7 +38,7 @@ use crate::api::twins::list;
 /// Between two searches for orders, which also repeat a step that has failed. Also between two checks for a halt.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// A wave is not repeated later than this: shards forget commands after an hour, and would issue them again.
-const WAVE_AGE_MAX_US: i64 = 45 * 60 * 1_000_000;
+const WAVE_AGE_MAX_US: i64 = 45 * MINUTE_US;
 
 pub(in crate::api) struct Runner {
     pub(in crate::api) records: Records,

@@ -7,8 +7,9 @@ use std::ops::Range;
 
 use kvarter_actors::{CITY, TimeZone, message};
 use kvarter_api::v1::{ScheduleFinding, ScheduleFindingCode as Code};
-use kvarter_control::{DAY_S, Identity, Time, Value};
+use kvarter_control::{Identity, Time, Value};
 use kvarter_conventions::district_of_short;
+use kvarter_conventions::time::as_f64::DAY_S;
 use kvarter_schedule::Schedule;
 
 use super::finding::{count, finding, first_of};

@@ -7,6 +7,7 @@ use jiff::civil::Date;
 use kvarter_actors::TimeZone;
 use kvarter_api::v1::{ScheduleDay, SchedulePreview, ScheduleSpan, ScheduleSwitching};
 use kvarter_control::Time;
+use kvarter_conventions::time::as_u32::DAY_MINUTES;
 use kvarter_conventions::{Crossing, Horizon, SolarDay};
 use kvarter_schedule::{Document, Place, Switching, Times};
 use tonic::Status;
@@ -19,7 +20,6 @@ const DAYS_DEFAULT: u32 = 7;
 const DAYS_MAX: u32 = 366;
 /// In these years, no arithmetic with dates can fail.
 const YEARS: Range<i16> = 2000..3000;
-const DAY_MINUTES: u32 = 24 * 60;
 
 /// The days that a request asks for; at least one.
 pub(super) fn dates(first_day: &str, days: u32, now: Time, zone: &TimeZone) -> Result<Vec<Date>, Status> {

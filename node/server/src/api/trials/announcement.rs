@@ -5,7 +5,8 @@ use std::ops::Range;
 
 use kvarter_api::v1::{BatchGetTwinsRequest, GetTwinHistoryRequest, HistoryPoint, TrialMeterUse, Twin};
 use kvarter_control::kinds::{electricity_price, weather};
-use kvarter_control::{AttributeKey, DAY_S, Time};
+use kvarter_control::{AttributeKey, Time};
+use kvarter_conventions::time::as_f64::DAY_S;
 use kvarter_conventions::{DeviceName, district_of_short};
 use kvarter_trial::{Announcement, Carrier, CounterHistory, MeterHistory, Sample, TrialPlan, announce};
 use tokio::task::spawn_blocking;

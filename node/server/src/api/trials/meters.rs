@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use kvarter_api::v1::{BatchGetTwinsRequest, ListTwinsRequest, Twin};
 use kvarter_control::{Definition, Time, first_of, resolve};
+use kvarter_conventions::time::HOUR;
 use kvarter_conventions::{DeviceName, Point, district_of_short, last_part, short};
 use kvarter_records::conversion::value::point_from_public;
 use kvarter_trial::{Carrier, Counter, METERS_MAX, Measure, TrialPlan};
@@ -181,7 +182,7 @@ impl Meters {
         let is_dead = |counter: &ReportedCounter| now.since(counter.read) > SILENCE;
         if self.counters.iter().all(is_dead) {
             let ReportedCounter { twin, attribute, read, .. } = &self.counters[0];
-            let hours = now.since(*read).as_secs() / 3_600;
+            let hours = now.since(*read).as_secs() / HOUR.as_secs();
             let fault = format!(
                 "{twin} has not reported `{attribute}` for {hours} hours, so no block would have data: repair it, or \
                  measure other meters"

@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use kvarter_api::v1::TrialMeterUse;
-use kvarter_control::{DAY_S, Time, first_of};
+use kvarter_control::{Time, first_of};
 use kvarter_conventions::counter::{Counter, Mark, Source, Step};
+use kvarter_conventions::time::as_f64::DAY_S;
 use kvarter_trial::Sample;
 
 use super::meters::NAMED_TWINS;

@@ -7,6 +7,7 @@ use kvarter_access::Permission;
 use kvarter_actors::message::{self, Failure, FailureReason};
 use kvarter_api::v1::{BatchGetTwinsRequest, BatchGetTwinsResponse};
 use kvarter_cluster::ShardId;
+use kvarter_conventions::time::SECOND_US;
 use kvarter_conventions::{DeviceName, HOPS_MAX, district_of_short, short};
 use tonic::Status;
 
@@ -75,7 +76,7 @@ async fn present_names(caller: &Caller, mut names: BTreeSet<String>) -> Result<(
             };
             if !departure.is_pending() {
                 names.insert(departure.to);
-            } else if caller.now_s().abs_diff(departure.time_us / 1_000_000) > MOVE_WAIT_S {
+            } else if caller.now_s().abs_diff(departure.time_us / SECOND_US) > MOVE_WAIT_S {
                 has_stalled |= is_visible(&departure.from);
             } else if is_visible(&departure.from) {
                 let text = "one of the devices is being moved: try again";

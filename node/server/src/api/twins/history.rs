@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use futures::TryStreamExt as _;
 use kvarter_api::v1::{FormerName, GetTwinHistoryRequest, Twin, TwinHistory};
+use kvarter_conventions::time::DAY_US;
 use kvarter_conventions::{district_of_short, short};
 use tonic::Status;
 
@@ -13,7 +14,6 @@ use crate::history::{HistoryQuery, Tenure, WantedSeries};
 
 const POINTS_DEFAULT: u32 = 500;
 const POINTS_MAX: u32 = 10_000;
-const DAY_US: i64 = 24 * 3_600 * 1_000_000;
 
 pub(crate) async fn get(caller: &Caller, request: GetTwinHistoryRequest) -> Result<TwinHistory, Status> {
     let device = name::parse_device(&request.name, "name")?;

@@ -6,6 +6,7 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 
 use anyhow::Context as _;
+use kvarter_conventions::time::SECOND_US;
 
 use super::Object;
 use crate::backup::manifest::{self, MANIFESTS};
@@ -41,7 +42,7 @@ fn walk(root: &Path, path: &Path, tolerates_foreign: bool) -> anyhow::Result<Vec
             }
         }
     } else if metadata.is_file() && !is_unfinished(&name) {
-        let modified_us = metadata.mtime().saturating_mul(1_000_000).saturating_add(metadata.mtime_nsec() / 1_000);
+        let modified_us = metadata.mtime().saturating_mul(SECOND_US).saturating_add(metadata.mtime_nsec() / 1_000);
         found.push(Object { name, bytes: metadata.len(), modified_us });
     }
     Ok(found)

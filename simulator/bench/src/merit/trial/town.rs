@@ -2,6 +2,7 @@
 use clap::ValueEnum;
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::Client;
+use kvarter_conventions::time::HOUR_S;
 use kvarter_simulator::SimulatedKind::{
     Building, Cabinet, ElectricityPrice, Luminaire, TrafficFlowSensor, WaterPump, WaterTank, Weather,
 };
@@ -123,7 +124,7 @@ impl TrialTown {
 
     /// Steers a world without a cluster as the town did before. Lamps have photocells and pumps have level switches.
     pub(super) fn run_previous_control(self, world: &mut World, at: Timestamp) {
-        if self == Self::Buildings && at.as_second() % 3_600 == 0 {
+        if self == Self::Buildings && at.as_second() % HOUR_S == 0 {
             buildings::BASELINE_OF_GAIN.set(world, at);
         }
     }

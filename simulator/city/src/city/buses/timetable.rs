@@ -1,4 +1,6 @@
 //! The timetable: trips there and back on each line, from morning to night, with more time where traffic is slower.
+use kvarter_conventions::time::as_f64::HOUR_S;
+use kvarter_conventions::time::{DAY_S, MINUTE_S};
 use serde_json::json;
 
 use super::usual_leg_s;
@@ -13,8 +15,6 @@ const PERIODS: [(f64, f64); 5] = [(0.0, 6.0), (7.0, 8.0), (9.0, 11.0), (15.0, 16
 /// Buses leave for the first time from this hour on, and for the last time before the other.
 const FIRST_H: f64 = 5.0;
 const LAST_H: f64 = 24.25;
-const MINUTE_S: i64 = 60;
-const DAY_S: i64 = 86_400;
 /// The least break at the end of a line, and as a share of the trip.
 const BREAK_MIN_S: i64 = 5 * MINUTE_S;
 const BREAK_SHARE: f64 = 0.15;
@@ -78,15 +78,15 @@ impl Timetable {
     /// The trips of a bus on a day.
     fn block(&self, plan: &Plan, (bus, line): (Ordinal, u32), (own, all): (u32, u32), is_free: bool) -> Vec<Trip> {
         let round_s = 2 * self.trip_s(line, (is_free, false, 2));
-        let mut start_s = whole_minutes(FIRST_H * 3_600.0 + round_s as f64 * f64::from(own) / f64::from(all));
+        let mut start_s = whole_minutes(FIRST_H * HOUR_S + round_s as f64 * f64::from(own) / f64::from(all));
         let mut trips = Vec::new();
         // A night bus is back in time for its first trip of the next day.
         let night_end_s = start_s + DAY_S - round_s;
-        let end_s = if plan.is_live { night_end_s } else { whole_minutes(LAST_H * 3_600.0) };
+        let end_s = if plan.is_live { night_end_s } else { whole_minutes(LAST_H * HOUR_S) };
         let town = plan.name();
         while start_s < end_s || plan.is_live && trips.len() % 2 == 1 {
             let is_back = trips.len() % 2 == 1;
-            let hour = start_s as f64 / 3_600.0;
+            let hour = start_s as f64 / HOUR_S;
             let period = PERIODS.iter().rposition(|(begin, _)| *begin <= hour).unwrap_or_default();
             let id = format!("{town}-{line}-{bus}-{}{}", trips.len() + 1, if is_free { "f" } else { "" });
             trips.push(Trip { pattern: place_of(line, (is_free, is_back, period)), start_s, id });

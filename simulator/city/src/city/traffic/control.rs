@@ -2,6 +2,8 @@
 //!
 //! The order of a change and its times follow the usual rules of Danish signals; the values are assumed.
 
+use kvarter_conventions::time::as_f64::HOUR_S;
+
 /// Amber and clearance between two phases, seconds.
 pub(super) const CHANGE_S: i64 = 5;
 /// Shortest green, seconds; longer where pedestrians cross.
@@ -28,7 +30,7 @@ pub(super) struct Timetable {
 
 /// The share of time that each phase needs: `cars_per_h` is the traffic of its busiest lane.
 fn loads(cars_per_h: &[f64]) -> Vec<f64> {
-    cars_per_h.iter().map(|cars| (cars * HEADWAY_S as f64 / 3_600.0).max(0.02)).collect()
+    cars_per_h.iter().map(|cars| (cars * HEADWAY_S as f64 / HOUR_S).max(0.02)).collect()
 }
 
 /// Whether the phases of a cycle have enough green for this multiple of their traffic.

@@ -5,6 +5,7 @@
 use std::collections::VecDeque;
 
 use jiff::Timestamp;
+use kvarter_conventions::time::as_f64::HOUR_S;
 
 use super::UtilityMetrics;
 use crate::city::plan::{District, Ordinal, Plan};
@@ -138,7 +139,7 @@ impl HeatNetwork {
     pub(super) fn step(&mut self, plant: &Site<'_>, metrics: &mut UtilityMetrics) {
         self.supplies_c.pop_back();
         self.supplies_c.push_front(Self::setpoint_c(plant));
-        let (demand, hours) = (Sum::Heat.rate(&plant.causes), STEP_S as f64 / 3_600.0);
+        let (demand, hours) = (Sum::Heat.rate(&plant.causes), STEP_S as f64 / HOUR_S);
         let (mut flow_m3_h, mut returned, mut lost_kw, mut coldest_c) = (0.0, 0.0, 0.0, f64::INFINITY);
         for customer in &self.customers {
             let (forward_c, back_c) = self.temperatures_c(*customer, demand);

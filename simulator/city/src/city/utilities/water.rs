@@ -4,6 +4,8 @@
 //! Levels are volume balances. Mains lose pressure by the Hazen-Williams equation; gates follow Torricelli's law.
 use std::ops::Range;
 
+use kvarter_conventions::time::as_f64::HOUR_S;
+
 use super::{STEP_H, STEP_S, UtilityMetrics};
 use crate::city::registers::Sum;
 use crate::draw::{Draw, Subject};
@@ -112,7 +114,7 @@ pub(crate) fn flow_m3_h(site: &Site<'_>, main: u32) -> f64 {
 /// Metres of water at a node.
 pub(crate) fn head_m(site: &Site<'_>, tank: Tank, node: u32) -> f64 {
     let lost_m =
-        |main| 10.67 * MAIN_M * (flow_m3_h(site, main) / 3_600.0 / ROUGHNESS).powf(1.852) / (MAIN_MM / 1e3).powf(4.87);
+        |main| 10.67 * MAIN_M * (flow_m3_h(site, main) / HOUR_S / ROUGHNESS).powf(1.852) / (MAIN_MM / 1e3).powf(4.87);
     (55.0 + 4.0 * tank.percent / 100.0 - way(node).map(lost_m).sum::<f64>()).max(0.0)
 }
 

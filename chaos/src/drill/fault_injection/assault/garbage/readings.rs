@@ -3,6 +3,7 @@ use anyhow::{Context, bail};
 use kvarter_api::v1::ReadingRejectionReason::{AbsurdTime, NotANumber, UnknownAttribute, UnknownValue, WrongType};
 use kvarter_api::v1::{Device, Reading, ReadingOutcome, reading};
 use kvarter_api::{Client, GatewayEvent, GatewayOptions};
+use kvarter_conventions::time::HOUR_US;
 use kvarter_simulator::{open_attached, wall_clock};
 use tokio::time::timeout;
 
@@ -11,7 +12,6 @@ use super::calls::hostile_device;
 use crate::drill::device;
 use crate::drill::fault_injection::wire::ANSWER_MAX;
 
-const HOUR_US: i64 = 3_600_000_000;
 /// `temperature` and `ventilationMode` of the kind `building`, by number.
 const TEMPERATURE: u32 = 1;
 const VENTILATION: u32 = 7;

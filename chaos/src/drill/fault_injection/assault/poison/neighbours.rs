@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use anyhow::bail;
 use kvarter_bench::{AnsweredRound, Ledger, LoadPlan, Rounds};
+use kvarter_conventions::time::to_duration;
 use kvarter_simulator::{Latencies, register, wall_clock};
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep_until};
 use tokio_util::sync::CancellationToken;
@@ -83,7 +84,7 @@ pub(super) fn check_waits(
 ) -> [f64; 2] {
     let mut waits = [Latencies::default(), Latencies::default()];
     for (begun_us, ended_us) in answered {
-        let wait = Duration::from_micros(u64::try_from(ended_us - begun_us).unwrap_or(0));
+        let wait = to_duration(ended_us - begun_us);
         waits[usize::from(*begun_us >= poisoned_us)].record(wait);
     }
     outcome.acts += answered.len() as u64;

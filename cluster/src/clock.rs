@@ -1,0 +1,17 @@
+//! The units of time that this crate needs. The wall clock itself is a port: see `ports.rs`.
+//!
+//! The other crates take these from `kvarter_conventions::time`, which this one must not depend on.
+
+use std::time::Duration;
+
+pub(crate) const SECOND_US: i64 = 1_000_000;
+pub(crate) const MINUTE_US: i64 = 60 * SECOND_US;
+#[cfg(test)]
+pub(crate) const HOUR_S: i64 = 3_600;
+#[cfg(test)]
+pub(crate) const DAY_S: i64 = 24 * HOUR_S;
+
+/// Rounds down to whole microseconds, and saturates at `i64::MAX`.
+pub(crate) fn to_micros(duration: Duration) -> i64 {
+    i64::try_from(duration.as_micros()).unwrap_or(i64::MAX)
+}
