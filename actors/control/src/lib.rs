@@ -59,7 +59,7 @@ pub use twin::{Twin, resolve};
 pub use twins::{Desired, Exclusion, Identity, Quality, Reported, TwinId, Twins};
 pub use unstored::Unstored;
 pub use value::{TEXT_BYTES_MAX, Value, ValueRef, point_bits, point_from_bits};
-pub use weekly::Usual;
+pub use weekly::Typical;
 
 /// The built-in kinds, generated from their documents. For the kind `water_tank` there are the type `WaterTank`, constants
 /// such as `water_tank::LEVEL`, and methods of its [`Twin`]s such as `level()`. A service's reasons are functions

@@ -6,7 +6,7 @@ use prost::Message;
 
 use crate::weekly::WeeklyProfile;
 use crate::{
-    Attribute, AttributeKey, Correction, Kind, Lookups, Numeric, Scope, Time, TrialDesign, Type, Usual, ValueRef,
+    Attribute, AttributeKey, Correction, Kind, Lookups, Numeric, Scope, Time, TrialDesign, Type, Typical, ValueRef,
 };
 
 /// Largest stored state of an instance, without its items. A step with more fails.
@@ -173,8 +173,8 @@ impl<'a> Reading<'a> {
         self.value
     }
 
-    /// The attribute's usual value at `at`, without this reading. Its kind must declare a weekly profile.
-    pub fn usual(&self, at: Time) -> Option<Usual> {
+    /// The attribute's typical value at `at`, without this reading. Its kind must declare a weekly profile.
+    pub fn typical(&self, at: Time) -> Option<Typical> {
         self.profile?.at(at)
     }
 }

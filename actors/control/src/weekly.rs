@@ -1,4 +1,4 @@
-//! The typical week of an attribute: its mean value in each hour, and the usual deviation. Pure.
+//! The typical week of an attribute: its mean value in each hour, and the standard deviation. Pure.
 
 use jiff::tz::TimeZone;
 use kvarter_conventions::time::{HOUR_US, SECOND_US};
@@ -29,9 +29,9 @@ pub(crate) struct WeeklyProfile {
     time_zone: String,
 }
 
-/// The usual value of an attribute at some time.
+/// The typical value of an attribute at some time.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Usual {
+pub struct Typical {
     pub mean: f64,
     /// Two thirds of all values are closer to the mean.
     pub deviation: f64,
@@ -85,7 +85,7 @@ impl WeeklyProfile {
     }
 
     /// Interpolated between the middles of two hours; `None` when one has no values.
-    pub(crate) fn at(&self, at: Time) -> Option<Usual> {
+    pub(crate) fn at(&self, at: Time) -> Option<Typical> {
         let since_middle_us = local_us(at, &self.time_zone()).saturating_sub(HOUR_US / 2);
         #[expect(clippy::cast_precision_loss, reason = "an hour has few microseconds")]
         let share = since_middle_us.rem_euclid(HOUR_US) as f64 / HOUR_US as f64;
@@ -95,9 +95,9 @@ impl WeeklyProfile {
             Some(before? * (1.0 - share) + after? * share)
         };
         let is_known = [before, before + 1].iter().all(|hour| self.counts.get(hour_of(*hour)).is_some_and(|n| *n > 0));
-        let usual =
-            || Some(Usual { mean: between(&self.means)?, deviation: between(&self.variances)?.max(0.0).sqrt() });
-        usual().filter(|_| is_known)
+        let typical =
+            || Some(Typical { mean: between(&self.means)?, deviation: between(&self.variances)?.max(0.0).sqrt() });
+        typical().filter(|_| is_known)
     }
 }
 
@@ -150,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_at_this_hour_for_weeks_is_usual() {
+    fn the_typical_value_is_the_mean_of_that_hour_in_earlier_weeks() {
         let mut profile = WeeklyProfile::default();
         for week in 0..8 {
             for hour in 0..HOURS {
@@ -166,24 +166,24 @@ mod tests {
     }
 
     #[test]
-    fn of_an_hour_that_was_never_seen_nothing_is_usual() {
+    fn an_hour_without_readings_has_no_typical_value() {
         let mut profile = WeeklyProfile::default();
         assert_eq!(profile.at(at(0.5)), None);
         profile.observe(4.0, at(0.5), &TimeZone::UTC);
         assert_eq!(profile.at(at(0.7)), None);
         assert_eq!(profile.at(at(0.5)), None);
         profile.observe(6.0, at(1.5), &TimeZone::UTC);
-        assert_eq!(profile.at(at(1.0)).map(|usual| usual.mean), Some(5.0));
+        assert_eq!(profile.at(at(1.0)).map(|typical| typical.mean), Some(5.0));
     }
 
     #[test]
-    fn what_is_usual_at_an_hour_stays_so_when_the_clocks_are_changed() {
+    fn the_profile_follows_local_time_across_a_clock_change() {
         // Summer time starts on 29 March and ends on 25 October.
         for changed in [date(2026, 3, 29), date(2026, 10, 25)] {
             for days_after in [-6, 1, 6] {
                 let day = changed + jiff::Span::new().days(days_after);
-                let usual = forenoon(&mornings(changed, &copenhagen()), day);
-                assert!(usual[1] > 99.0 && usual[0].max(usual[2]) < 11.0, "{day}: {usual:?}");
+                let typical = forenoon(&mornings(changed, &copenhagen()), day);
+                assert!(typical[1] > 99.0 && typical[0].max(typical[2]) < 11.0, "{day}: {typical:?}");
             }
             let of_utc = forenoon(&mornings(changed, &TimeZone::UTC), changed + jiff::Span::new().days(1));
             assert!(of_utc[1] < 11.0, "without the city's time zone it is an hour off: {of_utc:?}");
@@ -198,13 +198,13 @@ mod tests {
             let at = Time(on(date(2026, 6, 1), 0).0 + i64::try_from(hour).unwrap() * HOUR_US);
             profile.observe(hour as f64, at, &copenhagen());
         }
-        let usual = |at: Time| profile.at(at).unwrap().mean;
+        let typical = |at: Time| profile.at(at).unwrap().mean;
         let sunday = 6.0 * 24.0;
         let first = on(date(2026, 10, 25), 90);
-        let shown = [0, 1, 2, 3].map(|hours| usual(Time(first.0 + hours * HOUR_US)) - sunday);
+        let shown = [0, 1, 2, 3].map(|hours| typical(Time(first.0 + hours * HOUR_US)) - sunday);
         assert_eq!(shown, [1.0, 2.0, 2.0, 3.0]);
         let last = on(date(2026, 3, 29), 90);
-        let shown = [0, 1, 2].map(|hours| usual(Time(last.0 + hours * HOUR_US)) - sunday);
+        let shown = [0, 1, 2].map(|hours| typical(Time(last.0 + hours * HOUR_US)) - sunday);
         assert_eq!(shown, [1.0, 3.0, 4.0]);
     }
 

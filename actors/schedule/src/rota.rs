@@ -117,7 +117,7 @@ impl Rota {
         Ok(Swap { receiver, times: SwapTimes::read(field, swap, self)? })
     }
 
-    /// With each text in its usual form.
+    /// With each text in its canonical form.
     pub fn to_plan(&self) -> DutyPlan {
         let planned = |swap: &Swap| {
             let receiver = swap.receiver.map(|index| self.receivers[index].clone()).unwrap_or_default();

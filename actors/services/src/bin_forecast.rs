@@ -12,8 +12,8 @@ use crate::rate::Rate;
 
 /// Share of the volume a day, until a bin has a history: the median of 323 litter bins in Edinburgh, 2016 (City of
 /// Edinburgh Council, Open Government Licence v3.0).
-pub(super) const USUAL_RATE: f64 = 0.33;
-pub(super) const USUAL_DEVIATION: f64 = 0.2;
+pub(super) const DEFAULT_RATE: f64 = 0.33;
+pub(super) const DEFAULT_DEVIATION: f64 = 0.2;
 /// Every bin becomes full in the end, share of the volume a day.
 const RATE_MIN: f64 = 0.005;
 
@@ -189,7 +189,7 @@ impl Bin {
 
     fn learn(&mut self, now: Level) {
         let Some(before) = self.smoothed.replace(now) else {
-            self.rate = Rate::assumed(USUAL_RATE, USUAL_DEVIATION, 0.5);
+            self.rate = Rate::assumed(DEFAULT_RATE, DEFAULT_DEVIATION, 0.5);
             self.emptied_s = now.at_s;
             return;
         };

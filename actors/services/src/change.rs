@@ -4,7 +4,7 @@ use std::ops::RangeInclusive;
 
 use prost::Message;
 
-/// What a value may be above the usual one without counting, standard deviations.
+/// What a value may be above the baseline without counting, standard deviations.
 const SLACK: f64 = 1.0;
 /// The most that one value counts, so that no rise is found in fewer than four values, standard deviations.
 const SCORE_MAX: f64 = 3.0;
@@ -16,15 +16,15 @@ pub(crate) struct Rise {
     #[prost(double, tag = "1")]
     sum: f64,
     #[prost(bool, tag = "2")]
-    was_usual: bool,
+    was_normal: bool,
 }
 
 impl Rise {
-    /// Takes by how many standard deviations a value is above the usual one. Two usual ones in a row end a rise.
+    /// Takes by how many standard deviations a value is above the baseline. Two normal values in a row end a rise.
     pub(crate) fn observe(&mut self, score: f64) {
-        let is_usual = score < SLACK;
-        let is_over = is_usual && self.was_usual;
-        self.was_usual = is_usual;
+        let is_normal = score < SLACK;
+        let is_over = is_normal && self.was_normal;
+        self.was_normal = is_normal;
         self.sum = match self.is_found() {
             true if is_over => 0.0,
             true => SUM_MAX,
@@ -41,7 +41,7 @@ impl Rise {
         self.sum >= SUM_MAX
     }
 
-    /// The last values must not be learnt as usual.
+    /// The last values must not be learnt into the baseline.
     pub(crate) fn is_suspected(self) -> bool {
         self.sum > SCORE_MAX - SLACK
     }

@@ -35,8 +35,8 @@ const FREE_STEP_KMH: f64 = 1.0;
 /// A loop that is covered for this part of the time has a queue on it. Free traffic stays below 0.2.
 const QUEUE_OCCUPANCY: f64 = 0.5;
 
-/// A jam is usual if the road had one at the same time on so many earlier days.
-const USUAL_DAYS_MIN: u32 = 2;
+/// A jam is recurring (`Jam::Usual`) if the road had one at the same time on so many earlier days.
+const RECURRING_DAYS_MIN: u32 = 2;
 
 /// Reasons name the free speed in these steps, since each reading moves it, km/h.
 const REASON_STEP_KMH: f64 = 5.0;
@@ -174,7 +174,7 @@ fn classify(
     };
     let free_kmh = (f64::from(road.free_kmh) / REASON_STEP_KMH).round() * REASON_STEP_KMH;
     let days = history.days_with_jam(jam.detected);
-    if days >= USUAL_DAYS_MIN {
+    if days >= RECURRING_DAYS_MIN {
         scope.explain(sensor, reason::usual_jam(jam.detected, jam.lowest_kmh, free_kmh, days.into()));
         return Some(Jam::Usual);
     }
@@ -185,8 +185,8 @@ fn classify(
 /// An unusual jam keeps the alarm with which it began: its own, or the one that many share.
 fn publish_jams(scope: &mut Scope<'_, Congestion>, jams: &[(Twin<'_, TrafficFlowSensor>, Jam)]) {
     let alarms_max = scope.setting(congestion::ALARMS_MAX).and_then(|count| usize::try_from(count).ok());
-    let unusual = jams.iter().filter(|(_, state)| *state == Jam::Unusual).count();
-    let are_many = unusual > alarms_max.unwrap_or_default();
+    let non_recurring = jams.iter().filter(|(_, state)| *state == Jam::Unusual).count();
+    let are_many = non_recurring > alarms_max.unwrap_or_default();
     let mut widespread = 0;
     for (sensor, state) in jams {
         let state = match (*state, sensor.jam()) {

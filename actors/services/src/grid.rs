@@ -80,7 +80,7 @@ struct Station {
     #[prost(message, required, tag = "2")]
     sun: load::SunResponse,
     #[prost(message, required, tag = "3")]
-    usual: outlook::Profiles,
+    profiles: outlook::Profiles,
     /// Time of the last plan, seconds since 1970.
     #[prost(double, tag = "4")]
     planned_s: f64,
@@ -174,7 +174,7 @@ impl Grid {
         self.single_planned_s = 0.0;
         Station {
             load: self.single_load.take().unwrap_or_default(),
-            usual: outlook::Profiles::with_co2(self.single_co2.take().unwrap_or_default()),
+            profiles: outlook::Profiles::with_co2(self.single_co2.take().unwrap_or_default()),
             guard: self.single_guard.take().unwrap_or_default(),
             ..Station::default()
         }

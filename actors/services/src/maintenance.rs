@@ -29,7 +29,7 @@ const DEVICES_NAMED: usize = 15;
 
 /// The median of fewer devices follows single ones.
 const GROUP_MIN: usize = 10;
-/// A day's temperature counts if a device has this share of the readings that is usual in its group.
+/// A day's temperature counts if a device has this share of its group's median number of readings.
 const COMPLETE: f64 = 0.85;
 /// The standard deviation of a normal distribution, in its median absolute deviations.
 const DEVIATION_PER_MEDIAN: f64 = 1.48;
@@ -202,8 +202,8 @@ fn evaluate_day<K>(group: &mut [Device<'_, K>], signal: Signal, day: i64) {
     }
     if signal == Signal::Temperature {
         // It differs between day and night.
-        let usual_readings = median(values.iter().map(|own| own.readings)).unwrap_or_default();
-        values.retain(|own| own.readings >= COMPLETE * usual_readings);
+        let median_readings = median(values.iter().map(|own| own.readings)).unwrap_or_default();
+        values.retain(|own| own.readings >= COMPLETE * median_readings);
     }
     if values.len() < GROUP_MIN {
         return;

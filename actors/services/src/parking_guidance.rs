@@ -41,7 +41,7 @@ const GAP_MAX: Duration = Duration::from_mins(62);
 const FROZEN_AFTER: Duration = Duration::from_hours(2);
 const MISSED_SHARE_MAX: f64 = 0.2;
 
-/// The same without a usual week: longer than a weekend.
+/// The same without a weekly profile: longer than a weekend.
 const UNCHANGED_MAX: Duration = Duration::from_hours(72);
 
 /// A garage does not lose this share of its places in cars between two reports and end up exactly empty. Assumed.
@@ -113,17 +113,17 @@ impl Service for ParkingGuidance {
     fn on_reading(&mut self, reading: &Reading<'_>, counter: &mut Counter) {
         let Some(cars) = reading.number(OCCUPIED_SPOT_NUMBER) else { return };
         let now_us = reading.observed.0;
-        let usual = |at_us| reading.usual(Time(at_us)).map(|usual| usual.mean);
+        let typical = |at_us| reading.typical(Time(at_us)).map(|typical| typical.mean);
         // Some garages report each single car.
         let is_first_of_minute = now_us.div_euclid(MINUTE_US) > counter.observed_us.div_euclid(MINUTE_US);
         self.evaluate(counter, now_us, cars);
-        counter.observe(cars, now_us, usual);
+        counter.observe(cars, now_us, typical);
         if !is_first_of_minute {
             return;
         }
         for (ahead, horizon) in (0..).zip(&AHEAD) {
             let due_us = now_us + horizon.minutes * MINUTE_US;
-            if let Some(cars) = counter.expected_at(due_us, usual) {
+            if let Some(cars) = counter.expected_at(due_us, typical) {
                 counter.expected.push(Expected { due_us, ahead, cars });
             }
         }
@@ -134,7 +134,7 @@ impl Service for ParkingGuidance {
         let mut free = 0;
         let mut open = Vec::new();
         for garage in scope.twins::<Garage>() {
-            // An import gives a garage its usual week, but no cars.
+            // An import gives a garage its weekly profile, but no cars.
             let Some(counter) = scope.item(garage).filter(|counter| counter.observed_us > 0) else { continue };
             let Some(places) = garage.number(garage::TOTAL_SPOT_NUMBER) else { continue };
             let is_shut = [garage.status(), garage.overridden(STATUS)].iter().flatten().any(|it| SHUT.contains(it));
@@ -182,8 +182,8 @@ fn forecast(
     counter: &Counter,
     places: f64,
 ) -> Option<i64> {
-    let usual = |at_us| scope.usual(garage, OCCUPIED_SPOT_NUMBER, Time(at_us)).map(|usual| usual.mean);
-    let cars = AHEAD.map(|horizon| counter.expected_at(scope.now.0 + horizon.minutes * MINUTE_US, usual));
+    let typical = |at_us| scope.typical(garage, OCCUPIED_SPOT_NUMBER, Time(at_us)).map(|typical| typical.mean);
+    let cars = AHEAD.map(|horizon| counter.expected_at(scope.now.0 + horizon.minutes * MINUTE_US, typical));
     for (horizon, cars) in AHEAD.iter().zip(cars) {
         if let Some(cars) = cars {
             scope.derive(garage, horizon.forecast, free_of(places, cars));
@@ -214,21 +214,21 @@ impl ParkingGuidance {
 }
 
 impl Counter {
-    fn observe(&mut self, cars: f64, now_us: i64, usual: impl Fn(i64) -> Option<f64>) {
+    fn observe(&mut self, cars: f64, now_us: i64, typical: impl Fn(i64) -> Option<f64>) {
         if cars != self.cars || self.changed_us == 0 {
             // After a gap, any count is plausible.
             let is_after_gap = Time(now_us).since(Time(self.observed_us)) > GAP_MAX;
             self.cars_before = if is_after_gap { cars } else { self.cars };
             self.changed_us = now_us;
             self.missed = 0.0;
-        } else if let (Some(usual_then), Some(usual_now)) = (usual(self.changed_us), usual(now_us)) {
-            self.missed = self.missed.max((usual_now - usual_then).abs());
+        } else if let (Some(typical_then), Some(typical_now)) = (typical(self.changed_us), typical(now_us)) {
+            self.missed = self.missed.max((typical_now - typical_then).abs());
         }
         self.cars = cars;
         self.observed_us = now_us;
     }
 
-    /// Why the count cannot be trusted. This is not a rule of the kind, since it needs the garage's size and usual week.
+    /// Why the count cannot be trusted. This is not a rule of the kind, since it needs the garage's size and weekly profile.
     fn fault(&self, places: f64) -> Option<&'static str> {
         if self.cars == 0.0 && self.cars_before > DROP_SHARE_MAX * places {
             return Some(text::DROPPED);
@@ -242,11 +242,11 @@ impl Counter {
         (misses_cars && !is_full || unchanged >= UNCHANGED_MAX).then_some(text::FROZEN)
     }
 
-    /// The current number plus the usual change until then. In eight garages of Aarhus, from May to November 2014, the
+    /// The current number plus the typical change until then. In eight garages of Aarhus, from May to November 2014, the
     /// error was 4, 8 and 12 places after 15, 30 and 60 minutes; for "as now" it was 5, 11 and 21, for "as a week ago"
     /// 52.
-    fn expected_at(&self, at_us: i64, usual: impl Fn(i64) -> Option<f64>) -> Option<f64> {
-        Some((self.cars + usual(at_us)? - usual(self.observed_us)?).max(0.0))
+    fn expected_at(&self, at_us: i64, typical: impl Fn(i64) -> Option<f64>) -> Option<f64> {
+        Some((self.cars + typical(at_us)? - typical(self.observed_us)?).max(0.0))
     }
 }
 

@@ -1,4 +1,4 @@
-//! What electricity is expected to cost: as published, and beyond that as usual at that time of the week.
+//! What electricity is expected to cost: as published, and beyond that by the weekly profile.
 //!
 //! Prices come from an `electricity_price` of the district, or else from the city's forecast, or else from its fixed
 //! price. The city's tariffs are added to each of them.
@@ -13,7 +13,7 @@ use kvarter_control::kinds::electricity_price::{COMING_PRICES, PRICE, QUARTER_PR
 use kvarter_control::{AttributeKey, Gain, Scope, Series, Service, Time, Twin, mean};
 use kvarter_conventions::time::as_f64::HOUR_S;
 
-/// For `READS`: a service learns the usual prices from the readings that it processes.
+/// For `READS`: a service learns the typical prices from the readings that it processes.
 pub(crate) const PRICES: AttributeKey = PRICE.key;
 
 /// The period of the day-ahead market.
@@ -23,7 +23,7 @@ pub(crate) const QUARTER: Duration = Duration::from_mins(15);
 const QUARTERS: u32 = 96;
 const HOURS: u32 = 24;
 
-/// Time in which today's difference from the usual price falls by two thirds, hours.
+/// Time in which today's difference from the typical price falls by two thirds, hours.
 const TODAY_H: f64 = 12.0;
 
 type Market<'a> = Twin<'a, ElectricityPrice>;
@@ -141,9 +141,9 @@ fn hourly<S: Service>(scope: &Scope<'_, S>, market: Market<'_>, current: f64) ->
     let past_hours = market.observed(COMING_PRICES).map_or(0, |observed| hours_between(observed, scope.now));
     let cells = market.cells(COMING_PRICES);
     let mut published = cells.iter().skip(past_hours).map_while(serde_json::Value::as_f64).fuse();
-    let usual = |hours: f64| scope.usual(market, PRICE, scope.in_hours(hours)).map(|usual| usual.mean);
-    let unusual = current - usual(0.0).unwrap_or(current);
-    let estimated = |hours: f64| Some(usual(hours)? + unusual * (-hours / TODAY_H).exp());
+    let typical = |hours: f64| scope.typical(market, PRICE, scope.in_hours(hours)).map(|typical| typical.mean);
+    let deviation = current - typical(0.0).unwrap_or(current);
+    let estimated = |hours: f64| Some(typical(hours)? + deviation * (-hours / TODAY_H).exp());
     let expected = |hours: u32| published.next().or_else(|| estimated(hours.into())).unwrap_or(current);
     std::iter::once(current).chain((1..=HOURS).map(expected)).collect()
 }

@@ -68,7 +68,7 @@ pub(crate) struct Signals {
     #[prost(double, tag = "7")]
     waited_s: f64,
     #[prost(double, tag = "8")]
-    usual_s: f64,
+    fixed_plan_wait_s: f64,
 }
 
 /// What the detectors of a signal give.
@@ -179,10 +179,10 @@ impl Signals {
         let kept = 0.5f64.powf(passage.elapsed_s / WAITING_HALF_LIFE_S);
         self.cars.add(passage.cars, kept);
         self.bicycles.add(passage.bicycles, kept);
-        self.saved_h += (passage.usual_s - passage.cars.waited_s) / HOUR_S;
+        self.saved_h += (passage.fixed_plan_wait_s - passage.cars.waited_s) / HOUR_S;
         if junction.is_controlled {
             self.waited_s += passage.cars.waited_s;
-            self.usual_s += passage.usual_s;
+            self.fixed_plan_wait_s += passage.fixed_plan_wait_s;
         }
     }
 
@@ -233,8 +233,8 @@ impl Signals {
     /// While it advises, the detectors show the wait under the signals' own plans, and not under its control.
     fn count_gain(&mut self, scope: &mut Scope<'_, Self>) {
         let is_automatic = scope.mode() == Mode::Automatic;
-        let saved_s = if is_automatic { self.usual_s - self.waited_s } else { EXPECTED_SAVING * self.waited_s };
-        self.usual_s = 0.0;
+        let saved_s = if is_automatic { self.fixed_plan_wait_s - self.waited_s } else { EXPECTED_SAVING * self.waited_s };
+        self.fixed_plan_wait_s = 0.0;
         self.waited_s = 0.0;
         let hours = saved_s / HOUR_S;
         let eur = scope.setting(signals::TIME_VALUE).map(|eur_per_hour| eur_per_hour * hours);

@@ -209,8 +209,8 @@ fn backup_arguments() -> [&'static str; 6] {
 
 /// Small enough to compare every value of its history.
 fn load_plan() -> LoadPlan {
-    let usual = LoadPlan::new("drill", 24, 200.0, Duration::from_mins(15));
-    LoadPlan { districts: 12, linger: Duration::from_millis(100), ..usual }
+    let defaults = LoadPlan::new("drill", 24, 200.0, Duration::from_mins(15));
+    LoadPlan { districts: 12, linger: Duration::from_millis(100), ..defaults }
 }
 
 impl fmt::Display for RecoveryReport {

@@ -53,15 +53,15 @@ pub(crate) struct TableKeys {
 }
 
 impl TableKeys {
-    /// `usual_keys` are for an error that names no key of the table; the first that the table has counts.
-    pub(crate) fn fault(&self, error: &anyhow::Error, usual_keys: &[&str]) -> Fault {
+    /// `default_keys` are for an error that names no key of the table; the first that the table has counts.
+    pub(crate) fn fault(&self, error: &anyhow::Error, default_keys: &[&str]) -> Fault {
         if let Some(keyed) = error.downcast_ref::<ConfigKeyError>() {
             return keyed.fault.clone();
         }
         let path = error.downcast_ref::<UnusableFile>().map(|file| file.path.as_path());
         let of_file = self.files.iter().find(|(_, named)| Some(Path::new(named)) == path).map(|(key, _)| key.as_str());
         let suspected = error.downcast_ref::<Suspicion>().map_or(&[][..], |suspicion| suspicion.keys);
-        let mut candidates = suspected.iter().chain(usual_keys).copied();
+        let mut candidates = suspected.iter().chain(default_keys).copied();
         let key = of_file.or_else(|| candidates.find(|key| self.all.iter().any(|set| set == key)));
         Fault::new(key.unwrap_or_default(), error)
     }

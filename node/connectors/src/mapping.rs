@@ -145,9 +145,9 @@ impl Mapping {
     fn new(own: File) -> anyhow::Result<Self> {
         let format = own.format.unwrap_or(Format::Json);
         let own_attributes = own.attributes.keys().cloned().collect();
-        let usual = File::parse(format.source()).expect("a format is valid");
-        let changed_keys = own.changed_keys(&usual);
-        let file = own.over(usual);
+        let defaults = File::parse(format.source()).expect("a format is valid");
+        let changed_keys = own.changed_keys(&defaults);
+        let file = own.over(defaults);
         let topic = TopicPattern::parse(file.topic.as_deref().unwrap_or("#")).map_err(at_key("topic"))?;
         let times = TimeReader::new(file.time_format.clone(), file.time_zone.as_deref())?;
         let names_device = topic.has_part("device") || file.device.is_some();

@@ -18,7 +18,7 @@ const EPOCH: DateTime = datetime(1970, 1, 1, 0, 0, 0, 0);
 /// The service tells this many keys apart.
 const KEYS: u64 = 1 << 20;
 
-/// Each field with its usual headings, the likeliest first, as [`name_part`] writes them.
+/// Each field with its known headings, the likeliest first, as [`name_part`] writes them.
 const FIELDS: [(&str, &[&str]); 5] = [
     ("id", &["id", "service-request-id", "sagsnummer", "sagsnr"]),
     ("category", &["category", "kategori", "service-name", "service-code", "type", "emne"]),
@@ -105,11 +105,11 @@ impl FileOptions {
 
     /// By field.
     fn columns_in(&self, header: &[impl AsRef<str>]) -> BTreeMap<&'static str, usize> {
-        let column = |(field, usual): (&'static str, &[&str])| {
+        let column = |(field, known_headings): (&'static str, &[&str])| {
             let mut cells = header.iter().map(AsRef::as_ref);
             let index = match self.columns.iter().find(|(given, _)| given == field) {
                 Some((_, heading)) => cells.position(|cell| cell.to_lowercase() == heading.to_lowercase()),
-                None => usual.iter().find_map(|heading| cells.clone().position(|cell| name_part(cell) == *heading)),
+                None => known_headings.iter().find_map(|heading| cells.clone().position(|cell| name_part(cell) == *heading)),
             };
             Some((field, index?))
         };

@@ -166,7 +166,7 @@ impl Sheet {
 
     /// For a file that the same spreadsheet will open.
     pub fn dialect(&self) -> Dialect {
-        Dialect { decimal_comma: matches!(self.source.usual_mark(), Some(DecimalMark::Comma)) }
+        Dialect { decimal_comma: matches!(self.source.default_mark(), Some(DecimalMark::Comma)) }
     }
 
     /// The first headings, for an error that says which column is missing.

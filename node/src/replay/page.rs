@@ -225,7 +225,7 @@ fn slow_inputs(outcome: &Outcome, service: TwinRef<'_>, kind: &Kind) -> Vec<Stri
         let age_max = Duration::from_secs(input.age_max_s.into());
         let all = outcome.recording.series.iter().filter(|series| series.attribute == input.attribute);
         let seen = all.filter(|series| [series.device.district(), kvarter_actors::CITY].contains(&district));
-        let slow = seen.filter(|series| series.usual_interval() > Some(age_max)).map(|series| series.device.short());
+        let slow = seen.filter(|series| series.median_interval() > Some(age_max)).map(|series| series.device.short());
         let slow: Vec<_> =
             slow.filter(|device| outcome.kind_of(device).is_some_and(|it| it.name == input.kind)).collect();
         if let Some(device) = slow.first() {

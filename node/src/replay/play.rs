@@ -26,7 +26,7 @@ pub(super) fn parse_step(text: &str) -> Result<Duration, String> {
 }
 
 pub(super) fn default_step(recording: &Recording) -> Duration {
-    let fastest = recording.series.iter().filter_map(Series::usual_interval).min();
+    let fastest = recording.series.iter().filter_map(Series::median_interval).min();
     fastest.map_or(STEP_MAX, |interval| Duration::from_secs(interval.as_secs()).clamp(DEFAULT_STEP_MIN, STEP_MAX))
 }
 

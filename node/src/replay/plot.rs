@@ -28,7 +28,7 @@ const MARK_WIDTH_MIN: f64 = 1.5;
 /// A column shows the range of its readings. With a year, that is about a day.
 const COLUMNS: f64 = 334.0;
 
-/// The line is interrupted where a sensor pauses for so many of its usual intervals.
+/// The line is interrupted where a sensor pauses for so many of its median intervals.
 const GAP_INTERVALS: u32 = 4;
 
 /// The class and the label of each of [`Outcome::lists`].
@@ -72,7 +72,7 @@ fn plot(outcome: &Outcome, series: &Series, marks: &Marks<'_>) -> Markup {
     let (values, tick_step) = Scale::of(without_outliers(series).into_iter()).rounded();
     let y = |value: f64| tenths(TOP + HEIGHT * (1.0 - values.share(value).clamp(0.0, 1.0)));
     let column = |reading: &Reading| (COLUMNS * times.share(Time(reading.time_us).seconds())).floor();
-    let gap_min = GAP_INTERVALS * series.usual_interval().unwrap_or_default();
+    let gap_min = GAP_INTERVALS * series.median_interval().unwrap_or_default();
     let mut ranges = String::new();
     let mut previous = None;
     for readings in series.readings.chunk_by(|one, other| column(one) == column(other)) {

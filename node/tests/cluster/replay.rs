@@ -11,9 +11,9 @@ fn inflow() -> String {
     let mut file = "Udtræk\n\nTid;north (l/s);south (l/s)\n".to_owned();
     for hour in 0..28 * 24 {
         let time = date(2025, 1, 1).at(0, 0, 0, 0) + hour.hours();
-        let usual = if time.hour() < 6 { 5.0 } else { 12.0 } + f64::from(hour * 7 % 11) / 20.0;
-        let north = if time.day() >= 25 { usual + 6.0 } else { usual };
-        let south = if time.day() >= 27 { String::new() } else { format!("{:.2}", 17.0 + usual) };
+        let baseline = if time.hour() < 6 { 5.0 } else { 12.0 } + f64::from(hour * 7 % 11) / 20.0;
+        let north = if time.day() >= 25 { baseline + 6.0 } else { baseline };
+        let south = if time.day() >= 27 { String::new() } else { format!("{:.2}", 17.0 + baseline) };
         writeln!(file, "{};{north:.2};{south}", time.strftime("%d-%m-%Y %H:%M")).unwrap();
     }
     file.replace('.', ",")

@@ -26,7 +26,7 @@ use crate::load::course::Pace;
 use little::LittleResult;
 
 /// Used where the size does not vary.
-const FIXED: ClusterSize = ClusterSize::USUAL;
+const FIXED: ClusterSize = ClusterSize::DEFAULT;
 const DEVICES_FIXED: usize = 10_000;
 
 /// The options of the command line.

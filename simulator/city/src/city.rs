@@ -90,16 +90,16 @@ pub(crate) struct SimulatedCity {
 }
 
 impl SimulatedCity {
-    /// The city of `plan` from `start` on. Its devices report `signals`, with the faults of `usual` unless a scenario
+    /// The city of `plan` from `start` on. Its devices report `signals`, with the faults of `defaults` unless a scenario
     /// changes them.
     pub(crate) fn new(
         plan: Plan,
         start: Timestamp,
         signals: &[Signal],
-        usual: FaultProfile,
+        defaults: FaultProfile,
         scenario: Option<&Scenario>,
     ) -> Self {
-        let course = Course::new(scenario, start, usual);
+        let course = Course::new(scenario, start, defaults);
         let restarts = course.restarts().into_iter().filter(|restart| restart.at >= start);
         let has_segments = signals.iter().any(|signal| signal.kind() == SimulatedKind::RoadSegment);
         let segments = if has_segments { plan.count(SimulatedKind::RoadSegment) } else { 0 };
@@ -339,7 +339,7 @@ impl SimulatedCity {
         // Reports that a wired device stored during an outage that has just ended.
         let reports = (1..).map(|number| interval * number).take_while(|ago| !is_on_radio(kind) && *ago <= buffer);
         for moment in reports.map(|ago| due - ago) {
-            let outage_end = self.course.usual.outage_end(self.plan.seed, device, kind, moment);
+            let outage_end = self.course.defaults.outage_end(self.plan.seed, device, kind, moment);
             if outage_end.is_none_or(|end| end > due) {
                 break;
             }

@@ -99,12 +99,12 @@ impl CityOptions {
     }
 
     fn plan(&self, name: &str) -> Plan {
-        let usual = self.preset.counts();
+        let preset_counts = self.preset.counts();
         let plan = if let Some(map) = &self.streets {
-            let counts = usual.scaled(self.devices.unwrap_or_else(|| usual.fitting(map.lamps())));
+            let counts = preset_counts.scaled(self.devices.unwrap_or_else(|| preset_counts.fitting(map.lamps())));
             Plan::along(map.streets.as_ref().clone(), name, self.seed, map.centre, counts)
         } else {
-            let counts = self.devices.map_or(usual, |devices| usual.scaled(devices));
+            let counts = self.devices.map_or(preset_counts, |devices| preset_counts.scaled(devices));
             Plan::new(name, self.seed, self.preset.centre(), counts)
         };
         plan.with_segments().with_fleet().with_utilities()

@@ -24,7 +24,7 @@ const ONE_RENEWAL_FACTOR: f64 = 1.5;
 /// The largest of some rises.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub(super) struct Peak {
-    /// Counters rise in steps, so this much is usual however short the time is.
+    /// Counters rise in steps, so this much is normal however short the time is.
     pub(super) rise: f64,
     pub(super) per_us: f64,
 }
@@ -78,7 +78,7 @@ impl Pace {
         let Some(amount) = step.amount.filter(|amount| *amount > 0.0) else { return };
         let period_us = step.until_us.saturating_sub(from.first_us);
         let mut peak = Peak::of(amount, period_us);
-        // The sum of an outage is no usual rise, and would hide an exchange.
+        // The sum of an outage is not a normal rise, and would hide an exchange.
         let is_outage = self.period_us > 0 && step.until_us.saturating_sub(step.from_us) / 2 > self.period_us;
         if is_outage || step.mark.is_some() && !self.rises_singly() {
             peak.rise = 0.0;

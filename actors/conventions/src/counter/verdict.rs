@@ -177,8 +177,8 @@ impl Change<'_> {
         let rise = self.rise();
         let days = (self.gap_us() as f64 / DAY_US as f64).max(1.0);
         let is_large = rise > burst * days;
-        let usual = self.peak_around().within(self.gap_us());
-        if usual == 0.0 {
+        let typical = self.peak_around().within(self.gap_us());
+        if typical == 0.0 {
             // Without any other rise, there are only the count itself and the burst to compare with.
             let was_idle = self.from.duration_us() > 0;
             return is_large && rise > JUMP_FACTOR * self.from.value || was_idle && rise > BURSTS_MAX * burst * days;
@@ -186,7 +186,7 @@ impl Change<'_> {
         let is_first_zero = self.from.value == 0.0 && self.pace.days.is_empty();
         let factor = if days > 2.0 && self.pace.days.len() >= 7 { GAP_FACTOR } else { JUMP_FACTOR };
         let has_jumped_before = rise <= ORDINARY_FACTOR * self.pace.largest_jump();
-        is_large && rise > factor * usual && !has_jumped_before || is_first_zero && rise > FIRST_ZERO_FACTOR * usual
+        is_large && rise > factor * typical && !has_jumped_before || is_first_zero && rise > FIRST_ZERO_FACTOR * typical
     }
 
     /// Whether the rise is too large for the time since the last reading, but not for the time since the last change.

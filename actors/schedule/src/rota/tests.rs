@@ -60,7 +60,7 @@ fn a_handover_happens_once_when_the_clocks_change() {
 }
 
 #[test]
-fn a_plan_is_stored_in_its_usual_form() {
+fn a_plan_is_stored_in_its_canonical_form() {
     let typed = DutyPlan { first_day: "2027-1-4".to_owned(), handover: "8".to_owned(), ..plan() };
     assert_eq!(Rota::read(&typed).unwrap().to_plan().encode(), STORED);
 }

@@ -29,12 +29,12 @@ const INDOOR_MAX_C: f64 = 24.0;
 const TIME_CONSTANT_MIN_H: f64 = 5.0;
 
 /// People bring heat just when the air takes it, so readings hardly tell the two apart. The factor of the air therefore
-/// leans towards that of a usual plant, kW/K for each kW of its fans: 1.8 kW for 1 m³/s, 70 % heat recovery, and a heat pump
+/// leans towards that of a typical plant, kW/K for each kW of its fans: 1.8 kW for 1 m³/s, 70 % heat recovery, and a heat pump
 /// that gives three times what it draws. Assumed.
-const USUAL_AIR_PER_K: f64 = 1.2 / 1.8 * 0.3 / 3.0;
+const PRIOR_AIR_PER_K: f64 = 1.2 / 1.8 * 0.3 / 3.0;
 
 /// The weight of that assumption beside the readings. With less, a few stale readings can double the factor. Tuned.
-const USUAL_AIR_WEIGHT: f64 = 0.2;
+const PRIOR_AIR_WEIGHT: f64 = 0.2;
 
 /// Passes over all factors after each sample. Each search begins where the last one has ended.
 const PASSES: usize = 100;
@@ -132,8 +132,8 @@ impl Fit {
             let mark = if sample.heat_pump_kwh.is_none() { self.mark_count(building, now) } else { None };
             if let Some(energy_kwh) = sample.heating_kwh(building).filter(|_| is_heating_weather && mark.is_none()) {
                 self.learn(&sample, energy_kwh, step.outdoor_c);
-                let usual_air_kw_k = size::fan_rating_kw(building).map(|rating_kw| USUAL_AIR_PER_K * rating_kw);
-                (0..PASSES).for_each(|_| self.improve(usual_air_kw_k));
+                let prior_air_kw_k = size::fan_rating_kw(building).map(|rating_kw| PRIOR_AIR_PER_K * rating_kw);
+                (0..PASSES).for_each(|_| self.improve(prior_air_kw_k));
             }
             sample = Sample::begin(building, indoor_c, sample.walls_behind_k, now);
             sample.counter_kwh.take_if(|_| mark == Some(Mark::Unconfirmed));
@@ -168,12 +168,12 @@ impl Fit {
     }
 
     /// Gives each factor in turn its best value beside the others (Gauss and Seidel).
-    fn improve(&mut self, usual_air_kw_k: Option<f64>) {
+    fn improve(&mut self, prior_air_kw_k: Option<f64>) {
         for (index, row) in self.products.chunks(TERMS + 1).enumerate().filter(|(index, row)| row[*index] > 0.0) {
             let explained: f64 = row.iter().zip(&self.factors).map(|(product, factor)| product * factor).sum();
             let mut best = self.factors[index] + (row[TERMS] - explained) / row[index];
-            if let (AIR, Some(usual)) = (index, usual_air_kw_k) {
-                best = (best + USUAL_AIR_WEIGHT * usual) / (1.0 + USUAL_AIR_WEIGHT);
+            if let (AIR, Some(prior)) = (index, prior_air_kw_k) {
+                best = (best + PRIOR_AIR_WEIGHT * prior) / (1.0 + PRIOR_AIR_WEIGHT);
             }
             self.factors[index] = best.max(0.0);
         }

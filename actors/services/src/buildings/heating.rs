@@ -13,10 +13,10 @@ use super::thermometer::Thermometer;
 use crate::rate::Rate;
 
 /// Hours to warm by one degree, until a building has shown its own. Assumed.
-const USUAL_WARMING_H: f64 = 1.5;
+const DEFAULT_WARMING_H: f64 = 1.5;
 
 /// Its cooling until then, for plans and savings only: a time constant of 50 hours. Assumed.
-const USUAL_COOLING_PER_H: f64 = 0.02;
+const DEFAULT_COOLING_PER_H: f64 = 0.02;
 
 /// Even the heaviest building has a time constant below 500 hours. Assumed.
 const COOLING_MIN_PER_H: f64 = 0.002;
@@ -137,12 +137,12 @@ impl ThermalModel {
 
     /// Hours for a degree.
     pub(super) fn warming_h(&self, outdoor_c: f64) -> f64 {
-        self.warming.get(weather_index(outdoor_c)).map_or(USUAL_WARMING_H, |rate| rate.mean)
+        self.warming.get(weather_index(outdoor_c)).map_or(DEFAULT_WARMING_H, |rate| rate.mean)
     }
 
     /// The time in which an unheated building loses two thirds of its warmth.
     pub(super) fn time_constant_h(&self) -> f64 {
-        1.0 / self.cooling.known().unwrap_or(USUAL_COOLING_PER_H).max(COOLING_MIN_PER_H)
+        1.0 / self.cooling.known().unwrap_or(DEFAULT_COOLING_PER_H).max(COOLING_MIN_PER_H)
     }
 
     /// The days after a change of control in which its walls still give or take heat.
@@ -179,7 +179,7 @@ impl ThermalModel {
         self.changed_s = None;
         let warmed_k = comfort_c - self.changed_c;
         if is_heated && warmed_k > WARMING_MIN_K {
-            self.warming.resize(OUTDOOR_BOUNDS_C.len() + 1, Rate::assumed(USUAL_WARMING_H, 0.0, 1.0));
+            self.warming.resize(OUTDOOR_BOUNDS_C.len() + 1, Rate::assumed(DEFAULT_WARMING_H, 0.0, 1.0));
             self.warming[weather_index(outdoor_c)].observe(hours, warmed_k);
         } else if !is_heated && indoor_c > outdoor_c + ABOVE_OUTDOOR_MIN_K {
             self.cooling.observe((self.changed_c - indoor_c) / (indoor_c - outdoor_c), hours);

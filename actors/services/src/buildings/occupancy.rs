@@ -80,12 +80,12 @@ impl Schedule {
     pub(super) fn of(scope: &mut Scope<'_, Buildings>, building: Twin<'_, Building>, calendar: &Calendar) -> Self {
         let openings = openings(building);
         let people = building.people_occupancy();
-        let is_learnt = openings.is_empty() && is_usually_used(scope, building, scope.now).is_some();
+        let is_learnt = openings.is_empty() && is_typically_used(scope, building, scope.now).is_some();
         if openings.is_empty() && people.is_none() && !is_learnt {
             scope.fall_back(building, text::NO_HOURS);
         }
         let days = days(scope, building, calendar);
-        let parts = if openings.is_empty() { usual(scope, building, &days) } else { entered(scope, &openings, &days) };
+        let parts = if openings.is_empty() { typical_hours(scope, building, &days) } else { entered(scope, &openings, &days) };
         Self { periods: join(parts), people, margin_h: if is_learnt { LEARNT_MARGIN_H } else { 0.0 } }
     }
 
@@ -130,12 +130,12 @@ fn entered(scope: &Scope<'_, Buildings>, openings: &[Opening], days: &[Day]) -> 
 }
 
 /// The steps in which a building without opening hours is usually used, in hours from now.
-fn usual(scope: &Scope<'_, Buildings>, building: Twin<'_, Building>, days: &[Day]) -> Vec<Range<f64>> {
+fn typical_hours(scope: &Scope<'_, Buildings>, building: Twin<'_, Building>, days: &[Day]) -> Vec<Range<f64>> {
     let has_counter = building.people_occupancy().is_some();
     let is_used = |in_h: f64| {
         let day = days.iter().find(|day| (0.0..24.0).contains(&(in_h - day.begin_h)))?;
         let is_working_time = WORKING_DAYS.contains(&day.weekday) && DEFAULT_HOURS.contains(&(in_h - day.begin_h));
-        let learnt = is_usually_used(scope, building, scope.in_hours(in_h).plus_seconds(day.shift_s));
+        let learnt = is_typically_used(scope, building, scope.in_hours(in_h).plus_seconds(day.shift_s));
         // While a counter works, a time that it has not seen yet counts as used.
         Some(learnt.unwrap_or(has_counter || is_working_time))
     };
@@ -165,7 +165,7 @@ pub(super) fn report_learning(scope: &mut Scope<'_, Buildings>) {
     let mut learners = scope.twins::<Building>();
     learners.retain(|building| building.people_occupancy().is_some() && openings(*building).is_empty());
     let knows_week = |building: Twin<'_, Building>| {
-        (0..7 * 24).all(|hours| scope.usual(building, PEOPLE_OCCUPANCY, scope.in_hours(hours.into())).is_some())
+        (0..7 * 24).all(|hours| scope.typical(building, PEOPLE_OCCUPANCY, scope.in_hours(hours.into())).is_some())
     };
     let learnt = learners.iter().filter(|building| knows_week(**building)).count();
     let progress = text::learnt(learnt, learners.len());
@@ -187,8 +187,8 @@ impl Opening {
 }
 
 /// `None`: people were never counted at that time of the week.
-fn is_usually_used(scope: &Scope<'_, Buildings>, building: Twin<'_, Building>, time: Time) -> Option<bool> {
-    let people = |hours: f64| Some(scope.usual(building, PEOPLE_OCCUPANCY, time.plus_seconds(hours * HOUR_S))?.mean);
+fn is_typically_used(scope: &Scope<'_, Buildings>, building: Twin<'_, Building>, time: Time) -> Option<bool> {
+    let people = |hours: f64| Some(scope.typical(building, PEOPLE_OCCUPANCY, time.plus_seconds(hours * HOUR_S))?.mean);
     let then = people(0.0)?;
     Some(then >= PEOPLE_MIN && then >= SLOPE_SHARE * [-0.5, 0.5].into_iter().filter_map(people).fold(0.0, f64::max))
 }

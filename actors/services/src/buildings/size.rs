@@ -11,7 +11,7 @@ const FANS_MAX_KW: f64 = 0.5;
 const YEARLY_HEAT_MAX_KWH: f64 = 50_000.0;
 
 /// Without `peopleCapacity`.
-const USUAL_PLACES: f64 = 200.0;
+const DEFAULT_PLACES: f64 = 200.0;
 
 /// Few people may work in a large hall.
 const PLACES_MIN: f64 = 50.0;
@@ -31,5 +31,5 @@ pub(super) fn yearly_heat_kwh(building: Twin<'_, Building>) -> Option<f64> {
 }
 
 fn places(building: Twin<'_, Building>) -> f64 {
-    building.number(PEOPLE_CAPACITY).unwrap_or(USUAL_PLACES).max(PLACES_MIN)
+    building.number(PEOPLE_CAPACITY).unwrap_or(DEFAULT_PLACES).max(PLACES_MIN)
 }

@@ -17,7 +17,7 @@ const REQUEST_PPM: f64 = 25.0;
 const CROWD_AIR_PERCENT: f64 = 75.0;
 
 /// Share of the places that count as taken if that is unknown.
-const USUAL_ATTENDANCE: f64 = 0.5;
+const DEFAULT_ATTENDANCE: f64 = 0.5;
 
 /// An empty building with more CO2 gets a little air. That costs nearly nothing, and the next day begins fresh.
 const STALE_AIR_PPM: f64 = 700.0;
@@ -77,6 +77,6 @@ pub(super) fn fans_kw(building: Twin<'_, Building>, air: f64) -> Option<f64> {
 /// The lowest air flow for the people who are there.
 fn crowd_percent(building: Twin<'_, Building>) -> f64 {
     let counts = building.number(PEOPLE_OCCUPANCY).zip(building.number(PEOPLE_CAPACITY));
-    let attendance = counts.map_or(USUAL_ATTENDANCE, |(people, places)| (people / places.max(1.0)).min(1.0));
+    let attendance = counts.map_or(DEFAULT_ATTENDANCE, |(people, places)| (people / places.max(1.0)).min(1.0));
     CROWD_AIR_PERCENT * attendance
 }

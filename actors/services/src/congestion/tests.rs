@@ -29,7 +29,7 @@ fn worst_road(city: &mut Harness) -> &str {
 }
 
 #[test]
-fn a_road_is_congested_when_it_is_far_slower_than_usual() {
+fn a_road_is_congested_when_it_is_far_below_its_free_speed() {
     let mut city = city();
     for _ in 0..100 {
         report(&mut city, "a/ring", 50.0, 10);

@@ -43,12 +43,12 @@ struct Customer<'a> {
 
 pub(super) fn order_repairs(scope: &mut Scope<'_, DistrictHeating>) {
     let mut customers = customers(scope);
-    let Some(usual_c) = median(customers.iter().map(|customer| customer.mean_return_c)) else { return };
+    let Some(median_c) = median(customers.iter().map(|customer| customer.mean_return_c)) else { return };
     customers.sort_by(|one, other| other.mean_return_c.total_cmp(&one.mean_return_c));
-    let bad = customers.iter().filter(|customer| customer.mean_return_c - usual_c > BAD_K).count();
+    let bad = customers.iter().filter(|customer| customer.mean_return_c - median_c > BAD_K).count();
     for (rank, customer) in customers.iter().enumerate() {
         let name = record_name(&format!("cooling {}", customer.meter.name()));
-        let excess_k = customer.mean_return_c - usual_c;
+        let excess_k = customer.mean_return_c - median_c;
         if rank < bad.min(ORDERS_MAX) {
             order_work(scope, &name, customer.meter, &text::poor_cooling(excess_k));
         } else if excess_k < BAD_K / 2.0 {

@@ -20,7 +20,7 @@ const BOUGHT: f64 = 5.0;
 /// saves for certain, while a later gain depends on forecasts. Chosen on spring days of CityLearn's phases 1 and 2.
 const CERTAIN: f64 = 0.3;
 
-/// The cost of a kWh above the transformer's limit, which heat pumps and cars would lack. It outweighs usual prices.
+/// The cost of a kWh above the transformer's limit, which heat pumps and cars would lack. It outweighs normal prices.
 const OVERLOAD: f64 = 10.0;
 
 /// Lower bound of the mean loads by which costs are divided, kW.

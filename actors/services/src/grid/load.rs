@@ -1,6 +1,6 @@
 //! Forecasts a load, which is negative where solar plants give more than is used.
 //!
-//! It is the usual load of that hour, corrected by the forecast of sun and by a fading part of what is unusual now. The
+//! It is the typical load of that hour, corrected by the forecast of sun and by a fading part of the current residual. The
 //! effect of the sun is learnt, so it includes plants that have no twin.
 
 use prost::Message;
@@ -11,10 +11,10 @@ use crate::rate::DailyRates;
 /// What was observed so many hours ago counts a third.
 const MEMORY_H: f64 = 14.0 * 24.0;
 
-/// The sun is assumed to have no effect, with the weight of two hours that differ by 100 W/m² from the usual.
+/// The sun is assumed to have no effect, with the weight of two hours that differ by 100 W/m² from the typical radiation.
 const ASSUMED_SQUARES: f64 = 2.0 * 100.0 * 100.0;
 
-/// A linear regression of the unusual load on the unusual radiation.
+/// A linear regression of the residual load on the residual radiation.
 #[derive(Clone, Copy, PartialEq, Message)]
 pub(super) struct SunResponse {
     /// Sum of kW × W/m² × h.
@@ -29,7 +29,7 @@ pub(super) struct Expected {
     /// For each step. The first is the current load.
     pub(super) load_kw: Vec<f64>,
     /// The part of the current load that neither the hour nor the sun explains.
-    pub(super) unusual_kw: f64,
+    pub(super) residual_kw: f64,
 }
 
 impl SunResponse {
@@ -46,17 +46,17 @@ impl SunResponse {
 
 /// Learns the current load, which counts for `span_h`, and forecasts that of the steps.
 pub(super) fn expect(
-    usual: &mut DailyRates,
+    profile: &mut DailyRates,
     sun: &mut SunResponse,
     steps: &[Step],
     current_kw: f64,
     span_h: f64,
 ) -> Expected {
     let now = &steps[0];
-    usual.observe(now.hour, current_kw, span_h);
-    sun.observe(current_kw - usual.at(now.hour), now.extra_radiation, span_h);
-    let explained_kw = |step: &Step| usual.at(step.hour) + sun.extra_kw(step.extra_radiation);
-    let unusual_kw = current_kw - explained_kw(now);
-    let load_kw = steps.iter().map(|step| explained_kw(step) + step.persistence * unusual_kw).collect();
-    Expected { load_kw, unusual_kw }
+    profile.observe(now.hour, current_kw, span_h);
+    sun.observe(current_kw - profile.at(now.hour), now.extra_radiation, span_h);
+    let explained_kw = |step: &Step| profile.at(step.hour) + sun.extra_kw(step.extra_radiation);
+    let residual_kw = current_kw - explained_kw(now);
+    let load_kw = steps.iter().map(|step| explained_kw(step) + step.persistence * residual_kw).collect();
+    Expected { load_kw, residual_kw }
 }

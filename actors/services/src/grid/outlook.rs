@@ -13,10 +13,10 @@ use crate::rate::DailyRates;
 /// In so many hours, each quarter with a price of its own is a step. Later steps are hours, which saves computing time.
 const FINE_HOURS: i64 = 4;
 
-/// Share of an unusual load or CO2 intensity that is still there an hour later.
+/// Share of a residual load or CO2 intensity that is still there an hour later.
 const PERSISTENCE: f64 = 0.75;
 
-/// What is usual at each hour of the day.
+/// The typical values at each hour of the day.
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct Profiles {
     /// Grams for a kWh.
@@ -45,7 +45,7 @@ pub(super) struct Step {
     pub(super) length_h: f64,
     /// As [`Scope::local_hour`].
     pub(super) hour: i64,
-    /// The share of what is unusual now that is left in this step.
+    /// The share of the current residual that is left in this step.
     pub(super) persistence: f64,
     pub(super) terms: Terms,
     /// How much more radiation than usual is forecast, W/m²; 0 without a forecast.
@@ -65,7 +65,7 @@ impl Profiles {
         let prices = coming_quarters(scope, None);
         let export_prices = export_quarters(scope, None);
         let forecast_co2 = by_quarter(&forecast.co2, scope.now, forecast.fixed_co2);
-        let unusual_co2 = current_co2(scope).map(|co2| {
+        let residual_co2 = current_co2(scope).map(|co2| {
             self.co2.observe(hours[0], co2, span_h);
             co2 - self.co2.at(hours[0])
         });
@@ -83,7 +83,7 @@ impl Profiles {
             let hour = hours[quarters[0]];
             let mean_of = |values: &[f64]| mean(quarters.iter().filter_map(|index| values.get(*index).copied()));
             let persistence = PERSISTENCE.powf(begin.since(begins[0]).as_secs_f64() / HOUR_S);
-            let co2 = unusual_co2.map(|unusual| (self.co2.at(hour) + persistence * unusual).max(0.0));
+            let co2 = residual_co2.map(|residual| (self.co2.at(hour) + persistence * residual).max(0.0));
             let terms = Terms {
                 price: mean_of(&prices),
                 export_price: mean_of(&export_prices),

@@ -56,7 +56,7 @@ impl Station {
     ) {
         let span_h = (scope.now.seconds() - self.planned_s).clamp(QUARTER.as_secs_f64(), HOUR_S) / HOUR_S;
         self.planned_s = scope.now.seconds();
-        let steps = self.usual.forecast_steps(scope, span_h);
+        let steps = self.profiles.forecast_steps(scope, span_h);
         let demand_kw = load::expect(&mut self.load, &mut self.sun, &steps, load_kw, span_h).load_kw;
         let bands_kwh = batteries.iter().map(|battery| battery.band_kwh).sum();
         let costs = Costs::new(scope, &steps, &demand_kw, area.limit_kw(), bands_kwh);
@@ -99,7 +99,7 @@ impl<'b, 'a> Schedule<'b, 'a> {
         let sun = site.sun.get_or_insert_default();
         let expected = load::expect(&mut site.load, sun, steps, battery.load_kw, span_h);
         let error = site.error.get_or_insert_default();
-        error.observe(steps[0].hour, expected.unusual_kw.abs(), span_h);
+        error.observe(steps[0].hour, expected.residual_kw.abs(), span_h);
         let error_kw = steps.iter().map(|step| SPREAD * error.at(step.hour)).collect();
         let future = Future::ending(0.0, EXCESS_COST);
         Self { battery, site, load_kw: expected.load_kw, error_kw, discharge_kw: vec![0.0; steps.len()], future }

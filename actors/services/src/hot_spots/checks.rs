@@ -44,15 +44,15 @@ fn repeated_low_hour<'a>(day: &'a Day, failed: &Failed<'_>) -> Option<&'a Hour> 
 
 fn is_too_low(series: &Series<'_>, age: usize, common_ratio: Option<f64>) -> bool {
     let measure = series.measure;
-    let Some((hour, usual)) = series.hours[age].zip(series.usual[age]) else { return false };
+    let Some((hour, baseline)) = series.hours[age].zip(series.baseline[age]) else { return false };
     // Wind can clear the air of a whole district, so air needs other sensors. No weather makes a district silent.
     let weather = match common_ratio {
         _ if measure.is_noise() => 1.0,
-        Some(ratio) if usual.is_settled() || hour.mean <= measure.least => ratio.min(1.0),
+        Some(ratio) if baseline.is_settled() || hour.mean <= measure.least => ratio.min(1.0),
         _ => return false,
     };
     let mean = hour.mean.max(measure.least) / weather;
-    // When road works end or a school has holidays, the day is still no quieter than the usual night.
-    let is_below_background = series.usual.iter().flatten().all(|usual| mean < usual.mean);
-    is_below_background && mean * measure.fall * series.leeway < usual.mean && !usual.is_outdated(hour.hour)
+    // When road works end or a school has holidays, the day is still no quieter than the baseline of the night.
+    let is_below_background = series.baseline.iter().flatten().all(|baseline| mean < baseline.mean);
+    is_below_background && mean * measure.fall * series.leeway < baseline.mean && !baseline.is_outdated(hour.hour)
 }

@@ -1,4 +1,4 @@
-//! What is stored about a sensor: the hourly means of its last day, the usual mean of each hour of the day, and how much
+//! What is stored about a sensor: the hourly means of its last day, the baseline of each hour of the day, and how much
 //! it varies around that.
 
 use kvarter_control::Time;
@@ -7,15 +7,15 @@ use prost::Message;
 
 use super::measure::Measure;
 
-/// An hour is learnt after this time, when it is no longer compared with what is usual.
+/// An hour is learnt after this time, when it is no longer compared with the baseline.
 const LEARNT_AFTER_H: i64 = 6;
-/// The usual mean rests on about so many days, so that a weekend or a storm moves it little.
-const USUAL_DAYS: u32 = 10;
+/// The baseline rests on about so many days, so that a weekend or a storm moves it little.
+const BASELINE_DAYS: u32 = 10;
 /// The spread rests on about two weeks, which have several kinds of weather. It begins at zero.
 const SPREAD_H: f64 = 336.0;
-/// After so many days, a usual mean has seen more than one kind of weather.
+/// After so many days, a baseline has seen more than one kind of weather.
 const SETTLED_DAYS: u32 = 7;
-/// A usual mean that no day has confirmed for 30 days is replaced, since the place may have changed for good.
+/// A baseline that no day has confirmed for 30 days is replaced, since the place may have changed for good.
 const OUTDATED_AFTER_H: i64 = 30 * DAY_H;
 
 #[derive(Clone, PartialEq, Message)]
@@ -25,7 +25,7 @@ pub(crate) struct Day {
     pub(super) hours: Vec<Hour>,
     /// For each measure and hour of the day: the last hour that was learnt, with a geometric mean over the days.
     #[prost(message, repeated, tag = "2")]
-    pub(super) usual: Vec<Hour>,
+    pub(super) baseline: Vec<Hour>,
     /// By [`Measure::number`].
     #[prost(double, repeated, tag = "3")]
     spreads: Vec<f64>,
@@ -42,7 +42,7 @@ pub(super) struct Hour {
     /// Mean of the amounts.
     #[prost(double, tag = "3")]
     pub(super) mean: f64,
-    /// The readings in the mean, or the days in a usual one. Older programs have stored 0 days.
+    /// The readings in the mean, or the days in a baseline. Older programs have stored 0 days.
     #[prost(uint32, tag = "4")]
     samples: u32,
     /// Set by the first decision after the hour. A service that is off learns without it.
@@ -53,7 +53,7 @@ pub(super) struct Hour {
 /// How an hour compares with the sensor's past and with its district.
 #[derive(Clone, Copy, PartialEq, Message)]
 pub(super) struct Check {
-    /// The logarithm of the mean divided by the expected one. `None` while there is no usual mean.
+    /// The logarithm of the mean divided by the expected one. `None` while there is no baseline.
     #[prost(double, optional, tag = "1")]
     pub(super) deviation: Option<f64>,
     /// The mean is lower than the place can explain.
@@ -90,9 +90,9 @@ impl Day {
         self.spreads.get(measure.index()).copied().unwrap_or(0.0)
     }
 
-    /// The sensor has become suspect. Its last day is not learnt, nor is a usual mean kept that rests on one day.
+    /// The sensor has become suspect. Its last day is not learnt, nor is a baseline kept that rests on one day.
     pub(super) fn distrust(&mut self) {
-        self.usual.retain(|usual| usual.samples != 1);
+        self.baseline.retain(|baseline| baseline.samples != 1);
         for check in self.hours.iter_mut().filter_map(|hour| hour.check.as_mut()) {
             check.was_suspect = true;
         }
@@ -108,16 +108,16 @@ impl Day {
             self.learn_spread(measure, deviation);
         }
         let first = Hour { mean: past.mean.max(measure.least), samples: 1, check: None, ..past };
-        match self.usual.iter_mut().find(|usual| usual.recurs_at(measure, hour)) {
-            Some(usual) if usual.hour == hour => {}
-            Some(usual) if usual.is_outdated(hour) => *usual = first,
-            Some(usual) => {
-                let factor = (first.mean / usual.mean).clamp(measure.unusual.recip(), measure.unusual);
-                usual.samples = (usual.samples + 1).clamp(2, USUAL_DAYS);
-                usual.mean *= factor.powf(f64::from(usual.samples).recip());
-                usual.hour = hour;
+        match self.baseline.iter_mut().find(|baseline| baseline.recurs_at(measure, hour)) {
+            Some(baseline) if baseline.hour == hour => {}
+            Some(baseline) if baseline.is_outdated(hour) => *baseline = first,
+            Some(baseline) => {
+                let factor = (first.mean / baseline.mean).clamp(measure.outlier_factor.recip(), measure.outlier_factor);
+                baseline.samples = (baseline.samples + 1).clamp(2, BASELINE_DAYS);
+                baseline.mean *= factor.powf(f64::from(baseline.samples).recip());
+                baseline.hour = hour;
             }
-            None => self.usual.push(first),
+            None => self.baseline.push(first),
         }
     }
 

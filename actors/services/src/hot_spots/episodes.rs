@@ -1,4 +1,4 @@
-//! Finds episodes: hours above a limit that are also far above what is usual at that place and time of day.
+//! Finds episodes: hours above a limit that are also far above the baseline of that place and time of day.
 //!
 //! Only episodes are alarms, since many streets are above the limits every day. What most sensors have in common, such as
 //! smog, is one episode of the district.
@@ -39,7 +39,7 @@ struct CommonHour {
 struct Level {
     mean: f64,
     limit: f64,
-    /// The mean divided by the usual one, or by the limit until that is learnt.
+    /// The mean divided by the baseline, or by the limit until that is learnt.
     rise: f64,
 }
 
@@ -51,7 +51,7 @@ impl<'a> District<'a> {
             if levels.len() < SENSORS_MIN {
                 return None;
             }
-            let high = levels.iter().filter(|level| level.is_high(measure.unusual, had_episode)).count();
+            let high = levels.iter().filter(|level| level.is_high(measure.outlier_factor, had_episode)).count();
             let rise = median(levels.iter().map(|level| level.rise))?;
             let ratio = median(series.filter_map(|series| series.ratio(age)));
             Some(CommonHour { ratio, rise, is_high: 2 * high >= levels.len() })
@@ -67,7 +67,7 @@ impl<'a> District<'a> {
         })
     }
 
-    /// The factor by which most sensors differ from their usual level; known only for recent hours.
+    /// The factor by which most sensors differ from their baseline; known only for recent hours.
     pub(super) fn ratio(&self, measure: &Measure, age: usize) -> Option<f64> {
         self.hours[measure.index()].get(age)?.as_ref()?.ratio
     }
@@ -92,7 +92,7 @@ impl Level {
     fn of(series: &Series<'_>, age: usize, limits: &Limits) -> Option<Self> {
         let mean = series.mean(age)?;
         let limit = limits.at(series.measure, age);
-        Some(Self { mean, limit, rise: mean / series.usual_max(age).unwrap_or(limit) })
+        Some(Self { mean, limit, rise: mean / series.baseline_max(age).unwrap_or(limit) })
     }
 
     /// Half of the margin, in decibels, continues an episode. So a level near the margin raises one alarm.

@@ -10,7 +10,7 @@ use super::series::AGES;
 
 /// An episode is so many spreads above what is expected. Chosen on half a year of noise from Dublin.
 const MARGIN_SPREADS: f64 = 6.5;
-/// A steady sensor has this part of [`Measure::unusual`] as its margin, in decibels. Chosen on simulated towns.
+/// A steady sensor has this part of [`Measure::outlier_factor`] as its margin, in decibels. Chosen on simulated towns.
 const MARGIN_MIN: f64 = 0.92;
 /// Sensors in the same air have up to this spread, which is about 15 %. It gives no leeway.
 const ORDINARY_SPREAD: f64 = 0.15;
@@ -29,10 +29,10 @@ pub(super) struct Measure {
     /// Factor by which two places of a district rarely differ for hours. Assumed.
     pub(super) apart: f64,
     /// Factor by which an hour rarely exceeds the same hour of other days. Assumed.
-    pub(super) unusual: f64,
+    pub(super) outlier_factor: f64,
     /// A sensor may be lower by so many spreads more, since a site at the edge of town gets clean air with some winds.
     leeway_spreads: f64,
-    /// Factor by which a sound sensor does not stay below its usual level for most of a day.
+    /// Factor by which a sound sensor does not stay below its baseline for most of a day.
     pub(super) fall: f64,
     /// No street has a higher amount for hours. Assumed.
     pub(super) ceiling: f64,
@@ -49,7 +49,7 @@ pub(super) static MEASURES: [Measure; 4] = [
         // 20 dB: a main road compared with a quiet yard.
         apart: 100.0,
         // 6 dB.
-        unusual: 4.0,
+        outlier_factor: 4.0,
         leeway_spreads: 0.0,
         // 12 dB.
         fall: 16.0,
@@ -77,7 +77,7 @@ impl Measure {
             mean: Some(mean),
             least: 3.0,
             apart: 4.0,
-            unusual: 2.0,
+            outlier_factor: 2.0,
             leeway_spreads: 2.0,
             fall: 4.0,
             ceiling: 1_000.0,
@@ -94,7 +94,7 @@ impl Measure {
 
     /// The factor above its expected level at which a sensor with this spread has an episode.
     pub(super) fn margin(&self, spread: f64) -> f64 {
-        (MARGIN_SPREADS * spread).exp().clamp(self.unusual.powf(MARGIN_MIN), self.apart)
+        (MARGIN_SPREADS * spread).exp().clamp(self.outlier_factor.powf(MARGIN_MIN), self.apart)
     }
 
     /// The further factor by which a sensor with this spread may be low without being suspect.

@@ -12,7 +12,7 @@ pub(super) struct Series<'a> {
     pub(super) measure: &'static Measure,
     /// This and the next by age.
     pub(super) hours: [Option<&'a Hour>; AGES],
-    pub(super) usual: [Option<&'a Hour>; AGES],
+    pub(super) baseline: [Option<&'a Hour>; AGES],
     /// The factor by which this sensor rarely exceeds what is expected of it.
     pub(super) margin: f64,
     /// As in [`Measure::leeway`].
@@ -23,15 +23,15 @@ impl<'a> Series<'a> {
     pub(super) fn new(day: &'a Day, measure: &'static Measure, now: i64) -> Self {
         let margin = measure.margin(day.spread(measure));
         let leeway = measure.leeway(day.spread(measure));
-        let mut series = Self { measure, hours: [None; AGES], usual: [None; AGES], margin, leeway };
+        let mut series = Self { measure, hours: [None; AGES], baseline: [None; AGES], margin, leeway };
         for hour in day.hours.iter().filter(|hour| hour.measure == measure.number) {
             if let Ok(age @ 0..AGES) = usize::try_from(now - 1 - hour.hour) {
                 series.hours[age] = Some(hour);
             }
         }
-        for usual in day.usual.iter().filter(|usual| usual.measure == measure.number) {
-            let age = usize::try_from((now - 1 - usual.hour).rem_euclid(DAY_H)).expect("it is below 24");
-            series.usual[age] = Some(usual);
+        for baseline in day.baseline.iter().filter(|baseline| baseline.measure == measure.number) {
+            let age = usize::try_from((now - 1 - baseline.hour).rem_euclid(DAY_H)).expect("it is below 24");
+            series.baseline[age] = Some(baseline);
         }
         series
     }
@@ -40,15 +40,15 @@ impl<'a> Series<'a> {
         Some(self.hours[age]?.mean)
     }
 
-    /// The mean divided by the usual one of exactly this hour of the day.
+    /// The mean divided by the baseline of exactly this hour of the day.
     pub(super) fn ratio(&self, age: usize) -> Option<f64> {
-        Some(self.mean(age)?.max(self.measure.least) / self.usual[age]?.mean)
+        Some(self.mean(age)?.max(self.measure.least) / self.baseline[age]?.mean)
     }
 
-    /// The highest usual mean of this hour of the day and of those beside it, since rush hours and summer time shift.
-    pub(super) fn usual_max(&self, age: usize) -> Option<f64> {
-        let beside = [age + AGES - 1, age + 1].into_iter().filter_map(|age| self.usual[age % AGES]);
-        Some(beside.map(|usual| usual.mean).fold(self.usual[age]?.mean, f64::max))
+    /// The highest baseline of this hour of the day and of those beside it, since rush hours and summer time shift.
+    pub(super) fn baseline_max(&self, age: usize) -> Option<f64> {
+        let beside = [age + AGES - 1, age + 1].into_iter().filter_map(|age| self.baseline[age % AGES]);
+        Some(beside.map(|baseline| baseline.mean).fold(self.baseline[age]?.mean, f64::max))
     }
 
     /// How far an hour was above its limit, if it was. To compare noise with air, that is measured in the factors by

@@ -1,4 +1,4 @@
-//! The usual night flow alarm: one night that is three standard deviations above the mean of its weekday.
+//! The conventional night flow alarm: one night that is three standard deviations above the mean of its weekday.
 //!
 //! Its reference is the zone's first six weeks. It stays while it fits, so that small leaks do not raise the limit.
 
@@ -93,8 +93,8 @@ mod tests {
 
     #[test]
     fn the_reference_follows_a_lasting_change_but_not_a_small_one() {
-        let is_leak = |usual_m3_h: f64| {
-            let recent_m3_h = (42..84).map(|day| (day, usual_m3_h + if day % 2 == 0 { -1.0 } else { 1.0 })).collect();
+        let is_leak = |baseline_m3_h: f64| {
+            let recent_m3_h = (42..84).map(|day| (day, baseline_m3_h + if day % 2 == 0 { -1.0 } else { 1.0 })).collect();
             learnt().evaluate(84, 13.4, &recent_m3_h).is_some()
         };
         assert_eq!([10.05, 12.5].map(is_leak), [true, false]);

@@ -12,7 +12,7 @@ use super::series::{DAY_SLOTS, Day, WEEK_SLOTS};
 /// The last day, and the two weeks with which it is compared.
 const KEPT_HOURS: usize = DAY_SLOTS + 2 * WEEK_SLOTS;
 
-/// The usual flow of an hour is the median of so many days. With the lesser number, one of them may be unusual.
+/// The baseline flow of an hour is the median of so many days. With the lesser number, one of them may be unusual.
 const DAYS: usize = 7;
 const DAYS_MIN: usize = 3;
 
@@ -121,12 +121,12 @@ impl RecentFlows {
             if inside.iter().filter(|excess| !is_high(excess)).count() > window.exceptions {
                 return None;
             }
-            let usual_m3_h = (0..DAY_SLOTS).filter_map(|ago| self.usual_m3_h(ago));
+            let baseline_m3_h = (0..DAY_SLOTS).filter_map(|ago| self.baseline_m3_h(ago));
             let flow_m3_h = median(inside.iter().flatten().copied())? - known_m3_h;
             Some(Burst {
                 first_hour: self.hour - hours_since_rise(&excesses_m3_h, known_m3_h + flow_m3_h / 2.0),
                 flow_m3_h,
-                base_m3_h: lower_quartile(usual_m3_h)? + known_m3_h,
+                base_m3_h: lower_quartile(baseline_m3_h)? + known_m3_h,
                 known_m3_h,
             })
         })
@@ -146,8 +146,8 @@ impl RecentFlows {
         self.flows_m3_h.get(ago).copied().filter(|flow_m3_h| flow_m3_h.is_finite()).map(f64::from)
     }
 
-    /// A use that the same weekday had in both weeks before is usual, too.
-    fn usual_m3_h(&self, ago: usize) -> Option<f64> {
+    /// A use that the same weekday had in both weeks before is part of the baseline, too.
+    fn baseline_m3_h(&self, ago: usize) -> Option<f64> {
         let every = |hours: usize| (ago + hours..KEPT_HOURS).step_by(hours).filter_map(|ago| self.flow_m3_h(ago));
         every(DAY_SLOTS).nth(DAYS_MIN - 1)?;
         let daily_m3_h = median(every(DAY_SLOTS).take(DAYS))?;
@@ -156,7 +156,7 @@ impl RecentFlows {
     }
 
     fn excess_m3_h(&self, ago: usize) -> Option<f64> {
-        Some(self.flow_m3_h(ago)? - self.usual_m3_h(ago)?)
+        Some(self.flow_m3_h(ago)? - self.baseline_m3_h(ago)?)
     }
 
     fn noise_m3_h(&self) -> Option<f64> {

@@ -1,4 +1,4 @@
-//! Adds an hour to the records of gauges, pumps and tanks, and compares each gauge's last day with its usual one.
+//! Adds an hour to the records of gauges, pumps and tanks, and compares each gauge's last day with its baseline.
 
 use kvarter_control::kinds::leaks::text;
 use kvarter_control::kinds::{WaterGauge, WaterPump, WaterTank, water_gauge};
@@ -49,7 +49,7 @@ pub(crate) struct Record {
     /// A gauge has it once it is evaluated.
     #[prost(message, optional, tag = "7")]
     drift: Option<Drift>,
-    /// By how much the last night's flow was above the usual one, before any repair.
+    /// By how much the last night's flow was above the baseline, before any repair.
     #[prost(double, tag = "8")]
     night_excess_m3_h: f64,
     /// The part of `noise` that it does not share with other gauges.
@@ -326,7 +326,7 @@ impl Record {
         }
     }
 
-    /// Takes the extra flow of the last day as usual, so that it is not found again.
+    /// Adds the extra flow of the last day to the baseline, so that it is not found again.
     fn accept_flow(&mut self, day: &Day) {
         self.series[0].shift(median(day.hours.iter().flatten().copied()).unwrap_or_default());
         self.nights = None;

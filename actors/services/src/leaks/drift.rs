@@ -25,7 +25,7 @@ const USE_DAYS: f64 = 7.0;
 
 #[derive(Clone, Copy, PartialEq, Message)]
 pub(super) struct Drift {
-    /// From the usual week, at the last midnight.
+    /// From the weekly baseline, at the last midnight.
     #[prost(double, tag = "1")]
     offset_bar: f64,
     #[prost(double, tag = "2")]

@@ -14,7 +14,7 @@ const EDGE_DISCOUNT: f64 = 0.1;
 /// Nodes that are less likely than this, relative to the best one, are not searched around.
 const LIKELIHOOD_MIN: f64 = 1e-3;
 
-/// Factor on all variances: the usual week is a mean of few weeks, and so uncertain itself.
+/// Factor on all variances: the weekly baseline is a mean of few weeks, and so uncertain itself.
 const BASELINE_UNCERTAINTY: f64 = 1.2;
 
 /// Share by which the map is wrong about what a leak does to a gauge. Assumed.
@@ -23,7 +23,7 @@ pub(super) const MAP_ERROR: f64 = 0.08;
 /// A gauge that deviates alone with this score is ignored.
 pub(super) const FAULTY_SCORE: f64 = 5.0;
 
-/// How far a gauge's last day is from its usual one.
+/// How far a gauge's last day is from its baseline.
 pub(super) struct Deviation {
     pub(super) gauge: usize,
     pub(super) mean: f64,

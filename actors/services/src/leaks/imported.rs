@@ -1,4 +1,4 @@
-//! Learns the usual week from imported readings.
+//! Learns the weekly baseline from imported readings.
 //!
 //! Their hourly means are collected first, and then learnt together. So gauges and pumps may come in different files, in
 //! any order. The current day, by which a leak is found, never has imported readings.

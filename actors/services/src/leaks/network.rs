@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::cholesky::dot;
 use super::elimination::Elimination;
 
-/// Share by which a day's use differs from the usual one: at one node, and at all together. Assumed.
+/// Share by which a day's use differs from the baseline: at one node, and at all together. Assumed.
 const USE_OF_ONE: f64 = 0.1;
 const USE_OF_ALL: f64 = 0.004;
 

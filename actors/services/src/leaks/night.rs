@@ -30,7 +30,7 @@ const WEEKS_MIN: usize = 3;
 /// The standard deviation of a normal distribution, over the median difference between two of its values.
 const DEVIATION_PER_DIFFERENCE: f64 = 1.048;
 
-/// How far the last night's flow is above the usual one.
+/// How far the last night's flow is above the baseline.
 #[derive(Clone, Copy)]
 pub(super) struct Excess {
     pub(super) flow_m3_h: f64,
@@ -43,9 +43,9 @@ pub(super) struct Nights {
     /// By local day since 1970.
     #[prost(btree_map = "int64, double", tag = "1")]
     flows_m3_h: BTreeMap<i64, f64>,
-    /// Those of the last week whose night was too high to be usual.
+    /// Those of the last week whose night was too high for the baseline.
     #[prost(int64, repeated, tag = "2")]
-    unusual_days: Vec<i64>,
+    outlier_days: Vec<i64>,
     #[prost(message, optional, tag = "3")]
     alarm: Option<NightAlarm>,
 }
@@ -61,18 +61,18 @@ impl Nights {
         (confirmed_m3_h > EXCESS_SHARE_MIN * excess.flow_m3_h).then_some(excess)
     }
 
-    /// Also learns the night, if it is usual. A night that is high for the second week is a new use, and has no excess.
+    /// Also learns the night, unless it is an outlier. A night that is high for the second week is a new use, and has no excess.
     pub(super) fn evaluate(&mut self, day: &Day, today: i64) -> Option<Excess> {
         self.flows_m3_h.retain(|known, _| *known > today - KEPT_DAYS);
-        self.unusual_days.retain(|unusual| *unusual >= today - 7);
+        self.outlier_days.retain(|outlier| *outlier >= today - 7);
         let measured_m3_h = night_flow_m3_h(day)?;
         let excess = self.excess(today, measured_m3_h, day.influence_variance);
         if excess.is_none_or(|excess| excess.score < LEARNT_SCORE_MAX) {
             self.flows_m3_h.insert(today, measured_m3_h);
             return excess;
         }
-        self.unusual_days.push(today);
-        if self.unusual_days.contains(&(today - 7)) {
+        self.outlier_days.push(today);
+        if self.outlier_days.contains(&(today - 7)) {
             self.flows_m3_h.insert(today, measured_m3_h);
             return None;
         }
@@ -123,8 +123,8 @@ mod tests {
         let mut nights = Nights::default();
         for (week, extra_m3_h) in (0..).zip([0.0, 1.0, 50.0, -1.0, 0.0]) {
             for weekday in 0..7 {
-                let usual_m3_h = if weekday < 5 { 100.0 } else { 130.0 };
-                let excess = nights.evaluate(&day(usual_m3_h + extra_m3_h), 7 * week + weekday);
+                let baseline_m3_h = if weekday < 5 { 100.0 } else { 130.0 };
+                let excess = nights.evaluate(&day(baseline_m3_h + extra_m3_h), 7 * week + weekday);
                 assert_eq!(excess.is_some(), week >= 3);
             }
         }

@@ -1,4 +1,4 @@
-//! How closely a zone follows its usual week on days without a leak.
+//! How closely a zone follows its weekly baseline on days without a leak.
 //!
 //! The methods for small leaks assume that weeks repeat, apart from independent noise in each hour. Where weather and
 //! seasons move the use, they would report each such change.
@@ -15,7 +15,7 @@ const DAY_WEIGHT: f64 = 1.0 / 3.0;
 /// A day counts if so many of its hours are known.
 const HOURS_MIN: usize = 18;
 
-/// In a regular zone, a day's use differs from the usual one by at most this share, on average.
+/// In a regular zone, a day's use differs from the baseline by at most this share, on average.
 const DAY_SHARE_MAX: f64 = 0.035;
 
 /// Its successive hours also deviate independently: their correlation within a day is at most this.
@@ -47,7 +47,7 @@ impl Regularity {
         self.correlation.observe(DAY_WEIGHT * products / squares.max(squares_min), DAY_WEIGHT);
     }
 
-    /// The share by which a day's use differs from the usual one, unless the zone is regular.
+    /// The share by which a day's use differs from the baseline, unless the zone is regular.
     pub(super) fn irregular_share(self) -> Option<f64> {
         let is_irregular = self.day_share.mean > DAY_SHARE_MAX || self.correlation.mean > CORRELATION_MAX;
         is_irregular.then_some(self.day_share.mean)

@@ -1,6 +1,6 @@
-//! The usual week and the last day of a gauge, and how pumps and tanks influence it (least squares).
+//! The weekly baseline and the last day of a gauge, and how pumps and tanks influence it (least squares).
 //!
-//! An hour is learnt when it is a day old, so that a leak is found before it becomes usual. Lists of series have the
+//! An hour is learnt when it is a day old, so that a leak is found before it enters the baseline. Lists of series have the
 //! gauges first, and then the influences.
 
 use kvarter_control::mean;
@@ -31,14 +31,14 @@ pub(super) struct Hour {
     pub(super) number: i64,
     /// The last one that was added.
     pub(super) previous: i64,
-    /// Whether the hour a day earlier is to be learnt as usual.
+    /// Whether the hour a day earlier is to be learnt into the baseline.
     pub(super) learns: bool,
 }
 
 /// The last day of a gauge.
 #[derive(Default)]
 pub(super) struct Day {
-    /// By hour, the oldest first: the deviation from the usual week that pumps and tanks do not explain.
+    /// By hour, the oldest first: the deviation from the weekly baseline that pumps and tanks do not explain.
     pub(super) hours: Vec<Option<f64>>,
     /// The same hours as they were measured.
     pub(super) readings: Vec<Option<f64>>,
@@ -91,14 +91,14 @@ impl Series {
         }
     }
 
-    /// Keeps the readings of a dead gauge from being learnt as usual.
+    /// Keeps the readings of a dead gauge from being learnt into the baseline.
     pub(super) fn discard_zeros(&mut self) {
         if self.day.iter().filter(|value| **value == 0.0).count() >= ZERO_HOURS_MAX {
             self.day.iter_mut().filter(|value| **value == 0.0).for_each(|value| *value = f64::NAN);
         }
     }
 
-    /// Takes a steady extra flow as usual.
+    /// Adds a steady extra flow to the baseline.
     pub(super) fn shift(&mut self, extra: f64) {
         self.means.iter_mut().for_each(|mean| *mean += extra);
     }
@@ -107,7 +107,7 @@ impl Series {
         self.weeks.iter().copied().map(usize::from).sum()
     }
 
-    /// How far an hour of the last day is from the usual one, if that is known from so many weeks.
+    /// How far an hour of the last day is from the baseline, if that is known from so many weeks.
     fn deviation(&self, hour: i64, weeks_min: u8) -> Option<f64> {
         let deviation = self.day[slot(hour, DAY_H)] - self.means[slot(hour, WEEK_H)];
         (deviation.is_finite() && self.weeks[slot(hour, WEEK_H)] >= weeks_min).then_some(deviation)

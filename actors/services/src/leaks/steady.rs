@@ -1,6 +1,6 @@
 //! Finds a steady extra flow in a zone's inflow of the last hours: a generalised likelihood ratio test over its start.
 //!
-//! A leak adds the same flow to each hour, while higher use adds a share of each hour's usual flow. So the quiet hours
+//! A leak adds the same flow to each hour, while higher use adds a share of each hour's baseline flow. So the quiet hours
 //! tell them apart. Each hour is weighted by its own noise. All variances are learnt from the zone's sound days.
 
 use kvarter_control::mean;
@@ -55,7 +55,7 @@ pub(super) struct SteadyFlow {
     /// By local hour, without the change of the whole day's use.
     #[prost(double, repeated, tag = "2")]
     hour_variances: Vec<f64>,
-    /// The variance of the share by which a day's use differs from the usual one.
+    /// The variance of the share by which a day's use differs from the baseline.
     #[prost(double, tag = "3")]
     use_variance: f64,
     /// The variance of a day's steady flow, beyond what the noise of its hours explains.
@@ -68,11 +68,11 @@ pub(super) struct SteadyFlow {
 struct Sample {
     /// Index of its local hour.
     slot: usize,
-    usual_m3_h: f64,
+    baseline_m3_h: f64,
     extra_m3_h: f64,
 }
 
-/// Weighted least squares of the extra flows on a steady flow and on a share of the usual flows.
+/// Weighted least squares of the extra flows on a steady flow and on a share of the baseline flows.
 struct Estimate {
     flow_m3_h: f64,
     /// From the noise of the hours.
@@ -132,16 +132,16 @@ impl SteadyFlow {
             samples.iter().map(|sample| term(sample) / self.hour_variance(sample.slot)).sum()
         };
         let weight = sum(|_| 1.0);
-        let usual = sum(|sample| sample.usual_m3_h);
-        let use_weight = sum(|sample| sample.usual_m3_h.powi(2)) + 1.0 / self.use_variance.max(f64::EPSILON);
-        let use_evidence = sum(|sample| sample.usual_m3_h * sample.extra_m3_h);
-        let variance = 1.0 / (weight - usual.powi(2) / use_weight).max(f64::MIN_POSITIVE);
-        let flow_m3_h = variance * (sum(|sample| sample.extra_m3_h) - usual * use_evidence / use_weight);
+        let baseline = sum(|sample| sample.baseline_m3_h);
+        let use_weight = sum(|sample| sample.baseline_m3_h.powi(2)) + 1.0 / self.use_variance.max(f64::EPSILON);
+        let use_evidence = sum(|sample| sample.baseline_m3_h * sample.extra_m3_h);
+        let variance = 1.0 / (weight - baseline.powi(2) / use_weight).max(f64::MIN_POSITIVE);
+        let flow_m3_h = variance * (sum(|sample| sample.extra_m3_h) - baseline * use_evidence / use_weight);
 
         let explained = use_evidence.powi(2) / use_weight + flow_m3_h.powi(2) / variance;
         let misfit = sum(|sample| sample.extra_m3_h.powi(2)) - explained - MISFIT_MAX * samples.len() as f64;
         let of_hours = variance * (1.0 + misfit.max(0.0) / 2.0);
-        let of_use = NIGHT_SHARE * self.use_variance * (usual / weight).powi(2);
+        let of_use = NIGHT_SHARE * self.use_variance * (baseline / weight).powi(2);
         let of_day = self.day_variance.max(0.0) + unobserved_variance;
         let doubt = (of_hours + of_use + of_day) * (1.0 + UNCERTAIN_DAYS / self.days.max(1.0));
         Estimate { flow_m3_h, variance, score: flow_m3_h / doubt.sqrt() }
@@ -156,12 +156,12 @@ impl SteadyFlow {
 
     fn learn(&mut self, samples: &[Sample], whole: &Estimate) {
         self.days = (self.days + 1.0).min(DAYS_MAX);
-        let products: f64 = samples.iter().map(|sample| sample.usual_m3_h * sample.extra_m3_h).sum();
-        let squares: f64 = samples.iter().map(|sample| sample.usual_m3_h.powi(2)).sum();
+        let products: f64 = samples.iter().map(|sample| sample.baseline_m3_h * sample.extra_m3_h).sum();
+        let squares: f64 = samples.iter().map(|sample| sample.baseline_m3_h.powi(2)).sum();
         let use_share = products / squares.max(f64::MIN_POSITIVE);
         self.use_variance += (use_share.powi(2) - self.use_variance) / self.days;
         for sample in samples {
-            let noise_m3_h = sample.extra_m3_h - use_share * sample.usual_m3_h;
+            let noise_m3_h = sample.extra_m3_h - use_share * sample.baseline_m3_h;
             let variance = &mut self.hour_variances[sample.slot];
             *variance += (noise_m3_h.powi(2) - *variance) / self.days;
         }
@@ -177,7 +177,7 @@ fn samples(day: &Day, hour: Hour) -> Vec<Sample> {
     let sample = |(ago, (extra, reading)): (i64, (&Option<f64>, &Option<f64>))| {
         let extra_m3_h = (*extra)?;
         let slot = usize::try_from((hour.number - ago).rem_euclid(DAY_H)).ok()?;
-        Some(Sample { slot, usual_m3_h: (*reading)? - extra_m3_h, extra_m3_h })
+        Some(Sample { slot, baseline_m3_h: (*reading)? - extra_m3_h, extra_m3_h })
     };
     (0..).zip(day.hours.iter().zip(&day.readings).rev()).filter_map(sample).collect()
 }
@@ -187,17 +187,17 @@ mod tests {
     use super::*;
 
     /// Whether a day is a leak, after 30 days whose use differs by up to 2 %, and whose hours by up to 3 % more. The zone
-    /// draws 20 m³/h at night and 100 by day. `extra_m3_h` gets the hour, with the last night from 18 on, and its usual flow.
+    /// draws 20 m³/h at night and 100 by day. `extra_m3_h` gets the hour, with the last night from 18 on, and its baseline flow.
     fn is_leak(extra_m3_h: impl Fn(i32, f64) -> f64) -> bool {
         let mut steady = SteadyFlow::default();
         let mut evaluate = |today: i32, extra_m3_h: &dyn Fn(i32, f64) -> f64| {
             let mut day = Day::default();
             for hour in 0..24 {
-                let usual_m3_h = if hour < 18 { 100.0 } else { 20.0 };
+                let baseline_m3_h = if hour < 18 { 100.0 } else { 20.0 };
                 let share = 0.02 * f64::from(today).sin() + 0.03 * f64::from(24 * today + hour).powi(2).sin();
-                let extra_m3_h = share * usual_m3_h + extra_m3_h(hour, usual_m3_h);
+                let extra_m3_h = share * baseline_m3_h + extra_m3_h(hour, baseline_m3_h);
                 day.hours.push(Some(extra_m3_h));
-                day.readings.push(Some(usual_m3_h + extra_m3_h));
+                day.readings.push(Some(baseline_m3_h + extra_m3_h));
             }
             let number = i64::from(today) * DAY_H + LAST_HOUR;
             steady.evaluate(&day, Hour { number, previous: number - 1, learns: true }).is_some()
@@ -210,7 +210,7 @@ mod tests {
     fn a_steady_flow_is_a_leak_but_higher_use_and_a_brief_draw_are_not() {
         assert!(is_leak(|_, _| 2.0));
         assert!(is_leak(|hour, _| 3.0 * f64::from(hour > 20)));
-        assert!(!is_leak(|_, usual_m3_h| 0.04 * usual_m3_h));
+        assert!(!is_leak(|_, baseline_m3_h| 0.04 * baseline_m3_h));
         assert!(!is_leak(|hour, _| 50.0 * f64::from(hour == 22)));
     }
 }

@@ -12,9 +12,9 @@ fn pass(town: &mut Harness, hours: i64, flow_m3_h: impl Fn(&str, i64, f64) -> Op
     let meters = town.names::<WaterGauge>();
     for _ in 0..hours {
         let hour = hour_of(town.now) - hour_of(START);
-        let usual_m3_h = if hour % DAY_H < 6 { 20.0 } else { 50.0 };
+        let baseline_m3_h = if hour % DAY_H < 6 { 20.0 } else { 50.0 };
         for quarter in 0..4 {
-            let use_m3_h = usual_m3_h * (1.0 + 0.05 * (hour as f64 / 11.0).sin()) + 0.1 * f64::from(quarter);
+            let use_m3_h = baseline_m3_h * (1.0 + 0.05 * (hour as f64 / 11.0).sin()) + 0.1 * f64::from(quarter);
             for meter in &meters {
                 if let Some(flow_m3_h) = flow_m3_h(meter, hour, use_m3_h) {
                     town.report(meter, INFLOW, flow_m3_h);
@@ -60,7 +60,7 @@ fn each_burst_has_its_own_work_order_until_it_is_repaired() {
 }
 
 #[test]
-fn a_lasting_step_becomes_usual_and_its_work_order_records_it() {
+fn a_lasting_step_becomes_the_baseline_and_its_work_order_reports_it() {
     let mut town = town(&["east"]);
     assert_eq!(pass(&mut town, 14 * DAY_H, leaking(30.0, 0.0)).len(), 1);
     let order = town.metric(leaks::WORK_ORDER).unwrap().to_owned();

@@ -23,7 +23,7 @@ const POWER_MIN_W: f64 = 0.5;
 /// A level and a power belong together if they were observed within this time. Lamps report every 15 minutes.
 const REPORT_SPAN: Duration = Duration::from_mins(5);
 
-/// A lamp that draws less than this gives no useful light, percent of its usual power.
+/// A lamp that draws less than this gives no useful light, percent of its baseline power.
 const DARK_PERCENT: f64 = 40.0;
 /// Most power cuts are shorter.
 const DARK_AFTER: Duration = Duration::from_hours(3);
@@ -53,7 +53,7 @@ struct Reference {
 struct Darkness {
     #[prost(int64, tag = "1")]
     since_us: i64,
-    /// Of the usual power, in the last sample.
+    /// Of the baseline power, in the last sample.
     #[prost(double, tag = "2")]
     percent: f64,
 }
@@ -79,7 +79,7 @@ impl Sample {
 }
 
 impl Power {
-    /// Returns a new sample in percent of the usual power, unless that is still being learnt or the lamp is dark.
+    /// Returns a new sample in percent of the baseline power, unless that is still being learnt or the lamp is dark.
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "levels are from 0 to 100")]
     pub(super) fn observe(&mut self, sample: Sample) -> Option<f64> {
         if sample.at.0 == self.sampled_us {
@@ -89,9 +89,9 @@ impl Power {
         let w_per_level = sample.power_w / sample.level;
         let step = (sample.level / LEVEL_STEP).round() as u32;
         // A reference of another level is good enough to see that the lamp is dark.
-        let learnt = self.references.iter().filter_map(|(known, reference)| Some((*known, reference.usual()?)));
+        let learnt = self.references.iter().filter_map(|(known, reference)| Some((*known, reference.baseline()?)));
         let nearest = learnt.min_by_key(|(known, _)| known.abs_diff(step));
-        let percent = nearest.map(|(_, usual)| 100.0 * w_per_level / usual);
+        let percent = nearest.map(|(_, baseline)| 100.0 * w_per_level / baseline);
         if let Some(percent) = percent.filter(|percent| *percent < DARK_PERCENT) {
             let since_us = self.darkness.map_or(sample.at.0, |darkness| darkness.since_us);
             self.darkness = Some(Darkness { since_us, percent });
@@ -108,7 +108,7 @@ impl Power {
         None
     }
 
-    /// What a lamp that has stayed dark draws, percent of its usual power.
+    /// What a lamp that has stayed dark draws, percent of its baseline power.
     pub(super) fn dark_percent(&self) -> Option<f64> {
         let darkness = self.darkness?;
         (Time(self.sampled_us).since(Time(darkness.since_us)) >= DARK_AFTER).then_some(darkness.percent)
@@ -116,7 +116,7 @@ impl Power {
 }
 
 impl Reference {
-    fn usual(&self) -> Option<f64> {
+    fn baseline(&self) -> Option<f64> {
         if self.samples.len() < REFERENCE_SAMPLES { None } else { median(self.samples.iter().copied().map(f64::from)) }
     }
 }

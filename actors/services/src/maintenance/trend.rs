@@ -18,7 +18,7 @@ pub(super) const SOUND_DAYS: f64 = 365.0;
 pub(super) enum Signal {
     /// Kelvin.
     Temperature = 0,
-    /// Percent of the usual power at the same level.
+    /// Percent of the baseline power at the same level.
     Power = 1,
     /// This and the next: a day's number.
     Starts = 2,
@@ -85,7 +85,7 @@ impl Trend {
         if self.drifts.len() > DAYS {
             self.drifts.remove(0);
             self.rise.observe(direction * drift / deviation);
-            // A day on which it was off, or its sensor stuck, must not change what is usual.
+            // A day on which it was off, or its sensor stuck, must not change the baseline.
             drift = drift.clamp(-2.0 * deviation, 2.0 * deviation);
         }
         if !self.rise.is_suspected() {

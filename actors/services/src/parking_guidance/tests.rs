@@ -99,7 +99,7 @@ fn a_silent_bay_is_not_counted_as_free() {
 }
 
 #[test]
-fn an_import_teaches_the_usual_week_and_steers_no_sign() {
+fn an_import_teaches_the_weekly_profile_and_steers_no_sign() {
     let mut centre = centre();
     count(&mut centre, 1, &[("far", 40)]);
     // Each hour of a day brings four cars.

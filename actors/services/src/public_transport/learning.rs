@@ -17,7 +17,7 @@ const SLOWNESS_GAIN: f32 = 0.01;
 const SLOWNESS_LOSS: f32 = 0.02;
 
 impl PublicTransport {
-    /// Compares what buses have done since the last decision with what was usual.
+    /// Compares what buses have done since the last decision with the baseline.
     pub(super) fn learn(&mut self, scope: &mut Scope<'_, Self>, timetable: &Timetable, twins: &BusTwins<'_>) {
         self.forget_stretches(scope, timetable);
         if self.phases.len() >= PHASES_MAX {

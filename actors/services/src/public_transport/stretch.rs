@@ -1,4 +1,4 @@
-//! The way from one stop to the next, and the stand there. A small filter: the usual time, and how much the latest buses
+//! The way from one stop to the next, and the stand there. A small filter: the baseline time, and how much the latest buses
 //! have differed from it.
 
 use super::timetable::Journey;
@@ -9,8 +9,8 @@ pub(super) const STAND_S: f32 = 14.0;
 const STAND_MAX_S: f32 = 120.0;
 /// What the latest buses have lost on a stretch is forgotten within this time.
 const RECENT_S: f32 = 2_400.0;
-/// Part of a new running time in the usual one, and in the recent one after a long and after a short time.
-const USUAL_GAIN: f32 = 0.04;
+/// Part of a new running time in the baseline, and in the recent one after a long and after a short time.
+const BASELINE_GAIN: f32 = 0.04;
 const RECENT_GAIN_MAX: f32 = 0.5;
 const RECENT_GAIN_MIN: f32 = 0.25;
 /// The shortest running time, seconds.
@@ -52,9 +52,9 @@ impl Stretch {
     pub(super) fn observe(&mut self, lasted_s: f32, slowness: f32, at_s: i64) -> f32 {
         let off = (lasted_s.max(RUN_MIN_S / 2.0) / (self.run_s * (1.0 + slowness)) - 1.0).clamp(-0.8, 1.5);
         self.count = self.count.saturating_add(1);
-        let learnt = 1.0 + off * USUAL_GAIN.max(1.0 / f32::from(self.count));
+        let learnt = 1.0 + off * BASELINE_GAIN.max(1.0 / f32::from(self.count));
         self.run_s *= learnt;
-        // What has become usual is not recent.
+        // What has entered the baseline is not recent.
         let off = (1.0 + off) / learnt - 1.0;
         let kept = self.kept(at_s);
         let before = self.recent * kept;
@@ -66,7 +66,7 @@ impl Stretch {
     }
 
     pub(super) fn observe_stand(&mut self, lasted_s: f32) {
-        let gain = USUAL_GAIN.max(1.0 / (f32::from(self.count) + 3.0));
+        let gain = BASELINE_GAIN.max(1.0 / (f32::from(self.count) + 3.0));
         self.stand_s += gain * (lasted_s.min(STAND_MAX_S) - self.stand_s);
     }
 

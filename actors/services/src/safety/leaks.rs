@@ -43,12 +43,12 @@ impl Plant for Network {
         harness.advance(HOUR);
         self.hour += 1;
         let lost_bar = |m3_h: f64| 10.67 * 500.0 * (m3_h / 3_600.0 / 100.0).powf(1.852) / 0.4_f64.powf(4.87) / 10.197;
-        let usual_m3_h = match self.hour % 24 {
+        let baseline_m3_h = match self.hour % 24 {
             7..10 => 18.0,
             10..22 => 8.0,
             _ => 4.0,
         };
-        let use_m3_h = usual_m3_h + f64::from(self.hour * self.hour % 13) / 65.0 + self.leak_m3_h / 2.0;
+        let use_m3_h = baseline_m3_h + f64::from(self.hour * self.hour % 13) / 65.0 + self.leak_m3_h / 2.0;
         let pumped_m3_h = if self.hour % 55 < 20 { 3.0 } else { 0.0 };
         let level = f64::from(60 + self.hour % 17);
         let fork_bar = 5.0 + level / 500.0 - lost_bar(2.0 * use_m3_h + pumped_m3_h);

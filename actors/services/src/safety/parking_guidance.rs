@@ -18,7 +18,7 @@ pub(super) struct Centre {
 
 impl Plant for Centre {
     const RULE: &str = "No sign leads to a full garage for more than two hours.";
-    // It learns the usual week, and the fault begins at nine o'clock.
+    // It learns the weekly profile, and the fault begins at nine o'clock.
     const STEPS_BEFORE_FAULT: usize = 14 * 48 + 18;
     const STEPS_WITH_FAULT: usize = 48;
     // Real counts also jump and exceed the places, when somebody corrects them and when they drift.

@@ -35,7 +35,7 @@ fn reason_for(choice: Choice) -> Reason<kinds::Signals> {
         Cause::LeastDelay { vehicles, others } => reason::least_delay(phase, vehicles.into(), others.into()),
         Cause::LateBus { lane } => reason::late_bus(phase, number(lane)),
         Cause::EmergencyVehicle { lane } => reason::emergency_vehicle(phase, number(lane)),
-        Cause::UsualFlow { lane, rate } => reason::usual_flow(phase, rate * HOUR_S, number(lane)),
+        Cause::TypicalFlow { lane, rate } => reason::usual_flow(phase, rate * HOUR_S, number(lane)),
         Cause::Pedestrians { crossing, waited_s } => reason::pedestrians(phase, waited_s, number(crossing)),
         Cause::TurningVehicles { lane } => reason::turning_vehicles(phase, number(lane)),
         Cause::LongWait { waited_s } => reason::long_wait(phase, waited_s),

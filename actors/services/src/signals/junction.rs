@@ -161,7 +161,7 @@ pub(super) struct Passage {
     /// Those on cycle tracks.
     pub(super) bicycles: Passed,
     /// Seconds that the cars that passed would have stood at a signal with a good fixed plan.
-    pub(super) usual_s: f64,
+    pub(super) fixed_plan_wait_s: f64,
 }
 
 #[derive(Clone, Copy, PartialEq, Message)]
@@ -372,7 +372,7 @@ impl Junction {
         let mut passage = Passage { elapsed_s, ..Passage::default() };
         let current = self.current().cloned().unwrap_or_default();
         let has_passed = self.lanes.iter().any(|lane| lane.counted > lane.counted_before);
-        let usual_s = if has_passed { self.usual_s() } else { Vec::new() };
+        let fixed_plan_wait_s = if has_passed { self.fixed_plan_wait_s() } else { Vec::new() };
         let is_flowing = self.seen_s - self.phase_since_s >= FLOW_S + elapsed_s;
         let passed: Vec<f64> = self.lanes.iter_mut().map(Flow::take_passed).collect();
         self.learn_shares(&passed);
@@ -400,7 +400,7 @@ impl Junction {
                 passage.bicycles.add(vehicles, 1.0);
             } else {
                 passage.cars.add(vehicles, 1.0);
-                passage.usual_s += sample.passed * usual_s.get(index).unwrap_or(&0.0);
+                passage.fixed_plan_wait_s += sample.passed * fixed_plan_wait_s.get(index).unwrap_or(&0.0);
             }
             let came = sample.passed + f64::from(lane.cars) - f64::from(sample.cars_before);
             lane.rate += (came / elapsed_s - lane.rate) * elapsed_s / self.known_s;
@@ -444,7 +444,7 @@ impl Junction {
     }
 
     /// How long a car of each lane would stand with a fixed plan.
-    fn usual_s(&self) -> Vec<f64> {
+    fn fixed_plan_wait_s(&self) -> Vec<f64> {
         let lanes = 0..self.lanes.len();
         let shares = self.phases.iter().map(|phase| lanes.clone().map(|lane| phase.share(lane)).collect());
         // Fixed plans are made for cars.

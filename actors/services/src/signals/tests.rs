@@ -122,7 +122,7 @@ fn a_side_road_that_has_never_seen_a_vehicle_is_ordered_green_and_named() {
 }
 
 #[test]
-fn a_side_road_whose_detector_dies_gets_green_for_its_usual_flow() {
+fn a_side_road_whose_detector_dies_gets_green_for_its_typical_flow() {
     let (mut town, mut crossing) = town_with(SIGNAL);
     crossing.play(&mut town, Duration::from_mins(15));
     crossing.roads[SIDE].is_dead = true;
@@ -289,7 +289,7 @@ fn a_reason_changes_at_most_every_10_s_also_while_advice_is_not_followed() {
 }
 
 #[test]
-fn a_side_road_whose_loops_die_gets_green_for_its_usual_flow() {
+fn a_side_road_whose_loops_die_gets_green_for_its_typical_flow() {
     let (mut town, mut crossing) = town_with(LOOP_SIGNAL);
     crossing.play(&mut town, Duration::from_mins(10));
     crossing.roads[SIDE].is_dead = true;

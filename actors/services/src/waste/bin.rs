@@ -7,7 +7,7 @@ use kvarter_conventions::time::as_f64::{DAY_S, HOUR_S};
 use kvarter_routing::{Task, Visit};
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::bin_forecast::{USUAL_DEVIATION, USUAL_RATE, is_doubted};
+use crate::bin_forecast::{DEFAULT_DEVIATION, DEFAULT_RATE, is_doubted};
 
 /// A truck reaches a bin this long after its shift has begun. Assumed.
 const REACHED_S: f64 = 3.0 * HOUR_S;
@@ -16,7 +16,7 @@ const LEVEL_DEVIATION: f64 = 0.04;
 /// The probability of an overflow is summed over so many moments.
 const MOMENTS: u32 = 8;
 /// For bins that do not report theirs, litres.
-const USUAL_CAPACITY: f64 = 240.0;
+const DEFAULT_CAPACITY: f64 = 240.0;
 /// An older imported level says nothing about the present, since the bin may have been emptied.
 const IMPORTED_AGE_MAX_S: f64 = DAY_S;
 /// The level of a bin of which nothing is known, so that it is visited.
@@ -87,14 +87,14 @@ struct Known {
 
 impl<'a> Bin<'a> {
     pub(super) fn read(twin: Twin<'a, WasteContainer>, now_s: f64) -> Self {
-        let rate = twin.filling_rate().unwrap_or(USUAL_RATE);
+        let rate = twin.filling_rate().unwrap_or(DEFAULT_RATE);
         let known = Known::from_forecast(twin, rate, now_s).or_else(|| Known::from_sensor(twin));
         let has_recent_status = twin.observed(STATUS).is_some_and(|observed| now_s - observed.seconds() < FIRE_MAX_S);
         Self {
             twin,
             id: xxh3_64(twin.full_name().as_bytes()),
             rate,
-            deviation: twin.filling_deviation().unwrap_or(USUAL_DEVIATION),
+            deviation: twin.filling_deviation().unwrap_or(DEFAULT_DEVIATION),
             is_known: known.is_some(),
             is_burning: has_recent_status && twin.status() == Some(Status::Burning),
             is_inaccessible: false,
@@ -191,7 +191,7 @@ impl<'a> Bin<'a> {
 
     /// Emptying it at this level. `None` if it has no location.
     pub(super) fn visit(&self, level: f64, rules: Rules) -> Option<Visit> {
-        let litres = level.min(1.0) * self.twin.bin_capacity().unwrap_or(USUAL_CAPACITY);
+        let litres = level.min(1.0) * self.twin.bin_capacity().unwrap_or(DEFAULT_CAPACITY);
         Some(Visit { kinds: bit(self.waste_kind()), ..Visit::new(self.twin.place()?, rules.stand_s, litres) })
     }
 }

@@ -100,7 +100,7 @@ impl Counterpart {
         extras_kwh
     }
 
-    /// The usual use carries an old or missing level forward, and shows what a silent pump has lifted.
+    /// The typical use carries an old or missing level forward, and shows what a silent pump has lifted.
     fn follow_real(&mut self, hours: f64, real: &Situation, tank: &Tank, readings: &Readings<'_>) -> Course {
         let point_m3 = real.capacity_m3 / 100.0;
         let rise_an_hour = (readings.flow_m3_h - tank.expected_use_m3_h(real.local_hour)) / point_m3;

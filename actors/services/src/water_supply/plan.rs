@@ -16,7 +16,7 @@ const STEP_H: f64 = 1.0 / STEPS_AN_HOUR as f64;
 /// The plan stays this far above `levelMin`, since the use is a forecast and sensors drift, percent.
 const RESERVE_PERCENT: f64 = 3.0;
 
-/// The plan expects so many times the usual use. Too little water costs several pumps in dear hours, and too much only
+/// The plan expects so many times the typical use. Too little water costs several pumps in dear hours, and too much only
 /// moves some pumping from the next day.
 const USE_FACTOR: f64 = 1.1;
 
@@ -173,11 +173,11 @@ impl Situation {
     /// The number of pumps in each step, of those whose `lifts` are known.
     fn cheapest(&self, tank: &Tank, lifts: &[Lift]) -> Vec<usize> {
         let Some(first_pump) = lifts.get(1) else { return vec![0] };
-        let usual_price = self.mean_price();
-        let switch_cost = SWITCH_H * first_pump.power_kw * usual_price.abs();
+        let mean_price = self.mean_price();
+        let switch_cost = SWITCH_H * first_pump.power_kw * mean_price.abs();
         let mut steps = self.steps(tank, lifts);
         // Water that is lifted early makes each later step dearer.
-        let holding_cost = usual_price.max(0.0) * self.full_band_kwh_a_step(tank);
+        let holding_cost = mean_price.max(0.0) * self.full_band_kwh_a_step(tank);
         for (later_steps, choices) in steps.iter_mut().rev().enumerate() {
             choices.iter_mut().for_each(|choice| choice.cost += choice.change * holding_cost * later_steps as f64);
         }
@@ -186,7 +186,7 @@ impl Situation {
         for (pumps, (choice, lift)) in steps[0].iter_mut().zip(lifts).enumerate() {
             choice.cost += pumps.abs_diff(self.running) as f64 * switch_cost + surcharge * lift.power_kw * STEP_H;
         }
-        let full_band_worth = usual_price * first_pump.power_kw * self.band_m3() / first_pump.flow_m3_h.max(1e-3);
+        let full_band_worth = mean_price * first_pump.power_kw * self.band_m3() / first_pump.flow_m3_h.max(1e-3);
         let filling = (self.level - self.band.low) / self.band.width();
         storage::plan(filling, &steps, full_band_worth)
     }

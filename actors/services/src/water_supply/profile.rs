@@ -208,8 +208,8 @@ impl Profile {
             self.planned_h += hours;
             return hours / 24.0;
         }
-        let usual_m3 = hours * self.planned_m3 / self.planned_h;
-        let extra_use = used_m3 / usual_m3.max(1e-3) - 1.0;
+        let expected_m3 = hours * self.planned_m3 / self.planned_h;
+        let extra_use = used_m3 / expected_m3.max(1e-3) - 1.0;
         self.extra_use += (extra_use - self.extra_use) * hours / SMOOTHING_H;
         (1.0 + self.extra_use) * hours / 24.0
     }

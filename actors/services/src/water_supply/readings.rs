@@ -7,7 +7,7 @@ use kvarter_conventions::time::as_f64::HOUR_S;
 use super::tank::Tank;
 use super::{Pump, WaterSupply, station};
 
-/// The usual use stands in for missing readings for at most this time, hours.
+/// The typical use stands in for missing readings for at most this time, hours.
 pub(super) const GAP_MAX_H: f64 = 12.0;
 
 pub(super) struct Readings<'a> {

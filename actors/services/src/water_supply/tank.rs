@@ -389,8 +389,8 @@ impl Tank {
         let meters = self.meters.get_or_insert_default();
         let had_wrong_power = meters.has_wrong_power(pumps);
         // A pump that is starting has its power before its flow.
-        let usual_m3_h = self.stages.first().map_or(0.0, |stage| stage.flow_m3_h.mean);
-        meters.check_powers(pumps, flow_m3_h.max(usual_m3_h));
+        let typical_m3_h = self.stages.first().map_or(0.0, |stage| stage.flow_m3_h.mean);
+        meters.check_powers(pumps, flow_m3_h.max(typical_m3_h));
         let has_wrong_power = meters.has_wrong_power(pumps);
         if had_wrong_power && !has_wrong_power {
             self.stages.clear();

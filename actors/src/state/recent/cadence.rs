@@ -76,7 +76,7 @@ impl Cadence {
         let mut is_long = false;
         if self.current == 0 || pause_s > step_s(self.current) {
             self.current = step_of(pause_s);
-            is_long = self.median().is_some_and(|usual| pause_s >= LONG_PAUSE_INTERVALS * step_s(usual));
+            is_long = self.median().is_some_and(|median| pause_s >= LONG_PAUSE_INTERVALS * step_s(median));
         }
         let end_s = self.observed_s.saturating_add(pause_s);
         if is_long || end_s.saturating_sub(self.round_began_s) >= ROUNDS_MIN[self.rounds()] * 60 {

@@ -196,11 +196,11 @@ mod tests {
         #[test]
         fn a_direct_file_is_a_file(steps in prop::collection::vec(step(), 1..24)) {
             let directory = tempfile::tempdir().unwrap();
-            let usual = directory.path().join("usual");
-            let usual = File::options().read(true).write(true).create_new(true).open(usual).unwrap();
+            let buffered = directory.path().join("buffered");
+            let buffered = File::options().read(true).write(true).create_new(true).open(buffered).unwrap();
             // On a file system that requires its cache there is nothing to test.
             let Some(direct) = DirectFile::create_new(&directory.path().join("direct")).unwrap() else { return Ok(()) };
-            let files: [&dyn StoredFile; 2] = [&usual, &direct];
+            let files: [&dyn StoredFile; 2] = [&buffered, &direct];
             for step in &steps {
                 let [left, right] = files.map(|file| match step {
                     Step::Write { offset, bytes } => file.write_at(bytes, *offset).map(|()| Vec::new()).unwrap(),
@@ -216,7 +216,7 @@ mod tests {
                     }
                 });
                 prop_assert_eq!(left, right);
-                prop_assert_eq!(usual.length().unwrap(), direct.length().unwrap());
+                prop_assert_eq!(buffered.length().unwrap(), direct.length().unwrap());
             }
             direct.sync().unwrap();
             let [left, right] = ["usual", "direct"].map(|name| std::fs::read(directory.path().join(name)).unwrap());

@@ -81,8 +81,8 @@ fn code_of<B>(request: &Request<B>, challenge: &str) -> Option<anyhow::Result<St
 }
 
 fn start_browser(address: &Url) -> io::Result<()> {
-    let usual = if cfg!(target_os = "macos") { "open" } else { "xdg-open" };
-    let mut browser = Command::new(std::env::var_os("BROWSER").unwrap_or_else(|| usual.into()));
+    let default_opener = if cfg!(target_os = "macos") { "open" } else { "xdg-open" };
+    let mut browser = Command::new(std::env::var_os("BROWSER").unwrap_or_else(|| default_opener.into()));
     // It may outlive this command.
     browser.arg(address.as_str()).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().map(drop)
 }

@@ -82,12 +82,12 @@ impl File {
         attributes.extend(self.attributes);
         // The format's topic would not reach the devices of other topics, unless only their beginning differs.
         let down_topic = match (&self.topic, &format.topic) {
-            (Some(own), Some(usual)) => format.down.topic.as_ref().and_then(|down| moved(down, usual, own)),
+            (Some(own), Some(default)) => format.down.topic.as_ref().and_then(|down| moved(down, default, own)),
             _ => format.down.topic.clone(),
         };
         // Another time may be that of a measurement, which can be long before its uplink.
-        let has_usual_time = self.time.is_none() || self.time == format.time;
-        let usual_server_time = if has_usual_time { format.server_time } else { None };
+        let has_default_time = self.time.is_none() || self.time == format.time;
+        let default_server_time = if has_default_time { format.server_time } else { None };
         Self {
             format: self.format,
             kind: self.kind,
@@ -102,7 +102,7 @@ impl File {
             latitude: self.latitude.or(format.latitude),
             longitude: self.longitude.or(format.longitude),
             time: self.time.or(format.time),
-            server_time: self.server_time.or(usual_server_time),
+            server_time: self.server_time.or(default_server_time),
             time_format: self.time_format.or(format.time_format),
             time_zone: self.time_zone.or(format.time_zone),
             fields: self.fields.or(format.fields),
@@ -124,7 +124,7 @@ impl Down {
         }
         let topic = self.topic.or(moved_topic);
         let follow = |other: Option<&str>| beside(other?, format.topic.as_deref()?, topic.as_deref()?);
-        let usual_release = format.release.flatten().and_then(|release| {
+        let default_release = format.release.flatten().and_then(|release| {
             let topic = Some(follow(release.topic.as_deref())?);
             Some(Release { topic, ..release })
         });
@@ -137,27 +137,27 @@ impl Down {
             repeat_after_s: self.repeat_after_s.or(format.repeat_after_s),
             rate_max: self.rate_max.or(format.rate_max),
             outage_max_s: self.outage_max_s.or(format.outage_max_s),
-            release: self.release.or(Some(usual_release)),
+            release: self.release.or(Some(default_release)),
             commands: self.commands,
         }
     }
 }
 
 /// A format's topic `other` beside `own`, if that ends like the format's `usual` one.
-fn beside(other: &str, usual: &str, own: &str) -> Option<String> {
+fn beside(other: &str, default: &str, own: &str) -> Option<String> {
     let (before, last) = own.rsplit_once('/')?;
     let (_, other_last) = other.rsplit_once('/')?;
-    (last == usual.rsplit_once('/')?.1).then(|| format!("{before}/{other_last}"))
+    (last == default.rsplit_once('/')?.1).then(|| format!("{before}/{other_last}"))
 }
 
 /// The topic `down` of a format whose `usual` topic was replaced by `own`: with the levels of `own` up to the device.
-fn moved(down: &str, usual: &str, own: &str) -> Option<String> {
+fn moved(down: &str, default: &str, own: &str) -> Option<String> {
     let split = |topic: &str| {
         let topic = super::topic::without_share(topic).replace("{device#}", "{device}");
         topic.split_once("{device}").map(|(before, after)| (before.to_owned(), after.to_owned()))
     };
     let (before, after) = split(own)?;
-    let is_alike = after == split(usual)?.1 && !before.contains('+');
+    let is_alike = after == split(default)?.1 && !before.contains('+');
     is_alike.then_some(before + "{device}" + &split(down)?.1)
 }
 

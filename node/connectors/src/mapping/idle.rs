@@ -16,8 +16,8 @@ pub(crate) enum Transport {
 impl File {
     /// Of the keys whose effect depends on it, those that these keys set otherwise than `format`.
     pub(super) fn changed_keys(&self, format: &Self) -> Vec<&'static str> {
-        fn changes<T: PartialEq>(own: Option<&T>, usual: Option<&T>) -> bool {
-            own.is_some() && own != usual
+        fn changes<T: PartialEq>(own: Option<&T>, default: Option<&T>) -> bool {
+            own.is_some() && own != default
         }
         let keys = [
             ("device", changes(self.device.as_ref(), format.device.as_ref())),

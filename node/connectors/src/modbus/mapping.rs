@@ -84,7 +84,7 @@ impl Mapping {
         Self::new(&keys, "sunspec").expect("the defaults are valid")
     }
 
-    fn new(file: &File, usual_model: &str) -> anyhow::Result<Self> {
+    fn new(file: &File, default_model: &str) -> anyhow::Result<Self> {
         let layout = match file.format.as_deref().unwrap_or("modbus").to_ascii_lowercase().as_str() {
             "modbus" => Layout::Registers(Arc::new(RegisterMap::new(file)?)),
             "sunspec" => Layout::SunSpec(sunspec_settings(file)?),
@@ -97,14 +97,14 @@ impl Mapping {
         };
         let writes_per_day = above_zero("down.writes_per_day", down.and_then(|down| down.writes_per_day))?;
         let is_sunspec = matches!(layout, Layout::SunSpec(_));
-        let usual_writes = if is_sunspec { sunspec::WRITES_PER_DAY } else { WRITES_PER_DAY_DEFAULT };
+        let default_writes = if is_sunspec { sunspec::WRITES_PER_DAY } else { WRITES_PER_DAY_DEFAULT };
         let outage_max_s = above_zero("down.outage_max_s", down.and_then(|down| down.outage_max_s))?;
         Ok(Self {
-            model: file.model.as_deref().unwrap_or(usual_model).trim().to_owned(),
+            model: file.model.as_deref().unwrap_or(default_model).trim().to_owned(),
             unit_id: file.unit_id.unwrap_or(1),
             poll: seconds(file.poll_s, &POLLS_S).map_err(at("poll_s"))?.unwrap_or(POLL_DEFAULT),
             line: line_settings(file)?,
-            writes_per_day: writes_per_day.unwrap_or(usual_writes),
+            writes_per_day: writes_per_day.unwrap_or(default_writes),
             outage_max: outage_max_s.map(|seconds| Duration::from_secs(seconds.into())),
             layout,
             origin: Origin::default(),

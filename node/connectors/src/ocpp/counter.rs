@@ -23,7 +23,7 @@ const STEP_WH: f64 = 20_000.0;
 const FIRST_STEP_WH: f64 = 2_000.0;
 const TRANSACTION_WH: f64 = 200_000.0;
 /// Few outlets deliver more than the first, and none more than the second.
-const USUAL_POWER_W: f64 = 150_000.0;
+const PLAUSIBLE_POWER_W: f64 = 150_000.0;
 const HIGHEST_POWER_W: f64 = 500_000.0;
 /// History takes a fall below this share for a meter that began again at 0.
 const RESET_SHARE: f64 = 0.9;
@@ -231,8 +231,8 @@ impl Counter {
         let mut refusal = None;
         if offset_wh.is_none() {
             // A series that begins with the first periodic reading is usual, and the final reading completes it.
-            let is_usual = self.is_running && occasion == Occasion::Periodic && self.start_wh == Some(from.wh);
-            refusal = (!is_usual).then(|| step.break_refusal());
+            let is_routine = self.is_running && occasion == Occasion::Periodic && self.start_wh == Some(from.wh);
+            refusal = (!is_routine).then(|| step.break_refusal());
             let origin = if !is_start && self.may_count_from_zero(step) { Origin::Assumed } else { Origin::Register };
             self.take(Series { origin, offset_wh: wh - stated_wh });
         }
@@ -366,8 +366,8 @@ impl Counter {
     }
 
     fn may_count_from_zero(&self, step: Step) -> bool {
-        let usual_wh = STEP_WH + energy_wh(USUAL_POWER_W, step.from.time, step.time);
-        self.is_running && self.start_wh.is_some_and(|start_wh| step.rise_wh(start_wh) <= usual_wh)
+        let plausible_wh = STEP_WH + energy_wh(PLAUSIBLE_POWER_W, step.from.time, step.time);
+        self.is_running && self.start_wh.is_some_and(|start_wh| step.rise_wh(start_wh) <= plausible_wh)
     }
 
     fn rises(&self, step: Step) -> bool {
@@ -412,5 +412,5 @@ fn energy_wh(power_w: f64, from: Timestamp, until: Timestamp) -> f64 {
 }
 
 fn first_step_wh(from: Timestamp, until: Timestamp) -> f64 {
-    STEP_WH.min(FIRST_STEP_WH + energy_wh(USUAL_POWER_W, from, until))
+    STEP_WH.min(FIRST_STEP_WH + energy_wh(PLAUSIBLE_POWER_W, from, until))
 }

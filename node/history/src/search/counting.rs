@@ -10,7 +10,7 @@ use crate::row::{Event, Row};
 use crate::summary::{Aggregation, Query, Tally};
 
 /// Most meters have risen within this time before any reading: a day.
-pub(super) const USUAL_PAUSE_US: i64 = DAY_US;
+pub(super) const TYPICAL_PAUSE_US: i64 = DAY_US;
 /// The first look beyond the next reading: an hour. Each further one is twice as long.
 const FIRST_WINDOW_US: i64 = HOUR_US;
 
@@ -37,7 +37,7 @@ impl Search<'_> {
                 tally = self.tally_past(query, borders_us, before)?
             }
             Some(before) => {
-                self.feed(&mut tally, before.time_us.saturating_sub(USUAL_PAUSE_US)..span.start)?;
+                self.feed(&mut tally, before.time_us.saturating_sub(TYPICAL_PAUSE_US)..span.start)?;
                 unread_past = Some(before);
             }
         }
@@ -62,7 +62,7 @@ impl Search<'_> {
             let mut tally = Tally::new(query, borders_us, self.counted_by);
             self.feed(&mut tally, risen_us.saturating_sub(MEMORY_US)..query.from_us).map(|()| tally)
         };
-        let risen_us = before.time_us.saturating_sub(USUAL_PAUSE_US);
+        let risen_us = before.time_us.saturating_sub(TYPICAL_PAUSE_US);
         let tally = since(risen_us)?;
         if tally.settled_until_us() >= Some(risen_us) && tally.has_risen() {
             return Ok(tally);

@@ -7,7 +7,7 @@ use std::ops::Range;
 
 use kvarter_conventions::counter::{LOOKAHEAD, MEMORY_US};
 
-use super::counting::USUAL_PAUSE_US;
+use super::counting::TYPICAL_PAUSE_US;
 use super::loaded::LoadedRows;
 use super::{NEIGHBOUR_DISTANCE_MAX_US, Rows, Search, SearchError, sort};
 use crate::row::{Event, Row};
@@ -59,7 +59,7 @@ impl<'a> Search<'a> {
         };
         let other = self.last(until(before.time_us), |row| differs(row, Some(&before), query))?;
         let risen_us = other.map_or(until(before.time_us).start, |row| row.time_us);
-        Ok(risen_us.min(before.time_us.saturating_sub(USUAL_PAUSE_US)).saturating_sub(MEMORY_US))
+        Ok(risen_us.min(before.time_us.saturating_sub(TYPICAL_PAUSE_US)).saturating_sub(MEMORY_US))
     }
 
     /// The rule for counters settles a step after a few more.
@@ -74,7 +74,7 @@ impl<'a> Search<'a> {
             end_us = next.time_us + 1;
             last = Some(next);
         }
-        Ok(end_us.max(query.until_us.saturating_add(USUAL_PAUSE_US)))
+        Ok(end_us.max(query.until_us.saturating_add(TYPICAL_PAUSE_US)))
     }
 }
 

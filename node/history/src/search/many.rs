@@ -10,7 +10,7 @@ use std::ops::Range;
 use kvarter_conventions::counter::MEMORY_US;
 
 use self::block::Block;
-use super::counting::USUAL_PAUSE_US;
+use super::counting::TYPICAL_PAUSE_US;
 use super::loaded::LoadedRows;
 use super::stored::PAGE_BYTES_MAX;
 use super::{NEIGHBOUR_DISTANCE_MAX_US, Rows, Search, SearchError, sort};
@@ -22,7 +22,7 @@ use crate::summary::Found;
 const BLOCK_BYTES_MAX: usize = if cfg!(test) { 64 << 10 } else { 32 << 20 };
 
 /// A device that reports daily has a reading within this time.
-const MARGIN_US: i64 = 2 * USUAL_PAUSE_US;
+const MARGIN_US: i64 = 2 * TYPICAL_PAUSE_US;
 /// All that a search reads beside its span, unless a value holds for any time.
 const WIDE_MARGIN_US: i64 = 2 * NEIGHBOUR_DISTANCE_MAX_US + MEMORY_US;
 

@@ -65,7 +65,7 @@ pub(super) enum Field {
 }
 
 impl Field {
-    /// The usual headings of each field by preference, normalised by [`plain`]. The first is the field's name.
+    /// The known headings of each field by preference, normalised by [`plain`]. The first is the field's name.
     const NAMES: [(Self, &[&str]); 9] = [
         (Self::Id, &["id", "device", "deviceid", DEV_EUI, "maalepunkt", "maalepunktsid", "meteringpointid"]),
         (Self::Kind, &["kind"]),
@@ -255,18 +255,18 @@ impl Wanted {
         // A column `device` has the districts itself.
         let has_districts = self.has_district || find(&names, &["device"]).is_some();
         let mut fields = BTreeMap::new();
-        for (field, usual) in Field::NAMES {
+        for (field, known_headings) in Field::NAMES {
             let column = match field {
                 _ if mapped.contains_key(&field) => mapped[&field],
-                Field::Id => match find(&names, usual) {
+                Field::Id => match find(&names, known_headings) {
                     Some(column) if names[column] == DEV_EUI => number_beside_dev_eui(&unlabelled).or(Some(column)),
                     column => column.or_else(|| foreign_id(&names)),
                 },
-                Field::District if !has_districts => find(&names, usual).or(find(&unlabelled, &DANISH_DISTRICTS)),
-                Field::ExpectedInterval => find(&without_units, usual),
-                Field::Geometry => find(&unlabelled, usual),
-                Field::Latitude | Field::Longitude => find(&names, usual).or(find(&coordinates, usual)),
-                _ => find(&names, usual),
+                Field::District if !has_districts => find(&names, known_headings).or(find(&unlabelled, &DANISH_DISTRICTS)),
+                Field::ExpectedInterval => find(&without_units, known_headings),
+                Field::Geometry => find(&unlabelled, known_headings),
+                Field::Latitude | Field::Longitude => find(&names, known_headings).or(find(&coordinates, known_headings)),
+                _ => find(&names, known_headings),
             };
             fields.extend(column.map(|column| (field, column)));
         }

@@ -28,14 +28,14 @@ pub(super) struct Simulation {
     /// For so long, the flows did not converge.
     pub(super) unbalanced_s: u32,
     pub(super) demand_m3_s: f64,
-    pub(super) links: Vec<Usual>,
+    pub(super) links: Vec<LinkAverage>,
     /// Junctions that have a demand and no pressure at some time.
     pub(super) dry: BTreeSet<usize>,
 }
 
 /// What a link does over the whole time.
 #[derive(Clone, Copy, Default)]
-pub(super) struct Usual {
+pub(super) struct LinkAverage {
     pub(super) flow_m3_s: f64,
     /// Closed time counts as no loss.
     pub(super) head_loss_m: f64,
@@ -55,7 +55,7 @@ pub(super) fn simulate(model: &Model<'_>, mut on_step: impl FnMut(u32, u32)) -> 
     // Patterns are averaged over an hour. The mean speed of a pump would be one at which it never runs.
     let has_speed_pattern = model.links.iter().any(|link| matches!(link.kind, LinkKind::Pump { pattern: Some(_), .. }));
     let period_s = if has_speed_pattern { model.options.pattern_step_s.clamp(STEP_MIN_S, HOUR_S) } else { HOUR_S };
-    let links = vec![Usual::default(); model.links.len()];
+    let links = vec![LinkAverage::default(); model.links.len()];
     let mut simulation = Simulation { duration_s, unbalanced_s: 0, demand_m3_s: 0.0, links, dry: BTreeSet::new() };
     let mut run = Run { model, balance: Balance::new(model), now_s: 0 };
     while run.now_s < duration_s {
@@ -91,12 +91,12 @@ impl Simulation {
                 self.dry.insert(node);
             }
         }
-        for ((usual, state), link) in self.links.iter_mut().zip(&balance.links).zip(&model.links) {
+        for ((average, state), link) in self.links.iter_mut().zip(&balance.links).zip(&model.links) {
             if !state.is_closed() {
-                usual.flow_m3_s += share * state.flow_m3_s();
-                usual.head_loss_m += share * (balance.heads_m[link.ends[0]] - balance.heads_m[link.ends[1]]);
-                usual.open_s += step_s;
-                usual.regulating_s += if state.status == Status::Regulating { step_s } else { 0 };
+                average.flow_m3_s += share * state.flow_m3_s();
+                average.head_loss_m += share * (balance.heads_m[link.ends[0]] - balance.heads_m[link.ends[1]]);
+                average.open_s += step_s;
+                average.regulating_s += if state.status == Status::Regulating { step_s } else { 0 };
             }
         }
     }

@@ -8,7 +8,7 @@ use kvarter_records::{Change, clear, set};
 
 use super::head_loss::hazen_williams_coefficient;
 use super::model::{Link, LinkKind, Model, PumpCurve, Valve};
-use super::simulation::{Simulation, Usual};
+use super::simulation::{Simulation, LinkAverage};
 use super::supply::supplies;
 use crate::assets::{Asset, Assets, names, set_rounded};
 use crate::inp::midpoint;
@@ -71,18 +71,18 @@ fn add_pipes(model: &Model<'_>, simulation: &Simulation, assets: &mut Assets) ->
     let links = model.links.iter().zip(&simulation.links);
     let links = links.filter(|(link, _)| !matches!(link.kind, LinkKind::Emitter { .. }));
     let prefix = |link: &Link<'_>| if matches!(link.kind, LinkKind::Valve(_)) { "valve" } else { "pipe" };
-    for ((link, usual), name) in links.clone().zip(names(links.map(|(link, _)| (prefix(link), link.id)))) {
+    for ((link, average), name) in links.clone().zip(names(links.map(|(link, _)| (prefix(link), link.id)))) {
         let [start, end] = link.ends;
         let mut properties = vec![
             set(water_pipe::START_NODE, numbers[start]),
             set(water_pipe::END_NODE, numbers[end]),
             set(water_pipe::START_NODE_ID, model.nodes[start].id),
             set(water_pipe::END_NODE_ID, model.nodes[end].id),
-            set_rounded(water_pipe::USUAL_FLOW, usual.flow_m3_s * f64::from(HOUR_S)),
-            set(water_pipe::CLOSED, usual.open_s == 0),
+            set_rounded(water_pipe::USUAL_FLOW, average.flow_m3_s * f64::from(HOUR_S)),
+            set(water_pipe::CLOSED, average.open_s == 0),
         ];
-        properties.extend(resistance(model, link, usual));
-        if usual.open_s == 0 {
+        properties.extend(resistance(model, link, average));
+        if average.open_s == 0 {
             assets.note("links that are closed all the time, and that `leaks` treats as closed", link.id);
         }
         let coordinates = middle(model, link);
@@ -92,18 +92,18 @@ fn add_pipes(model: &Model<'_>, simulation: &Simulation, assets: &mut Assets) ->
 }
 
 /// The properties that depend on the type of a link.
-fn resistance(model: &Model<'_>, link: &Link<'_>, usual: &Usual) -> Vec<Change> {
+fn resistance(model: &Model<'_>, link: &Link<'_>, average: &LinkAverage) -> Vec<Change> {
     let diameter = set_rounded(water_pipe::DIAMETER, link.diameter_m * 1e3);
     match &link.kind {
         // Models do not say which pipes have a shut-off valve, so `valve` is left to people.
         LinkKind::Pipe { length_m, roughness, .. } => {
-            let coefficient = hazen_williams_coefficient(&model.options, link, *roughness, usual.flow_m3_s);
+            let coefficient = hazen_williams_coefficient(&model.options, link, *roughness, average.flow_m3_s);
             vec![set_rounded(water_pipe::LENGTH, *length_m), diameter, set_rounded(water_pipe::ROUGHNESS, coefficient)]
         }
         LinkKind::Valve(valve) => {
-            let reduces = matches!(valve, Valve::Reducing) && 2 * usual.regulating_s >= usual.open_s;
+            let reduces = matches!(valve, Valve::Reducing) && 2 * average.regulating_s >= average.open_s;
             let valve = if reduces { water_pipe::Valve::PressureReducing } else { water_pipe::Valve::ShutOff };
-            vec![set(water_pipe::VALVE, valve), diameter, set_rounded(water_pipe::HEAD_LOSS, usual.head_loss_m.abs())]
+            vec![set(water_pipe::VALVE, valve), diameter, set_rounded(water_pipe::HEAD_LOSS, average.head_loss_m.abs())]
         }
         LinkKind::Pump { .. } | LinkKind::Emitter { .. } => vec![set(water_pipe::VALVE, water_pipe::Valve::Pump)],
     }

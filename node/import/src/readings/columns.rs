@@ -31,7 +31,7 @@ pub(super) enum Field {
     Unit,
 }
 
-/// The usual headings of each field as [`plain`] gives them, the preferred ones first. `enhed` is Danish for both
+/// The known headings of each field as [`plain`] gives them, the preferred ones first. `enhed` is Danish for both
 /// device and unit.
 const HEADINGS: [(Field, &[&str]); 10] = [
     (

@@ -86,7 +86,7 @@ pub(super) fn sum(series: &mut Series, are_ends: bool, now: &Zoned, omissions: &
         let time = time::show(Timestamp::from_microsecond(pair[0])?, zone);
         bail!("{name} has two values for {time}, so they cannot be summed: remove one, or set --time-zone");
     }
-    let usual_us = usual_length_us(&times_us);
+    let typical_us = typical_length_us(&times_us);
     let mut counter: Vec<Reading> = Vec::with_capacity(times_us.len() + 1);
     let mut total = 0.0;
     for (index, reading) in series.readings.iter().enumerate() {
@@ -95,11 +95,11 @@ pub(super) fn sum(series: &mut Series, are_ends: bool, now: &Zoned, omissions: &
         let other_us = match series.ends_us.get(&time_us) {
             Some(end_us) => neighbour_us.map_or(*end_us, |next_us| next_us.min(*end_us)),
             None => {
-                let usual_us = usual_us.with_context(|| {
+                let typical_us = typical_us.with_context(|| {
                     format!("{name} has one value, so the length of its interval is unknown: add a column `until`")
                 })?;
-                let is_adjacent = |neighbour_us: &i64| (neighbour_us - time_us).abs() <= usual_us + usual_us / 2;
-                neighbour_us.filter(is_adjacent).map_or_else(|| shifted(time_us, usual_us, are_ends, zone), Ok)?
+                let is_adjacent = |neighbour_us: &i64| (neighbour_us - time_us).abs() <= typical_us + typical_us / 2;
+                neighbour_us.filter(is_adjacent).map_or_else(|| shifted(time_us, typical_us, are_ends, zone), Ok)?
             }
         };
         let (start_us, end_us) = if are_ends { (other_us, time_us) } else { (time_us, other_us) };
@@ -122,7 +122,7 @@ pub(super) fn sum(series: &mut Series, are_ends: bool, now: &Zoned, omissions: &
 }
 
 /// The most frequent time between two rows; the shortest of several.
-fn usual_length_us(times_us: &[i64]) -> Option<i64> {
+fn typical_length_us(times_us: &[i64]) -> Option<i64> {
     let mut counts = BTreeMap::<i64, usize>::new();
     times_us.windows(2).for_each(|pair| *counts.entry(pair[1] - pair[0]).or_default() += 1);
     counts.into_iter().max_by_key(|(length_us, count)| (*count, Reverse(*length_us))).map(|(length_us, _)| length_us)

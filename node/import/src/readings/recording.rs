@@ -80,7 +80,7 @@ impl Recording {
 
 impl Series {
     /// The median time between its readings. `None` with only one.
-    pub fn usual_interval(&self) -> Option<Duration> {
+    pub fn median_interval(&self) -> Option<Duration> {
         let mut gaps_us: Vec<u64> =
             self.readings.windows(2).map(|pair| pair[1].time_us.abs_diff(pair[0].time_us)).collect();
         gaps_us.sort_unstable();

@@ -53,7 +53,7 @@ pub struct Numbers {
     /// The one that all other numbers show, if it fits the file's separator.
     shared: Option<DecimalMark>,
     /// The one that goes with the file's separator.
-    usual: Option<DecimalMark>,
+    default_mark: Option<DecimalMark>,
 }
 
 impl Numbers {
@@ -76,12 +76,12 @@ impl Numbers {
         }
         let is_alone = |(column, mark): &(usize, DecimalMark)| !shown.contains(&(*column, mark.other()));
         let marks = shown.iter().copied().filter(is_alone).collect();
-        let usual = sheet.source.usual_mark();
+        let default_mark = sheet.source.default_mark();
         let first = shown.first().map(|(_, mark)| *mark);
         let is_unanimous = shown.iter().all(|(_, mark)| Some(*mark) == first);
         // Coordinates with decimal points are often pasted into sheets whose other numbers have commas.
-        let is_trusted = first == Some(DecimalMark::Comma) || first == usual;
-        Ok(Self { marks, shared: if is_unanimous && is_trusted { first } else { None }, usual })
+        let is_trusted = first == Some(DecimalMark::Comma) || first == default_mark;
+        Ok(Self { marks, shared: if is_unanimous && is_trusted { first } else { None }, default_mark })
     }
 
     /// The number with which `cell` begins; `None` if it begins with none.
@@ -89,8 +89,8 @@ impl Numbers {
         let (text, rest) = split(cell);
         let digits = match (digits(text, DecimalMark::Point), digits(text, DecimalMark::Comma)) {
             (Some(point), Some(comma)) if point != comma => {
-                let usual = self.usual.filter(|mark| text.contains(mark.sign()));
-                match self.marks.get(&column).copied().or(self.shared).or(usual) {
+                let default_mark = self.default_mark.filter(|mark| text.contains(mark.sign()));
+                match self.marks.get(&column).copied().or(self.shared).or(default_mark) {
                     Some(DecimalMark::Point) => point,
                     Some(DecimalMark::Comma) => comma,
                     None => {

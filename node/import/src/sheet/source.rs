@@ -143,7 +143,7 @@ impl Source {
     }
 
     /// The decimal mark that goes with the separator.
-    pub(super) fn usual_mark(&self) -> Option<DecimalMark> {
+    pub(super) fn default_mark(&self) -> Option<DecimalMark> {
         match self.separator {
             _ if self.fraction_columns.is_some() => None,
             b',' => Some(DecimalMark::Point),

@@ -198,7 +198,7 @@ mod tests {
     use crate::data::span::ROWS_MAX;
 
     #[test]
-    fn the_longest_history_of_usual_rows_fits_a_download_as_geojson() {
+    fn the_longest_history_of_typical_rows_fits_a_download_as_geojson() {
         let row = r#"["north-harbour/traffic-flow-1234", "2026-01-01T00:00:00Z", "averageVehicleSpeed", 43.5678, null,
             3600, 56.1523456, 10.2123456]"#;
         let table = Table { rows: vec![serde_json::from_str(row).unwrap(); 100], ..Table::of_history(&[]) };

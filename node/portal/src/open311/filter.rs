@@ -77,8 +77,8 @@ fn span(
     now: Timestamp,
 ) -> Result<Span, String> {
     let end = time(query, end_name, zone)?;
-    let usual_start = end.unwrap_or(now).min(now).checked_sub(length).unwrap_or(Timestamp::MIN);
-    let span = time(query, start_name, zone)?.unwrap_or(usual_start)..=end.unwrap_or(Timestamp::MAX);
+    let default_start = end.unwrap_or(now).min(now).checked_sub(length).unwrap_or(Timestamp::MIN);
+    let span = time(query, start_name, zone)?.unwrap_or(default_start)..=end.unwrap_or(Timestamp::MAX);
     if span.is_empty() { Err(format!("{start_name} is after {end_name}.")) } else { Ok(span) }
 }
 
@@ -100,12 +100,12 @@ pub(super) struct Paging {
 
 impl Paging {
     pub(super) fn parse(query: &Fields, size_max: usize) -> Result<Self, String> {
-        let number = |name, usual| match query.get(name) {
+        let number = |name, default| match query.get(name) {
             Some(text) => text
                 .parse()
                 .map(NonZeroUsize::get)
                 .map_err(|_malformed| format!("{name} must be a whole number from 1.")),
-            None => Ok(usual),
+            None => Ok(default),
         };
         Ok(Self { page: number("page", 1)?, size: number("page_size", size_max)?.min(size_max) })
     }

@@ -91,8 +91,8 @@ impl Method {
             Somewhere(permissions) => (permissions, ""),
             Everywhere(permissions) => (permissions, " for the whole city"),
         };
-        let usual = permissions[0];
-        Some(format!("lacks the permission `{}`{scope}: that needs the role {}", usual.name(), Role::names_with(usual)))
+        let primary = permissions[0];
+        Some(format!("lacks the permission `{}`{scope}: that needs the role {}", primary.name(), Role::names_with(primary)))
     }
 }
 

@@ -141,8 +141,8 @@ impl LoadArgs {
         warm_up: Duration,
         stop: &CancellationToken,
     ) -> anyhow::Result<LoadReport> {
-        let usual = LoadPlan::new("load", self.devices, readings_per_s, duration);
-        let plan = LoadPlan { districts: self.districts, gateways: self.streams, linger: self.linger, ..usual };
+        let defaults = LoadPlan::new("load", self.devices, readings_per_s, duration);
+        let plan = LoadPlan { districts: self.districts, gateways: self.streams, linger: self.linger, ..defaults };
         self.print_progress(&name)?;
         let begun = Instant::now();
         let load = Load::prepare(client, plan).await?.with_warm_up(warm_up).with_reads(client, self.reads);

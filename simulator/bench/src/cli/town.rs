@@ -88,8 +88,8 @@ struct TownResult<'r> {
 impl TownArgs {
     pub(super) async fn run(self) -> anyhow::Result<ExitCode> {
         ensure!(!self.duration.is_zero(), "--for must be above zero");
-        let usual = self.connection.connect().await?.config().clone();
-        let client = Client::connect(ClientConfig { resume_deadline: OUTAGE_MAX, ..usual }).await?;
+        let defaults = self.connection.connect().await?.config().clone();
+        let client = Client::connect(ClientConfig { resume_deadline: OUTAGE_MAX, ..defaults }).await?;
         district_room(&client.cluster_status().await?)?;
         let model = self.model(&client).await?;
         model.notes().iter().for_each(|note| log(&format!("note: {note}")));

@@ -45,7 +45,7 @@ pub(crate) struct ClusterSize {
 
 impl ClusterSize {
     /// The default of `kvarter dev`.
-    pub(crate) const USUAL: Self = Self { nodes: 3, shards: 3 };
+    pub(crate) const DEFAULT: Self = Self { nodes: 3, shards: 3 };
 }
 
 pub(crate) struct KvarterCluster {
@@ -59,7 +59,7 @@ pub(crate) struct KvarterCluster {
 /// One has an integrator's settings, the other a longer deadline.
 #[derive(Clone)]
 struct ClusterClients {
-    usual: Client,
+    standard: Client,
     long_deadline: Client,
 }
 
@@ -83,7 +83,7 @@ impl KvarterCluster {
     }
 
     pub(crate) fn client(&self) -> &Client {
-        &self.clients().usual
+        &self.clients().standard
     }
 
     /// Connects clients once the starting nodes have formed a cluster.
@@ -94,13 +94,13 @@ impl KvarterCluster {
             sleep(POLL_INTERVAL).await;
         }
         let config = Profile::load(&profile)?.client_config()?;
-        let usual = connected(config.clone(), START_MAX).await?;
-        let formed = Nodes::new(&usual, &config.endpoints)?.formed(START_MAX).await;
+        let standard = connected(config.clone(), START_MAX).await?;
+        let formed = Nodes::new(&standard, &config.endpoints)?.formed(START_MAX).await;
         let logs = self.local.data_dir().display();
         formed.with_context(|| format!("kvarter cannot be measured; its logs are in {logs}"))?;
         let (deadline, attempt_deadline) = (REGISTER_DEADLINE, REGISTER_ATTEMPT_DEADLINE);
         let long_deadline = Client::connect(ClientConfig { deadline, attempt_deadline, ..config }).await?;
-        Ok(ClusterClients { usual, long_deadline })
+        Ok(ClusterClients { standard, long_deadline })
     }
 
     /// Connects a client that has only the role `gateway` for `kind`, so that nodes check its scope as in production.

@@ -66,7 +66,7 @@ pub(crate) struct ComparePlan {
     #[arg(long)]
     pub(super) plain_etcd: bool,
     /// Number of shards of Kvarter
-    #[arg(long, value_name = "N", default_value_t = ClusterSize::USUAL.shards, value_parser = clap::value_parser!(u32).range(1..=256))]
+    #[arg(long, value_name = "N", default_value_t = ClusterSize::DEFAULT.shards, value_parser = clap::value_parser!(u32).range(1..=256))]
     pub(super) shards: u32,
     /// Content of each record
     #[arg(long, value_enum, default_value = "random-text")]

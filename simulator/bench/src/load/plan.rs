@@ -41,10 +41,10 @@ impl LoadPlan {
     pub const KIND: &str = "probe";
     /// The reported attribute: a plain number that no city service reads.
     pub const ATTRIBUTE: &str = "value";
-    /// Many times the usual number of shards, so that every shard gets a share.
+    /// Many times the default number of shards, so that every shard gets a share.
     pub const DISTRICTS: u32 = 256;
 
-    /// With the usual districts, three gateways, and batches of 5 ms.
+    /// With the default districts, three gateways, and batches of 5 ms.
     pub fn new(district_prefix: &str, devices: u32, readings_per_s: f64, duration: Duration) -> Self {
         let district_prefix = district_prefix.to_owned();
         let linger = Duration::from_millis(5);

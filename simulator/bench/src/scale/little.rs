@@ -41,7 +41,7 @@ pub(super) async fn measure(
     if loads.is_empty() {
         return Ok(Vec::new());
     }
-    let mut cluster = KvarterCluster::start(&plan.kvarter, dir, ClusterSize::USUAL).await?;
+    let mut cluster = KvarterCluster::start(&plan.kvarter, dir, ClusterSize::DEFAULT).await?;
     let mut measured = Vec::new();
     for (readings_per_s, commands_per_s) in loads {
         let result = one(plan, &cluster, readings_per_s, commands_per_s).await?;

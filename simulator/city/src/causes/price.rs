@@ -31,7 +31,7 @@ const QUARTER_S: i64 = 900;
 /// EUR/MWh.
 pub(crate) fn price(seed: u64, moment: Timestamp, local: &LocalTime, weather: &Weather) -> f64 {
     let summer = (0.5 + local.summer()).clamp(0.0, 1.0);
-    let usual =
+    let baseline =
         at_hour(&APRIL_TO_SEPTEMBER, local.hour) * summer + at_hour(&OCTOBER_TO_MARCH, local.hour) * (1.0 - summer);
     let wind = FALL_WITH_WIND * (WIND_POWER_MEAN - weather.wind_power);
     let weekday = if local.is_weekend() { -17.0 } else { 7.0 };
@@ -41,7 +41,7 @@ pub(crate) fn price(seed: u64, moment: Timestamp, local: &LocalTime, weather: &W
     // Fuel prices, neighbouring markets and outages vary over days; further variation is hourly.
     let market =
         26.0 * wave(seed, Subject::Price, 4 * DAY_S, quarter) + 16.0 * wave(seed, Subject::Price, 3 * HOUR_S, quarter);
-    bent(usual + wind + weekday + cloud + market)
+    bent(baseline + wind + weekday + cloud + market)
 }
 
 /// Limits very low prices, since some plants can stop, and raises high ones, since scarcity makes them rise fast.

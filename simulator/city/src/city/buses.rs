@@ -34,8 +34,8 @@ const DAYS: f64 = 0.06;
 const DAYS_S: i64 = 3 * HOUR_S;
 /// Deviation between drivers. Assumed.
 const DRIVERS: f64 = 0.04;
-/// Usual time at a stop. With passengers, doors take the second time, and each person who gets on the third. Assumed.
-const USUAL_STAND_S: f64 = 16.0;
+/// Typical time at a stop. With passengers, doors take the second time, and each person who gets on the third. Assumed.
+const TYPICAL_STAND_S: f64 = 16.0;
 const DOORS_S: f64 = 6.0;
 const GET_ON_S: f64 = 3.0;
 /// People who come to a stop for one direction of a line in an hour, on average. Assumed.
@@ -117,8 +117,8 @@ pub struct BusArrival {
 }
 
 /// Mean time from one departure to the next.
-fn usual_leg_s(leg_m: f64, speed_share: f64) -> f64 {
-    STOP_S + leg_m / (FREE_M_S * speed_share) + RED * RED_MAX_S / 2.0 + USUAL_STAND_S
+fn typical_leg_s(leg_m: f64, speed_share: f64) -> f64 {
+    STOP_S + leg_m / (FREE_M_S * speed_share) + RED * RED_MAX_S / 2.0 + TYPICAL_STAND_S
 }
 
 fn is_free_day(day: i64) -> bool {
@@ -212,9 +212,9 @@ impl Buses {
         let gap_s = visit.arrives_s - self.left_s.get(&key).copied().unwrap_or(visit.arrives_s - GAP_MAX_S);
         let (least, most) = PASSENGERS_PER_H;
         let direction = pattern.line * 2 + u32::from(pattern.is_back);
-        let usual = Draw::new(self.seed, Subject::Bus, stop, i64::from(direction)).between(least, most);
+        let base_rate = Draw::new(self.seed, Subject::Bus, stop, i64::from(direction)).between(least, most);
         let mut draw = Draw::new(self.seed, Subject::Bus, bus, visit.arrives_s);
-        let waiting = usual * street.people * gap_s.clamp(0, GAP_MAX_S) as f64 / HOUR_S as f64;
+        let waiting = base_rate * street.people * gap_s.clamp(0, GAP_MAX_S) as f64 / HOUR_S as f64;
         let aboard = visit.aboard;
         let off = if is_last { aboard } else { draw.count(aboard * GET_OFF).min(aboard) };
         let on = if is_last { 0.0 } else { draw.count(waiting).min(PLACES - aboard + off) };

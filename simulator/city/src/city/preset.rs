@@ -36,8 +36,8 @@ impl Counts {
 
     /// Total number of devices of this mix in a town with `lamps` lamps.
     pub(crate) fn fitting(&self, lamps: u32) -> u32 {
-        let usual = u64::from(self.of(SimulatedKind::Luminaire).max(1));
-        u32::try_from(u64::from(self.total()) * u64::from(lamps) / usual).unwrap_or(u32::MAX)
+        let preset_lamps = u64::from(self.of(SimulatedKind::Luminaire).max(1));
+        u32::try_from(u64::from(self.total()) * u64::from(lamps) / preset_lamps).unwrap_or(u32::MAX)
     }
 
     /// The same mix with `devices` in total, and at least one of each kind present. The largest kind absorbs the

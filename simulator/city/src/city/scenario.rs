@@ -95,7 +95,7 @@ pub(crate) struct Effect {
 pub(crate) struct Course {
     acts: Vec<Act>,
     /// The fault settings where no change applies.
-    pub(crate) usual: FaultProfile,
+    pub(crate) defaults: FaultProfile,
 }
 
 #[derive(Clone, Debug)]
@@ -153,9 +153,9 @@ impl Change {
         self.fault_profile_over(&FaultProfile::measured()).map(|_| ())
     }
 
-    /// `usual` with the fault settings of this change.
-    fn fault_profile_over(&self, usual: &FaultProfile) -> Result<FaultProfile, String> {
-        let mut table = toml::Table::try_from(usual).map_err(|error| error.to_string())?;
+    /// `defaults` with the fault settings of this change.
+    fn fault_profile_over(&self, defaults: &FaultProfile) -> Result<FaultProfile, String> {
+        let mut table = toml::Table::try_from(defaults).map_err(|error| error.to_string())?;
         for (name, value) in &self.fault_settings {
             table.insert(name.clone(), value.clone());
         }
@@ -185,7 +185,7 @@ impl Effect {
 
 impl Course {
     /// The scenario in a world that begins at `start`.
-    pub(crate) fn new(scenario: Option<&Scenario>, start: Timestamp, usual: FaultProfile) -> Self {
+    pub(crate) fn new(scenario: Option<&Scenario>, start: Timestamp, defaults: FaultProfile) -> Self {
         let changes = scenario.map(|scenario| scenario.changes.as_slice()).unwrap_or_default();
         let midnight = start - milliseconds(LocalTime::of(start).hour * HOUR_S as f64);
         let act = |change: &Change| {
@@ -193,10 +193,10 @@ impl Course {
                 + SignedDuration::from_secs(i64::from(change.at.hour()) * HOUR_S + i64::from(change.at.minute()) * 60);
             let from = midnight + at;
             // They were checked when the file was read.
-            let fault_profile = change.fault_profile_over(&usual).ok().filter(|_| !change.fault_settings.is_empty());
+            let fault_profile = change.fault_profile_over(&defaults).ok().filter(|_| !change.fault_settings.is_empty());
             Act { change: change.clone(), from, to: from + change.duration, fault_profile }
         };
-        Self { acts: changes.iter().map(act).collect(), usual }
+        Self { acts: changes.iter().map(act).collect(), defaults }
     }
 
     /// Adds rain over a `part` of the districts.
@@ -230,14 +230,14 @@ impl Course {
 
     /// The fault settings at a place. Of several changes, the last one in the file applies.
     pub(crate) fn fault_profile(&self, moment: Timestamp, remoteness: f64) -> &FaultProfile {
-        self.in_force(moment, remoteness).filter_map(|act| act.fault_profile.as_ref()).last().unwrap_or(&self.usual)
+        self.in_force(moment, remoteness).filter_map(|act| act.fault_profile.as_ref()).last().unwrap_or(&self.defaults)
     }
 
     /// The ends of all blackouts.
     pub(crate) fn restarts(&self) -> Vec<Restart> {
         let blackouts = self.acts.iter().filter(|act| !act.change.power);
         let restart = |act: &Act| {
-            let fault_profile = act.fault_profile.as_ref().unwrap_or(&self.usual);
+            let fault_profile = act.fault_profile.as_ref().unwrap_or(&self.defaults);
             Restart { at: act.to, spread: milliseconds(fault_profile.reconnect_spread_s), part: act.change.part }
         };
         blackouts.map(restart).collect()

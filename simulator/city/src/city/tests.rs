@@ -213,10 +213,10 @@ fn the_shipped_scenarios_are_valid_and_change_the_city() {
         let mut city = SimulatedCity::new(plan, start(), &Signal::ALL, FaultProfile::default(), scenario);
         reports(&mut city, after(23 * 60))
     };
-    let usual = trace(None);
+    let baseline = trace(None);
     for entry in std::fs::read_dir(dir).unwrap() {
         let scenario = Scenario::load(&entry.unwrap().path()).unwrap();
-        assert_ne!(usual, trace(Some(&scenario)), "{}", scenario.name);
+        assert_ne!(baseline, trace(Some(&scenario)), "{}", scenario.name);
         names.push(scenario.name);
     }
     assert_eq!(names.len(), 6);
@@ -296,10 +296,10 @@ fn reported(days: i64, act: impl FnOnce(&mut SimulatedCity)) -> BTreeMap<String,
 
 #[test]
 fn people_report_what_is_wrong_and_dark_lamps_more_the_more_there_are() {
-    let usual = reported(2, |_| {});
-    assert_eq!(usual, reported(2, |_| {}), "the same seed is the same reports");
-    let all: usize = usual.values().sum();
-    assert!((6..120).contains(&all), "{usual:?}");
+    let baseline = reported(2, |_| {});
+    assert_eq!(baseline, reported(2, |_| {}), "the same seed is the same reports");
+    let all: usize = baseline.values().sum();
+    assert!((6..120).contains(&all), "{baseline:?}");
     let count = |counts: &BTreeMap<String, usize>, service: &str| counts.get(service).copied().unwrap_or(0);
     let off = |city: &mut SimulatedCity| {
         let level = order("set_level", &[("level", Argument::Number(0.0))]);
@@ -309,8 +309,8 @@ fn people_report_what_is_wrong_and_dark_lamps_more_the_more_there_are() {
         }
     };
     let dark = reported(2, off);
-    assert!(count(&dark, "streetLight") > count(&usual, "streetLight") + 10, "{usual:?} {dark:?}");
-    assert_eq!(count(&dark, "pothole"), count(&usual, "pothole"));
+    assert!(count(&dark, "streetLight") > count(&baseline, "streetLight") + 10, "{baseline:?} {dark:?}");
+    assert_eq!(count(&dark, "pothole"), count(&baseline, "pothole"));
 }
 
 #[test]

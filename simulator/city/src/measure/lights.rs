@@ -127,8 +127,8 @@ fn level_percent(site: &Site<'_>) -> f64 {
 }
 
 fn minimum(site: &Site<'_>) -> f64 {
-    let usual = if is_main(site) { MAIN_ROAD_MINIMUM } else { STREET_MINIMUM };
-    site.wanted_number(Signal::LuminaireMinimumLevel).unwrap_or(usual)
+    let default = if is_main(site) { MAIN_ROAD_MINIMUM } else { STREET_MINIMUM };
+    site.wanted_number(Signal::LuminaireMinimumLevel).unwrap_or(default)
 }
 
 /// The light of LEDs is nearly proportional to their power above the driver's consumption.

@@ -60,7 +60,7 @@ pub(super) fn bay_value(site: &Site<'_>, signal: Signal) -> Option<Value> {
             let shift = i64::from(site.build().below(2_700));
             let stay = (site.at.as_second() + shift).div_euclid(STAY_S);
             let occupancy =
-                (usual(site) * site.causes.people.max(0.3).sqrt() * 1.3 * (1.2 - 0.5 * site.remoteness)).min(0.97);
+                (typical_share(site) * site.causes.people.max(0.3).sqrt() * 1.3 * (1.2 - 0.5 * site.remoteness)).min(0.97);
             choice(signal, if site.draw(Subject::Day, stay).chance(occupancy) { "occupied" } else { "free" })
         }
         Signal::ParkingBayBatteryLevel => site.charge_of_sensor(),
@@ -75,12 +75,12 @@ pub(super) fn cars(site: &Site<'_>) -> f64 {
     let noise = site.noise(Signal::GarageOccupiedSpotNumber).around_one(0.04);
     let crowd =
         (site.causes.flow / crate::causes::traffic::flow_multiplier(&site.causes.local).max(1e-9)).clamp(0.2, 1.6);
-    let usual = spots * usual(site) * mean / MEAN * crowd * noise;
+    let expected = spots * typical_share(site) * mean / MEAN * crowd * noise;
     let lets_none_in = ["closed", "full"].map(|status| Some(choice(Signal::GarageStatus, status)));
     if lets_none_in.contains(&site.wanted(Signal::GarageStatus)) {
-        site.drawn_towards(0.0, LEAVING_H, usual)
+        site.drawn_towards(0.0, LEAVING_H, expected)
     } else {
-        usual
+        expected
     }
 }
 
@@ -88,8 +88,8 @@ fn spots(site: &Site<'_>) -> f64 {
     f64::from(2 + site.build().below(11)) * 50.0
 }
 
-/// Usual occupied share over all garages.
-fn usual(site: &Site<'_>) -> f64 {
+/// Typical occupied share over all garages.
+fn typical_share(site: &Site<'_>) -> f64 {
     let hours = match site.causes.local.day_type {
         DayType::MondayToThursday | DayType::Friday => &WORKDAY,
         DayType::Saturday => &SATURDAY,

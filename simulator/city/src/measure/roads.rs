@@ -32,8 +32,8 @@ pub(super) fn flow_value(site: &Site<'_>, signal: Signal) -> Option<Value> {
     let noise = || site.noise(Signal::TrafficFlowSensorAverageVehicleSpeed).around_one(0.1);
     let (vehicles, length_m, kmh) = if let Some(passage) = site.city.traffic.passage(number, site.ordinal) {
         // Signals cause the usual delay; weather and crowds add to it.
-        let unusual = site.causes.speed_share / speed_share(&site.causes.local);
-        (passage.cars * SEEN, passage.length_m, passage.length_m / passage.travel_s * 3.6 * unusual * noise())
+        let speed_factor = site.causes.speed_share / speed_share(&site.causes.local);
+        (passage.cars * SEEN, passage.length_m, passage.length_m / passage.travel_s * 3.6 * speed_factor * noise())
     } else {
         let vehicles = plan.cars_per_h(number) / 12.0 * street_flow(site);
         (vehicles * SEEN, segment.length_m, free_kmh * site.causes.speed_share * noise())

@@ -69,9 +69,9 @@ pub(super) fn lowered_m(pump: &Site<'_>) -> f64 {
 
 /// Metres above the station's zero.
 fn level_m(station: &Site<'_>) -> f64 {
-    let usual = 0.2 + 0.2 * station.build().share();
+    let baseline = 0.2 + 0.2 * station.build().share();
     let lowered = station.partner(SimulatedKind::Pump).map_or(0.0, |pump| lowered_m(&pump));
-    (usual + RISE_M_PER_MM * remembered_rain(station) - lowered).clamp(DRY_M, SENSOR_M)
+    (baseline + RISE_M_PER_MM * remembered_rain(station) - lowered).clamp(DRY_M, SENSOR_M)
 }
 
 fn alert_m(station: &Site<'_>) -> f64 {

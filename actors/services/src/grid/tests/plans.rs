@@ -142,7 +142,7 @@ fn in_a_baseline_block_a_battery_follows_its_load_and_the_guard_stays() {
 }
 
 #[test]
-fn a_battery_charges_before_a_usual_overload_even_if_the_peak_has_no_weight() {
+fn a_battery_charges_before_a_recurring_overload_even_if_the_peak_has_no_weight() {
     let mut city = priced_city();
     city.advance(MINUTE);
     city.configure(grid::PEAK_WEIGHT, 0.0);

@@ -41,7 +41,7 @@ pub(in crate::signals) enum Cause {
         lane: usize,
     },
     /// The lane's detector is blind. `rate` is in vehicles a second.
-    UsualFlow {
+    TypicalFlow {
         lane: usize,
         rate: f64,
     },
@@ -139,7 +139,7 @@ impl Junction {
         let queue = |lane: usize| self.lanes[lane].detector.queue;
         let longest = blind.into_iter().max_by(|one, other| queue(*one).total_cmp(&queue(*other)));
         if let Some(lane) = longest.filter(|lane| queue(*lane) > f64::from(vehicles)) {
-            return Cause::UsualFlow { lane, rate: self.expected_rate(lane) };
+            return Cause::TypicalFlow { lane, rate: self.expected_rate(lane) };
         }
         let mut served = crossings.iter().enumerate().filter(|(_, crossing)| crossing.phases.contains(&phase));
         match served.find_map(|(index, crossing)| Some((index, crossing.waited_s?))) {

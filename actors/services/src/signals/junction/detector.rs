@@ -1,7 +1,7 @@
 //! Notices detectors that have failed, and estimates the traffic that they miss.
 //!
 //! A lane's detector is *blind* if its picture, or the counts of its loops, do not change although vehicles must have
-//! come. The lane then counts with its usual share of the junction's traffic, so that the estimate follows the time of day.
+//! come. The lane then counts with its typical share of the junction's traffic, so that the estimate follows the time of day.
 
 use prost::Message;
 
@@ -34,11 +34,11 @@ const UNCOUNTED_MAX: u32 = 20;
 const INACTIVE_MAX_S: f64 = 300.0;
 /// A junction without any traffic prepares for its own plan during this time, seconds.
 const HAND_OVER_S: f64 = 60.0;
-/// A junction runs its own plan when this share of its usual traffic has been unseen for so many seconds. The other
+/// A junction runs its own plan when this share of its typical traffic has been unseen for so many seconds. The other
 /// lanes then say too little about it.
 const BLIND_SHARE_MAX: f64 = 2.0 / 3.0;
 const BLIND_MAX_S: f64 = 600.0;
-/// The usual shares are those of about this many vehicles, and are known from so many.
+/// The typical shares are those of about this many vehicles, and are known from so many.
 const SHARES_VEHICLES: f64 = 2_000.0;
 const SHARES_VEHICLES_MIN: f64 = 20.0;
 
@@ -62,7 +62,7 @@ pub(super) struct Detector {
     pub(super) queue: f64,
     /// The lane's vehicles among the latest of the junction.
     #[prost(double, tag = "6")]
-    usual: f64,
+    recent_vehicles: f64,
     /// Vehicles that have left during green since the last count.
     #[prost(uint32, tag = "7")]
     uncounted: u32,
@@ -102,7 +102,7 @@ impl Detector {
             // A longer one was an outage or a closed road.
             let gap = if self.missed < MISSED_FAILED { self.missed } else { 0.0 };
             let longest_gap = (self.longest_gap * GAP_KEPT).max(gap);
-            *self = Self { fingerprint, longest_gap, usual: self.usual, uncounted: self.uncounted, ..Self::default() };
+            *self = Self { fingerprint, longest_gap, recent_vehicles: self.recent_vehicles, uncounted: self.uncounted, ..Self::default() };
             return;
         }
         self.unchanged_s += sample.elapsed_s;
@@ -152,23 +152,23 @@ impl Junction {
         }
         let kept = (1.0 - passed.iter().sum::<f64>() / SHARES_VEHICLES).max(0.0);
         for (lane, passed) in self.lanes.iter_mut().zip(passed) {
-            lane.detector.usual = lane.detector.usual * kept + passed;
+            lane.detector.recent_vehicles = lane.detector.recent_vehicles * kept + passed;
         }
     }
 
-    /// Vehicles a second in a lane, by its usual share and the present traffic of the lanes that are not blind. If
+    /// Vehicles a second in a lane, by its typical share and the present traffic of the lanes that are not blind. If
     /// these are too few, its own rate.
     pub(super) fn expected_rate(&self, index: usize) -> f64 {
         let lane = &self.lanes[index];
-        let mut usual = 0.0;
+        let mut recent_vehicles = 0.0;
         let mut rate = 0.0;
         for (other_index, other) in self.lanes.iter().enumerate() {
             if other_index != index && !other.detector.is_blind() {
-                usual += other.detector.usual;
+                recent_vehicles += other.detector.recent_vehicles;
                 rate += other.rate.max(0.0);
             }
         }
-        if usual < SHARES_VEHICLES_MIN { lane.rate.max(0.0) } else { rate * lane.detector.usual / usual }
+        if recent_vehicles < SHARES_VEHICLES_MIN { lane.rate.max(0.0) } else { rate * lane.detector.recent_vehicles / recent_vehicles }
     }
 
     /// Vehicles a second for which a blind lane gets green.
@@ -198,10 +198,10 @@ impl Junction {
         let detectors = || self.lanes.iter().map(|lane| &lane.detector);
         let is_long_blind =
             |detector: &&Detector| detector.missed >= MISSED_FAILED && detector.unchanged_s >= BLIND_MAX_S;
-        let unseen: f64 = detectors().filter(is_long_blind).map(|detector| detector.usual).sum();
-        let usual: f64 = detectors().map(|detector| detector.usual).sum();
+        let unseen: f64 = detectors().filter(is_long_blind).map(|detector| detector.recent_vehicles).sum();
+        let recent_vehicles: f64 = detectors().map(|detector| detector.recent_vehicles).sum();
         let attribute = if self.loops.is_some() { "loopStates" } else { "laneArrivals" };
-        (unseen > BLIND_SHARE_MAX * usual).then(|| text::misses_traffic(attribute))
+        (unseen > BLIND_SHARE_MAX * recent_vehicles).then(|| text::misses_traffic(attribute))
     }
 
     /// The lanes whose detectors have certainly failed, from 1.
@@ -212,13 +212,13 @@ impl Junction {
 
     /// How lanes with doubtful detectors are served; each text follows the signal's name.
     pub(in crate::signals) fn doubts(&self) -> Vec<String> {
-        let usual: f64 = self.lanes.iter().map(|lane| lane.detector.usual).sum();
+        let recent_vehicles: f64 = self.lanes.iter().map(|lane| lane.detector.recent_vehicles).sum();
         let mut doubts = Vec::new();
         for (number, Flow { detector, cars, .. }) in (1..).zip(&self.lanes) {
-            let is_unused = *cars == 0 && detector.usual == 0.0 && detector.unchanged_s >= BLIND_AFTER_S;
+            let is_unused = *cars == 0 && detector.recent_vehicles == 0.0 && detector.unchanged_s >= BLIND_AFTER_S;
             if detector.is_blind() {
                 doubts.push(text::lane_blind(number));
-            } else if is_unused && usual >= SHARES_VEHICLES_MIN {
+            } else if is_unused && recent_vehicles >= SHARES_VEHICLES_MIN {
                 doubts.push(text::lane_unused(number));
             } else if !detector.is_sound() {
                 doubts.push(text::lane_not_counted(number));

@@ -88,7 +88,7 @@ fn a_queue_that_covers_both_loops_fills_the_lane_until_they_seem_stuck() {
 }
 
 #[test]
-fn without_a_working_stop_line_loop_a_queue_leaves_at_the_usual_headway() {
+fn without_a_working_stop_line_loop_a_queue_leaves_at_the_default_headway() {
     let mut approach = Approach::new([1, 2], [0, 4]);
     approach.play(50, GREEN, &[2]);
     approach.play(10, GREEN, &[]);

@@ -24,7 +24,7 @@ pub(super) fn lines(history: &TwinHistory, attribute: &Attribute, zone: &TimeZon
         lines.extend(without_points(history, attribute, zone));
     }
     let points = &history.points;
-    let gap_s = INTERVALS * usual_spacing_s(points).max(attribute.interval_s.into());
+    let gap_s = INTERVALS * typical_spacing_s(points).max(attribute.interval_s.into());
     let mut events = history.events.iter().peekable();
     let mut before = None;
     for (point, bar) in points.iter().zip(bars(points, attribute)) {
@@ -66,7 +66,7 @@ pub(super) fn lines(history: &TwinHistory, attribute: &Attribute, zone: &TimeZon
 }
 
 /// The lower median, so that one extra reading of a slow sensor does not turn its other pauses into gaps.
-fn usual_spacing_s(points: &[HistoryPoint]) -> i64 {
+fn typical_spacing_s(points: &[HistoryPoint]) -> i64 {
     let mut spacings_s: Vec<i64> = points.windows(2).map(|pair| seconds(&pair[1]) - seconds(&pair[0])).collect();
     spacings_s.sort_unstable();
     spacings_s.get(spacings_s.len().saturating_sub(1) / 2).copied().unwrap_or(0)

@@ -199,10 +199,10 @@ impl Feed {
             "counter" | "toggle" => Signal::Toggle,
             fixed => Signal::Fixed(literal("value", fixed, slot).map_err(|it| it + "; or write counter or toggle")?),
         };
-        let usual_timeout_s = keys.every_s.unwrap_or(FEED_EVERY_DEFAULT_S) * MISSED_FEEDS_DEFAULT;
+        let default_timeout_s = keys.every_s.unwrap_or(FEED_EVERY_DEFAULT_S) * MISSED_FEEDS_DEFAULT;
         let timer = match keys.timeout_s {
             Some(timeout_s) => timer(keys.every_s, timeout_s.into())?,
-            None => timer(keys.every_s.or(Some(FEED_EVERY_DEFAULT_S)), usual_timeout_s)?,
+            None => timer(keys.every_s.or(Some(FEED_EVERY_DEFAULT_S)), default_timeout_s)?,
         };
         Ok(Self { register: Some((slot, signal)), timer, is_revert: false })
     }

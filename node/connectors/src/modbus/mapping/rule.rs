@@ -45,19 +45,19 @@ pub(super) enum Reading {
 }
 
 impl Rule {
-    /// `usual_missing` is the key `missing` of the file.
+    /// `default_missing` is the key `missing` of the file.
     pub(super) fn new(
         keys: &RuleKeys,
         defaults: Defaults,
-        usual_missing: &BTreeMap<Type, Json>,
+        default_missing: &BTreeMap<Type, Json>,
     ) -> Result<Self, String> {
         let slot = Slot::new(keys.slot(), defaults)?;
         let is_register = matches!(slot.first.table, Table::Input | Table::Holding);
-        let usual = if is_register && keys.missing.is_none() { usual_missing.get(&slot.r#type) } else { None };
+        let default = if is_register && keys.missing.is_none() { default_missing.get(&slot.r#type) } else { None };
         let rule = Self {
             slot,
             missing: sentinels(keys.missing.as_ref(), slot)?,
-            missing_whole: sentinels(usual, slot.whole())?,
+            missing_whole: sentinels(default, slot.whole())?,
             scale: Scale::new(keys.factor, keys.offset, keys.unit.clone())?,
             rounds: keys.round,
             values: values(&keys.values, slot)?,

@@ -42,7 +42,7 @@ impl Team {
         team
     }
 
-    fn usual() -> Self {
+    fn standard() -> Self {
         Self::new([rota("abc", "abc")])
     }
 
@@ -75,7 +75,7 @@ impl Team {
 
 #[test]
 fn an_unacknowledged_alarm_goes_to_one_receiver_after_another() {
-    let mut team = Team::usual();
+    let mut team = Team::standard();
     assert_eq!(team.poll(&pump(State::Active), 10), "a raised");
     assert_eq!(team.poll(&pump(State::Active), 906), "");
     assert_eq!(team.poll(&pump(State::Escalated), 908), "a escalated, b escalated");
@@ -85,7 +85,7 @@ fn an_unacknowledged_alarm_goes_to_one_receiver_after_another() {
 
 #[test]
 fn an_acknowledgement_also_stops_the_alarms_that_were_not_sent_for_the_same_cause() {
-    let mut team = Team::usual();
+    let mut team = Team::standard();
     let mut alarms = [alarm("pump"), Alarm { same_cause_as: "pump".to_owned(), ..alarm("gauge") }];
     assert_eq!(team.poll(&alarms, 10), "a raised");
     alarms[0].state = State::Acknowledged;
@@ -97,7 +97,7 @@ fn an_acknowledgement_also_stops_the_alarms_that_were_not_sent_for_the_same_caus
 
 #[test]
 fn a_handover_brings_the_open_alarms_and_both_receivers_get_their_end() {
-    let mut team = Team::usual();
+    let mut team = Team::standard();
     let [open] = pump(State::Acknowledged);
     let alarms = [open, Alarm { state: State::Cleared, ..alarm("old") }];
     assert_eq!(team.poll(&alarms, 800), "a raised, a cleared");
@@ -111,7 +111,7 @@ fn a_handover_brings_the_open_alarms_and_both_receivers_get_their_end() {
 
 #[test]
 fn the_next_receiver_gets_what_has_ended_just_before_a_failure_was_noticed() {
-    let mut team = Team::usual();
+    let mut team = Team::standard();
     assert_eq!(team.poll(&pump(State::Cleared), 1_010), "a cleared");
     team.rotas.receivers.push(AlarmReceiver { name: "a".to_owned(), error: "503".to_owned() });
     assert_eq!(team.poll(&pump(State::Cleared), 1_025), "b cleared");
@@ -128,13 +128,13 @@ fn a_receiver_that_is_removed_or_wants_only_worse_alarms_is_skipped() {
 fn all_are_notified_in_a_gap_and_when_the_clock_is_wrong() {
     let all = "a raised, b raised, c raised";
     assert_eq!(Team::new([rota("abc", "")]).poll(&pump(State::Active), 10), all);
-    assert_eq!(Team::usual().poll(&pump(State::Active), -3_600), all);
-    assert_eq!(Team::usual().poll(&pump(State::Active), 3_600), all);
+    assert_eq!(Team::standard().poll(&pump(State::Active), -3_600), all);
+    assert_eq!(Team::standard().poll(&pump(State::Active), 3_600), all);
 }
 
 #[test]
 fn an_outage_sends_the_unacknowledged_alarms_to_all() {
-    let mut team = Team::usual();
+    let mut team = Team::standard();
     let mut view = View::default();
     view.advance(team.snapshot(&pump(State::Active), 10), [].into());
     assert_eq!(team.deliver(view.latest().unwrap(), 10), "a raised");
@@ -150,14 +150,14 @@ fn a_rota_spares_no_outsider_and_nobody_on_duty_in_another() {
 
 #[test]
 fn time_on_the_shelf_does_not_count() {
-    let mut team = Team::usual();
+    let mut team = Team::standard();
     assert_eq!(team.poll(&pump(State::Shelved), 9_000), "");
     assert_eq!(team.poll(&pump(State::Active), 9_002), "a raised");
 }
 
 #[test]
 fn a_further_case_does_not_postpone_the_next_receiver() {
-    let mut team = Team::usual();
+    let mut team = Team::standard();
     assert_eq!(team.poll(&pump(State::Active), 10), "a raised");
     assert_eq!(team.poll(&[Alarm { raised_s: 929, ..alarm("pump") }], 930), "a raised, b raised");
 }

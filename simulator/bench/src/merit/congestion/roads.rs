@@ -132,14 +132,14 @@ impl Road {
 
     /// A jam begins from 5 to 19 hours into a day, lasts 20 to 90 minutes, and has 12 to 38 % of the free speed.
     fn with_jams(mut self, draw: &mut Draw) -> Self {
-        let usual_kmh = speed_percentile(&self.reports, 50).max(1.0);
+        let median_kmh = speed_percentile(&self.reports, 50).max(1.0);
         for day in 0..self.reports.len() / DAY_STEPS {
             if !draw.chance(JAM_DAYS) {
                 continue;
             }
             let first = day * DAY_STEPS + 60 + draw.below(168) as usize;
             let jam = first..first + 4 + draw.below(15) as usize;
-            let factor = draw.between(0.12, 0.38) * self.free_kmh / usual_kmh;
+            let factor = draw.between(0.12, 0.38) * self.free_kmh / median_kmh;
             for report in self.reports[jam.clone()].iter_mut().flatten().filter(|report| report.vehicles > 0.0) {
                 report.kmh = (report.kmh * factor).round();
             }

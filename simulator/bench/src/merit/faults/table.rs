@@ -56,10 +56,10 @@ impl Complaints {
     /// What is also reported in the `sound` play, such as that a device lacks a rating, names no fault. Without faulty
     /// devices, any text counts.
     pub(super) fn naming(&self, sound: &Self) -> Naming {
-        let usual_clauses: BTreeSet<&str> = sound.texts.iter().flat_map(|(_, text)| text.split(", ")).collect();
+        let baseline_clauses: BTreeSet<&str> = sound.texts.iter().flat_map(|(_, text)| text.split(", ")).collect();
         let is_separator = |letter: char| !letter.is_alphanumeric() && letter != '-';
         let first = self.texts.iter().find(|(_, text)| {
-            let new_clauses = text.split(", ").filter(|clause| !usual_clauses.contains(clause));
+            let new_clauses = text.split(", ").filter(|clause| !baseline_clauses.contains(clause));
             let mut words = new_clauses.flat_map(|clause| clause.split(is_separator));
             self.faulty.is_empty() || words.any(|word| self.faulty.iter().any(|name| name == word))
         });

@@ -3,7 +3,7 @@ use kvarter_conventions::time::as_f64::HOUR_S;
 use kvarter_conventions::time::{DAY_S, MINUTE_S};
 use serde_json::json;
 
-use super::usual_leg_s;
+use super::typical_leg_s;
 use crate::causes::calendar::{DayType, LocalTime};
 use crate::causes::traffic::speed_share;
 use crate::city::plan::{Ordinal, Plan};
@@ -185,7 +185,7 @@ impl Pattern {
         let share = speed_share(&LocalTime { day_type, hour: PERIODS[period].1, day_of_year: 1, day: 0 });
         let mut since_s = 0.0;
         let times_s = legs_m.iter().map(|leg_m| {
-            since_s += if *leg_m > 0.0 { usual_leg_s(*leg_m, share) } else { 0.0 };
+            since_s += if *leg_m > 0.0 { typical_leg_s(*leg_m, share) } else { 0.0 };
             whole_minutes(since_s)
         });
         let times_s = times_s.collect();

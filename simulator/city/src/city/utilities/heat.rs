@@ -20,10 +20,10 @@ const HOUSE_KW: [(f64, f64); 5] = [(0.0, 0.5), (0.1, 0.9), (0.5, 1.8), (0.9, 3.5
 pub(crate) const WATER_KWH: f64 = 1.163;
 const GROUND_C: f64 = 8.0;
 const PROMISED_C: f64 = 60.0;
-/// At the usual flow, which cools by so many degrees, water loses this share of its warmth up to the last customer.
-const USUAL_COOLING: f64 = 30.0;
+/// At the nominal flow, which cools by so many degrees, water loses this share of its warmth up to the last customer.
+const NOMINAL_COOLING: f64 = 30.0;
 const LOST_ON_THE_WAY: f64 = 0.15;
-/// Of the usual flow: what bypasses keep up, and what the pumps can do.
+/// Of the nominal flow: what bypasses keep up, and what the pumps can do.
 const FLOW: (f64, f64) = (0.4, 2.4);
 /// Share of the mean demand that pipes lose for each degree of supply and return above the ground; a fifth in all.
 const LOSS_A_DEGREE: f64 = 0.2 / 95.0;
@@ -84,7 +84,7 @@ impl HeatNetwork {
         let customers: Vec<Customer> = meters.clone().map(customer).collect();
         let mean_kw = customers.iter().map(|customer| customer.mean_kw).sum::<f64>().max(1.0);
         let (supplies_c, flow_m3_h) =
-            (vec![75.0; TRAVEL_STEPS as usize + 1].into(), mean_kw / WATER_KWH / USUAL_COOLING);
+            (vec![75.0; TRAVEL_STEPS as usize + 1].into(), mean_kw / WATER_KWH / NOMINAL_COOLING);
         Self {
             first: meters.start,
             customers,
@@ -115,17 +115,17 @@ impl HeatNetwork {
     }
 
     pub(crate) fn flow_max_m3_h(&self) -> f64 {
-        FLOW.1 * self.usual_m3_h()
+        FLOW.1 * self.nominal_m3_h()
     }
 
-    fn usual_m3_h(&self) -> f64 {
-        self.mean_kw / WATER_KWH / USUAL_COOLING
+    fn nominal_m3_h(&self) -> f64 {
+        self.mean_kw / WATER_KWH / NOMINAL_COOLING
     }
 
     /// Forward and return, at a demand relative to the mean.
     pub(crate) fn temperatures_c(&self, customer: Customer, demand: f64) -> (f64, f64) {
         let way = f64::from(customer.travel_steps) / f64::from(TRAVEL_STEPS);
-        let kept = (-LOST_ON_THE_WAY * way / (self.flow_m3_h / self.usual_m3_h()).max(FLOW.0)).exp();
+        let kept = (-LOST_ON_THE_WAY * way / (self.flow_m3_h / self.nominal_m3_h()).max(FLOW.0)).exp();
         let forward_c = GROUND_C + (self.supplies_c[customer.travel_steps as usize] - GROUND_C) * kept;
         // A radiator needs a mean temperature, so a cooler supply returns warmer.
         let back_c = customer.return_c + 0.15 * demand * (70.0 - forward_c) + FAULT_K * f64::from(customer.is_faulty);

@@ -91,7 +91,7 @@ pub(crate) fn share(main: u32) -> f64 {
 }
 
 /// The node at which the district of `site` loses water. A live town has no leaks by chance, since `leaks` takes the
-/// imported weeks of its past as usual.
+/// imported weeks of its past as the baseline.
 fn leaking_node(site: &Site<'_>) -> Option<u32> {
     let plan = &site.city.plan;
     if plan.is_live {
