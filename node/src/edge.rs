@@ -160,7 +160,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_file_in_the_help_has_a_sound_part_of_each_sort() {
+    fn the_file_in_the_help_has_a_valid_part_of_each_sort() {
         kvarter_testing::use_ring();
         let dir = tempfile::tempdir().unwrap();
         let languages = Source { built_in: crate::arguments::LOCALES, town: None };

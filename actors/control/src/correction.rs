@@ -1,7 +1,7 @@
 //! Repairs the times that a service has stored while the clocks were ahead.
 //!
 //! A service names its times with [`crate::stored_times`]. The repair needs only the current time, and changes nothing in
-//! a sound state. So it also works on a state that an older program has stored.
+//! a valid state. So it also works on a state that an older program has stored.
 
 use std::collections::BTreeMap;
 

@@ -8,7 +8,7 @@ mod pace;
 
 pub use pace::SensorPace;
 
-/// What a sound sensor reports for a numeric attribute. The default accepts everything.
+/// What a healthy sensor reports for a numeric attribute. The default accepts everything.
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Plausibility {
@@ -24,7 +24,7 @@ pub struct Plausibility {
     pub step_to_zero_max: f64,
     /// The [`SensorPace`] of a slow sensor extends `unchanged_max_s` up to this, seconds. Zero: it is the same for all.
     pub slow_unchanged_max_s: u32,
-    /// A sensor that never changes by less than this is coarse: it rests and then jumps, although it is sound.
+    /// A sensor that never changes by less than this is coarse: it rests and then jumps, although it is healthy.
     pub coarse_step: f64,
     /// Values up to this may stay the same for `slow_unchanged_max_s` at any pace. Zero: none.
     pub detection_limit: f64,

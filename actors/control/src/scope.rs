@@ -83,7 +83,7 @@ impl<'a, S: Service> Scope<'a, S> {
         self.view.twins.of_kind(kind).into_iter().map(|id| self.view.twins.identity(id)).collect()
     }
 
-    /// For one of [`Self::identities`]: the last sound value of an attribute at any age, and when it was observed.
+    /// For one of [`Self::identities`]: the last valid value of an attribute at any age, and when it was observed.
     pub fn observation(&self, twin: &str, attribute: &str) -> Option<(ValueRef<'a>, Time)> {
         let reported = self.view.twins.reported(self.view.twins.find(twin)?, attribute)?;
         (reported.quality == crate::Quality::Good).then_some((reported.value, reported.observed))

@@ -76,7 +76,7 @@ impl<'a, K: Kind> Twin<'a, K> {
         self.trusted(attribute.key)?.number()
     }
 
-    /// The last sound value at any age, such as the place at which a silent vehicle was last seen.
+    /// The last valid value at any age, such as the place at which a silent vehicle was last seen.
     pub fn last_known<T: Type>(self, attribute: Attribute<K, T>) -> Option<T::Value<'a>> {
         let AttributeKey { name, role, .. } = attribute.key;
         T::read(trusted_value(self.view.twins, self.id, name, role, 0, self.view.now).ok()?)

@@ -186,9 +186,9 @@ fn pollution(city: &City<'_>, metric: Attribute<HotSpots, f64>, measured: Attrib
     let part = |service: Twin<'_, HotSpots>| {
         let district = district_of_short(service.full_name());
         let local = stations.iter().filter(|station| district_of_short(station.full_name()) == district);
-        let sound =
+        let valid_percent =
             percentage(local.map(|station| station.get(measured).is_some() && station.suspect() != Some(true)))?;
-        Some(Indicator::part(service, service.get(metric), sound))
+        Some(Indicator::part(service, service.get(metric), valid_percent))
     };
     Parts(city.twins().into_iter().filter_map(part).collect()).mean()
 }

@@ -53,7 +53,7 @@ const LOSS_MAX_K: f64 = 24.0;
 /// takes a large share of the flow, and the hotter supply that answers it slows the flow further. Tuned.
 const LOSS_DOUBLED_K: f64 = 35.0;
 
-/// A sound supply temperature is no more than this below a customer's, kelvin. Assumed.
+/// A valid supply temperature is no more than this below a customer's, kelvin. Assumed.
 const DIFFERENCE_MAX_K: f64 = 12.0;
 
 /// A customer this much colder than all others has a faulty meter or service pipe, kelvin. Assumed.
@@ -137,7 +137,7 @@ impl Service for DistrictHeating {
         }
         if let Some(fault) = self.supply_sensor.get_or_insert_default().check(plant) {
             scope.leave_out(plant, fault);
-            // Without a sound supply temperature, a shortfall could not be seen.
+            // Without a valid supply temperature, a shortfall could not be seen.
             sources::lift_limits(scope, 0.0, text::SUPPLY_NOT_TRUSTED);
         } else {
             self.set_supply(scope, plant);

@@ -55,7 +55,7 @@ struct Sensor<'a, K> {
     /// Of the measures that have not failed.
     series: Vec<Series<'a>>,
     was_suspect: bool,
-    /// Its sound readings are all too old. It keeps its last count of hours, since zero would claim a quiet day.
+    /// Its valid readings are all too old. It keeps its last count of hours, since zero would claim a quiet day.
     is_silent: bool,
     failed: Vec<Failed<'a>>,
 }
@@ -191,13 +191,13 @@ impl<'a> Survey<'a> {
             let had_episode = sensor.twin.get(outputs.unusually_high) == Some(true);
             let episode = sensor.series.iter().find_map(|series| district.local_episode(series, had_episode));
             scope.derive(sensor.twin, outputs.unusually_high, episode.is_some());
-            let verdict = self.add_sound(scope, sensor, limits);
+            let verdict = self.add_healthy(scope, sensor, limits);
             scope.explain(sensor.twin, episode.unwrap_or(verdict));
         }
     }
 
     /// Returns why the sensor is a hot spot or not.
-    fn add_sound<K: Kind>(
+    fn add_healthy<K: Kind>(
         &mut self,
         scope: &Scope<'_, HotSpots>,
         sensor: &Sensor<'a, K>,

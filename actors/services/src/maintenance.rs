@@ -22,7 +22,7 @@ use prost::Message;
 
 use crate::work_orders::{order_work_at, withdraw_work};
 use health::{Finding, Health, day_of};
-use trend::{DAYS, SOUND_DAYS, Signal, Trend};
+use trend::{DAYS, HEALTHY_DAYS_LEFT, Signal, Trend};
 
 /// Those that fit into the text of a work order.
 const DEVICES_NAMED: usize = 15;
@@ -50,7 +50,7 @@ struct Survey<'a> {
     ended_day: Option<i64>,
     watched: usize,
     learnt_days: usize,
-    /// By work order. Empty for one whose devices are sound again.
+    /// By work order. Empty for one whose devices are healthy again.
     drifting: BTreeMap<String, Vec<Drifting<'a>>>,
 }
 
@@ -172,7 +172,7 @@ impl<'a> Survey<'a> {
             // A device that falls silent while it drifts keeps its work order: it may have failed.
             let finding = health.finding(limits);
             if finding.is_some() || twin.get(days_left).is_some() {
-                scope.derive(twin, days_left, finding.as_ref().map_or(SOUND_DAYS, |finding| finding.days_left));
+                scope.derive(twin, days_left, finding.as_ref().map_or(HEALTHY_DAYS_LEFT, |finding| finding.days_left));
                 let mut order = health.order.clone();
                 if order.is_empty() {
                     order = order_name(scope, twin.get(upstream).or(twin.label("street")).unwrap_or(twin.name()));

@@ -1,7 +1,7 @@
 //! Tests each service against faults of each input that its kind declares.
 //!
 //! A service brings a small [`Plant`] that obeys it, and a rule for that plant. The rule must hold at every step: with
-//! sound sensors, and with each input missing, stale, frozen, zero and jumping. The same plants give the fixtures of
+//! healthy sensors, and with each input missing, stale, frozen, zero and jumping. The same plants give the fixtures of
 //! stored state.
 
 mod bin_forecast;
@@ -101,7 +101,7 @@ trait Plant {
     const RULE: &'static str;
     const STEPS_BEFORE_FAULT: usize;
     const STEPS_WITH_FAULT: usize;
-    /// Faults that look like sound readings, and so break the rule. The test fails if one of them does not.
+    /// Faults that look like valid readings, and so break the rule. The test fails if one of them does not.
     const UNDETECTABLE: Faults = &[];
 
     /// Registers the devices and sets their properties.
@@ -171,9 +171,9 @@ fn unexplained(harness: &Harness) -> Vec<&str> {
 }
 
 fn check_faults<P: Plant>(service: &Definition) {
-    let mut sound = run::<P>(service, None);
-    assert_eq!(sound.outcome, Ok(()), "{}", P::RULE);
-    assert!(sound.plant.gets_result(&mut sound.harness), "the service does nothing");
+    let mut healthy = run::<P>(service, None);
+    assert_eq!(healthy.outcome, Ok(()), "{}", P::RULE);
+    assert!(healthy.plant.gets_result(&mut healthy.harness), "the service does nothing");
     // These work from records.
     assert!(!service.inputs.is_empty() || ["ideas", "open_data"].contains(&service.kind), "it declares no inputs");
     let mut failures = Vec::new();

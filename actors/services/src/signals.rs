@@ -257,7 +257,7 @@ fn reported_fault(signal: Twin<'_, TrafficSignal>) -> Option<String> {
     Some(text::in_state(FAULT_LEVEL.key.name, level.name()))
 }
 
-/// Returns the crossings of a sound signal, or else what somebody must repair before it can be steered.
+/// Returns the crossings of a healthy signal, or else what somebody must repair before it can be steered.
 fn check(signal: Twin<'_, TrafficSignal>, junction: &Junction, lanes: &[Lane]) -> Result<Vec<Crossing>, String> {
     if let Some(fault) = reported_fault(signal) {
         return Err(fault);
@@ -295,7 +295,7 @@ fn paused_mode(signal: Twin<'_, TrafficSignal>) -> Option<ControlMode> {
     signal.control_mode().filter(|mode| *mode != ControlMode::Control)
 }
 
-/// Sets the phase of a sound signal, or leaves it to its own control for a while.
+/// Sets the phase of a healthy signal, or leaves it to its own control for a while.
 fn steer(
     scope: &mut Scope<'_, Signals>,
     signal: Twin<'_, TrafficSignal>,
@@ -327,7 +327,7 @@ fn steer(
     }
 }
 
-/// Leaves a sound signal to its own control.
+/// Leaves a healthy signal to its own control.
 fn leave_alone(scope: &mut Scope<'_, Signals>, signal: Twin<'_, TrafficSignal>, reason: Reason<kinds::Signals>) {
     scope.unset(signal, CYCLE_PHASE);
     scope.explain(signal, reason);

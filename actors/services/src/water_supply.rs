@@ -323,8 +323,8 @@ fn has_low_pressure(scope: &Scope<'_, WaterSupply>, tank: Twin<'_, WaterTank>) -
 /// Whether one of the `pumps` draws from a tank that is below its band.
 fn has_low_source(scope: &Scope<'_, WaterSupply>, pumps: &[Pump<'_>]) -> bool {
     let sources = pumps.iter().filter_map(|pump| scope.linked::<_, WaterTank>(*pump, water_pump::SOURCE_TANK));
-    let mut sound = sources.filter(|source| !scope.is_released(*source));
-    sound.any(|source| source.level().is_some_and(|level| level < Band::of(source).low))
+    let mut trusted = sources.filter(|source| !scope.is_released(*source));
+    trusted.any(|source| source.level().is_some_and(|level| level < Band::of(source).low))
 }
 
 #[cfg(test)]

@@ -320,7 +320,7 @@ pub(crate) fn defective_devices(
 }
 
 /// Whether the reading is valid, in range, and not called uncertain.
-pub(super) fn is_sound(kind: &Kind, reading: &Reading<'_>, now_us: i64) -> bool {
+pub(super) fn is_valid_and_in_range(kind: &Kind, reading: &Reading<'_>, now_us: i64) -> bool {
     validate(Some(kind), reading, now_us).is_ok_and(|(valid, _)| valid.is_in_range)
 }
 

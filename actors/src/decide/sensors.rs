@@ -11,7 +11,7 @@ use kvarter_control::ValueRef;
 use kvarter_conventions::{DEV_EUI_LABEL, NAME_PART_BYTES_MAX, sensor_key};
 
 use crate::decide::Decider;
-use crate::decide::readings::is_sound;
+use crate::decide::readings::is_valid_and_in_range;
 use crate::message::{self, ContinuedCounter, ExchangeSensor, Failure, Sensor, fact, shard_reply::Reply};
 use crate::reading::{Reading, UNCERTAIN_OFFSET};
 use crate::{Attribute, AttributeNumber, Class, Description, DeviceNumber, Kind, Summary, TwinRef, ValueType};
@@ -179,7 +179,7 @@ impl Decider<'_> {
         } else {
             return None;
         };
-        if self.is_before_exchange(reading) || !is_sound(kind, reading, self.now.0) {
+        if self.is_before_exchange(reading) || !is_valid_and_in_range(kind, reading, self.now.0) {
             return None;
         }
         let mut sensor = twin.sensor()?.clone();

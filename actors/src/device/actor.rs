@@ -118,15 +118,15 @@ mod tests {
             let arguments = (DeviceNumber(device), shard.clone());
             Actor::spawn_linked(None, DeviceActor, arguments, shard.get_cell()).await.unwrap().0
         };
-        let (faulty, sound) = (spawn(1).await, spawn(2).await);
+        let (faulty, healthy) = (spawn(1).await, spawn(2).await);
         faulty.send_message(message(DeviceEvent::Poisoned)).unwrap();
         assert_eq!(
             notes.recv().await.unwrap(),
             "failed: the code for this device met a poisoned reading, as the drill wants"
         );
-        sound.send_message(message(DeviceEvent::Observed(Default::default()))).unwrap();
+        healthy.send_message(message(DeviceEvent::Observed(Default::default()))).unwrap();
         assert_eq!(notes.recv().await.unwrap(), "device 2 reported");
-        sound.drain().unwrap();
+        healthy.drain().unwrap();
         assert_eq!(notes.recv().await.unwrap(), "ended: Some(\"Drained\")");
         shard.stop(None);
         ended.await.unwrap();

@@ -219,8 +219,8 @@ async fn a_poisoned_device_is_quarantined_alone() {
     let (city, shard) = cluster.begin().await;
     let neighbour = ("a/neighbour", "luminaire");
     let mut gateway = Gateway::open(&city, shard, 7, &[LAMP, neighbour]).await;
-    let [lamp, sound] = gateway.devices[..] else { panic!("two devices were attached") };
-    let submitted = gateway.submit(&[(lamp, LEVEL, MIDNIGHT_US, POISON), (sound, LEVEL, MIDNIGHT_US, 80.0)]).await;
+    let [lamp, healthy] = gateway.devices[..] else { panic!("two devices were attached") };
+    let submitted = gateway.submit(&[(lamp, LEVEL, MIDNIGHT_US, POISON), (healthy, LEVEL, MIDNIGHT_US, 80.0)]).await;
     assert_eq!(submitted.outcomes, [1, 1], "a poisoned reading is stored as any other");
 
     call(&city, shard, set_level(LAMP.0, "poisoned", 40.0)).await.unwrap();
@@ -231,7 +231,7 @@ async fn a_poisoned_device_is_quarantined_alone() {
         let id = format!("sound-{answered}");
         call(&city, shard, set_level(neighbour.0, &id, 40.0)).await.unwrap();
         let (device, _) = gateway.command_with_id(&id).await;
-        assert_eq!(device, sound);
+        assert_eq!(device, healthy);
         gateway.acknowledge(device, &id).await;
         answered += 1;
     }

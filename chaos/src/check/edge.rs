@@ -53,7 +53,7 @@ mod tests {
     use crate::check::{Ending, HoldEnd, PlantOrder};
 
     const RELEASE: Option<f64> = None;
-    const SOUND: [(u64, Option<f64>); 4] = [(1, Some(10.0)), (3, Some(10.0)), (50, Some(11.0)), (104, RELEASE)];
+    const VALID: [(u64, Option<f64>); 4] = [(1, Some(10.0)), (3, Some(10.0)), (50, Some(11.0)), (104, RELEASE)];
 
     /// Its hold expires in second 100.
     fn pump(orders: &[(u64, Option<f64>)]) -> PlantHistory {
@@ -73,7 +73,7 @@ mod tests {
             ..PartMove::default()
         };
         let moves = [moved("kv2", 30_000), moved("kv2", 30_001), moved("kv1", 100)];
-        assert_eq!(moves.map(|one| check_edge(&[one], &pump(&SOUND)).count), [0, 1, 1]);
+        assert_eq!(moves.map(|one| check_edge(&[one], &pump(&VALID)).count), [0, 1, 1]);
     }
 
     #[test]
@@ -83,7 +83,7 @@ mod tests {
         assert!(matches!(outdated[..], [Violation::WrongValueDelivered { .. }]));
         let needless = violations(&[(1, Some(10.0)), (40, RELEASE), (41, Some(10.0)), (104, RELEASE)]);
         assert!(matches!(needless[..], [Violation::ReleasedEarly { .. }]));
-        assert!(matches!(violations(&SOUND[..3])[..], [Violation::NotHandedBack { .. }]));
-        assert!(matches!(violations(&SOUND[3..])[..], [Violation::TooLittleSeen { .. }]));
+        assert!(matches!(violations(&VALID[..3])[..], [Violation::NotHandedBack { .. }]));
+        assert!(matches!(violations(&VALID[3..])[..], [Violation::TooLittleSeen { .. }]));
     }
 }

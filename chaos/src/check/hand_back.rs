@@ -151,7 +151,7 @@ mod tests {
     }
 
     /// Holds end from second 10 to 11, and their devices are released in second 12.
-    fn sound() -> Vec<PlantHistory> {
+    fn healthy_plants() -> Vec<PlantHistory> {
         let untouched = PlantHistory { device: "pump".to_owned(), ..PlantHistory::default() };
         let endless = PlantHistory { held: HELD, orders: orders(&[(1, HELD), (20, HELD)]), ..untouched.clone() };
         let ended = |ending| PlantHistory {
@@ -166,7 +166,7 @@ mod tests {
 
     /// The violations if one device has got these orders, and the cluster could be reached from second 20 on.
     fn violations(index: usize, got: &[(u64, Option<f64>)], has_gateway_run: bool) -> Vec<Violation> {
-        let mut plants = sound();
+        let mut plants = healthy_plants();
         plants[index].orders = orders(got);
         check_hand_back(&plants, Duration::from_secs(20), has_gateway_run).first
     }
@@ -205,7 +205,7 @@ mod tests {
     #[test]
     fn a_watchdog_must_act_while_the_gateway_is_dead_and_a_lasting_hold_must_return() {
         let with_watchdog = |got: &[(u64, Option<f64>)]| {
-            let mut plants = sound();
+            let mut plants = healthy_plants();
             plants[ENDLESS].orders = orders(got);
             check_watchdogs(&plants, &(Duration::from_secs(10)..Duration::from_secs(22))).first
         };
@@ -218,7 +218,7 @@ mod tests {
 
     #[test]
     fn a_release_that_stays_pending_is_found() {
-        let mut plants = sound();
+        let mut plants = healthy_plants();
         plants[RELEASED].is_release_pending = true;
         let found = check_hand_back(&plants, Duration::ZERO, true).first;
         assert!(matches!(found[..], [Violation::ReleaseStillPending { .. }]));
@@ -226,10 +226,10 @@ mod tests {
 
     #[test]
     fn a_hand_back_drill_that_lacks_any_case_does_not_pass() {
-        assert_eq!(check_hand_back(&sound(), Duration::ZERO, true).first, []);
+        assert_eq!(check_hand_back(&healthy_plants(), Duration::ZERO, true).first, []);
         assert_eq!(check_hand_back(&[], Duration::ZERO, true).count, 3);
-        for index in 0..sound().len() {
-            let mut plants = sound();
+        for index in 0..healthy_plants().len() {
+            let mut plants = healthy_plants();
             plants.remove(index);
             let found = check_hand_back(&plants, Duration::ZERO, true).first;
             assert!(matches!(found[..], [Violation::TooLittleSeen { .. }]));

@@ -35,7 +35,7 @@ const BACKLOG_MAX: usize = 1_024;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum Link {
     #[default]
-    Sound,
+    Healthy,
     Slow(Duration),
     /// They wait until the link changes.
     Held,
@@ -129,8 +129,8 @@ impl Network {
         for packet in std::mem::take(&mut wires.packets) {
             match wires.link(packet.from.host, packet.to.host) {
                 Link::Cut => packet.to.inbox.lock().has_lost_packet = true,
-                Link::Sound | Link::Slow(_) if packet.due <= wires.elapsed => wires.deliver(&packet),
-                Link::Sound | Link::Slow(_) | Link::Held => wires.packets.push(packet),
+                Link::Healthy | Link::Slow(_) if packet.due <= wires.elapsed => wires.deliver(&packet),
+                Link::Healthy | Link::Slow(_) | Link::Held => wires.packets.push(packet),
             }
         }
     }
@@ -283,11 +283,11 @@ mod tests {
         let mut reader = listener.next().await.unwrap();
         let steps = [
             (Link::Slow(Duration::from_secs(3)), "a", ""),
-            (Link::Sound, "b", ""),
+            (Link::Healthy, "b", ""),
             (Link::Held, "c", ""),
-            (Link::Sound, "d", "abcd"),
+            (Link::Healthy, "d", "abcd"),
             (Link::Cut, "e", ""),
-            (Link::Sound, "f", ""),
+            (Link::Healthy, "f", ""),
         ];
         for (link, sent, expected) in steps {
             network.set(1, 2, link);

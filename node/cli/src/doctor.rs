@@ -26,7 +26,7 @@ use crate::call::with_client;
 /// From the least urgent. A check that could not be made may hide something worse than a warning.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Level {
-    Sound,
+    Healthy,
     Warning,
     Unknown,
     Critical,
@@ -90,7 +90,7 @@ impl Level {
 
     fn name(self) -> &'static str {
         match self {
-            Self::Sound => "ok",
+            Self::Healthy => "ok",
             Self::Warning => "warning",
             Self::Unknown => "unknown",
             Self::Critical => "critical",
@@ -100,7 +100,7 @@ impl Level {
     /// As the plugins of Nagios and Icinga have it.
     fn exit_code(self) -> u8 {
         match self {
-            Self::Sound => 0,
+            Self::Healthy => 0,
             Self::Warning => 1,
             Self::Critical => 2,
             Self::Unknown => 3,
@@ -124,7 +124,7 @@ impl Diagnosis {
             let level = findings[0].1.level;
             let mut checks: Vec<&str> = findings.iter().map(|(check, _)| *check).collect();
             checks.dedup();
-            let checks = if level == Level::Sound { String::new() } else { format!(" ({})", checks.join(", ")) };
+            let checks = if level == Level::Healthy { String::new() } else { format!(" ({})", checks.join(", ")) };
             format!("{} {}{checks}", findings.len(), level.name())
         });
         format!("{}: {}", self.level().name().to_uppercase(), levels.collect::<Vec<_>>().join(", "))

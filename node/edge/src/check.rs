@@ -18,12 +18,12 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(30);
 pub struct CheckOutcome {
     pub faults: Faults,
     /// The parts without a fault.
-    pub sound: Vec<SoundPart>,
+    pub valid_parts: Vec<ValidPart>,
     /// Warnings, and what was not checked.
     pub notes: Vec<String>,
 }
 
-pub struct SoundPart {
+pub struct ValidPart {
     pub name: String,
     /// Such as `on one of kv1, kv2`.
     pub runs: String,
@@ -46,7 +46,7 @@ pub async fn check(source: &PlanSource, is_offline: bool) -> CheckOutcome {
     let own_server = || Some(host_server()).filter(|server| outline.has_server(server));
     let server = source.selection.server.clone().or_else(own_server);
     let selection = Selection { server, ..source.selection.clone() };
-    let plan = Plan::of_sound_parts(&outline, &selection, &source.state_dir, &mut faults);
+    let plan = Plan::of_valid_parts(&outline, &selection, &source.state_dir, &mut faults);
     let table_of = |part: &PlannedPart| outline.parts.iter().find(|table| table.name == part.settings.name);
     let parts: Vec<_> = plan.parts.iter().filter_map(|part| Some((table_of(part)?, part))).collect();
     let trials = parts.iter().map(|&(table, part)| async move {
@@ -57,14 +57,14 @@ pub async fn check(source: &PlanSource, is_offline: bool) -> CheckOutcome {
     if let Some(cause) = findings.iter().find_map(|found| found.unreachable.as_ref()) {
         faults.add(CLUSTER, &Fault::new("endpoints", cause));
     }
-    let mut sound = Vec::new();
+    let mut valid_parts = Vec::new();
     let mut notes = Vec::new();
     for ((table, part), found) in parts.into_iter().zip(findings) {
         let name = &table.name;
         found.of_access.iter().for_each(|fault| faults.add(&table.path, fault));
         faults.add_of_part(&table.path, &found.of_probe);
         if found.unreachable.is_none() && faults.iter().all(|fault| fault.part != *name) {
-            sound.push(SoundPart { name: name.clone(), runs: where_it_runs(part.needs.placement, &part.servers) });
+            valid_parts.push(ValidPart { name: name.clone(), runs: where_it_runs(part.needs.placement, &part.servers) });
         }
         notes.extend(found.excess.iter().map(|right| format!("warning: {name} has `{right}`, more than it needs")));
     }
@@ -72,7 +72,7 @@ pub async fn check(source: &PlanSource, is_offline: bool) -> CheckOutcome {
         notes.push(format!("{} is not checked here: check it on {}", table.name, table.servers.join(", ")));
     }
     notes.extend(outline.doubts_of_servers(source));
-    CheckOutcome { faults, sound, notes }
+    CheckOutcome { faults, valid_parts, notes }
 }
 
 fn where_it_runs(placement: Placement, servers: &[String]) -> String {
@@ -147,14 +147,14 @@ mod tests {
     use crate::plan::test_harness::{Town, right};
 
     #[tokio::test]
-    async fn sound_parts_are_named_beside_the_faults_of_others() {
+    async fn valid_parts_are_named_beside_the_faults_of_others() {
         let mut town = Town::new();
         town.source.selection.server = Some("kv2".to_owned());
         town.write("[connect.bins]\n[connect.lamps]\nservers = 'kv1'\n[portal]\ndir = 'photos'");
-        let CheckOutcome { faults, sound, notes } = check(&town.source, true).await;
+        let CheckOutcome { faults, valid_parts, notes } = check(&town.source, true).await;
         assert_eq!(faults.iter().map(|fault| fault.part.as_str()).collect::<Vec<_>>(), ["portal"]);
-        let sound: Vec<String> = sound.iter().map(|part| format!("{} {}", part.name, part.runs)).collect();
-        assert_eq!(sound, ["bins on one server at a time"]);
+        let valid_parts: Vec<String> = valid_parts.iter().map(|part| format!("{} {}", part.name, part.runs)).collect();
+        assert_eq!(valid_parts, ["bins on one server at a time"]);
         assert_eq!(notes, ["lamps is not checked here: check it on kv1"]);
     }
 

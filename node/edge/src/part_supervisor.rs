@@ -225,7 +225,7 @@ impl PartSupervisor {
     fn set_course(&mut self, now: Instant) {
         let holder = self.holder(now);
         let state = self.poll_state(holder, now);
-        let works = state == PartState::Sound && holder != HeldBy::Nobody && !self.lease.is_part_failing();
+        let works = state == PartState::Healthy && holder != HeldBy::Nobody && !self.lease.is_part_failing();
         self.failover.set_working(works, now);
         let was_failing = self.failover.keeps_failing(now);
         let course = self.failover.decide(state, holder, now);
@@ -258,7 +258,7 @@ impl PartSupervisor {
             None if self.slot.is_taken() => PartState::Blocked,
             None if fails_elsewhere && self.probe.poll(&self.part, now) => PartState::Unfit,
             None if self.restarts.is_crashing(now) => PartState::Crashing,
-            Some(_) | None => PartState::Sound,
+            Some(_) | None => PartState::Healthy,
         }
     }
 

@@ -54,7 +54,7 @@ pub struct Plan {
     pub files: Vec<PathBuf>,
 }
 
-/// A part whose settings and files are sound.
+/// A part whose settings and files are valid.
 #[derive(Clone)]
 pub struct PlannedPart {
     pub sort: Arc<Sort>,
@@ -100,13 +100,13 @@ impl Plan {
 
     fn of(source: &PlanSource) -> Result<Self, Faults> {
         let (outline, mut faults) = Outline::read(source);
-        let mut plan = Self::of_sound_parts(&outline, &source.selection, &source.state_dir, &mut faults);
+        let mut plan = Self::of_valid_parts(&outline, &source.selection, &source.state_dir, &mut faults);
         plan.files.push(source.file.clone());
         if faults.is_empty() { Ok(plan) } else { Err(faults) }
     }
 
     /// Leaves out the parts that cannot be read, and adds what is wrong to `faults`.
-    pub(crate) fn of_sound_parts(
+    pub(crate) fn of_valid_parts(
         outline: &Outline,
         selection: &Selection,
         state_dir: &Path,

@@ -28,7 +28,7 @@ pub(crate) use self::columns::{Names, StoredRow};
 pub(crate) use self::footer::Detail;
 pub use self::footer::Footer;
 pub(crate) use self::reader::{Group, Reader, Times};
-pub use self::reader::{footer_of, is_sound};
+pub use self::reader::{footer_of, is_intact};
 use crate::draft::{Draft, DraftRow, DraftValue, TextId};
 use crate::row::{Row, Series, Value};
 

@@ -23,7 +23,7 @@ mod sums;
 
 pub use backup::Cut;
 pub use draft::Draft;
-pub use file::{Footer, footer_of, is_sound};
+pub use file::{Footer, footer_of, is_intact};
 pub use ranges::{name as file_name, range};
 pub use row::{Event, Row, Series, UndoneImports, Value, is_dated};
 pub use search::{ManySeries, Reach, Search, SearchError};

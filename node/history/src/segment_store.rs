@@ -294,8 +294,8 @@ impl SegmentStore {
 
     /// Deletes the damaged files whose entries are all in sound ones.
     fn delete_replaced(&mut self) -> Result<(), HistoryError> {
-        let sound = self.entries();
-        self.delete_damaged(|(first, last)| ranges::gaps(&sound, first, last.saturating_add(1)).is_empty())
+        let intact = self.entries();
+        self.delete_damaged(|(first, last)| ranges::gaps(&intact, first, last.saturating_add(1)).is_empty())
     }
 
     fn delete_damaged(&mut self, is_obsolete: impl Fn(Entries) -> bool) -> Result<(), HistoryError> {

@@ -166,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_sound_sensor_makes_a_place_free() {
+    fn only_a_healthy_sensor_makes_a_place_free() {
         let garage = |cars: i64, quality| Garage::of(&twin("occupiedSpotNumber", cars.into(), quality)).unwrap().places;
         let bay = |quality| Bay::of(&twin("status", "free".into(), quality)).unwrap().is_free;
         assert_eq!((garage(60, Quality::Good), bay(Quality::Good)), (Places::Free(40.0), Some(true)));

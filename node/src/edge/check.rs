@@ -29,20 +29,20 @@ pub(super) struct CheckEdgeArguments {
 impl CheckEdgeArguments {
     pub(super) async fn run(self, source: &PlanSource) -> anyhow::Result<ExitCode> {
         source.enter()?;
-        let CheckOutcome { faults, sound, notes } = Box::pin(check(source, self.offline)).await;
+        let CheckOutcome { faults, valid_parts, notes } = Box::pin(check(source, self.offline)).await;
         let mut lines: Vec<String> =
-            sound.iter().map(|part| format!("{}: ok, runs {}", part.name, part.runs)).collect();
+            valid_parts.iter().map(|part| format!("{}: ok, runs {}", part.name, part.runs)).collect();
         lines.extend_from_slice(&notes);
         if faults.is_empty() {
             let untried = if self.offline { "; connections and roles were not tried" } else { "" };
-            lines.push(format!("no faults in {}{untried}", counted(sound.len(), "part")));
+            lines.push(format!("no faults in {}{untried}", counted(valid_parts.len(), "part")));
         } else {
             lines.push(faults.to_string());
         }
         let file = source.file.display().to_string();
         let of_fault =
             |fault: &FileFault| json!({ "file": file, "line": fault.line, "part": fault.part, "cause": fault.cause });
-        let parts: Vec<_> = sound.iter().map(|part| json!({ "name": part.name, "runs": part.runs })).collect();
+        let parts: Vec<_> = valid_parts.iter().map(|part| json!({ "name": part.name, "runs": part.runs })).collect();
         let listed: Vec<_> = faults.iter().map(of_fault).collect();
         Output::new(self.json).print(&json!({ "faults": listed, "parts": parts, "notes": notes }), lines.join("\n"))?;
         anyhow::ensure!(faults.is_empty(), "found {}", counted(listed.len(), "fault"));

@@ -163,12 +163,12 @@ fn place(typed: &str) -> anyhow::Result<String> {
         place.chars().all(is_plain),
         "write it with letters, digits, `/`, `.`, `_` and `-`, and without a password"
     );
-    let is_sound = match place.split_once("://") {
+    let is_valid = match place.split_once("://") {
         Some((store, path)) => OBJECT_STORES.contains(&store) && !path.starts_with('/') && !path.contains(':'),
         None => WRITABLE.iter().any(|top| place.starts_with(&format!("{top}/"))) && !place.contains("/.."),
     };
     ensure!(
-        is_sound,
+        is_valid,
         "write a directory below /srv or /mnt that all servers mount, such as /srv/backups/kvarter, or \
          s3://BUCKET/PATH, az://CONTAINER/PATH or gs://BUCKET/PATH, without a password"
     );

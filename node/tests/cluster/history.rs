@@ -211,8 +211,8 @@ async fn a_damaged_file_is_replaced_and_a_node_without_history_forwards_queries(
         (files(1).len() > 2 && files(2).len() > 2).then(|| files(1))
     };
     let files = cluster.eventually("both nodes have files", has_files).await;
-    let sound = std::fs::read(&files[1]).unwrap();
-    let mut damaged = sound.clone();
+    let intact = std::fs::read(&files[1]).unwrap();
+    let mut damaged = intact.clone();
     damaged[100] ^= 1;
     std::fs::write(&files[1], &damaged).unwrap();
 
@@ -224,7 +224,7 @@ async fn a_damaged_file_is_replaced_and_a_node_without_history_forwards_queries(
             cluster.eventually(&format!("node {node} answers for {device}"), is_complete).await;
         }
     }
-    let is_replaced = async || (std::fs::read(&files[1]).ok()? == sound).then_some(());
+    let is_replaced = async || (std::fs::read(&files[1]).ok()? == intact).then_some(());
     cluster.eventually("the file is replaced", is_replaced).await;
 
     cluster.kill(2).await;

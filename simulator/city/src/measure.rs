@@ -63,7 +63,7 @@ impl<'a> Site<'a> {
         self.city.faults.is_broken(self.device, self.at)
     }
 
-    /// The value of a sound sensor; `None` if the simulation does not support the signal yet.
+    /// The value of a healthy sensor; `None` if the simulation does not support the signal yet.
     pub(crate) fn value(&self, signal: Signal) -> Option<Value> {
         match self.kind {
             SimulatedKind::Luminaire => lights::lamp_value(self, signal),

@@ -35,10 +35,10 @@ pub struct ModbusPump {
     _serving: JoinSet<()>,
 }
 
-/// What it does with a request. Only with `Sound` does it carry the request out.
+/// What it does with a request. Only with `Normal` does it carry the request out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ModbusReply {
-    Sound,
+    Normal,
     Silence,
     Disconnection,
     Exception,
@@ -193,7 +193,7 @@ impl Controller {
         inputs[ModbusPump::SPEED] = MISSING;
         inputs[ModbusPump::POWER] = MISSING;
         Self {
-            reply: ModbusReply::Sound,
+            reply: ModbusReply::Normal,
             inputs,
             are_inputs_read: false,
             holdings: [0; 3],
@@ -214,9 +214,9 @@ impl Controller {
         let count = usize::from(content);
         let wrong = |count: usize| vec![WRONG; count.min(ModbusPump::INPUTS + 1)];
         match (reply, function) {
-            (ModbusReply::Sound, READ_HOLDING) => read_reply(function, self.holdings.get(first..first + count)?),
-            (ModbusReply::Sound, READ_INPUT) => read_reply(function, self.read_inputs().get(first..first + count)?),
-            (ModbusReply::Sound, WRITE_HOLDING) => {
+            (ModbusReply::Normal, READ_HOLDING) => read_reply(function, self.holdings.get(first..first + count)?),
+            (ModbusReply::Normal, READ_INPUT) => read_reply(function, self.read_inputs().get(first..first + count)?),
+            (ModbusReply::Normal, WRITE_HOLDING) => {
                 self.write(first, content, now)?;
                 Some(request.to_vec())
             }

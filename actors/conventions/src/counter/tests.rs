@@ -1,4 +1,4 @@
-//! Sound and faulty counters with a reading each hour.
+//! Healthy and faulty counters with a reading each hour.
 
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
@@ -106,12 +106,12 @@ fn an_exchange_in_a_gap_of_days_is_no_use() {
 
 #[test]
 fn three_days_in_the_wrong_unit_and_a_spike_after_an_exchange_add_no_use() {
-    let sound = counts(&[0.0; HOURS], |_, _| 1.0);
-    let mut in_wh = sound.clone();
+    let healthy = counts(&[0.0; HOURS], |_, _| 1.0);
+    let mut in_wh = healthy.clone();
     in_wh[250..322].iter_mut().for_each(|count| *count *= 1e3);
     assert_eq!((total(&steps(&in_wh)), marks(&steps(&in_wh))), (479.0, vec![Mark::FalseReading]));
 
-    let mut exchanged = sound;
+    let mut exchanged = healthy;
     exchanged[250..].iter_mut().for_each(|count| *count += 900.0);
     exchanged[310] += 300.0;
     assert_eq!((total(&steps(&exchanged)), marks(&steps(&exchanged))), (478.0, vec![Mark::Jump, Mark::FalseReading]));
@@ -133,8 +133,8 @@ fn some_hours_in_a_larger_unit_lose_nothing() {
 
 #[test]
 fn a_false_zero_moves_no_use_of_a_count_that_is_renewed_daily() {
-    let sound = counts(&[0.0; HOURS], lamps);
-    let mut renewed: Vec<f64> = (0..HOURS).map(|hour| sound[hour / 24 * 24]).collect();
+    let healthy = counts(&[0.0; HOURS], lamps);
+    let mut renewed: Vec<f64> = (0..HOURS).map(|hour| healthy[hour / 24 * 24]).collect();
     let expected = steps(&renewed);
     renewed[10 * 24 + 20] = 0.0;
     assert_eq!(steps(&renewed), expected);
@@ -142,9 +142,9 @@ fn a_false_zero_moves_no_use_of_a_count_that_is_renewed_daily() {
 
 #[test]
 fn renewals_put_no_use_into_the_pause_of_a_lamp() {
-    let sound = counts(&[0.0; HOURS], lamps);
+    let healthy = counts(&[0.0; HOURS], lamps);
     for hours in [2_u8, 3, 4] {
-        let counts: Vec<f64> = (0..HOURS).map(|hour| sound[hour - hour % usize::from(hours)]).collect();
+        let counts: Vec<f64> = (0..HOURS).map(|hour| healthy[hour - hour % usize::from(hours)]).collect();
         let rises = steps(&counts).into_iter().filter(|step| step.amount > Some(0.0));
         assert_eq!(rises.map(|step| step.until_us - step.from_us).max(), Some(i64::from(hours) * HOUR_US));
     }
@@ -154,7 +154,7 @@ proptest! {
     #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::with_cases(32) })]
 
     #[test]
-    fn sound_counters_lose_nothing(noise in noise()) {
+    fn healthy_counters_lose_nothing(noise in noise()) {
         let rain = |hour: usize, random: f64| if noise[hour / 6] < 0.1 { (150.0 * random.powi(4)).ceil() / 5.0 } else { 0.0 };
         let charger = |_, random: f64| if random < 0.02 { 4e3 * random } else { 0.005 };
         let heating = |hour: usize, random: f64| (20.0 - hour as f64 / 12.0 + 4.0 * random).max(0.0);
@@ -170,33 +170,33 @@ proptest! {
 
     #[test]
     fn each_fault_gets_its_mark_and_adds_no_use(noise in noise(), begin in 120..300_usize, hours in 40..100_usize) {
-        let sound = counts(&noise, lamps);
-        let used = sound[HOURS - 1] - sound[0];
-        let for_a_while = |hour: usize, count: f64| if hour < begin + hours { count } else { sound[hour] };
+        let healthy = counts(&noise, lamps);
+        let used = healthy[HOURS - 1] - healthy[0];
+        let for_a_while = |hour: usize, count: f64| if hour < begin + hours { count } else { healthy[hour] };
         let check = |mark: Mark, missing_max: f64, shown: &dyn Fn(usize) -> f64| {
-            let counts: Vec<f64> = (0..HOURS).map(|hour| if hour < begin { sound[hour] } else { shown(hour) }).collect();
+            let counts: Vec<f64> = (0..HOURS).map(|hour| if hour < begin { healthy[hour] } else { shown(hour) }).collect();
             let steps = steps(&counts);
             assert_eq!(marks(&steps), [mark]);
             assert!((-1e-6..missing_max + 1e-6).contains(&(used - total(&steps))), "{mark:?}");
         };
         check(Mark::FalseReading, 0.0, &|hour| for_a_while(hour, 0.0));
         check(Mark::FalseReading, 0.0, &|hour| for_a_while(hour, 4e9));
-        check(Mark::FalseReading, 0.0, &|hour| if noise[hour] < 0.3 { for_a_while(hour, 0.0) } else { sound[hour] });
-        check(Mark::Reset, 7.0, &|hour| sound[hour] - sound[begin]);
-        check(Mark::Jump, 7.0, &|hour| sound[hour] + 200.0);
-        check(Mark::Jump, 7.0, &|hour| sound[hour] - 200.0);
-        check(Mark::Late, 0.0, &|hour| for_a_while(hour, sound[begin]));
-        check(Mark::Late, 98.0, &|hour| sound[begin.max(hour / 24 * 24)]);
-        check(Mark::Still, used, &|_| sound[begin]);
-        check(Mark::Still, used, &|hour| if hour > begin && hour % 20 == 0 { 0.0 } else { sound[begin] });
+        check(Mark::FalseReading, 0.0, &|hour| if noise[hour] < 0.3 { for_a_while(hour, 0.0) } else { healthy[hour] });
+        check(Mark::Reset, 7.0, &|hour| healthy[hour] - healthy[begin]);
+        check(Mark::Jump, 7.0, &|hour| healthy[hour] + 200.0);
+        check(Mark::Jump, 7.0, &|hour| healthy[hour] - 200.0);
+        check(Mark::Late, 0.0, &|hour| for_a_while(hour, healthy[begin]));
+        check(Mark::Late, 98.0, &|hour| healthy[begin.max(hour / 24 * 24)]);
+        check(Mark::Still, used, &|_| healthy[begin]);
+        check(Mark::Still, used, &|hour| if hour > begin && hour % 20 == 0 { 0.0 } else { healthy[begin] });
     }
 
     #[test]
     fn a_count_that_is_renewed_daily_belongs_to_the_day_before(noise in noise(), first in 0..23_usize) {
-        let sound = counts(&noise, lamps);
-        let counts: Vec<f64> = (first..HOURS).map(|hour| sound[hour / 24 * 24]).collect();
+        let healthy = counts(&noise, lamps);
+        let counts: Vec<f64> = (first..HOURS).map(|hour| healthy[hour / 24 * 24]).collect();
         let steps = steps(&counts);
-        prop_assert!((total(&steps) - (sound[HOURS - 24] - sound[0])).abs() < 1e-6);
+        prop_assert!((total(&steps) - (healthy[HOURS - 24] - healthy[0])).abs() < 1e-6);
         for step in steps.iter().filter(|step| step.amount != Some(0.0)).skip(1) {
             prop_assert_eq!((step.until_us - step.from_us, step.mark), (DAY_US, Some(Mark::Late)));
         }

@@ -138,7 +138,7 @@ fn drive(city: &mut Harness, roads: &[&str], intervals: usize, kmh: f64, vehicle
     for interval in 0..intervals {
         city.advance(Duration::from_mins(5));
         for road in roads {
-            // Sound counters do not repeat themselves for hours.
+            // Healthy counters do not repeat themselves for hours.
             report(city, road, kmh, vehicles + i64::from(vehicles >= 10 && interval % 2 == 0));
         }
         city.run();

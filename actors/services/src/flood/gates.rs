@@ -61,7 +61,7 @@ const NEARLY_FULL: f64 = 0.9;
 const RAIN_MARGIN: f64 = 2.0;
 
 /// A frozen volume would keep a pond's gate closed for ever. One that does not change retains water for this long while
-/// rain is forecast, and in dry weather, hours. A sound pond then loses one step of its sensor.
+/// rain is forecast, and in dry weather, hours. A healthy pond then loses one step of its sensor.
 const UNCHANGED_IN_RAIN_MAX_H: f64 = 1.0;
 const UNCHANGED_DRY_MAX_H: f64 = 24.0;
 

@@ -32,7 +32,7 @@ pub(super) struct Measure {
     pub(super) outlier_factor: f64,
     /// A sensor may be lower by so many spreads more, since a site at the edge of town gets clean air with some winds.
     leeway_spreads: f64,
-    /// Factor by which a sound sensor does not stay below its baseline for most of a day.
+    /// Factor by which a healthy sensor does not stay below its baseline for most of a day.
     pub(super) fall: f64,
     /// No street has a higher amount for hours. Assumed.
     pub(super) ceiling: f64,

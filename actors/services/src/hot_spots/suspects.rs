@@ -97,8 +97,8 @@ fn pair_apart(series: &Series<'_>, neighbours: &[&Series<'_>], age: usize) -> Op
     let own = series.mean(age)?.max(measure.least);
     // An hour of zeros is more often a dead sensor than clean air, so it is no evidence against another one.
     let hours = neighbours.iter().filter_map(|other| other.hours[age]);
-    let mut sound = hours.filter(|hour| hour.mean > 0.0 && !hour.is_too_low());
-    let near = [sound.next()?, sound.next()?].map(|hour| hour.mean.max(measure.least));
+    let mut valid = hours.filter(|hour| hour.mean > 0.0 && !hour.is_too_low());
+    let near = [valid.next()?, valid.next()?].map(|hour| hour.mean.max(measure.least));
     let is_higher = near.iter().all(|other| own > other * measure.apart);
     let is_lower = near.iter().all(|other| own * measure.apart * series.leeway < *other);
     (is_higher || is_lower).then(|| Pair { own: own.ln(), neighbours: near[0].ln().midpoint(near[1].ln()) })

@@ -29,7 +29,7 @@ fn row<K: Kind>(sensors: &[Levels]) -> Harness {
     street
 }
 
-/// Values vary a little, as those of a sound sensor do.
+/// Values vary a little, as those of a healthy sensor do.
 fn play<K: Kind>(street: &mut Harness, attribute: Attribute<K, f64>, sensors: &[Levels], hours: Range<i64>) {
     for hour in hours {
         street.advance(HOUR);
@@ -182,7 +182,7 @@ fn a_silent_or_frozen_sensor_makes_no_hot_spot_and_is_left_out_of_the_mean() {
 }
 
 #[test]
-fn two_neighbours_that_read_zero_make_no_sound_sensor_suspect() {
+fn two_neighbours_that_read_zero_make_no_healthy_sensor_suspect() {
     let street = street(NO2, &[("dead-1", |_| 0.0), ("road", |_| 60.0), ("dead-2", |_| 0.0)]);
     assert_eq!(street.reported("road", air_quality::SUSPECT), Some(false));
     assert_eq!(street.metric(hot_spots::WORST_HOT_SPOT), Some("road"));

@@ -1,7 +1,7 @@
 //! Finds a steady extra flow in a zone's inflow of the last hours: a generalised likelihood ratio test over its start.
 //!
 //! A leak adds the same flow to each hour, while higher use adds a share of each hour's baseline flow. So the quiet hours
-//! tell them apart. Each hour is weighted by its own noise. All variances are learnt from the zone's sound days.
+//! tell them apart. Each hour is weighted by its own noise. All variances are learnt from the zone's leak-free days.
 
 use kvarter_control::mean;
 use kvarter_conventions::time::DAY_H;

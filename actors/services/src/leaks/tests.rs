@@ -11,7 +11,7 @@ use kvarter_conventions::time::{DAY_H, HOUR};
 
 use super::*;
 
-/// What differs from a sound town without a pump.
+/// What differs from a healthy town without a pump.
 #[derive(Clone, Copy, Default)]
 struct Scene {
     /// At node 3.
@@ -22,8 +22,8 @@ struct Scene {
     silent: Option<&'static str>,
 }
 
-const SOUND: Scene = Scene { leak_m3_h: 0.0, error_bar: 0.0, has_pump: false, silent: None };
-const LEAK: Scene = Scene { leak_m3_h: 8.0, ..SOUND };
+const HEALTHY: Scene = Scene { leak_m3_h: 0.0, error_bar: 0.0, has_pump: false, silent: None };
+const LEAK: Scene = Scene { leak_m3_h: 8.0, ..HEALTHY };
 
 fn town_without_map() -> Harness {
     let mut town = Harness::new::<Leaks>();
@@ -97,21 +97,21 @@ fn hours_ago(town: &Harness, hours: i64) -> Time {
 
 #[test]
 fn a_leak_is_placed_with_its_valve_and_a_faulty_gauge_is_no_leak() {
-    let mut town = town(28, SOUND);
+    let mut town = town(28, HEALTHY);
     let task = pass(&mut town, 2, LEAK).unwrap();
     assert!(task.contains("m³/h near node 3. The last day of the gauges shows it with "), "{task}");
     assert!(task.contains("5.5 open a work order. The valves of these pipes isolate it: to-west."), "{task}");
     assert!(task.contains("It is in the zone of meter, and was first seen at 2026-02-02T"), "{task}");
     assert_eq!(town.names::<kinds::WorkOrder>().len(), 1);
-    assert_eq!(pass(&mut town, 3, SOUND), None);
-    assert_eq!(pass(&mut town, 1, Scene { error_bar: -0.3, ..SOUND }), None);
+    assert_eq!(pass(&mut town, 3, HEALTHY), None);
+    assert_eq!(pass(&mut town, 1, Scene { error_bar: -0.3, ..HEALTHY }), None);
 }
 
 #[test]
 fn a_silent_pump_or_gauge_is_named_and_the_others_still_find_a_leak() {
     for (silent, attribute) in [("pump", "flow"), ("meter", "inflow"), ("east", "pressure")] {
-        let mut town = town(28, Scene { has_pump: true, ..SOUND });
-        let scene = Scene { has_pump: true, silent: Some(silent), ..SOUND };
+        let mut town = town(28, Scene { has_pump: true, ..HEALTHY });
+        let scene = Scene { has_pump: true, silent: Some(silent), ..HEALTHY };
         for day in 0..8 {
             assert_eq!(pass(&mut town, 1, scene), None, "day {day} without {silent}");
         }
@@ -122,7 +122,7 @@ fn a_silent_pump_or_gauge_is_named_and_the_others_still_find_a_leak() {
 
 #[test]
 fn a_work_order_has_the_id_of_the_node_even_if_other_twins_only_have_its_number() {
-    let mut town = town(28, SOUND);
+    let mut town = town(28, HEALTHY);
     town.set("main", water_pipe::END_NODE_ID, "Fork");
     town.set("to-west", water_pipe::END_NODE_ID, "J-West");
     town.run();
@@ -162,14 +162,14 @@ fn it_reports_what_it_accepts_and_leaves_out_before_any_reading() {
 #[test]
 fn three_imported_weeks_let_it_find_a_leak_whether_or_not_the_gauges_report_already() {
     for live_days in [0, 2] {
-        let mut town = town(live_days, SOUND);
+        let mut town = town(live_days, HEALTHY);
         let times: Vec<Time> = (100..100 + 21 * DAY_H).rev().map(|hours| hours_ago(&town, hours)).collect();
         // Each gauge has a file of its own.
-        for (index, (gauge, attribute, _)) in readings(0, SOUND).into_iter().enumerate() {
-            town.import(gauge, attribute, times.iter().map(|time| (*time, readings(hour_of(*time), SOUND)[index].2)));
+        for (index, (gauge, attribute, _)) in readings(0, HEALTHY).into_iter().enumerate() {
+            town.import(gauge, attribute, times.iter().map(|time| (*time, readings(hour_of(*time), HEALTHY)[index].2)));
         }
         assert_eq!(town.metric(leaks::DAYS_TO_LEARN), Some(0));
-        assert_eq!(pass(&mut town, 1, SOUND), None);
+        assert_eq!(pass(&mut town, 1, HEALTHY), None);
         assert_eq!(town.fallback(), "");
         assert!(pass(&mut town, 2, LEAK).unwrap().contains("near node 3"));
     }
@@ -202,10 +202,10 @@ fn the_influence_of_a_pump_is_learnt_from_an_import_of_any_length() {
 #[test]
 fn without_a_map_the_night_flow_finds_a_leak_in_one_night() {
     let mut town = town_without_map();
-    assert_eq!(pass(&mut town, 28, SOUND), None);
-    let task = pass(&mut town, 1, Scene { leak_m3_h: 0.8, ..SOUND }).unwrap();
+    assert_eq!(pass(&mut town, 28, HEALTHY), None);
+    let task = pass(&mut town, 1, Scene { leak_m3_h: 0.8, ..HEALTHY }).unwrap();
     assert!(task.starts_with("The night flow through meter is 0."), "{task}");
-    assert_eq!(pass(&mut town, 4, SOUND), None);
+    assert_eq!(pass(&mut town, 4, HEALTHY), None);
 }
 
 #[test]
@@ -213,12 +213,12 @@ fn one_wrong_reading_at_night_is_no_leak_and_hides_none() {
     // Pressures in such wide mains cannot contradict the meter.
     let mut town = town_without_map();
     add_pipes(&mut town, 400.0);
-    assert_eq!(pass(&mut town, 43, SOUND), None);
+    assert_eq!(pass(&mut town, 43, HEALTHY), None);
     for (wrong_hour, factor) in (0..6).zip([2.0, 1_000.0].into_iter().cycle()) {
         for _ in 0..2 * DAY_H {
             town.advance(HOUR);
             let hour = hour_of(town.now);
-            for (gauge, attribute, value) in readings(hour, SOUND) {
+            for (gauge, attribute, value) in readings(hour, HEALTHY) {
                 let is_wrong = gauge == "meter" && hour % (2 * DAY_H) == wrong_hour;
                 town.report(gauge, attribute, if is_wrong { factor * value } else { value });
             }
@@ -303,7 +303,7 @@ fn influences_that_are_learnt_anew_are_a_problem() {
 
 #[test]
 fn the_open_work_order_of_an_earlier_version_stays_the_only_one() {
-    let mut town = town(28, SOUND);
+    let mut town = town(28, HEALTHY);
     pass(&mut town, 2, LEAK).unwrap();
     let service = town.service::<Leaks>();
     service.device = service.suspicions.remove(0).pipe;

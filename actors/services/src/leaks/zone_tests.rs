@@ -34,7 +34,7 @@ fn leaking(east_m3_h: f64, west_m3_h: f64) -> impl Fn(&str, i64, f64) -> Option<
     move |meter, _, use_m3_h| Some(use_m3_h + if meter == "a/east" { east_m3_h } else { west_m3_h })
 }
 
-/// After ten sound days.
+/// After ten leak-free days.
 fn town(meters: &[&str]) -> Harness {
     let mut town = Harness::new::<Leaks>();
     meters.iter().for_each(|meter| town.register::<WaterGauge>(meter, None));

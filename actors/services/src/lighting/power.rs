@@ -142,8 +142,8 @@ fn own_power(scope: &mut Scope<'_, Lighting>, lamp: Twin<'_, Luminaire>, max_w: 
     curve.full_w = curve.full_w.or_else(|| lamp.power_rating());
     let is_trusted = lamp.active_power().is_some();
     let is_plausible = curve.rises() && curve.readings_w().all(|watts| watts <= max_w);
-    let is_sound = is_trusted && is_plausible;
-    if has_meter(lamp) && !is_sound {
+    let is_valid = is_trusted && is_plausible;
+    if has_meter(lamp) && !is_valid {
         scope.remark_on_gain(lamp, text::WRONG_POWER);
         return None;
     }

@@ -48,7 +48,7 @@ fn drifting_lamps_share_an_order_while_a_heat_wave_and_a_warm_make_cause_none() 
 
 #[test]
 fn frozen_thermometers_make_no_work_order_for_their_neighbours_or_for_themselves() {
-    // In a warm spell the sound lamps seem to drift from a frozen majority, and in a cold one a frozen lamp does.
+    // In a warm spell the healthy lamps seem to drift from a frozen majority, and in a cold one a frozen lamp does.
     for (frozen, change_k) in [(13, 1.0), (1, -1.0)] {
         let mut street = street(24);
         for day in 0..35 {
@@ -61,7 +61,7 @@ fn frozen_thermometers_make_no_work_order_for_their_neighbours_or_for_themselves
     }
 }
 
-/// Twelve lamps without thermometers have a night at one level. `share` is a lamp's power relative to a sound one.
+/// Twelve lamps without thermometers have a night at one level. `share` is a lamp's power relative to a healthy one.
 fn next_night(street: &mut Harness, level: f64, share: impl Fn(u8) -> f64) {
     for pause_h in [20, 4] {
         street.advance(Duration::from_hours(pause_h));

@@ -10,8 +10,8 @@ use crate::rate::Rate;
 
 /// Days before a signal is evaluated, and days from which the speed of its drift is taken.
 pub(super) const DAYS: usize = 10;
-/// The days left of a sound device.
-pub(super) const SOUND_DAYS: f64 = 365.0;
+/// The days left of a healthy device.
+pub(super) const HEALTHY_DAYS_LEFT: f64 = 365.0;
 
 /// The numbers are stored.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -93,7 +93,7 @@ impl Trend {
         }
     }
 
-    /// By the median of the slopes between all pairs of days (Theil and Sen); `None` while it is sound.
+    /// By the median of the slopes between all pairs of days (Theil and Sen); `None` while it is healthy.
     pub(super) fn days_left(&self, signal: Signal, limit: f64) -> Option<f64> {
         if !self.rise.is_found() {
             return None;
@@ -107,7 +107,7 @@ impl Trend {
         }
         let slope = median(slopes.into_iter())?.max(f64::MIN_POSITIVE);
         let room = (limit - direction * self.drifts.last()?).max(0.0);
-        Some((room / slope).min(SOUND_DAYS - 1.0).round())
+        Some((room / slope).min(HEALTHY_DAYS_LEFT - 1.0).round())
     }
 
     /// 1 if wear raises the signal, or else −1. A worn driver draws more power, and a lamp with failed LEDs less.

@@ -76,8 +76,8 @@ impl Plant for District {
     fn check(&self, harness: &Harness) -> Result<(), String> {
         let orders = harness.names::<WorkOrder>();
         let mut devices = orders.iter().filter_map(|order| harness.in_force(order, work_order::DEVICE));
-        if let Some(sound) = devices.find(|device| !device.ends_with(&format!("-{GROUP}"))) {
-            return Err(format!("{sound} has a work order"));
+        if let Some(healthy) = devices.find(|device| !device.ends_with(&format!("-{GROUP}"))) {
+            return Err(format!("{healthy} has a work order"));
         }
         let has_ended = self.half_days == 2 * (CALM_DAYS + WEAR_DAYS);
         require(!has_ended || orders.len() >= 3, format_args!("there are only the work orders {orders:?}"))

@@ -184,10 +184,10 @@ impl Plant for Crossings {
     }
 
     fn step(&mut self, harness: &mut Harness) {
-        // Signals are steered one by one, so playing the sound one beside the faulty one would only take time.
-        let is_sound = |crossing: &Crossing| harness.faulty_twin().is_some_and(|faulty| faulty != crossing.name);
-        if let Some(sound) = self.iter().position(is_sound) {
-            harness.retire(self.remove(sound).name);
+        // Signals are steered one by one, so playing the healthy one beside the faulty one would only take time.
+        let is_healthy = |crossing: &Crossing| harness.faulty_twin().is_some_and(|faulty| faulty != crossing.name);
+        if let Some(healthy) = self.iter().position(is_healthy) {
+            harness.retire(self.remove(healthy).name);
         }
         harness.advance(Duration::from_secs(STEP_S.into()));
         for crossing in self {

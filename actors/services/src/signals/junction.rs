@@ -404,7 +404,7 @@ impl Junction {
             }
             let came = sample.passed + f64::from(lane.cars) - f64::from(sample.cars_before);
             lane.rate += (came / elapsed_s - lane.rate) * elapsed_s / self.known_s;
-            if is_flowing && sample.green_share > 0.0 && lane.detector.is_sound() {
+            if is_flowing && sample.green_share > 0.0 && lane.detector.is_healthy() {
                 lane.measure_flow(&sample);
             } else {
                 lane.flow = 1.0;

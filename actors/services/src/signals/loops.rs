@@ -146,7 +146,7 @@ impl Loops {
         let depart = |(queue, lane): (&mut Queue, &LaneLayout)| queue.depart(count_of(lane.stop_loop));
         let unexpected: Vec<f64> = self.queues.iter_mut().zip(layout).map(depart).collect();
         for (index, vehicles) in unexpected.into_iter().enumerate() {
-            let has_advance_loop = self.sound(layout[index].advance_loop).is_some();
+            let has_advance_loop = self.healthy_loop(layout[index].advance_loop).is_some();
             let vehicles = if has_advance_loop { vehicles } else { count_of(layout[index].stop_loop) };
             self.account_for(vehicles, layout, index, elapsed_s);
         }
@@ -154,8 +154,8 @@ impl Loops {
             let is_green = phase.is_some_and(|phase| lane.has_green_in(phase));
             let has_departure = count_of(lane.stop_loop) > 0.0;
             let is_free = !has_departure && !self.is_at_line(lane);
-            let has_followers = has_departure && self.sound(lane.advance_loop).is_none();
-            let nearest = self.sound(lane.stop_loop).and(lane.stop_loop).or(lane.advance_loop);
+            let has_followers = has_departure && self.healthy_loop(lane.advance_loop).is_none();
+            let nearest = self.healthy_loop(lane.stop_loop).and(lane.stop_loop).or(lane.advance_loop);
             let queue = &mut self.queues[index];
             queue.moved = count_of(nearest);
             if has_followers {
@@ -179,7 +179,7 @@ impl Loops {
         if let Some(advance) = lane.advance_loop {
             self.loops[advance].missed += vehicles;
         }
-        if self.sound(lane.advance_loop).is_some() {
+        if self.healthy_loop(lane.advance_loop).is_some() {
             let beside = self.queues.iter_mut().zip(layout).filter(|(_, other)| other.approach == lane.approach);
             vehicles = beside.fold(vehicles, |vehicles, (queue, _)| queue.remove(vehicles));
         }
@@ -189,8 +189,8 @@ impl Loops {
 
     /// Empties a lane that is seen to be empty, and fills one that is seen to have a queue.
     fn correct(&mut self, lane: &LaneLayout, index: usize, elapsed_s: f64) {
-        let has_stop_loop = self.sound(lane.stop_loop).is_some();
-        let advance = self.sound(lane.advance_loop);
+        let has_stop_loop = self.healthy_loop(lane.stop_loop).is_some();
+        let advance = self.healthy_loop(lane.advance_loop);
         let is_at_line = self.is_at_line(lane);
         let queue = &mut self.queues[index];
         // A queue may also begin just behind the stop-line loop.
@@ -215,13 +215,13 @@ impl Loops {
     }
 
     /// The loop with an index. `None`: the lane has none, or it has failed.
-    fn sound(&self, index: Option<usize>) -> Option<Loop> {
+    fn healthy_loop(&self, index: Option<usize>) -> Option<Loop> {
         Some(self.loops[index?]).filter(|known| known.missed < MISSED_UNUSED && known.covered_s < STUCK_AFTER_S)
     }
 
     /// Whether a vehicle is on the stop-line loop. It has been counted, but has not left.
     fn is_at_line(&self, lane: &LaneLayout) -> bool {
-        self.sound(lane.stop_loop).is_some_and(|stop| stop.is_occupied)
+        self.healthy_loop(lane.stop_loop).is_some_and(|stop| stop.is_occupied)
     }
 
     /// The vehicles of each lane, as a radar would report them.

@@ -26,7 +26,7 @@ const AT_LIMIT: f64 = 1.0;
 const INVALID_METRIC: f64 = 2.0;
 const MANY_VALUES: f64 = 3.0;
 const INVALID_VALUE: f64 = 4.0;
-const SOUND: f64 = 20.0;
+const VALID: f64 = 20.0;
 
 impl Service for Scripted {
     type Kind = kinds::Lighting;
@@ -89,7 +89,7 @@ fn a_limit_is_an_alarm_across_restarts_until_it_is_no_longer_reached() {
     town.restart();
     town.store();
     assert_eq!(alarms(&town), ["service_problem: it uses only 1 of 2 lamps"]);
-    act(&mut town, SOUND);
+    act(&mut town, VALID);
     assert_eq!(alarms(&town), [""; 0]);
 }
 
@@ -104,14 +104,14 @@ fn a_reset_of_stored_state_is_an_alarm_for_a_day() {
     ];
     for (step, expected) in cases {
         let mut town = town();
-        act(&mut town, SOUND);
+        act(&mut town, VALID);
         overwrite(&mut town, step);
         town.restart();
-        act_after(&mut town, 23 * 60, SOUND);
+        act_after(&mut town, 23 * 60, VALID);
         let expected = format!("service_problem: its stored {expected}, since it does not decode");
         assert!(alarms(&town)[0].starts_with(&expected), "{}", town.problem());
         town.restart();
-        act_after(&mut town, 61, SOUND);
+        act_after(&mut town, 61, VALID);
         assert_eq!(alarms(&town), [""; 0]);
     }
 }
@@ -133,7 +133,7 @@ fn missed_readings_are_a_problem() {
     town.router.skip_to(town.router.position(), true, &town.state);
     town.store();
     assert_eq!(town.problem(), "", "it has seen these entries");
-    town.observe("lamp", "temperature", SOUND, town.now);
+    town.observe("lamp", "temperature", VALID, town.now);
     town.router.skip_to(town.applied(), true, &town.state);
     town.store();
     assert_eq!(town.problem(), text::MISSED_READINGS);
@@ -143,7 +143,7 @@ fn missed_readings_are_a_problem() {
 fn a_refused_step_is_an_alarm_and_no_sign_of_life_and_loses_no_state() {
     let mut town = town();
     town.may_fail = true;
-    act(&mut town, SOUND);
+    act(&mut town, VALID);
     let mut expected = town.state.service(NAME).cloned().unwrap();
     expected.program.failures = 1;
     act(&mut town, INVALID_METRIC);
@@ -154,11 +154,11 @@ fn a_refused_step_is_an_alarm_and_no_sign_of_life_and_loses_no_state() {
         alarm.starts_with("service_failed: its steps fail: ") && alarm.contains("`lamps` is out of range"),
         "{alarm}"
     );
-    act(&mut town, SOUND);
+    act(&mut town, VALID);
     assert_eq!(alarms(&town), [""; 0]);
     town.restart();
-    act(&mut town, SOUND);
-    assert_eq!(town.ordered("lamp", "minimumLevel"), Some(3.0 * SOUND + INVALID_METRIC));
+    act(&mut town, VALID);
+    assert_eq!(town.ordered("lamp", "minimumLevel"), Some(3.0 * VALID + INVALID_METRIC));
 }
 
 #[test]
@@ -177,7 +177,7 @@ fn refused_desired_values_are_an_alarm() {
     town.may_fail = true;
     act(&mut town, INVALID_VALUE);
     assert!(alarms(&town)[0].starts_with("service_refused: lamp: "), "{:?}", alarms(&town));
-    act(&mut town, SOUND);
+    act(&mut town, VALID);
     assert_eq!(alarms(&town), [""; 0]);
 }
 

@@ -19,7 +19,7 @@ fn replay(hours: impl Iterator<Item = u32>, north: impl Fn(u32) -> Option<f64>) 
     };
     let mut replay = Replay::new(town, hour(0), Duration::from_mins(15)).unwrap();
     for count in hours {
-        for (name, inflow) in [("a/north", north(count)), ("a/south", sound(count))] {
+        for (name, inflow) in [("a/north", north(count)), ("a/south", healthy(count))] {
             let Some(inflow) = inflow else { continue };
             let (device, attribute) = replay.find(name, "inflow").unwrap();
             replay.report(device, attribute, hour(count), ValueRef::Number(inflow)).unwrap();
@@ -28,13 +28,13 @@ fn replay(hours: impl Iterator<Item = u32>, north: impl Fn(u32) -> Option<f64>) 
     replay.finish().unwrap().0
 }
 
-fn sound(count: u32) -> Option<f64> {
+fn healthy(count: u32) -> Option<f64> {
     Some(20.0 + f64::from(count % 7))
 }
 
 #[test]
 fn a_sensor_that_fails_twice_has_two_alarms_at_the_times_of_the_recording() {
-    let journal = replay(0..60, |count| sound(count).filter(|_| !(24..36).contains(&count) && count < 48));
+    let journal = replay(0..60, |count| healthy(count).filter(|_| !(24..36).contains(&count) && count < 48));
     let alarms: Vec<_> = journal.alarms.iter().map(|it| (it.device.as_str(), it.cause.as_str(), it.end)).collect();
     assert_eq!(alarms, [("a/north", "silent", Some(hour(36))), ("a/north", "silent", None)]);
     assert!((hour(25)..=hour(28)).contains(&journal.alarms[0].begin), "{:?}", journal.alarms[0]);
@@ -42,7 +42,7 @@ fn a_sensor_that_fails_twice_has_two_alarms_at_the_times_of_the_recording() {
 
 #[test]
 fn a_frozen_value_is_one_doubt_until_the_sensor_recovers() {
-    let journal = replay(0..80, |count| if (24..72).contains(&count) { Some(21.5) } else { sound(count) });
+    let journal = replay(0..80, |count| if (24..72).contains(&count) { Some(21.5) } else { healthy(count) });
     let [doubt] = &journal.doubts[..] else { panic!("{:?}", journal.doubts) };
     assert_eq!((doubt.device.as_str(), doubt.text.as_str(), doubt.end), ("a/north", "21.5", Some(hour(72))));
     assert_eq!(doubt.begin, hour(72 - u32::try_from(doubt.readings).unwrap()));
@@ -50,7 +50,7 @@ fn a_frozen_value_is_one_doubt_until_the_sensor_recovers() {
 
 #[test]
 fn a_gap_of_ten_years_is_one_alarm() {
-    let journal = replay((0..24).chain(87_600..87_602), sound);
+    let journal = replay((0..24).chain(87_600..87_602), healthy);
     let alarms: Vec<_> = journal.alarms.iter().map(|alarm| (alarm.cause.as_str(), alarm.end)).collect();
     assert_eq!(alarms, [("gateway_silent", Some(hour(87_600)))]);
 }
@@ -58,7 +58,7 @@ fn a_gap_of_ten_years_is_one_alarm() {
 #[test]
 fn a_meter_that_sticks_raises_one_alarm_also_at_zero() {
     for (inflow, rule) in [(0.0, "no_inflow"), (21.5, "uncertain")] {
-        let journal = replay(0..40, |count| if count < 12 { sound(count) } else { Some(inflow) });
+        let journal = replay(0..40, |count| if count < 12 { healthy(count) } else { Some(inflow) });
         assert_eq!(journal.alarms.iter().map(|alarm| alarm.cause.as_str()).collect::<Vec<_>>(), [rule]);
     }
 }

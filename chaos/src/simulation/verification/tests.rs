@@ -81,7 +81,7 @@ fn arrival(epoch: u64, ordered_ms: Option<i64>) -> Arrival {
 }
 
 /// A correct history, and the state of its three replicas.
-fn sound() -> (History, Replicas) {
+fn valid_history() -> (History, Replicas) {
     let mut history = History::default();
     for sequence in 1..=40_u32 {
         let observation = Observation { device: LAMP.to_owned(), attribute: 8, observed_us: 9 + i64::from(sequence) };
@@ -133,7 +133,7 @@ fn sound() -> (History, Replicas) {
 
 /// The violations after `change` to a correct history, without the one about too few commands.
 fn found(change: impl FnOnce(&mut History, &mut Replicas)) -> Vec<Violation> {
-    let (mut history, mut replicas) = sound();
+    let (mut history, mut replicas) = valid_history();
     change(&mut history, &mut replicas);
     let found = verify(&history, &replicas).first.into_iter();
     found.filter(|one| !matches!(one, Violation::TooLittleSeen { what: "accepted commands", .. })).collect()
@@ -148,7 +148,7 @@ fn feeds(history: &mut History, replicas: &mut Replicas, change: impl Fn(&mut Fe
 }
 
 #[test]
-fn a_sound_history_passes() {
+fn a_valid_history_passes() {
     assert_eq!(found(|_, _| {}), []);
 }
 

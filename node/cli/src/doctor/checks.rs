@@ -9,7 +9,7 @@ use kvarter_records::kinds::alarm::text;
 use kvarter_records::kinds::{connector, receiver};
 use kvarter_records::parts::Condition;
 
-use super::Level::{Critical, Sound, Warning};
+use super::Level::{Critical, Healthy, Warning};
 use super::facts::Facts;
 use super::{Finding, certificates, profiles, rights};
 use crate::cluster::complaint::{Complaint, Topic, complaints_of};
@@ -56,10 +56,10 @@ const CHECKS: [(&str, Check, &str); 17] = [
 
 pub(super) fn all(facts: &Facts) -> Vec<(&'static str, Finding)> {
     let mut all = Vec::new();
-    for (name, check, sound) in CHECKS {
+    for (name, check, ok_text) in CHECKS {
         let mut findings = check(facts).unwrap_or_else(|unknown| vec![unknown.clone()]);
         if findings.is_empty() {
-            findings.push(Sound.of(sound));
+            findings.push(Healthy.of(ok_text));
         }
         all.extend(findings.into_iter().map(|finding| (name, finding)));
     }

@@ -1,4 +1,4 @@
-//! Each check finds its fault in a town that is otherwise sound.
+//! Each check finds its fault in a town that is otherwise healthy.
 
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::v1::{
@@ -57,7 +57,7 @@ fn trusting(days: i64) -> Vec<LocalProfile> {
     vec![LocalProfile { authorities: vec![(vec![1], in_days(days))], ..LocalProfile::default() }]
 }
 
-fn sound() -> Facts {
+fn healthy() -> Facts {
     let node = NodeStatus { id: 1, name: "kv1".to_owned(), reachable: true, ..NodeStatus::default() };
     let status = ClusterStatus {
         nodes: vec![node],
@@ -88,19 +88,19 @@ fn sound() -> Facts {
 }
 
 fn diagnosis(change: impl FnOnce(&mut Facts)) -> Diagnosis {
-    let mut facts = sound();
+    let mut facts = healthy();
     change(&mut facts);
     Diagnosis::new(checks::all(&facts))
 }
 
-/// The level and the check of each finding that is not sound.
+/// The level and the check of each finding that is not healthy.
 fn faults(change: impl FnOnce(&mut Facts)) -> Vec<String> {
-    let found = diagnosis(change).0.into_iter().filter(|(_, finding)| finding.level != Level::Sound);
+    let found = diagnosis(change).0.into_iter().filter(|(_, finding)| finding.level != Level::Healthy);
     found.map(|(check, finding)| format!("{} {check}", finding.level.name())).collect()
 }
 
 #[test]
-fn a_sound_town_gets_a_list_of_what_was_checked() {
+fn a_healthy_town_gets_a_list_of_the_checks() {
     let diagnosis = diagnosis(|_| {});
     assert_eq!(diagnosis.level().exit_code(), 0);
     assert!(diagnosis.text().starts_with("OK: 17 ok\n\nok        nodes: "), "{}", diagnosis.text());
@@ -142,7 +142,7 @@ fn the_worst_finding_comes_first_and_decides_the_exit_code() {
 }
 
 #[test]
-fn what_could_not_be_checked_is_never_sound() {
+fn what_could_not_be_checked_is_never_healthy() {
     let forbidden = || Level::Unknown.of("forbidden");
     let hidden = |facts: &mut Facts| facts.sees_complaints = Err(forbidden());
     assert_eq!(faults(hidden), ["unknown nodes", "unknown certificates", "unknown history"]);
@@ -331,7 +331,7 @@ fn an_outdated_profile_gets_its_right_line_and_a_load_balancer_stands_for_all_no
         let list = |text: &str| text.split_whitespace().map(str::to_owned).collect::<Vec<_>>();
         let state = kvarter_api::v1::node_status::State::Member.into();
         let node = |api_address| NodeStatus { api_address, state, ..NodeStatus::default() };
-        let mut facts = sound();
+        let mut facts = healthy();
         facts.status.nodes = list("kv1:1 kv4:1").into_iter().map(node).collect();
         let file = "client.toml".to_owned();
         facts.profiles =
@@ -342,7 +342,7 @@ fn an_outdated_profile_gets_its_right_line_and_a_load_balancer_stands_for_all_no
         found("kv1:1 kv3:1", "kv3:1").unwrap(),
         "client.toml is out of date: no node is at kv3:1; it lacks kv4:1\n  write: endpoints = [\"kv1:1\", \"kv4:1\"]"
     );
-    for sound in ["kv4:1 kv1:1", "balancer:1", "kv1:1 balancer:1"] {
-        assert_eq!(found(sound, ""), None);
+    for healthy in ["kv4:1 kv1:1", "balancer:1", "kv1:1 balancer:1"] {
+        assert_eq!(found(healthy, ""), None);
     }
 }

@@ -144,8 +144,8 @@ fn a_check_names_what_is_missing_what_happens_and_the_command_that_supplies_it()
     let service = with_reported(twin("works/filling", "filling", &[]), "learning", "has learnt 1 of 7 days");
     let pump = |name, tank: &str| twin(name, "water_pump", &[("tank", tank.into())]);
     let tower = twin("works/tower", "water_tank", &[]);
-    let sound = tank("works/basin", 60.0, 10, Quality::Good);
-    let twins = vec![service, tower, sound, pump("works/pump-1", "tower"), pump("works/pump-2", "basin")];
+    let healthy = tank("works/basin", 60.0, 10, Quality::Good);
+    let twins = vec![service, tower, healthy, pump("works/pump-1", "tower"), pump("works/pump-2", "basin")];
     let (text, json) = check(&filling(), &[twins]);
     let expected = "\
 works/filling (advise): lacks 2 required inputs

@@ -139,10 +139,10 @@ impl PolledDevice {
     }
 
     pub(super) fn is_settling(&self) -> bool {
-        self.is_sound() && self.steering.is_settling()
+        self.is_healthy() && self.steering.is_settling()
     }
 
-    pub(super) fn is_sound(&self) -> bool {
+    pub(super) fn is_healthy(&self) -> bool {
         self.silences == 0 && self.flawed_polls == 0
     }
 
@@ -373,8 +373,8 @@ impl PolledDevice {
     fn note_condition(&mut self, condition: LineCondition, now: Instant) {
         self.faulty_since = (condition.status != ModbusStatus::Ok).then_some(self.faulty_since.unwrap_or(now));
         let fault_time = FAULT_TIME.min(self.assignment.mapping.poll * FAULT_POLLS);
-        let is_sound = self.condition.as_ref().is_some_and(|shown| shown.status == ModbusStatus::Ok);
-        if !is_sound || self.faulty_since.is_none_or(|since| now >= since + fault_time) {
+        let is_healthy = self.condition.as_ref().is_some_and(|shown| shown.status == ModbusStatus::Ok);
+        if !is_healthy || self.faulty_since.is_none_or(|since| now >= since + fault_time) {
             self.condition = Some(condition);
         }
     }

@@ -196,8 +196,8 @@ impl Station {
                 uplink.report(name, fields);
             }
             DeviceRequest::Write(write) => {
-                let is_sound = self.with_served(index, |served| served.device.is_sound());
-                let yields_to = |other| other != index && !is_sound;
+                let is_healthy = self.with_served(index, |served| served.device.is_healthy());
+                let yields_to = |other| other != index && !is_healthy;
                 let result = self.unless_interrupted(line.write(*unit, &write, &mapping.line), yields_to).await;
                 if let Err(error) = &result {
                     self.with_served(index, |served| served.trace_failure(spans, error));

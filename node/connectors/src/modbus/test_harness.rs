@@ -34,7 +34,7 @@ const REPLY_TIME: Duration = Duration::from_millis(10);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Habit {
-    Sound,
+    Normal,
     Dead,
     /// It carries out writes, and does not acknowledge them.
     Mute,
@@ -112,7 +112,7 @@ impl Bench {
         let now = Instant::now();
         Self {
             device: polled_device("pump", text, now),
-            habit: Habit::Sound,
+            habit: Habit::Normal,
             holding: [0; 3],
             writes: Vec::new(),
             reads: 0,

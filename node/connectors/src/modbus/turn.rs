@@ -43,9 +43,9 @@ pub(super) fn next_turn(needs: &[Option<Need>], probe_at: Instant, now: Instant)
     if let Some((_, index)) = urgent.clone().filter(|(urgency, _)| urgency.at <= now).min() {
         return Turn::Device(index);
     }
-    let sound_at = needs.iter().flatten().filter(|need| need.probe.is_none()).map(|need| need.at).min();
-    let start = |need: &Need| match need.probe.zip(sound_at) {
-        Some((timeout, sound_at)) if need.at.max(now) + timeout > sound_at => need.at.max(probe_at),
+    let healthy_at = needs.iter().flatten().filter(|need| need.probe.is_none()).map(|need| need.at).min();
+    let start = |need: &Need| match need.probe.zip(healthy_at) {
+        Some((timeout, healthy_at)) if need.at.max(now) + timeout > healthy_at => need.at.max(probe_at),
         _ => need.at,
     };
     let ready = needs.iter().enumerate().filter_map(|(index, need)| {
@@ -75,12 +75,12 @@ mod tests {
         let start = Instant::now();
         let at = |seconds: u64| start + Duration::from_secs(seconds);
         let dead = Some(Need { at: at(0), deadline: at(10), probe: Some(Duration::from_secs(3)), urgency: None });
-        let sound =
+        let healthy =
             |seconds: u64| Some(Need { at: at(seconds), deadline: at(seconds + 10), probe: None, urgency: None });
-        assert_eq!(next_turn(&[sound(5), dead], at(30), at(2)), Turn::Device(1));
-        assert_eq!(next_turn(&[sound(5), dead], at(30), at(3)), Turn::Wait(Some(at(5))));
-        assert_eq!(next_turn(&[dead, sound(5)], at(30), at(5)), Turn::Device(1));
-        assert_eq!(next_turn(&[sound(31), dead], at(30), at(30)), Turn::Device(1));
+        assert_eq!(next_turn(&[healthy(5), dead], at(30), at(2)), Turn::Device(1));
+        assert_eq!(next_turn(&[healthy(5), dead], at(30), at(3)), Turn::Wait(Some(at(5))));
+        assert_eq!(next_turn(&[dead, healthy(5)], at(30), at(5)), Turn::Device(1));
+        assert_eq!(next_turn(&[healthy(31), dead], at(30), at(30)), Turn::Device(1));
         assert_eq!(next_turn(&[None, dead], at(30), at(3)), Turn::Device(1));
     }
 

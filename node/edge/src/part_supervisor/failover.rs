@@ -32,7 +32,7 @@ const STORAGE_HANG_TIMEOUT: Backoff = Backoff { first: Duration::from_mins(1), m
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum PartState {
     /// It works, or could start.
-    Sound,
+    Healthy,
     /// It runs, and reports that its work fails.
     Failing,
     /// It has ended with a failure several times in a row.

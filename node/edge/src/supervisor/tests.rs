@@ -43,7 +43,7 @@ impl Events {
         })
     }
 
-    fn sound(&self, name: &'static str) -> PlannedPart {
+    fn healthy(&self, name: &'static str) -> PlannedPart {
         self.part(name, || None)
     }
 
@@ -83,7 +83,7 @@ async fn parts_that_panic_fail_or_end_restart_and_the_others_do_not_notice() {
         events.part("bins", || panic!("a planted defect")),
         events.part("lamps", || Some(Err(anyhow::anyhow!("no broker")))),
         events.part("prices", || Some(Ok(()))),
-        events.sound("portal"),
+        events.healthy("portal"),
     ])
     .await;
     for name in ["bins", "lamps", "prices"] {
@@ -99,12 +99,12 @@ async fn parts_that_panic_fail_or_end_restart_and_the_others_do_not_notice() {
 #[tokio::test]
 async fn a_reload_touches_only_the_parts_that_have_changed() {
     let events = Events::new();
-    let supervisor = supervising(vec![events.sound("bins"), events.sound("lamps"), events.sound("prices")]).await;
+    let supervisor = supervising(vec![events.healthy("bins"), events.healthy("lamps"), events.healthy("prices")]).await;
     for name in ["bins", "lamps", "prices"] {
         events.wait_for_starts(name, 1).await;
     }
-    let changed = PlannedPart { fingerprint: 1, ..events.sound("lamps") };
-    supervisor.apply(vec![events.sound("bins"), changed, events.sound("school")]).await.unwrap();
+    let changed = PlannedPart { fingerprint: 1, ..events.healthy("lamps") };
+    supervisor.apply(vec![events.healthy("bins"), changed, events.healthy("school")]).await.unwrap();
     assert_eq!(events.of("prices"), ["started", "stopped"]);
     events.wait_for_starts("lamps", 2).await;
     events.wait_for_starts("school", 1).await;
@@ -122,7 +122,7 @@ async fn a_blocked_part_has_no_second_run_until_its_thread_ends_and_holds_up_no_
     events.wait_for_starts("bins", 1).await;
     supervisor.apply(vec![PlannedPart { fingerprint: 1, ..bins.clone() }]).await.unwrap();
     supervisor.apply(Vec::new()).await.unwrap();
-    supervisor.apply(vec![bins, events.sound("lamps")]).await.unwrap();
+    supervisor.apply(vec![bins, events.healthy("lamps")]).await.unwrap();
     events.wait_for_starts("lamps", 1).await;
     tokio::time::sleep(Duration::from_secs(120)).await;
     assert_eq!(events.of("bins"), ["started"]);
@@ -175,9 +175,9 @@ async fn a_part_that_hangs_without_a_standby_ends_its_process_unless_a_mount_may
 #[tokio::test(start_paused = true)]
 async fn a_part_that_runs_once_does_not_start_without_its_lease() {
     let events = Events::new();
-    let mut bins = events.sound("bins");
+    let mut bins = events.healthy("bins");
     bins.needs.placement = kvarter_kit::part::Placement::OnceWithHandBack;
-    let supervisor = supervising(vec![bins, events.sound("notifier")]).await;
+    let supervisor = supervising(vec![bins, events.healthy("notifier")]).await;
     events.wait_for_starts("notifier", 1).await;
     tokio::time::sleep(Duration::from_secs(120)).await;
     supervisor.stop().await;

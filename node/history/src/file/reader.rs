@@ -112,7 +112,7 @@ pub(crate) struct Reader {
 }
 
 /// Whether `content` is a whole file of history without damage.
-pub fn is_sound(content: &Bytes) -> bool {
+pub fn is_intact(content: &Bytes) -> bool {
     Reader::of(content.clone()).and_then(|reader| reader.verify()).is_ok()
 }
 

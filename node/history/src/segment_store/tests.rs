@@ -8,7 +8,7 @@ use proptest::prelude::*;
 use tempfile::TempDir;
 
 use super::*;
-use crate::{Aggregation, Event, Found, Query, Search, SearchError, Series, Sums, UndoneImports, Value, is_sound};
+use crate::{Aggregation, Event, Found, Query, Search, SearchError, Series, Sums, UndoneImports, Value, is_intact};
 
 const LAMP: Series<'static> = Series { device: "a/lamp-7", attribute: "dimmingLevel" };
 
@@ -228,7 +228,7 @@ fn a_file_of_the_release_without_checksums_is_read() {
     let found = find(&store, &Draft::default(), always).unwrap();
     let values: Vec<_> = found.points.iter().map(|point| point.mean).collect();
     assert_eq!(values, [10.0, 20.0, 30.0]);
-    assert!(!is_sound(&Bytes::from_static(&content[..content.len() - 1])));
+    assert!(!is_intact(&Bytes::from_static(&content[..content.len() - 1])));
 }
 
 #[test]
@@ -236,11 +236,11 @@ fn a_flipped_bit_is_found_in_every_byte() {
     for devices in [0, 2] {
         let draft = hour(0, devices);
         let content = file::encode(&draft, &draft.sorted()).unwrap();
-        assert!(is_sound(&content.clone().into()));
+        assert!(is_intact(&content.clone().into()));
         for offset in 0..content.len() {
             let mut damaged = content.clone();
             damaged[offset] ^= 1 << (offset % 8);
-            assert!(!is_sound(&damaged.into()), "byte {offset} of {}", content.len());
+            assert!(!is_intact(&damaged.into()), "byte {offset} of {}", content.len());
         }
     }
 }

@@ -18,12 +18,12 @@ pub fn directory(place: &str) -> Option<&Path> {
 
 /// Refuses other URLs, such as `file:///srv`, which would pass for a store that all servers reach.
 pub fn check(key: &str, place: &str) -> Result<(), Fault> {
-    let is_sound = match Url::parse(place) {
+    let is_valid = match Url::parse(place) {
         Ok(url) => OBJECT_STORE_SCHEMES.contains(&url.scheme()) && url.has_host(),
         Err(_no_url) => !place.is_empty() && !place.contains("://"),
     };
     let cause = format!("`{key}` must be the path of a directory, or an object store such as s3://BUCKET/PATH");
-    if is_sound { Ok(()) } else { Err(Fault::new(key, cause)) }
+    if is_valid { Ok(()) } else { Err(Fault::new(key, cause)) }
 }
 
 /// Creates an empty file in `directory`, and removes it. A missing directory is no fault, since a start creates it.

@@ -78,11 +78,11 @@ impl Piece {
 
     pub(super) async fn read(&self, vault: &Vault) -> anyhow::Result<Vec<u8>> {
         let content = vault.get(&self.name).await?;
-        let is_sound = match &self.checksum {
+        let is_intact = match &self.checksum {
             Some(checksum) => *checksum == short_digest(&content),
             None => content.len() as u64 >= self.bytes,
         };
-        ensure!(is_sound, "{} in {vault} is damaged", self.name);
+        ensure!(is_intact, "{} in {vault} is damaged", self.name);
         Ok(content)
     }
 }
@@ -192,10 +192,10 @@ mod tests {
 
     #[test]
     fn a_flipped_bit_is_found_in_every_byte_of_a_manifest() {
-        let sound = Manifest { number: Some(7), ..Manifest::sample("a", 7) }.encode().unwrap();
-        assert_eq!(Manifest::decode(&sound).unwrap().cluster, "a");
-        for bit in 0..sound.len() * 8 {
-            let mut damaged = sound.clone();
+        let intact = Manifest { number: Some(7), ..Manifest::sample("a", 7) }.encode().unwrap();
+        assert_eq!(Manifest::decode(&intact).unwrap().cluster, "a");
+        for bit in 0..intact.len() * 8 {
+            let mut damaged = intact.clone();
             damaged[bit / 8] ^= 1 << (bit % 8);
             assert!(Manifest::decode(&damaged).is_none(), "{}", damaged.escape_ascii());
         }

@@ -282,12 +282,12 @@ impl Recovery {
 fn check_latest(inventory: &BackupInventory, wanted: &Wanted) -> anyhow::Result<()> {
     let Some(DamagedBackup { number, error }) = inventory.damaged.last() else { return Ok(()) };
     let is_of_town = |it: &&Manifest| wanted.town.as_ref().is_none_or(|town| it.town().starts_with(town));
-    let sound = inventory.manifests.iter().filter(is_of_town).max_by_key(|it| (!it.holds_orders, it.number()));
-    let Some(sound) = sound else { bail!("{error:#}") };
+    let intact = inventory.manifests.iter().filter(is_of_town).max_by_key(|it| (!it.holds_orders, it.number()));
+    let Some(intact) = intact else { bail!("{error:#}") };
     ensure!(
-        wanted.until_us.is_some() || sound.number() > *number,
+        wanted.until_us.is_some() || intact.number() > *number,
         "the latest backup is damaged. For the one before it, use --at {}: {error:#}",
-        time(sound.began_us)
+        time(intact.began_us)
     );
     Ok(())
 }

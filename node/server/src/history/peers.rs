@@ -9,7 +9,7 @@ use kvarter_actors::City;
 use kvarter_actors::message::Failure;
 use kvarter_api::v1::TwinHistory;
 use kvarter_cluster::{NodeId, ShardId};
-use kvarter_history::is_sound;
+use kvarter_history::is_intact;
 use prost::Message;
 
 use super::query::Answer;
@@ -112,7 +112,7 @@ pub(super) async fn fetch(city: &City, node: NodeId, shard: ShardId, name: &str)
         let wanted = Wanted { shard: shard.0, name: name.to_owned(), offset: file.len() as u64, ..Wanted::default() };
         let Reply { content, .. } = call(city, node, wanted).await?;
         if content.is_empty() {
-            return run_blocking(city, move || Some(Bytes::from(file)).filter(is_sound)).await?;
+            return run_blocking(city, move || Some(Bytes::from(file)).filter(is_intact)).await?;
         }
         file.extend_from_slice(&content);
     }

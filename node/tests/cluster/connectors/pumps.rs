@@ -100,7 +100,7 @@ impl Peer for Pumps {
     }
 
     async fn start(&self) {
-        self.reply_with(ModbusReply::Sound);
+        self.reply_with(ModbusReply::Normal);
     }
 
     fn flow_length(&self) -> u32 {

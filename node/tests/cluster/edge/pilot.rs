@@ -69,8 +69,8 @@ async fn a_pilot_runs_from_one_file_with_the_least_rights() {
     Box::pin(prune_lamps(&town)).await;
     Box::pin(expect_no_trace_of_renewals(&town)).await;
 
-    let sound = ["roles", "rights", "backup", "receivers"].map(|check| (check, "ok"));
-    expect_diagnosis(&town, 1, &[sound.as_slice(), &[("rehearsal", "warning")]].concat()).await;
+    let passed = ["roles", "rights", "backup", "receivers"].map(|check| (check, "ok"));
+    expect_diagnosis(&town, 1, &[passed.as_slice(), &[("rehearsal", "warning")]].concat()).await;
     let rehearsal = NoteBackupRequest { rehearsed: true, ..NoteBackupRequest::default() };
     let is_noted = async || town.cluster.client().note_backup_outcome(rehearsal.clone()).await.ok();
     town.cluster.eventually("a rehearsal is noted", is_noted).await;
@@ -101,8 +101,8 @@ async fn enrol(town: &Town) {
     let least = PARTS.iter().flat_map(|(name, role)| [format!("{name}: {role}"), format!("{name}: part")]);
     let least: BTreeSet<String> = least.collect();
     town.cluster.eventually("each part has its least roles", async || (roles(town).await == least).then_some(())).await;
-    let is_sound = async || (town.json("edge check").await.0 == 0).then_some(());
-    town.cluster.eventually("`edge check` finds no fault", is_sound).await;
+    let is_valid = async || (town.json("edge check").await.0 == 0).then_some(());
+    town.cluster.eventually("`edge check` finds no fault", is_valid).await;
     let is_done = async || (town.enrol("--yes").await["changes"] == json!([])).then_some(());
     town.cluster.eventually("another enrolment has no changes", is_done).await;
 }

@@ -25,8 +25,8 @@ use table::{Complaints, FaultTable, Naming, Row};
 
 /// While it only advises, a service decides this many times.
 const LEARNING_STEPS: i32 = 24;
-/// A service controls the sound plant for this many steps before the fault.
-const SOUND_STEPS: i32 = 12;
+/// A service controls the healthy plant for this many steps before the fault.
+const HEALTHY_STEPS: i32 = 12;
 
 /// What is played for a service.
 #[derive(Debug)]
@@ -103,7 +103,7 @@ impl Plant {
     }
 
     fn automatic_from(&self) -> Timestamp {
-        self.onset() - self.step * SOUND_STEPS
+        self.onset() - self.step * HEALTHY_STEPS
     }
 
     /// The ends of the steps in which the services control the plant.

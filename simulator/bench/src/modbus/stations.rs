@@ -44,7 +44,7 @@ impl Stations {
             let address = match number % GROUP {
                 SILENT => stations.serve(ModbusReply::Silence).await?,
                 REFUSING => stations.refuse()?,
-                _ => stations.serve(ModbusReply::Sound).await?,
+                _ => stations.serve(ModbusReply::Normal).await?,
             };
             let name = DeviceName::new(district, &format!("station-{number}"))?;
             let properties = [(modbus::ADDRESS.to_owned(), address.to_string().into())].into();

@@ -38,7 +38,7 @@ pub(crate) struct Faults {
     tripped: BTreeSet<DeviceIndex>,
     /// When a lamp is defective, a bin burns, a water main leaks, or the road of a traffic sensor is flooded.
     pub(super) breakdowns: BTreeMap<DeviceIndex, Range<Timestamp>>,
-    /// When a lamp is sound because a crew has repaired it.
+    /// When a lamp is healthy because a crew has repaired it.
     pub(super) repairs: BTreeMap<DeviceIndex, Range<Timestamp>>,
 }
 
@@ -46,7 +46,7 @@ pub(crate) struct Faults {
 struct Injected {
     fault: Fault,
     since: Timestamp,
-    /// The last sound reading.
+    /// The last correct reading.
     before: Option<Value>,
 }
 
@@ -67,7 +67,7 @@ impl Faults {
         self.injected.get(&(device, signal)).is_some_and(|injected| injected.fault == Fault::IgnoresOrders)
     }
 
-    /// What the device of `site` reports instead of the sound `value`.
+    /// What the device of `site` reports instead of the correct `value`.
     pub(crate) fn distort(&self, site: &Site<'_>, signal: Signal, value: Value) -> Option<Value> {
         let Some(Injected { fault, since, before }) = self.injected.get(&(site.device, signal)) else {
             return Some(value);

@@ -1,4 +1,4 @@
-//! The noise of sensors whose true value can rest for hours. Without it, a sound sensor would look frozen.
+//! The noise of sensors whose true value can rest for hours. Without it, a healthy sensor would look frozen.
 //!
 //! Other sensors have their noise where their value is computed. All sizes are assumed.
 use super::Site;

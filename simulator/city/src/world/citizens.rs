@@ -145,7 +145,7 @@ mod tests {
     }
 
     #[test]
-    fn a_repaired_lamp_reports_it_and_stays_sound() {
+    fn a_repaired_lamp_reports_it_and_stays_healthy() {
         let (mut town, now) = town();
         let lamp = town.devices_of(SimulatedKind::Luminaire).into_iter().find(|it| town.is_amiss(*it, now)).unwrap();
         let mut readings = Vec::new();

@@ -53,13 +53,13 @@ mod tests {
 
     #[test]
     fn a_fault_of_a_sensor_changes_only_what_it_reports() {
-        let sound = district(&[WaterTank, WaterPump]);
+        let healthy = district(&[WaterTank, WaterPump]);
         let levels = |fault| {
-            let mut world = sound.clone();
-            world.inject(sound.devices_of(WaterTank)[0], Signal::WaterTankLevel, fault, at(0));
+            let mut world = healthy.clone();
+            world.inject(healthy.devices_of(WaterTank)[0], Signal::WaterTankLevel, fault, at(0));
             reported(world, Signal::WaterTankLevel, at(2))
         };
-        let true_levels = reported(sound.clone(), Signal::WaterTankLevel, at(2));
+        let true_levels = reported(healthy.clone(), Signal::WaterTankLevel, at(2));
         let errors = |fault| -> Vec<f64> {
             levels(fault).iter().zip(&true_levels).map(|(level, truth)| (level - truth).round()).collect()
         };
@@ -100,7 +100,7 @@ mod tests {
     }
 
     #[test]
-    fn a_sound_sensor_of_a_resting_value_does_not_repeat_itself() {
+    fn a_healthy_sensor_of_a_resting_value_does_not_repeat_itself() {
         let mut world = district(&[HeatPlant, HeatSource, HeatMeter]);
         world.set(world.devices_of(HeatPlant)[0], Signal::HeatPlantSupplySetpoint, 80.0);
         let supplies_c = reported(world, Signal::HeatPlantSupplyTemperature, at(12));

@@ -13,7 +13,7 @@ use crate::signal::{Signal, SimulatedKind, TimedReading};
 /// Many callers share one device of the village, which is measured at most this often.
 const AGE_MAX: SignedDuration = SignedDuration::from_secs(1);
 
-/// A village with sound sensors that nobody steers.
+/// A village with healthy sensors that nobody steers.
 #[derive(Clone, Debug)]
 pub struct SampleTown {
     city: Box<SimulatedCity>,

@@ -128,7 +128,7 @@ impl Detector {
     }
 
     /// Whether both the vehicles in sight and the count can be trusted.
-    pub(super) fn is_sound(&self) -> bool {
+    pub(super) fn is_healthy(&self) -> bool {
         !self.is_blind() && self.uncounted < UNCOUNTED_MAX
     }
 
@@ -220,7 +220,7 @@ impl Junction {
                 doubts.push(text::lane_blind(number));
             } else if is_unused && recent_vehicles >= SHARES_VEHICLES_MIN {
                 doubts.push(text::lane_unused(number));
-            } else if !detector.is_sound() {
+            } else if !detector.is_healthy() {
                 doubts.push(text::lane_not_counted(number));
             }
         }

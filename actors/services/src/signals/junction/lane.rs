@@ -33,7 +33,7 @@ pub(in crate::signals) struct LoopSight {
     /// The sum of the counts of its loops.
     pub(in crate::signals) counted: u64,
     pub(in crate::signals) is_at_line: bool,
-    /// Vehicles that were counted since the last observation, as near to the stop line as a sound loop lies.
+    /// Vehicles that were counted since the last observation, as near to the stop line as a healthy loop lies.
     pub(in crate::signals) moved: f64,
     /// All its loops are covered, the advance loop among them. They may also be stuck.
     pub(in crate::signals) is_full: bool,

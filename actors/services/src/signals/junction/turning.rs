@@ -28,6 +28,6 @@ impl Junction {
 
     fn stands_still(&self, lane: usize, seen: &Lane) -> bool {
         let known = &self.lanes[lane];
-        seen.has_queue() && known.since_passed_s >= HEADWAY_S && known.detector.is_sound()
+        seen.has_queue() && known.since_passed_s >= HEADWAY_S && known.detector.is_healthy()
     }
 }

@@ -147,7 +147,7 @@ fn however_much_panics_all_else_is_answered() {
 
 /// Work that does not panic.
 #[derive(Clone, Debug)]
-enum Sound {
+enum ValidWork {
     Register(u64),
     Command(u64, u8),
     Part(Vec<Row>),
@@ -155,13 +155,13 @@ enum Sound {
     Delivered(u32, u8),
 }
 
-fn sound() -> impl Strategy<Value = Sound> {
+fn valid() -> impl Strategy<Value = ValidWork> {
     prop_oneof![
-        (0u64..6).prop_map(Sound::Register),
-        (0u64..6, 0u8..4).prop_map(|(device, id)| Sound::Command(device, id)),
-        vec(row(), 0..12).prop_map(Sound::Part),
-        Just(Sound::Step),
-        (0u32..4, 0u8..4).prop_map(|(device, id)| Sound::Delivered(device, id)),
+        (0u64..6).prop_map(ValidWork::Register),
+        (0u64..6, 0u8..4).prop_map(|(device, id)| ValidWork::Command(device, id)),
+        vec(row(), 0..12).prop_map(ValidWork::Part),
+        Just(ValidWork::Step),
+        (0u32..4, 0u8..4).prop_map(|(device, id)| ValidWork::Delivered(device, id)),
     ]
 }
 
@@ -170,7 +170,7 @@ fn row() -> impl Strategy<Value = Row> {
     (0u32..LAMPS + 1, 0i64..12, (1u8..3).prop_map(f64::from))
 }
 
-impl Sound {
+impl ValidWork {
     fn work(&self, next_sequence: &mut u64) -> Work {
         match self {
             Self::Register(device) => work(register(*device)),
@@ -198,22 +198,22 @@ proptest! {
     /// A batch with work that panics has the same entry, answers and effects as one without it.
     #[test]
     fn work_that_panics_leaves_nothing_behind(
-        sound in vec(sound(), 1..16),
+        valid in vec(valid(), 1..16),
         poison in vec((0usize..16, 0u8..3), 1..DEFECTS_MAX),
     ) {
         let (mut with, mut without) = (Shard::with_lamps(), Shard::with_lamps());
         let mut sequences = [1, 1];
-        for (place, sound) in sound.iter().enumerate() {
+        for (place, valid) in valid.iter().enumerate() {
             for (number, (_, which)) in poison.iter().enumerate().filter(|(_, (at, _))| *at == place) {
                 with.submit_work(1_000 + number as u64, poisoned(*which));
             }
-            with.submit_work(place as u64, sound.work(&mut sequences[0]));
-            without.submit_work(place as u64, sound.work(&mut sequences[1]));
+            with.submit_work(place as u64, valid.work(&mut sequences[0]));
+            without.submit_work(place as u64, valid.work(&mut sequences[1]));
         }
         prop_assert_eq!(with.run(), without.run());
-        let (failed, sound): (Vec<_>, Vec<_>) = with.answers.iter().partition(|(id, _)| *id >= 1_000);
+        let (failed, valid): (Vec<_>, Vec<_>) = with.answers.iter().partition(|(id, _)| *id >= 1_000);
         let unharmed: Vec<_> = without.answers.iter().collect();
-        prop_assert_eq!(format!("{sound:?}"), format!("{unharmed:?}"));
+        prop_assert_eq!(format!("{valid:?}"), format!("{unharmed:?}"));
         prop_assert_eq!(with.effects, without.effects);
         prop_assert_eq!(failed.len(), with.reports.len());
         for (_, answer) in failed {
@@ -234,16 +234,16 @@ proptest! {
                 (*device, *offset_us, if *is_poison { poison::VALUE } else { *level })
             };
             let spoilt: Vec<_> = rows.iter().map(spoil).collect();
-            let sound: Vec<_> = rows.iter().filter(|(_, is_poison)| !is_poison).map(|(row, _)| *row).collect();
+            let valid: Vec<_> = rows.iter().filter(|(_, is_poison)| !is_poison).map(|(row, _)| *row).collect();
             with.submit(sequence, part(STREAM, sequence, &spoilt));
-            without.submit(sequence, part(STREAM, sequence, &sound));
+            without.submit(sequence, part(STREAM, sequence, &valid));
         }
         with.run();
         without.run();
         let mut defects = 0;
         for (sequence, rows) in (1..).zip(&parts) {
-            let (spoilt, sound) = (with.submitted(sequence), without.submitted(sequence));
-            let (mut outcomes, mut rejections) = (sound.outcomes.iter().copied(), sound.rejections.iter().copied());
+            let (spoilt, valid) = (with.submitted(sequence), without.submitted(sequence));
+            let (mut outcomes, mut rejections) = (valid.outcomes.iter().copied(), valid.rejections.iter().copied());
             let mut expected = (Vec::new(), Vec::new());
             for ((device, ..), is_poison) in rows.iter().map(|(row, is_poison)| (*row, *is_poison)) {
                 // The device is looked up before its code runs.

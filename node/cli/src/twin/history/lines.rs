@@ -180,7 +180,7 @@ fn sortable(time: Timestamp) -> (i64, i32) {
     (time.seconds, time.nanos)
 }
 
-/// The mark of false readings is on the sound count that follows them.
+/// The mark of false readings is on the valid count that follows them.
 fn mark_text(name: &str) -> String {
     if name == Mark::FalseReading.name() { format!("after {name}") } else { name.to_owned() }
 }

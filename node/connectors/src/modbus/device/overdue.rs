@@ -29,7 +29,7 @@ impl PolledDevice {
         // After failures, attempts and ordinary reads take turns.
         let is_due = self.steering.overdue().is_some_and(|it| it.at <= now && (it.is_urgent() || self.has_read));
         // Without the lease, a plant that answers must first show that it has no successor's value.
-        if !is_due || (!self.has_lease && self.is_sound()) {
+        if !is_due || (!self.has_lease && self.is_healthy()) {
             return;
         }
         self.has_read = false;

@@ -12,7 +12,7 @@ fn a_dead_unit_shows_as_such_and_gets_single_probes_until_it_answers() {
     assert!(bench.device.need().unwrap().probe.is_some());
     bench.run(600);
     assert!(bench.reads < 55, "{}", bench.reads);
-    bench.habit = Habit::Sound;
+    bench.habit = Habit::Normal;
     bench.run(11);
     assert_eq!((bench.status(), bench.error()), (ModbusStatus::Ok, String::new()));
 }
@@ -45,7 +45,7 @@ fn a_poll_that_overruns_is_slow_and_still_reported() {
     bench.habit = Habit::Slow(6);
     bench.run(30);
     assert_eq!((bench.status(), bench.reported.len()), (ModbusStatus::Slow, 2));
-    bench.habit = Habit::Sound;
+    bench.habit = Habit::Normal;
     bench.run(30);
     assert_eq!(bench.status(), ModbusStatus::Ok);
 }

@@ -100,8 +100,8 @@ impl Surveyor<'_> {
         let moved = self.map.neighbour(rule.slot).map(outcome);
         if let Some(doubt) = doubt {
             let remedy = |key: String, other: Option<&Outcome>| {
-                let sound = other.filter(|other| other.is_conclusive && other.doubt.is_none());
-                sound.map(|other| format!(". With `{key}`, it is {}", other.shown)).unwrap_or_default()
+                let plausible = other.filter(|other| other.is_conclusive && other.doubt.is_none());
+                plausible.map(|other| format!(". With `{key}`, it is {}", other.shown)).unwrap_or_default()
             };
             let by_order = remedy(format!("word_order: {word_order}"), reordered.as_ref());
             let by_base = remedy(format!("address_base: {}", self.map.base.other()), moved.as_ref());

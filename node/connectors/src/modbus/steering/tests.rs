@@ -140,7 +140,7 @@ fn a_plant_that_does_not_take_a_new_value_is_handed_back_instead_of_keeping_the_
         assert_eq!((bench.obeyed(), bench.status()), (None, ModbusStatus::Failing), "{habit:?}");
         bench.run(3_600);
         assert!(bench.writes_to(SETPOINT) < 25, "{habit:?}");
-        bench.habit = Habit::Sound;
+        bench.habit = Habit::Normal;
         bench.run(320);
         assert_eq!((bench.obeyed(), bench.status()), (Some(0), ModbusStatus::Ok), "{habit:?}");
     }
@@ -165,7 +165,7 @@ fn the_release_of_a_dead_plant_is_confirmed_only_by_its_timer_and_written_when_i
         assert!(!bench.is_confirmed());
         bench.run(600);
         assert_eq!(bench.is_confirmed(), is_confirmed);
-        bench.habit = Habit::Sound;
+        bench.habit = Habit::Normal;
         bench.run(15);
         assert!(bench.is_confirmed() && bench.obeyed().is_none());
     }
@@ -209,7 +209,7 @@ fn a_command_that_fails_or_expires_leaves_the_hold_as_it_is() {
     bench.habit = Habit::Dead;
     command(&mut bench, 40.0);
     bench.run(31);
-    bench.habit = Habit::Sound;
+    bench.habit = Habit::Normal;
     bench.run(60);
     assert_eq!((results(&bench), bench.writes.len()), (vec![false], 0));
 }
@@ -333,7 +333,7 @@ enum Event {
 
 fn event() -> impl Strategy<Value = Event> {
     let habits = vec![
-        Habit::Sound,
+        Habit::Normal,
         Habit::Dead,
         Habit::Mute,
         Habit::Slow(2),
@@ -349,7 +349,7 @@ fn event() -> impl Strategy<Value = Event> {
         4 => (0..4_u16, any::<bool>()).prop_map(|(step, is_persons)| Event::Hold(step * 30, is_persons)),
         2 => Just(Event::Release),
         1 => Just(Event::Reboot),
-        2 => Just(Event::Behave(Habit::Sound)),
+        2 => Just(Event::Behave(Habit::Normal)),
         2 => proptest::sample::select(habits).prop_map(Event::Behave),
         1 => any::<bool>().prop_map(Event::Lease),
     ]
@@ -392,7 +392,7 @@ proptest! {
             budgeted += if holder_is_person == Some(false) { values } else { 0 };
             prop_assert!(budgeted <= BUDGET);
         }
-        bench.habit = Habit::Sound;
+        bench.habit = Habit::Normal;
         bench.has_lease = true;
         bench.answers.clear();
         bench.release();

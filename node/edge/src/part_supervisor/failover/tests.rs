@@ -2,7 +2,7 @@
 
 use kvarter_conventions::time::DAY;
 
-use super::PartState::{Blocked, Crashing, Failing, Sound, Unfit};
+use super::PartState::{Blocked, Crashing, Failing, Healthy, Unfit};
 use super::*;
 
 /// `servers` has the part's state on each as its holder. `Unfit` is a failure that its probe finds too.
@@ -23,7 +23,7 @@ fn events(servers: &[PartState], seconds: u64) -> Vec<String> {
             };
             let state = match (servers[server], held_by == Some(server)) {
                 (Unfit, true) => Failing,
-                (Failing | Crashing, false) => Sound,
+                (Failing | Crashing, false) => Healthy,
                 (state, _) => state,
             };
             courses[server] = failover.decide(state, holder, began + Duration::from_secs(second));
@@ -43,9 +43,9 @@ fn events(servers: &[PartState], seconds: u64) -> Vec<String> {
 
 #[test]
 fn a_part_that_fails_on_its_own_server_moves_to_one_where_it_works() {
-    assert_eq!(events(&[Unfit, Unfit, Sound], DAY.as_secs()), ["60 s: moves to 2"]);
-    assert_eq!(events(&[Failing, Failing, Sound], DAY.as_secs()), ["60 s: moves to 1", "121 s: moves to 2"]);
-    assert_eq!(events(&[Crashing, Sound], DAY.as_secs()), ["0 s: moves to 1"]);
+    assert_eq!(events(&[Unfit, Unfit, Healthy], DAY.as_secs()), ["60 s: moves to 2"]);
+    assert_eq!(events(&[Failing, Failing, Healthy], DAY.as_secs()), ["60 s: moves to 1", "121 s: moves to 2"]);
+    assert_eq!(events(&[Crashing, Healthy], DAY.as_secs()), ["0 s: moves to 1"]);
 }
 
 #[test]
@@ -67,7 +67,7 @@ fn a_server_yields_again_only_after_the_part_has_worked() {
         let now = Instant::now();
         let mut failover = Failover::default();
         assert_eq!(failover.decide(Crashing, HeldBy::ThisWithStandby, now), PartCourse::Yield);
-        failover.decide(Sound, HeldBy::Other, now);
+        failover.decide(Healthy, HeldBy::Other, now);
         failover.set_working(true, now);
         failover.set_working(true, now + worked);
         assert_eq!(failover.decide(Crashing, HeldBy::ThisWithStandby, now + MEMORY), course);
@@ -76,7 +76,7 @@ fn a_server_yields_again_only_after_the_part_has_worked() {
 
 #[test]
 fn a_part_that_hangs_moves_and_its_process_restarts_only_without_a_standby() {
-    assert_eq!(events(&[Blocked, Sound], 600), ["0 s: moves to 1"]);
+    assert_eq!(events(&[Blocked, Healthy], 600), ["0 s: moves to 1"]);
     assert_eq!(events(&[Blocked, Unfit], 600), ["6 s: moves to 1"]);
     assert_eq!(events(&[Blocked], 600), ["20 s: 0 restarts"]);
 }

@@ -53,10 +53,10 @@ pub(super) struct Complaints {
 }
 
 impl Complaints {
-    /// What is also reported in the `sound` play, such as that a device lacks a rating, names no fault. Without faulty
+    /// What is also reported in the `healthy` play, such as that a device lacks a rating, names no fault. Without faulty
     /// devices, any text counts.
-    pub(super) fn naming(&self, sound: &Self) -> Naming {
-        let baseline_clauses: BTreeSet<&str> = sound.texts.iter().flat_map(|(_, text)| text.split(", ")).collect();
+    pub(super) fn naming(&self, healthy: &Self) -> Naming {
+        let baseline_clauses: BTreeSet<&str> = healthy.texts.iter().flat_map(|(_, text)| text.split(", ")).collect();
         let is_separator = |letter: char| !letter.is_alphanumeric() && letter != '-';
         let first = self.texts.iter().find(|(_, text)| {
             let new_clauses = text.split(", ").filter(|clause| !baseline_clauses.contains(clause));
@@ -140,8 +140,8 @@ impl FaultTable {
         let score = |score: &Score| format!("{} (±{})", score.name, score.resolution);
         let scores: Vec<String> = self.scores.iter().map(score).collect();
         let mut notes = vec![format!("Scores after the stated time: {}.", scores.join(" / "))];
-        let sound = self.rows.iter().filter(|row| row.fault.is_none());
-        let texts = sound.filter_map(|row| row.naming.text.as_ref());
+        let healthy = self.rows.iter().filter(|row| row.fault.is_none());
+        let texts = healthy.filter_map(|row| row.naming.text.as_ref());
         notes.extend(texts.map(|text| format!("Without a fault, the service said: {text}")));
         let undecided: u32 = self.rows.iter().map(|row| row.undecided_steps).sum();
         if undecided > 0 {

@@ -49,7 +49,7 @@ pub(super) fn town(seed: u64) -> Vec<Sensor> {
     for (first, measure) in [0, PLACES].into_iter().zip(Measure::ALL) {
         for place in 0..PLACES {
             let mut draw = Draw::planted(seed, first + place);
-            let mut sensor = Sensor::sound(measure, place, &weather_db, &mut draw);
+            let mut sensor = Sensor::healthy(measure, place, &weather_db, &mut draw);
             if place % BLOCK == DEFECTIVE_IN_BLOCK {
                 sensor.plant_defect(&mut draw);
             } else {
@@ -101,7 +101,7 @@ impl Measure {
 }
 
 impl Sensor {
-    fn sound(measure: Measure, place: u32, weather_db: &[f64], draw: &mut Draw) -> Self {
+    fn healthy(measure: Measure, place: u32, weather_db: &[f64], draw: &mut Draw) -> Self {
         // What traffic causes in the rush hour: in a yard, on a main road, or in a street.
         let [lowest_db, highest_db] = match place % BLOCK {
             0 | 2 => measure.either([44.0, 50.0], [3.0, 7.0]),

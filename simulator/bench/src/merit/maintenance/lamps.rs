@@ -71,7 +71,7 @@ struct Surroundings {
     disturbances: f64,
 }
 
-/// How a sound lamp differs from its data sheet.
+/// How a healthy lamp differs from its data sheet.
 struct Build {
     rating_w: f64,
     power_share: f64,
