@@ -5,6 +5,7 @@
 //! A condition that is not found may still be there, for example behind a lost gateway. So a request names the active
 //! alarms, and the answer says which of them cannot be checked.
 
+mod capacity;
 mod gateways;
 mod health;
 mod holds;
@@ -15,7 +16,6 @@ mod receivers;
 mod references;
 mod releases;
 mod repairs;
-mod room;
 mod rules;
 mod schedules;
 mod services_off;
@@ -172,7 +172,7 @@ impl<'a> Scan<'a> {
 
     /// Adds what is nearly full, if a district may have `records_max` records.
     pub(crate) fn add_lack_of_room(&mut self, catalog: &Catalog, records_max: u32) {
-        self.conditions.extend(room::conditions(self.state, catalog, records_max as usize));
+        self.conditions.extend(capacity::conditions(self.state, catalog, records_max as usize));
     }
 
     /// The conditions, the most severe first, and what is known about the `active` alarms that have none.
