@@ -114,7 +114,7 @@ pub(crate) struct Inner {
     pub(crate) mailboxes: Mailboxes,
     led: LedShards,
     /// Permits for device actors, shared by all shards of the node.
-    pub(crate) room: Arc<Semaphore>,
+    pub(crate) actor_permits: Arc<Semaphore>,
     pub(crate) counters: NodeCounters,
     pub(crate) proposals: Arc<Proposals>,
     pub(crate) command_observer: OnceLock<CommandObserver>,
@@ -143,7 +143,7 @@ impl City {
         tasks.spawn(kinds::follow(cluster.meta_changes(), published, stop.clone()));
         let (loaded, kinds_loaded) = watch::channel(0);
         tasks.spawn(kinds::load_built_in(Arc::clone(&cluster), loaded, stop.clone()));
-        let room = config.device_actors_max.min(Semaphore::MAX_PERMITS);
+        let permit_count = config.device_actors_max.min(Semaphore::MAX_PERMITS);
         let limits = Limits {
             district_devices_max: u32::try_from(config.district_devices_max).unwrap_or(u32::MAX),
             stream_age_max: config.stream_age_max,
@@ -164,7 +164,7 @@ impl City {
             explainer: watch::Sender::new(Arc::new(explainer)),
             mailboxes: Mailboxes::default(),
             led: LedShards::default(),
-            room: Arc::new(Semaphore::new(room)),
+            actor_permits: Arc::new(Semaphore::new(permit_count)),
             counters: NodeCounters::default(),
             proposals: Arc::default(),
             command_observer: OnceLock::new(),
@@ -355,10 +355,10 @@ impl City {
 
     /// Counters of this node's device actors.
     pub fn device_actors(&self) -> DeviceActorCounters {
-        let Inner { room, config, counters, .. } = &*self.inner;
+        let Inner { actor_permits, config, counters, .. } = &*self.inner;
         let cap = config.device_actors_max.min(Semaphore::MAX_PERMITS);
         DeviceActorCounters {
-            active: cap.saturating_sub(room.available_permits()) as u64,
+            active: cap.saturating_sub(actor_permits.available_permits()) as u64,
             failed: counters.failed.load(Ordering::Relaxed),
             quarantined: counters.quarantined.borrow().values().map(|devices| devices.len() as u64).sum(),
         }

@@ -171,7 +171,7 @@ impl<'a> Scan<'a> {
     }
 
     /// Adds what is nearly full, if a district may have `records_max` records.
-    pub(crate) fn add_lack_of_room(&mut self, catalog: &Catalog, records_max: u32) {
+    pub(crate) fn add_capacity_conditions(&mut self, catalog: &Catalog, records_max: u32) {
         self.conditions.extend(capacity::conditions(self.state, catalog, records_max as usize));
     }
 
@@ -386,7 +386,7 @@ impl Condition {
     pub(crate) fn add_member(&mut self, name: &str) {
         let has_named_all = self.members.len() == self.member_count as usize;
         self.member_count += 1;
-        if has_named_all && self.has_room_for(name) {
+        if has_named_all && self.has_capacity_for(name) {
             self.members.push(name.to_owned());
         }
     }
@@ -396,7 +396,7 @@ impl Condition {
         self.member_count += other.member_count;
         self.keep_labels_of(&other);
         for name in other.members {
-            if !self.has_room_for(&name) {
+            if !self.has_capacity_for(&name) {
                 break;
             }
             self.members.push(name);
@@ -413,7 +413,7 @@ impl Condition {
         }
     }
 
-    fn has_room_for(&self, member: &str) -> bool {
+    fn has_capacity_for(&self, member: &str) -> bool {
         // In JSON, each name has two quotes and a comma.
         let bytes: usize = self.members.iter().map(|name| name.len() + 3).sum();
         bytes + member.len() < MEMBERS_BYTES_MAX

@@ -21,7 +21,7 @@ use rustix::process::geteuid;
 
 pub(crate) use clocks::{ClockShift, Clocks};
 pub(crate) use disks::Disks;
-pub(crate) use filler::{Filler, Room};
+pub(crate) use filler::{Filler, FreeSpace};
 pub(crate) use launcher::Launcher;
 pub(crate) use networks::{CutOff, Networks};
 pub(crate) use poison::{POISON_NUMBER, setting as poison_setting};

@@ -186,14 +186,14 @@ impl Policy {
         let proof = Proof::Session.into();
         let until_us = Some(until_us);
         let session = Credential { subject, proof, digest: digest.to_vec(), until_us, groups, ..Credential::default() };
-        self.make_room(&session, now_us)?;
+        self.evict_if_full(&session, now_us)?;
         let id = self.add_credential(session.clone(), now_us)?;
         Ok(session.identity(&id))
     }
 
     /// Forgets the person's ended and oldest sessions. A session that the policy does not have is refused. An earlier one
     /// with the same secret stays, so that a revoked token cannot begin again.
-    fn make_room(&mut self, session: &Credential, now_us: i64) -> Result<(), ChangeError> {
+    fn evict_if_full(&mut self, session: &Credential, now_us: i64) -> Result<(), ChangeError> {
         let new_id = credential_id(&session.digest);
         let is_other = |id: &String, known: &Credential| known.proof() == Proof::Session && *id != new_id;
         let is_own = |id: &String, known: &Credential| is_other(id, known) && known.subject == session.subject;

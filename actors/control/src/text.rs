@@ -37,11 +37,11 @@ pub fn record_name(words: &str) -> String {
 
 /// The first few of `count` parts, as far as they fit into a twin's text.
 pub fn listed(parts: impl Iterator<Item = String>, count: usize) -> String {
-    const ROOM: usize = TEXT_BYTES_MAX - 32;
+    const LIST_BYTES: usize = TEXT_BYTES_MAX - 32;
     let (mut text, mut left) = (String::new(), count);
     for part in parts {
-        let part = truncate(&part, ROOM);
-        if text.len() + part.len() > ROOM {
+        let part = truncate(&part, LIST_BYTES);
+        if text.len() + part.len() > LIST_BYTES {
             break;
         }
         write!(text, "{}{part}", if text.is_empty() { "" } else { ", " }).expect("a string grows");

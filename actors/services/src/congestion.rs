@@ -116,7 +116,7 @@ impl Service for Congestion {
 
     fn decide(&mut self, scope: &mut Scope<'_, Self>) {
         let twins = scope.all::<TrafficFlowSensor>();
-        self.check_room(scope, &twins);
+        self.check_capacity(scope, &twins);
         let mut congested = Vec::new();
         let mut jams = Vec::new();
         for twin in twins {
@@ -203,7 +203,7 @@ fn publish_jams(scope: &mut Scope<'_, Congestion>, jams: &[(Twin<'_, TrafficFlow
 
 impl Congestion {
     /// Reports the sensors that have no road of their own in the state. A full state forgets retired sensors first.
-    fn check_room(&mut self, scope: &mut Scope<'_, Self>, twins: &[Twin<'_, TrafficFlowSensor>]) {
+    fn check_capacity(&mut self, scope: &mut Scope<'_, Self>, twins: &[Twin<'_, TrafficFlowSensor>]) {
         let mut sensors = BTreeMap::new();
         for name in twins.iter().map(|twin| twin.full_name()) {
             if let Some(other) = sensors.insert(key(name), name) {

@@ -58,7 +58,7 @@ pub(super) struct Dispatcher {
     planned_for: u64,
     #[prost(message, required, tag = "2")]
     session: Unstored<Session>,
-    /// Errands for which the last search had no room.
+    /// Errands for which the last search had no capacity.
     #[prost(uint64, tag = "3")]
     left_out: u64,
 }

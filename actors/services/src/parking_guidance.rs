@@ -1,5 +1,5 @@
 //! Parking guidance: reports how many places each garage has free now and soon, and makes signs show the nearest one
-//! with room.
+//! with free spaces.
 
 use std::time::Duration;
 
@@ -130,7 +130,7 @@ impl Service for ParkingGuidance {
     }
 
     fn decide(&mut self, scope: &mut Scope<'_, Self>) {
-        let room_min = scope.setting(parking_guidance::ROOM_AT_LEAST).unwrap_or_default();
+        let free_min = scope.setting(parking_guidance::ROOM_AT_LEAST).unwrap_or_default();
         let mut free = 0;
         let mut open = Vec::new();
         for garage in scope.twins::<Garage>() {
@@ -147,16 +147,16 @@ impl Service for ParkingGuidance {
             free += free_now;
             let reason = if is_shut {
                 reason::shut()
-            } else if free_on_arrival < room_min {
-                reason::fills_up(room_min as f64)
+            } else if free_on_arrival < free_min {
+                reason::fills_up(free_min as f64)
             } else {
                 open.push(Destination { garage, free: free_on_arrival });
-                reason::has_room(room_min as f64)
+                reason::has_room(free_min as f64)
             };
             scope.explain(garage, reason);
         }
         for sign in scope.twins::<ParkingSign>() {
-            direct(scope, sign, &open, room_min as f64);
+            direct(scope, sign, &open, free_min as f64);
         }
 
         let bays = scope.twins::<ParkingBay>();
@@ -261,17 +261,17 @@ fn direct(
     scope: &mut Scope<'_, ParkingGuidance>,
     sign: Twin<'_, ParkingSign>,
     open: &[Destination<'_>],
-    room_min: f64,
+    free_min: f64,
 ) {
     let located =
         open.iter().filter_map(|one| Some((sign.place()?.distance_m(one.garage.place()?), one.garage.name())));
     let (destination, reason) = if let Some((distance_m, name)) = located.min_by(|one, other| one.0.total_cmp(&other.0))
     {
-        (name, reason::nearest(name, distance_m, room_min))
+        (name, reason::nearest(name, distance_m, free_min))
     } else if let Some(emptiest) = open.iter().max_by_key(|destination| destination.free) {
         (emptiest.garage.name(), reason::most_room(emptiest.garage.name()))
     } else {
-        ("", reason::no_room(room_min))
+        ("", reason::no_room(free_min))
     };
     scope.set(sign, parking_sign::DESTINATION, destination);
     scope.explain(sign, reason);

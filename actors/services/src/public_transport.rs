@@ -205,7 +205,7 @@ impl Service for PublicTransport {
 }
 
 impl PublicTransport {
-    /// Keeps only the buses that report, so that the others are not predicted and take no room.
+    /// Keeps only the buses that report, so that the others are not predicted and take no space.
     fn forget_buses(&mut self, scope: &mut Scope<'_, Self>, twins: &BusTwins<'_>) {
         let now = scope.input_time();
         let is_silent = |seen_s: u32| i64::from(whole(now.seconds())) - i64::from(seen_s) > SILENT_MAX_S;

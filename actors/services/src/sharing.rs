@@ -22,7 +22,7 @@ const RESERVE: f64 = 0.15;
 const MOVED_MIN: i64 = 3;
 const MOVED_MAX: i64 = 10;
 const DUE_S: f64 = 2.0 * HOUR_S;
-/// Room in a van, litres.
+/// A van's capacity, litres.
 const BICYCLE_VOLUME: f64 = 400.0;
 const SCOOTER_VOLUME: f64 = 150.0;
 
@@ -103,7 +103,7 @@ impl Service for Sharing {
 
     fn decide(&mut self, scope: &mut Scope<'_, Self>) {
         let twins = scope.twins::<SharingStation>();
-        self.check_room(scope, &twins);
+        self.check_capacity(scope, &twins);
         let latest = twins.iter().filter_map(|twin| twin.observed(NUM_VEHICLES_AVAILABLE)).max().unwrap_or_default();
         let mut jobs = scope.all::<Job>();
         jobs.retain(|job| !is_misdated(scope, *job));
@@ -223,7 +223,7 @@ impl Sharing {
     }
 
     /// A full state forgets retired stations.
-    fn check_room(&mut self, scope: &mut Scope<'_, Self>, stations: &[Twin<'_, SharingStation>]) {
+    fn check_capacity(&mut self, scope: &mut Scope<'_, Self>, stations: &[Twin<'_, SharingStation>]) {
         if self.counts.len() < STATIONS_MAX {
             return;
         }

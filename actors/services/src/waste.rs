@@ -37,7 +37,7 @@ use truck::Truck;
 
 /// The names of this service's work orders begin with it.
 const ORDER_PREFIX: &str = "waste-";
-/// Open ones, since all records of the city share the room of one district.
+/// Open ones, since all records of the city share the capacity of one district.
 const ORDERS_MAX: usize = 200;
 
 /// A truck that has finished gets another tour if so many bins are on none that would overflow for so long, and are

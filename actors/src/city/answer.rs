@@ -165,7 +165,7 @@ impl Inner {
         if let Some(failure) = self.counters.failing_schedulers.borrow().get(&handle.id()) {
             scan.add_failing_scheduler(handle.id(), failure);
         }
-        scan.add_lack_of_room(&catalog, self.limits.district_devices_max);
+        scan.add_capacity_conditions(&catalog, self.limits.district_devices_max);
         Reply::ConditionsRead(scan.finish(&read.active))
     }
 

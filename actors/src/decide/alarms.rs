@@ -20,7 +20,7 @@ const BACKLOG_MAX: usize = 1_000;
 
 impl Decider<'_> {
     /// Makes room for the new records of a step. Returns how many records their district may have.
-    pub(super) fn make_room_for_records(&mut self, step: &message::StepService) -> u32 {
+    pub(super) fn free_capacity_for_records(&mut self, step: &message::StepService) -> u32 {
         if step.kind != SERVICE {
             self.retire_discarded(&step.records);
             return self.limits.district_devices_max;

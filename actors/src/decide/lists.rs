@@ -69,10 +69,10 @@ impl Decider<'_> {
         let known = self.scratch.imports_of(district, &list.id).pop();
         let district_bytes = known.map_or(0, |(_, page)| page.bytes());
         let list_bytes: usize = self.scratch.imports_of("", &list.id).iter().map(|(_, page)| page.bytes()).sum();
-        let room = LIST_BYTES_MAX.saturating_sub(district_bytes).min(LISTS_BYTES_MAX.saturating_sub(list_bytes));
+        let free_bytes = LIST_BYTES_MAX.saturating_sub(district_bytes).min(LISTS_BYTES_MAX.saturating_sub(list_bytes));
         let mut bytes: usize = changes.iter().map(Message::encoded_len).sum();
         let mut unrecorded = 0;
-        while bytes > room
+        while bytes > free_bytes
             && let Some(change) = changes.pop()
         {
             bytes -= change.encoded_len();

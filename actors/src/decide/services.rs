@@ -254,7 +254,7 @@ impl Decider<'_> {
     /// Applies the step to devices; returns what was refused.
     fn steer(&mut self, step: &message::StepService, guard: &Guard) -> Vec<message::RefusedPart> {
         let mut refused = Vec::new();
-        let records_max = self.make_room_for_records(step);
+        let records_max = self.free_capacity_for_records(step);
         for (place, record) in (step.wishes.len() + step.commands.len()..).zip(&step.records) {
             if let Err(text) = self.register_record(&step.name, record, records_max) {
                 refused.push(refused_part(place, "", Failure::invalid("records", text)));

@@ -59,7 +59,7 @@ impl Decider<'_> {
                 return Err(Failure::new(FailureReason::StreamExpired, text));
             }
             None => {
-                self.make_room_for_stream()?;
+                self.evict_stream_if_full()?;
                 (message::StreamTotals::default(), false)
             }
         };
@@ -98,7 +98,7 @@ impl Decider<'_> {
 
     /// At the limit, expires the closed stream that was unused for the longest time. Streams without devices, such as
     /// those that drills leave behind, go first.
-    fn make_room_for_stream(&mut self) -> Result<(), Failure> {
+    fn evict_stream_if_full(&mut self) -> Result<(), Failure> {
         let limit = self.limits.streams_max;
         if self.scratch.streams().count() < limit {
             return Ok(());

@@ -156,13 +156,13 @@ pub(super) async fn deliver(city: &Inner, delivery: &message::StepService) -> Op
     let shard_of = |twin: &str| meta.districts.get(district_of_short(twin)).copied();
     for patch in delivery.releases.iter().chain(&delivery.wishes) {
         let Some(shard) = shard_of(&patch.name) else { continue };
-        let part = part_with_room(by_shard.entry(shard).or_default(), delivery);
+        let part = part_with_capacity(by_shard.entry(shard).or_default(), delivery);
         let list = if patch.set.is_empty() { &mut part.releases } else { &mut part.wishes };
         list.push(patch.clone());
     }
     for derived in &delivery.derived {
         let Some(shard) = shard_of(&derived.name) else { continue };
-        part_with_room(by_shard.entry(shard).or_default(), delivery).derived.push(derived.clone());
+        part_with_capacity(by_shard.entry(shard).or_default(), delivery).derived.push(derived.clone());
     }
     let is_fenced = meta.version() >= DELIVERIES_VERSION;
     let deliveries = by_shard.into_iter().map(async |(shard, parts)| {
@@ -175,7 +175,7 @@ pub(super) async fn deliver(city: &Inner, delivery: &message::StepService) -> Op
 }
 
 /// The last of a shard's parts of a delivery, or a new one if that is full.
-fn part_with_room<'a>(
+fn part_with_capacity<'a>(
     parts: &'a mut Vec<message::StepService>,
     delivery: &message::StepService,
 ) -> &'a mut message::StepService {

@@ -51,7 +51,7 @@ pub(crate) struct Devices {
 
 impl Devices {
     pub(crate) fn new(ctx: Arc<ShardContext>, shard: ActorRef<ShardMessage>) -> Self {
-        let slots = Slots::new(Arc::clone(&ctx.city.room));
+        let slots = Slots::new(Arc::clone(&ctx.city.actor_permits));
         Self {
             ctx,
             shard,

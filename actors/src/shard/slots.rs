@@ -73,7 +73,7 @@ pub(crate) enum SlotAction<A> {
 pub(crate) struct Slots<A> {
     slots: BTreeMap<DeviceNumber, Slot<A>>,
     /// Permits for actors, shared by all shards of the node.
-    room: Arc<Semaphore>,
+    actor_permits: Arc<Semaphore>,
     /// Permits of devices whose actor is about to start.
     granted: BTreeMap<DeviceNumber, OwnedSemaphorePermit>,
     /// Devices that wait for a permit; at most all of the shard.
@@ -85,10 +85,10 @@ pub(crate) struct Slots<A> {
 }
 
 impl<A: Clone> Slots<A> {
-    pub(crate) fn new(room: Arc<Semaphore>) -> Self {
+    pub(crate) fn new(actor_permits: Arc<Semaphore>) -> Self {
         Self {
             slots: BTreeMap::new(),
-            room,
+            actor_permits,
             granted: BTreeMap::new(),
             waiting: BTreeSet::new(),
             wakes: DeviceTimes::default(),
@@ -141,7 +141,7 @@ impl<A: Clone> Slots<A> {
         if self.granted.contains_key(&device) {
             return Vec::new();
         }
-        if let Ok(permit) = Arc::clone(&self.room).try_acquire_owned() {
+        if let Ok(permit) = Arc::clone(&self.actor_permits).try_acquire_owned() {
             self.waiting.remove(&device);
             self.granted.insert(device, permit);
             return vec![SlotAction::Activate(device)];
@@ -224,7 +224,7 @@ impl<A: Clone> Slots<A> {
         while let Some(device) = self.idle.take_first(now.0.saturating_sub(IDLE_MAX_US)) {
             actions.extend(self.passivate(device));
         }
-        for _ in 0..self.room.available_permits().min(TICK_ACTIVATIONS_MAX) {
+        for _ in 0..self.actor_permits.available_permits().min(TICK_ACTIVATIONS_MAX) {
             let Some(device) = self.waiting.pop_first() else { break };
             actions.extend(self.activate(device));
         }

@@ -377,7 +377,7 @@ async fn a_full_inbox_refuses_at_once_and_what_it_took_is_answered() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_full_disk_takes_nothing_in_and_reports_it_until_there_is_room() {
+async fn a_full_disk_rejects_writes_and_reports_it_until_space_is_freed() {
     let mut cluster = TestCity::new(1);
     let disk = cluster.hosts[&1].disk.clone();
     disk.set_capacity(Some(256 << 20));
@@ -421,7 +421,7 @@ async fn what_nobody_knows_is_not_found() {
 async fn a_full_inbox_refuses_readings_of_low_criticality_and_takes_an_operators_command() {
     let mut cluster = TestCity::new(1);
     cluster.config.inbox_requests_max = 8;
-    // Their steps would take room in the inbox.
+    // Their steps would take space in the inbox.
     cluster.config.services.clear();
     let (city, shard) = cluster.begin().await;
     let mut gateway = Gateway::open(&city, shard, 7, &[LAMP]).await;

@@ -24,7 +24,7 @@ const PRICE_AGE_MAX_S: f64 = 7_500.0;
 /// Older weather says little about the present one.
 const WEATHER_AGE_MAX_S: f64 = 6.0 * HOUR_S;
 
-/// Meters that a problem or a result names. Both have little room.
+/// Meters that a problem or a result names. Both are short texts.
 const NAMED_METERS: usize = 3;
 
 pub struct RunningTrial {

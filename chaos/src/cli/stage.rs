@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use clap::Subcommand;
 
 use super::DATA_DIR;
-use crate::stage::{self, Filler, Room};
+use crate::stage::{self, Filler, FreeSpace};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum StageCommand {
@@ -57,7 +57,7 @@ impl StageCommand {
             Self::Fill { directory } => {
                 let stop = kvarter_kit::stop_signal()?;
                 let filler = Filler::within(directory);
-                filler.fill(Room::Little)?;
+                filler.fill(FreeSpace::Little)?;
                 writeln!(out, "the disk is full until this command ends")?;
                 stop.await;
                 filler.remove()?;

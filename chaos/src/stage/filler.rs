@@ -17,7 +17,7 @@ const PIECE_BYTES: usize = 4096;
 
 /// The space that is left free.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Room {
+pub(crate) enum FreeSpace {
     /// Less than a node needs to accept data.
     Little,
     Nothing,
@@ -38,24 +38,24 @@ impl Filler {
         Self { directory }
     }
 
-    /// Occupies everything except `room`.
-    pub(crate) fn fill(&self, room: Room) -> anyhow::Result<()> {
-        on(&self.file(), self.take(room))
+    /// Occupies everything except `free_space`.
+    pub(crate) fn fill(&self, free_space: FreeSpace) -> anyhow::Result<()> {
+        on(&self.file(), self.take(free_space))
     }
 
-    fn take(&self, room: Room) -> io::Result<()> {
+    fn take(&self, free_space: FreeSpace) -> io::Result<()> {
         let file = OpenOptions::new().create(true).append(true).open(self.file())?;
         let (free, total) = self.space()?;
-        let left = match room {
-            Room::Little => total / 100 * (FREE_MIN_PERCENT - 2),
-            Room::Nothing => LAST_BYTES,
+        let left = match free_space {
+            FreeSpace::Little => total / 100 * (FREE_MIN_PERCENT - 2),
+            FreeSpace::Nothing => LAST_BYTES,
         };
         if free > left {
             fallocate(&file, FallocateFlags::empty(), file.metadata()?.len(), free - left)?;
         }
-        match room {
-            Room::Little => Ok(()),
-            Room::Nothing => write_until_full(file),
+        match free_space {
+            FreeSpace::Little => Ok(()),
+            FreeSpace::Nothing => write_until_full(file),
         }
     }
 

@@ -161,7 +161,7 @@ impl Core {
             raft_runtime: Handle::current(),
         });
         core.spawn(probe(peers));
-        core.spawn(disk::watch_room(Arc::clone(&core)));
+        core.spawn(disk::watch_free_space(Arc::clone(&core)));
         core.spawn(disk::watch_syncs(Arc::clone(&core)));
         if let Err(error) = formation::join_or_form(&core).await {
             core.shutdown().await;

@@ -14,13 +14,13 @@ use crate::{Space, Storage};
 
 const WATCH_INTERVAL: Duration = Duration::from_millis(250);
 /// Time between two checks of the free space.
-const ROOM_INTERVAL: Duration = Duration::from_secs(1);
+const FREE_SPACE_INTERVAL: Duration = Duration::from_secs(1);
 /// A longer sync makes the node unfit to lead: as a leader it would delay the others with every entry.
 const SYNC_SLOW: Duration = Duration::from_secs(1);
 const GIVE_UP_TIMEOUT: Duration = Duration::from_secs(1);
 /// Percent of the disk that must be free above the minimum before the disk is no longer full. Prevents rapid changes of
 /// the state.
-const ROOM_AGAIN_PERCENT: u64 = 1;
+const HYSTERESIS_PERCENT: u64 = 1;
 /// Bytes of the ballast that are written at a time, if the file system cannot allocate them directly.
 const PIECE_BYTES: usize = 1 << 20;
 
@@ -43,13 +43,13 @@ impl DiskState {
 
     /// Bytes that can be written for a while without coming near a full disk.
     pub(super) fn spare_bytes(self, free_min_percent: u8) -> u64 {
-        let percent = if free_min_percent > 0 { u64::from(free_min_percent) + ROOM_AGAIN_PERCENT } else { 0 };
+        let percent = if free_min_percent > 0 { u64::from(free_min_percent) + HYSTERESIS_PERCENT } else { 0 };
         if self.is_full { 0 } else { self.free_bytes.saturating_sub(self.total_bytes / 100 * percent) }
     }
 
     /// The state after `space` was measured. A full disk needs a little more free space before it is no longer full.
     fn with(self, space: Space, free_min_percent: u8) -> Self {
-        let percent = u64::from(free_min_percent) + if self.is_full { ROOM_AGAIN_PERCENT } else { 0 };
+        let percent = u64::from(free_min_percent) + if self.is_full { HYSTERESIS_PERCENT } else { 0 };
         let is_full = free_min_percent > 0 && space.free < space.total / 100 * percent;
         Self { free_bytes: space.free, total_bytes: space.total, is_full, ..self }
     }
@@ -78,7 +78,7 @@ pub(super) fn prepare(storage: &dyn Storage, config: &ClusterConfig) -> io::Resu
 /// Creates the ballast if it is missing and there is room for it.
 fn lay_ballast(storage: &dyn Storage, config: &ClusterConfig, state: DiskState) -> io::Result<()> {
     let (bytes, path) = (config.ballast_bytes, config.data_dir.join("ballast"));
-    let least = state.total_bytes / 100 * (u64::from(config.disk_free_min_percent) + ROOM_AGAIN_PERCENT);
+    let least = state.total_bytes / 100 * (u64::from(config.disk_free_min_percent) + HYSTERESIS_PERCENT);
     if bytes == 0 || state.is_full || state.free_bytes < least.saturating_add(bytes) || storage.exists(&path)? {
         return Ok(());
     }
@@ -100,10 +100,10 @@ fn lay_ballast(storage: &dyn Storage, config: &ClusterConfig, state: DiskState) 
 
 /// Keeps the free space in [`Core::disk`] up to date. A check may hang with the disk, so syncs are watched in a
 /// separate task.
-pub(super) async fn watch_room(core: Arc<Core>) {
+pub(super) async fn watch_free_space(core: Arc<Core>) {
     loop {
-        measure_disk(&core).await;
-        tokio::time::sleep(ROOM_INTERVAL).await;
+        measure_free_space(&core).await;
+        tokio::time::sleep(FREE_SPACE_INTERVAL).await;
     }
 }
 
@@ -143,7 +143,7 @@ fn has_timed_out(pending_before: Duration, pending: Duration, timeout: Duration)
 }
 
 /// Measures now.
-pub(super) async fn measure_disk(core: &Arc<Core>) {
+pub(super) async fn measure_free_space(core: &Arc<Core>) {
     let storage = Arc::clone(&core.ports.storage);
     let (config, known) = (core.config.clone(), *core.disk.borrow());
     let seen = off_threads(&*core.ports.storage, move || {

@@ -19,7 +19,7 @@ use crate::{NodeId, Timestamp};
 pub(super) const RETENTIONS_MAX: u32 = 4;
 
 /// Free space that a scrub needs, in sizes of the checkpoints: the database's files are larger than their content.
-const ROOM_FACTOR: u64 = 3;
+const SPACE_FACTOR: u64 = 3;
 /// A scrub that failed is repeated this many times in each retention period.
 const ATTEMPTS: u32 = 16;
 /// Nodes scrub at this many different times of the retention period, by their ids.
@@ -72,22 +72,22 @@ fn before_first(node: NodeId, now: Timestamp, age: Duration) -> Scrub {
 
 /// Returns the file that it has closed.
 async fn scrub_log(core: &Arc<Core>, closed_before: u64) -> Result<u64, String> {
-    check_room(core, core.log.scrub_room(), "the log").await?;
+    require_free_space(core, core.log.scrub_bytes_needed(), "the log").await?;
     core.log.scrub(closed_before).map_err(|error| error.to_string())
 }
 
 async fn copy_checkpoints(core: &Arc<Core>) -> Result<(), String> {
     let shards: u64 = upkeep::handles(core).iter().map(|group| group.replica.checkpoint_bytes()).sum();
     let bytes = shards + core.meta.replica.checkpoint_bytes();
-    check_room(core, bytes * ROOM_FACTOR, "the checkpoints").await?;
+    require_free_space(core, bytes * SPACE_FACTOR, "the checkpoints").await?;
     let checkpoints = core.checkpoints.clone();
     let rewritten =
         off_threads(&*core.ports.storage, move || in_no_hurry(&*checkpoints.storage, || checkpoints.rewrite()));
     rewritten.await.map_err(|error| error.to_string())?.map_err(|error| error.to_string())
 }
 
-async fn check_room(core: &Arc<Core>, bytes: u64, what: &str) -> Result<(), String> {
-    disk::measure_disk(core).await;
+async fn require_free_space(core: &Arc<Core>, bytes: u64, what: &str) -> Result<(), String> {
+    disk::measure_free_space(core).await;
     let spare = core.disk.borrow().spare_bytes(core.config.disk_free_min_percent);
     if spare < bytes {
         return Err(format!("rewriting {what} needs {bytes} bytes, but the disk has {spare} above its reserve"));

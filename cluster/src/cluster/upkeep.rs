@@ -124,7 +124,7 @@ async fn retain(core: Arc<Core>) {
         });
         if is_full() {
             // The purge may have freed enough.
-            disk::measure_disk(&core).await;
+            disk::measure_free_space(&core).await;
         }
         limits.is_disk_full = is_full();
         if limits.is_disk_full {

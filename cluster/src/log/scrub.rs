@@ -47,7 +47,7 @@ impl LogStore {
     }
 
     /// Free bytes that a scrub needs: for a copy of the rewrite queue, and of one other file. The engine panics without them.
-    pub(crate) fn scrub_room(&self) -> u64 {
+    pub(crate) fn scrub_bytes_needed(&self) -> u64 {
         let (first, last) = self.engine.file_span(LogQueue::Rewrite);
         let rewritten = last - first + 1;
         (rewritten + 1) * self.sizes.file

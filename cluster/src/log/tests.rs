@@ -194,7 +194,7 @@ async fn a_scrub_that_copies_the_whole_log_needs_only_the_room_that_it_asks_for(
     }
     let mut closed = 0;
     for _scrub in 0..3 {
-        storage.set_capacity(Some(storage.used() + store.scrub_room()));
+        storage.set_capacity(Some(storage.used() + store.scrub_bytes_needed()));
         closed = store.scrub(closed).unwrap();
     }
     assert_eq!(log.read(0, 1).await.unwrap(), [entry(1, 0, &LARGE[..500_000])]);

@@ -82,10 +82,10 @@ proptest! {
         let wanted = layout.replication_factor.min(layout.staying().count());
         let receivers: Vec<_> = layout.receivers().collect();
         for (shard, record) in &layout.shards {
-            let has_room = receivers.iter().any(|node| !record.replicas.contains(node));
+            let has_free_node = receivers.iter().any(|node| !record.replicas.contains(node));
             let is_left = record.replicas.iter().any(|node| !layout.stays(*node));
-            prop_assert!(!is_left || !has_room, "{shard}: {record:?}");
-            prop_assert!(record.replicas.len() >= wanted || !has_room, "{shard}: {record:?}");
+            prop_assert!(!is_left || !has_free_node, "{shard}: {record:?}");
+            prop_assert!(record.replicas.len() >= wanted || !has_free_node, "{shard}: {record:?}");
             let is_crowded = record.replicas.iter().any(|node| layout.neighbours(*node, &record.replicas) > 0);
             let free = receivers.iter().find(|node| {
                 !record.replicas.contains(node) && layout.neighbours(**node, &record.replicas) == 0

@@ -83,8 +83,8 @@ impl Storage for DiskStorage {
     }
 
     fn space(&self, directory: &Path) -> io::Result<Space> {
-        let room = rustix::fs::statvfs(directory)?;
-        Ok(Space { free: room.f_bavail * room.f_frsize, total: room.f_blocks * room.f_frsize })
+        let statistics = rustix::fs::statvfs(directory)?;
+        Ok(Space { free: statistics.f_bavail * statistics.f_frsize, total: statistics.f_blocks * statistics.f_frsize })
     }
 
     fn fail(&self, reason: &str) {

@@ -242,10 +242,10 @@ impl GatewayStream {
         };
         self.redirect(&mut readings)?;
         let mut sent = self.sent.lock().await;
-        let room = self.window.acquire_many(count).await.map_err(|_closed| SendError::Ended)?;
+        let permits = self.window.acquire_many(count).await.map_err(|_closed| SendError::Ended)?;
         let place = self.requests.reserve().await.map_err(|_closed| SendError::Ended)?;
         // Returned when the readings are acknowledged.
-        room.forget();
+        permits.forget();
         sent.batches += 1;
         sent.readings += u64::from(count);
         let sequence = BatchSequence(sent.batches);

@@ -212,9 +212,9 @@ async fn pass_order(
     orders: &mpsc::Sender<Order>,
 ) -> Result<(), ApiError> {
     if let Some(contact) = directory.contact(device)
-        && let Ok(room) = orders.reserve().await
+        && let Ok(permit) = orders.reserve().await
     {
-        room.send(Order { address: contact.address, delivery, trace });
+        permit.send(Order { address: contact.address, delivery, trace });
         return Ok(());
     }
     let reason = format!("this connector cannot send to {}", device.short());

@@ -440,9 +440,9 @@ impl Entries {
         let mut devices = Vec::new();
         for (name, registration) in missing {
             let districts = &mut self.districts_registered_in;
-            let has_room = districts.len() < CONNECTOR_DISTRICTS_MAX || districts.contains(name.district());
+            let has_capacity = districts.len() < CONNECTOR_DISTRICTS_MAX || districts.contains(name.district());
             match registration {
-                Some(device) if has_room => {
+                Some(device) if has_capacity => {
                     districts.insert(name.district().to_owned());
                     devices.push(device);
                 }

@@ -46,7 +46,7 @@ pub(crate) struct Outcome {
 #[derive(Clone)]
 pub(crate) struct Intake {
     submissions: mpsc::Sender<Submission>,
-    room: Arc<Semaphore>,
+    budget: Arc<Semaphore>,
     clock: ClusterClock,
 }
 
@@ -54,7 +54,7 @@ pub(crate) struct Submission {
     message: Message,
     arrived: Timestamp,
     receipt: oneshot::Sender<Outcome>,
-    room: OwnedSemaphorePermit,
+    permit: OwnedSemaphorePermit,
     /// Identifies the span in which the message was submitted. Empty unless that span is sampled.
     traceparent: String,
 }
@@ -69,13 +69,13 @@ struct Reported {
     commits: Vec<(DeviceName, Arc<Kind>, Commit)>,
     outcome: Outcome,
     receipt: oneshot::Sender<Outcome>,
-    _room: OwnedSemaphorePermit,
+    _permit: OwnedSemaphorePermit,
 }
 
 impl Intake {
     pub(crate) fn new(clock: ClusterClock) -> (Self, mpsc::Receiver<Submission>) {
         let (submissions, submissions_rx) = mpsc::channel(MESSAGES_MAX);
-        (Self { submissions, room: Arc::new(Semaphore::new(IN_FLIGHT_BYTES_MAX)), clock }, submissions_rx)
+        (Self { submissions, budget: Arc::new(Semaphore::new(IN_FLIGHT_BYTES_MAX)), clock }, submissions_rx)
     }
 
     /// The cluster's time. It would refuse or misplace readings with the time of a wrong clock.
@@ -86,35 +86,35 @@ impl Intake {
     /// Waits while too much is in flight. Dropping the receipt does not withdraw the message.
     pub(crate) async fn submit(&self, message: Message) -> Receipt {
         let arrived = self.now();
-        let room = Arc::clone(&self.room).acquire_many_owned(room_for(&message)).await;
-        let room = room.expect("the semaphore is never closed");
+        let permit = Arc::clone(&self.budget).acquire_many_owned(permits_for(&message)).await;
+        let permit = permit.expect("the semaphore is never closed");
         let (receipt, receipt_rx) = oneshot::channel();
         let traceparent = Span::current().traceparent();
         // If the connector is ending, the receipt fails.
-        drop(self.submissions.send(Submission { message, arrived, receipt, room, traceparent }).await);
+        drop(self.submissions.send(Submission { message, arrived, receipt, permit, traceparent }).await);
         receipt_rx
     }
 
     /// For a source that has newer values next time, and must not wait. Returns whether the message was taken.
     pub(crate) fn offer(&self, message: Message) -> bool {
-        let Ok(room) = Arc::clone(&self.room).try_acquire_many_owned(room_for(&message)) else { return false };
+        let Ok(permit) = Arc::clone(&self.budget).try_acquire_many_owned(permits_for(&message)) else { return false };
         let (receipt, _unread) = oneshot::channel();
         let traceparent = Span::current().traceparent();
-        self.submissions.try_send(Submission { message, arrived: self.now(), receipt, room, traceparent }).is_ok()
+        self.submissions.try_send(Submission { message, arrived: self.now(), receipt, permit, traceparent }).is_ok()
     }
 
     /// Whether all messages are committed.
     pub(crate) fn is_idle(&self) -> bool {
-        self.room.available_permits() == IN_FLIGHT_BYTES_MAX
+        self.budget.available_permits() == IN_FLIGHT_BYTES_MAX
     }
 
     /// Whether a message of this size would be taken without waiting.
-    pub(crate) fn has_room(&self, bytes: usize) -> bool {
-        self.room.available_permits() >= bytes + MESSAGE_OVERHEAD_BYTES
+    pub(crate) fn has_capacity(&self, bytes: usize) -> bool {
+        self.budget.available_permits() >= bytes + MESSAGE_OVERHEAD_BYTES
     }
 }
 
-fn room_for(message: &Message) -> u32 {
+fn permits_for(message: &Message) -> u32 {
     let overhead = MESSAGE_OVERHEAD_BYTES * message.observations.len().max(1);
     let bytes = (message.bytes + message.origin.len() + overhead).min(IN_FLIGHT_BYTES_MAX);
     u32::try_from(bytes).expect("below the limit")
@@ -155,7 +155,7 @@ async fn report_all(
         let named: Vec<_> = round.iter_mut().map(|it| name_all(&mut it.message, &naming, directory)).collect();
         let seen = named.iter().flatten().flatten().map(|(name, observation)| (name, observation));
         directory.prepare(&seen.collect::<Vec<_>>(), &naming).await?;
-        for (Submission { message, arrived, receipt, room, traceparent }, observations) in round.drain(..).zip(named) {
+        for (Submission { message, arrived, receipt, permit, traceparent }, observations) in round.drain(..).zip(named) {
             number += 1;
             let span = Span::remote(&traceparent);
             let mut message = Reported {
@@ -165,7 +165,7 @@ async fn report_all(
                 commits: Vec::new(),
                 outcome: Outcome::default(),
                 receipt,
-                _room: room,
+                _permit: permit,
             };
             for observation in observations {
                 match observation {
@@ -375,7 +375,7 @@ async fn settle_all(
     settled: watch::Sender<u64>,
     directory: &Directory<'_>,
 ) -> Result<(), ApiError> {
-    while let Some(Reported { number, origin, counts, commits, mut outcome, receipt, _room }) = reported.recv().await {
+    while let Some(Reported { number, origin, counts, commits, mut outcome, receipt, _permit }) = reported.recv().await {
         for (name, kind, commit) in commits {
             for reading in commit.await? {
                 let Some(reason) = reading.rejection else { continue };

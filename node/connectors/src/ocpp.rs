@@ -271,18 +271,18 @@ fn listen(address: SocketAddr) -> std::io::Result<TcpListener> {
 }
 
 async fn accept_all(listener: TcpListener, central: &Arc<Central>) {
-    let connections_max = crate::open_files::make_room_for(OCPP_CONNECTIONS_MAX);
+    let connections_max = crate::open_files::raise_limit_for(OCPP_CONNECTIONS_MAX);
     let mut connections = JoinSet::new();
     loop {
-        let has_room = (connections.len() as u64) < connections_max;
-        if !has_room {
+        let has_capacity = (connections.len() as u64) < connections_max;
+        if !has_capacity {
             let refusal = format!("{connections_max} are open, which is the limit of the connector or of open files");
             central.health.keep_refusal("further connections", &refusal);
         }
         tokio::select! {
             () = central.stop.cancelled() => break,
             Some(_ended) = connections.join_next() => {}
-            (tcp, _) = http_server::accept(&listener), if has_room => {
+            (tcp, _) = http_server::accept(&listener), if has_capacity => {
                 connections.spawn(link::serve(tcp, Arc::clone(central)));
             }
         }

@@ -6,7 +6,7 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 const FILES_RESERVED: u64 = 64;
 
 /// Raises the limit, which is often 1,024, and returns how many of these connections it allows.
-pub(crate) fn make_room_for(connections: u32) -> u64 {
+pub(crate) fn raise_limit_for(connections: u32) -> u64 {
     let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
     let wanted = (u64::from(connections) + FILES_RESERVED).min(maximum.unwrap_or(u64::MAX));
     // Other parts of the process may need a higher limit that it has.

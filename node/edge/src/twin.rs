@@ -17,7 +17,7 @@ pub(crate) const RUNNING: &str = "running";
 pub(crate) const FAILING: &str = "failing";
 pub(crate) const STANDBY: &str = "standby";
 
-/// Room in the twin.
+/// Capacity of the twin.
 pub(crate) const INSTANCES_MAX: usize = 16;
 pub(crate) const SERVER_BYTES_MAX: usize = 63;
 pub(crate) const FAILURE_BYTES_MAX: usize = 600;

@@ -107,9 +107,9 @@ impl Draft {
     /// step for hundreds of files if entries are large, so files also end at fixed ends.
     pub fn is_full(&self, time_us: i64, rows_max: usize) -> bool {
         let is_other_hour = self.first_us.div_euclid(HOUR_US) != time_us.div_euclid(HOUR_US);
-        let room = rows_max.saturating_sub(self.rows.len() + self.texts.bytes() / ROW_TEXT_BYTES);
-        let is_rare = mixed(self.last).leading_zeros() as usize >= room * RARE / rows_max.max(1);
-        let is_large_enough = room <= rows_max / 4 * 3;
+        let rows_left = rows_max.saturating_sub(self.rows.len() + self.texts.bytes() / ROW_TEXT_BYTES);
+        let is_rare = mixed(self.last).leading_zeros() as usize >= rows_left * RARE / rows_max.max(1);
+        let is_large_enough = rows_left <= rows_max / 4 * 3;
         self.last >= self.first && (is_other_hour || self.is_at_fixed_end(rows_max) || is_large_enough && is_rare)
     }
 

@@ -106,7 +106,7 @@ impl<'c> ListImport<'c> {
         let filled = cluster.pass(&list, Purpose::Check, |outcome| survey.add(outcome)).await?;
         survey.check(&filled)?;
         for ((district, class), new) in &survey.new_twins {
-            cluster.check_room(district, *class, *new).await?;
+            cluster.check_capacity(district, *class, *new).await?;
         }
         let mut summary = Summary::new(&survey, &filled);
         let districts =

@@ -74,7 +74,7 @@ impl Plan {
             let all = all.chain(devices.iter().filter(|device| !known.contains_key(&device.name)));
             for (counted, what) in [(Class::Device, "devices"), (Class::Record, "records")] {
                 let count = all.clone().filter(|device| class(device) == Some(counted)).count();
-                check_room(&district, count, what, twins_max)?;
+                check_capacity(&district, count, what, twins_max)?;
             }
             plan.add(devices, &known, &kinds).context("nothing was changed")?;
         }
@@ -126,7 +126,7 @@ impl Plan {
 }
 
 /// Fails if a district may not have `count` devices or records. Nodes of earlier releases give 0 for `twins_max`.
-pub(crate) fn check_room(district: &str, count: usize, what: &str, twins_max: usize) -> anyhow::Result<()> {
+pub(crate) fn check_capacity(district: &str, count: usize, what: &str, twins_max: usize) -> anyhow::Result<()> {
     ensure!(
         count <= twins_max || twins_max == 0,
         "the district `{district}` would have {count} {what}, and may have {twins_max}: use several districts, or raise \

@@ -20,8 +20,8 @@ const FEATURES_DRAWN: usize = 4_000;
 /// A wider view has thin streets without names.
 const DETAILED_M: f64 = 1_300.0;
 const WIDE_M: f64 = 5_000.0;
-/// Room around the middle of a street's name, in units of the picture.
-const LABEL_ROOM: f64 = 75.0;
+/// Clearance around the middle of a street's name, in units of the picture.
+const LABEL_CLEARANCE: f64 = 75.0;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Tone {
@@ -138,10 +138,10 @@ fn names(view: View, features: &[&Feature]) -> Markup {
         for ends in feature.lines.iter().flat_map(|line| line.windows(2)) {
             let [start, end] = [ends[0], ends[1]].map(|point| view.project(point));
             let [x, y] = [0, 1].map(|axis| start[axis].midpoint(end[axis]));
-            let is_inside = 2.0 * x.abs() < WIDTH - LABEL_ROOM && 2.0 * y.abs() < HEIGHT - LABEL_ROOM;
-            let has_room = is_inside && taken.iter().all(|other| (x - other[0]).hypot(y - other[1]) > LABEL_ROOM);
+            let is_inside = 2.0 * x.abs() < WIDTH - LABEL_CLEARANCE && 2.0 * y.abs() < HEIGHT - LABEL_CLEARANCE;
+            let is_clear = is_inside && taken.iter().all(|other| (x - other[0]).hypot(y - other[1]) > LABEL_CLEARANCE);
             let degrees = ((end[1] - start[1]) / (end[0] - start[0])).atan().to_degrees();
-            if has_room && degrees.is_finite() && !labels.contains_key(&feature.name) {
+            if is_clear && degrees.is_finite() && !labels.contains_key(&feature.name) {
                 taken.push([x, y]);
                 labels.insert(&feature.name, format!("translate({x:.0} {y:.0}) rotate({degrees:.0})"));
             }

@@ -50,8 +50,8 @@ pub(crate) async fn watch(
             latest_backup: backup::latest::latest_us(&cluster.meta()).map(|latest_us| latest_us / SECOND_US),
             is_copying_late: history.is_copying_late(),
             is_history_damaged: history.has_damaged_files(),
-            lacks_room_for_history: history.lacks_room(),
-            lacks_room_for_summaries: history.summaries_lack_room(),
+            lacks_space_for_history: history.lacks_space(),
+            lacks_space_for_summaries: history.summaries_lack_space(),
             is_scrub_put_off: cluster.is_scrub_put_off(),
         };
         let mut complaints = found.complaints(cluster.ports().clock.now().0 / SECOND_US);
@@ -82,8 +82,8 @@ struct Findings {
     /// Of history to an object store.
     is_copying_late: bool,
     is_history_damaged: bool,
-    lacks_room_for_history: bool,
-    lacks_room_for_summaries: bool,
+    lacks_space_for_history: bool,
+    lacks_space_for_summaries: bool,
     is_scrub_put_off: bool,
 }
 
@@ -108,8 +108,8 @@ impl Findings {
             (self.latest_backup.is_some_and(|latest| latest - now > BACKUP_AHEAD_MAX_S), alarm_text::BACKUP_AHEAD),
             (self.is_copying_late, alarm_text::HISTORY_NOT_COPIED),
             (self.is_history_damaged, alarm_text::HISTORY_DAMAGED),
-            (self.lacks_room_for_history, alarm_text::HISTORY_LACKS_ROOM),
-            (self.lacks_room_for_summaries, alarm_text::SUMMARIES_LACK_ROOM),
+            (self.lacks_space_for_history, alarm_text::HISTORY_LACKS_ROOM),
+            (self.lacks_space_for_summaries, alarm_text::SUMMARIES_LACK_ROOM),
             (self.is_scrub_put_off, alarm_text::CANNOT_SCRUB),
         ];
         all.into_iter().filter(|(is_so, _)| *is_so).map(|(_, text)| text.to_owned()).collect()

@@ -132,12 +132,12 @@ impl History {
     }
 
     /// Whether a shard's files are deleted for lack of room before `history.days`, or soon will be.
-    pub(crate) fn lacks_room(&self) -> bool {
+    pub(crate) fn lacks_space(&self) -> bool {
         self.replicas().iter().any(|replica| replica.store().outgrows(self.bounds(replica)))
     }
 
     /// Whether a shard's hours are reduced to days for lack of room.
-    pub(crate) fn summaries_lack_room(&self) -> bool {
+    pub(crate) fn summaries_lack_space(&self) -> bool {
         self.replicas().iter().any(|replica| {
             let confirmed_us = replica.city.cluster().confirmed_time().0;
             self.with_sums(replica, |sums| replica.store().summaries_outgrow(confirmed_us, sums.summaries))

@@ -10,7 +10,7 @@ use ring::digest::{SHA256, digest};
 use crate::voter::{PSEUDONYM_BYTES, signed};
 use crate::{Ballot, Voter};
 
-/// Room in the kind `ballot_box`.
+/// Limit of the kind `ballot_box`.
 const ENVELOPES_BYTES_MAX: usize = 11_000;
 
 /// At most one ballot for each voter.

@@ -34,7 +34,7 @@ const NAME_PREFIX: &str = "copy-";
 const ISOLATION_VERSION: u32 = 11;
 /// Places in each drill district that stay free for a drill's other devices.
 const OTHER_DEVICES: u32 = 6_000;
-/// With less room in each, copies would need too many districts, which cannot be removed.
+/// With less capacity in each, copies would need too many districts, which cannot be removed.
 const DISTRICT_COPIES_MIN: u32 = 1_000;
 
 /// Copies that are registered and attached, ready to report with a [`Load`](crate::Load).
@@ -51,7 +51,7 @@ impl Copies {
     pub async fn prepare(client: &Client, model: &TownModel, gateways: u32, seed: u64) -> anyhow::Result<Self> {
         ensure!(gateways > 0, "copies need at least one gateway");
         let status = client.cluster_status().await?;
-        let room = district_room(&status)?;
+        let capacity = district_capacity(&status)?;
         for name in model.missing_kinds(client).await? {
             let added = client.put_kind(model.kinds[&name].clone()).await;
             added.with_context(|| format!("the kind `{name}` cannot be added to the cluster"))?;
@@ -59,7 +59,7 @@ impl Copies {
         // The cluster's kinds come last and so take precedence. The answering node may not know the new ones yet.
         let known = client.kinds().await?;
         let kinds = Kinds::new(model.kinds.values().cloned().chain(known));
-        let mut districts = FreePlaces::new(drill_districts(client).await?, room);
+        let mut districts = FreePlaces::new(drill_districts(client).await?, capacity);
         let shards = choose_shards(&status, model.districts())?;
 
         let mut copies = Vec::with_capacity(model.devices());
@@ -125,7 +125,7 @@ pub fn require_isolation(status: &v1::ClusterStatus) -> anyhow::Result<()> {
 }
 
 /// How many copies a drill district takes. Fails if the cluster cannot host copies.
-pub(crate) fn district_room(status: &v1::ClusterStatus) -> anyhow::Result<u32> {
+pub(crate) fn district_capacity(status: &v1::ClusterStatus) -> anyhow::Result<u32> {
     require_isolation(status)?;
     let needed = OTHER_DEVICES + DISTRICT_COPIES_MIN;
     let allowed = status.district_devices_max;
@@ -144,16 +144,16 @@ fn choose_shards(status: &v1::ClusterStatus, districts: Vec<String>) -> anyhow::
     districts.into_iter().map(with_shard).collect()
 }
 
-/// The room for copies in `drill-0` and the following districts.
+/// The free capacity for copies in `drill-0` and the following districts.
 struct FreePlaces {
     /// The shard and the free places of each.
     districts: Vec<(u32, u32)>,
-    room: u32,
+    capacity: u32,
 }
 
 impl FreePlaces {
-    fn new(shards: Vec<u32>, room: u32) -> Self {
-        Self { districts: shards.into_iter().map(|shard| (shard, room)).collect(), room }
+    fn new(shards: Vec<u32>, capacity: u32) -> Self {
+        Self { districts: shards.into_iter().map(|shard| (shard, capacity)).collect(), capacity }
     }
 
     /// The id of a drill district on `wanted` for one more copy. Creates districts if those of the shard are full.
@@ -166,7 +166,7 @@ impl FreePlaces {
                 }
             }
             let shard = ensure_district(client, self.districts.len()).await?;
-            self.districts.push((shard, self.room));
+            self.districts.push((shard, self.capacity));
         }
     }
 }

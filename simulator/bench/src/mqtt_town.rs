@@ -67,8 +67,8 @@ impl MqttTown {
                     break;
                 }
                 tokio::select! {
-                    Ok(room) = outgoing.reserve(), if !waiting.is_empty() => {
-                        room.send(waiting.pop_front().expect("the branch is enabled"));
+                    Ok(permit) = outgoing.reserve(), if !waiting.is_empty() => {
+                        permit.send(waiting.pop_front().expect("the branch is enabled"));
                     }
                     Some(message) = received.recv() => waiting.extend(devices.obey(&message)),
                     _ = ticks.tick(), if waiting.is_empty() => {

@@ -66,7 +66,7 @@ impl Rounds {
         self.ledger.sent() - self.answered
     }
 
-    /// Sends the next round and returns its number. Waits for room in the stream's window.
+    /// Sends the next round and returns its number. Waits for capacity in the stream's window.
     ///
     /// Dropping the future withdraws the round.
     pub async fn send(&mut self) -> Result<u64, RoundsError> {

@@ -35,8 +35,8 @@ pub async fn register_each(client: &Client, mut devices: impl Iterator<Item = v1
     let mut part_devices = PART_DEVICES_MAX;
     let mut waiting: Vec<v1::Device> = Vec::new();
     loop {
-        let room = part_devices.saturating_sub(waiting.len());
-        waiting.extend(devices.by_ref().take(room));
+        let remaining = part_devices.saturating_sub(waiting.len());
+        waiting.extend(devices.by_ref().take(remaining));
         let count = waiting.len().min(part_devices);
         if count == 0 {
             return Ok(());

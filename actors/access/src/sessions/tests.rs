@@ -148,7 +148,7 @@ fn a_new_name_that_belongs_to_a_person_without_an_account_is_refused_until_that_
 }
 
 #[test]
-fn sessions_leave_room_for_tokens_and_ended_ones_give_way() {
+fn sessions_leave_capacity_for_tokens_and_ended_ones_are_evicted() {
     let mut policy = policy(&[("reader", "group:staff")]);
     let bo = login("bo", "b", &["staff"]);
     for secret in (1..).take(PERSON_SESSIONS_MAX) {

@@ -114,7 +114,7 @@ impl Kind {
     }
 
     /// Whether the kind stays valid with this further attribute.
-    pub fn has_room_for(&self, new: &Attribute) -> bool {
+    pub fn has_capacity_for(&self, new: &Attribute) -> bool {
         self.attributes.len() < ITEMS_MAX
             && self.texts_bytes().saturating_add(new.bytes_max as usize) <= TEXTS_BYTES_MAX
             && self.attributes.iter().all(|attribute| attribute.number != new.number && attribute.name != new.name)

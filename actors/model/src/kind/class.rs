@@ -103,7 +103,7 @@ impl Kind {
     /// Keeps the attributes that `old` got with its inputs. A new form without inputs leaves them out.
     pub fn keep_input_texts(&mut self, old: &Self) {
         for text in old.attributes.iter().filter(|attribute| old.is_input_text(attribute)) {
-            if self.has_room_for(text) {
+            if self.has_capacity_for(text) {
                 self.attributes.push(text.clone());
             }
         }
@@ -160,7 +160,7 @@ impl Kind {
             bytes_max: u32::try_from(PROBLEM_BYTES_MAX).expect("a short text"),
             ..Attribute::new(PROBLEM_NUMBER, PROBLEM, ValueType::Text)
         };
-        if self.has_room_for(&problem) {
+        if self.has_capacity_for(&problem) {
             self.attributes.push(problem);
         }
         for (number, name, english, description) in INPUT_TEXTS {
@@ -169,7 +169,7 @@ impl Kind {
                 description: description.to_owned(),
                 ..Attribute::new(AttributeNumber(number), name, ValueType::Text)
             };
-            if !self.inputs.is_empty() && self.has_room_for(&text) {
+            if !self.inputs.is_empty() && self.has_capacity_for(&text) {
                 self.attributes.push(text);
             }
         }

@@ -53,7 +53,7 @@ impl Kind {
                 description: description.to_owned(),
                 ..Attribute::new(AttributeNumber(number), name, ValueType::Number)
             };
-            if self.has_room_for(&counter) {
+            if self.has_capacity_for(&counter) {
                 self.attributes.push(counter);
             }
         }
@@ -63,7 +63,7 @@ impl Kind {
                 .to_owned(),
             ..Attribute::new(BASELINE_NUMBER, BASELINE, ValueType::Text)
         };
-        if self.has_room_for(&baseline) {
+        if self.has_capacity_for(&baseline) {
             self.attributes.push(baseline);
         }
     }

@@ -85,8 +85,8 @@ impl Route {
         effort: &mut usize,
     ) -> Option<Insertion> {
         // A route has two nodes more than its tour has steps, and an insertion may add an unloading.
-        let has_room = self.nodes.len() + model.nodes[task].len() <= model.problem.steps_max + 1;
-        if !model.may_serve(self.vehicle, task) || !has_room && model.problem.tasks[task].vehicle.is_none() {
+        let has_capacity = self.nodes.len() + model.nodes[task].len() <= model.problem.steps_max + 1;
+        if !model.may_serve(self.vehicle, task) || !has_capacity && model.problem.tasks[task].vehicle.is_none() {
             return None;
         }
         let mut best = Insertion { cost_m: cost_max_m, behind: [0; 2] };

@@ -33,7 +33,7 @@ pub(super) struct Car<'a> {
     pub(super) limit_w: f64,
     /// Its plan for the following quarter hours.
     pub(super) later_limits_w: Vec<f64>,
-    /// It would charge now if the connection had room.
+    /// It would charge now if the connection had spare capacity.
     pub(super) wants_power: bool,
     /// For a car that waits for a lower price.
     pub(super) postponed: Option<Postponed>,

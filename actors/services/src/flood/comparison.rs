@@ -55,11 +55,11 @@ pub(super) fn avoided_m3(scope: &mut Scope<'_, Flood>, storages: &[Storage<'_>])
 impl Counterpart {
     /// Returns its outflow in a period.
     fn release(&mut self, real: &Storage<'_>, hours: f64) -> f64 {
-        let extra_room_m3 = (real.capacity_m3 - real.volume.value).max(0.0);
+        let extra_free_m3 = (real.capacity_m3 - real.volume.value).max(0.0);
         let outflow = match real.twin.outflow_max() {
             Some(limit) if !self.is_open && real.has_gate() => {
                 let available = real.outflow + self.extra_held_m3 / hours;
-                let against_overflow = available - extra_room_m3 / hours;
+                let against_overflow = available - extra_free_m3 / hours;
                 if real.may_exceed { available.min(limit).max(against_overflow) } else { available.min(limit) }
             }
             _ if !self.is_open => real.outflow + self.extra_held_m3 / hours,
@@ -70,7 +70,7 @@ impl Counterpart {
         };
         let outflow = outflow.max(0.0);
         self.extra_released_m3 = (outflow - real.outflow) * hours;
-        self.extra_held_m3 = (self.extra_held_m3 - self.extra_released_m3).min(extra_room_m3);
+        self.extra_held_m3 = (self.extra_held_m3 - self.extra_released_m3).min(extra_free_m3);
         outflow
     }
 }

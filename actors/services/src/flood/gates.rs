@@ -57,7 +57,7 @@ const OPENING_SPAN: f64 = 4.0 * FULLER;
 /// The only basin above another one opens its gate from this filling on.
 const NEARLY_FULL: f64 = 0.9;
 
-/// A pond keeps room for this multiple of the forecast rain.
+/// A pond keeps free capacity for this multiple of the forecast rain.
 const RAIN_MARGIN: f64 = 2.0;
 
 /// A frozen volume would keep a pond's gate closed for ever. One that does not change retains water for this long while
@@ -177,7 +177,7 @@ impl<'a> Storage<'a> {
         }
         if (opening - gate.opening).abs() < NOISE_SHARE * gate.opening {
             opening = gate.opening + DAMPING * (opening - gate.opening);
-        } else if self.limit.is_some() && !self.makes_room() {
+        } else if self.limit.is_some() && !self.is_drawing_down() {
             // A gate's flow is not proportional to its opening, and too much does harm.
             opening = opening.min(2.0 * gate.opening.max(1.0));
         }
@@ -187,7 +187,7 @@ impl<'a> Storage<'a> {
 
     /// The share of the proportional opening that keeps the limit until the next decision.
     fn caution(&self, limit: f64) -> f64 {
-        let growth_m3 = (self.volume.recent_rise.max(0.0) * AHEAD_H).min(self.room_m3());
+        let growth_m3 = (self.volume.recent_rise.max(0.0) * AHEAD_H).min(self.free_m3());
         let volume_m3 = self.filling.max(RISING_FILLING_MIN) * self.capacity_m3;
         let for_rise = (volume_m3 / (volume_m3 + growth_m3)).sqrt();
         match self.volume.above_limit_since_s.zip(self.twin.observed(basin::OUTFLOW)) {
@@ -199,7 +199,7 @@ impl<'a> Storage<'a> {
         }
     }
 
-    fn room_m3(&self) -> f64 {
+    fn free_m3(&self) -> f64 {
         (1.0 - self.filling).max(0.0) * self.capacity_m3
     }
 
@@ -221,10 +221,10 @@ impl<'a> Storage<'a> {
     /// Whether only a volume that may be frozen asks for a closed gate.
     pub(super) fn may_be_stuck_closed(&self, rain_mm: Option<f64>) -> bool {
         let unchanged_max_h = if rain_mm > Some(0.0) { UNCHANGED_IN_RAIN_MAX_H } else { UNCHANGED_DRY_MAX_H };
-        self.gate.is_some() && self.has_room_to_retain(rain_mm) && self.volume.unchanged_h > unchanged_max_h
+        self.gate.is_some() && self.has_capacity_to_retain(rain_mm) && self.volume.unchanged_h > unchanged_max_h
     }
 
-    fn has_room_to_retain(&self, rain_mm: Option<f64>) -> bool {
+    fn has_capacity_to_retain(&self, rain_mm: Option<f64>) -> bool {
         self.filling * self.capacity_m3 < self.retained_m3(rain_mm)
     }
 
@@ -232,21 +232,21 @@ impl<'a> Storage<'a> {
         self.twin.refers_to(basin::DOWNSTREAM, other.twin)
     }
 
-    fn makes_room(&self) -> bool {
+    fn is_drawing_down(&self) -> bool {
         let Some(limit) = self.limit else { return false };
         let is_small = self.capacity_m3 < SMALL_H * limit;
         let has_small_gate = self.open_flow_at(self.capacity_m3) < OPEN_FLOW_FACTOR_MAX * limit;
         let is_full_soon =
-            self.filling >= SMALL_FILLING_MIN && (self.inflow - limit) * SMALL_FULL_SOON_H > self.room_m3();
+            self.filling >= SMALL_FILLING_MIN && (self.inflow - limit) * SMALL_FULL_SOON_H > self.free_m3();
         self.may_exceed && is_small && has_small_gate && is_full_soon
     }
 
     fn wanted_flow(&self, all: &[Self], rain_mm: Option<f64>) -> (f64, Reason<Flood>) {
         let permitted = self.twin.outflow_max().unwrap_or_default();
-        if self.makes_room() {
+        if self.is_drawing_down() {
             return (f64::INFINITY, reason::makes_room(permitted, self.capacity_m3));
         }
-        if self.has_room_to_retain(rain_mm) && !self.may_be_stuck_closed(rain_mm) {
+        if self.has_capacity_to_retain(rain_mm) && !self.may_be_stuck_closed(rain_mm) {
             return (0.0, reason::retains(self.retained_m3(rain_mm), rain_mm.unwrap_or_default().ceil()));
         }
         let below = all.iter().find(|other| self.drains_into(other));

@@ -100,7 +100,7 @@ fn a_gate_above_shallow_water_closes_faster_while_its_outflow_stays_too_high() {
 }
 
 #[test]
-fn the_fuller_basin_gets_the_room_below_and_a_silent_one_opens() {
+fn the_fuller_basin_gets_the_downstream_capacity_and_a_silent_one_opens() {
     let mut town = town();
     pass(&mut town, MINUTE, &[("east", 900.0), ("west", 300.0), ("low", 987.0)]);
     assert!(town.ordered("east", OPENING) > Some(80.0));
@@ -310,12 +310,12 @@ fn a_small_basin_holds_its_limit_until_it_would_be_full_within_half_an_hour() {
 
 #[test]
 fn a_small_basin_does_not_open_a_gate_that_would_pass_ten_times_its_limit() {
-    for (limit, makes_room) in [(90.0, true), (15.0, false)] {
+    for (limit, is_drawing_down) in [(90.0, true), (15.0, false)] {
         let mut town = town();
         town.set("low", basin::CAPACITY, 50.0);
         town.set("low", basin::OUTFLOW_MAX, limit);
         pass(&mut town, MINUTE, &[("low", 46.0)]);
-        assert_eq!(town.ordered("low", OPENING) == Some(100.0), makes_room, "with a limit of {limit} m³/h");
+        assert_eq!(town.ordered("low", OPENING) == Some(100.0), is_drawing_down, "with a limit of {limit} m³/h");
     }
 }
 

@@ -119,10 +119,10 @@ impl Trend {
     }
 
     pub(super) fn minutes_until(&self, top: f64) -> f64 {
-        let room = top - self.value;
-        let is_urgent = self.recent_rise * URGENT_H > room;
+        let headroom = top - self.value;
+        let is_urgent = self.recent_rise * URGENT_H > headroom;
         let rise = if is_urgent { self.smoothed_rise.max(self.recent_rise) } else { self.smoothed_rise };
-        let hours = room / rise.max(f64::MIN_POSITIVE);
+        let hours = headroom / rise.max(f64::MIN_POSITIVE);
         (60.0 * hours).clamp(0.0, MINUTES_LEFT_MAX).round()
     }
 }

@@ -162,12 +162,12 @@ impl<'a> Battery<'a> {
     /// [`Self::follow`] may have changed the planned power, and also its direction.
     fn reason_by_plan(&self, purpose: Purpose) -> Reason<kinds::Grid> {
         let power_kw = self.desired_kw.abs();
-        let room = if purpose.action() == Action::Charge { 1.0 - self.level } else { self.level };
+        let headroom = if purpose.action() == Action::Charge { 1.0 - self.level } else { self.level };
         match Action::at(self.desired_kw) {
             action if action == purpose.action() => purpose.reason(power_kw),
             Action::Discharge => reason::discharges_for_load(power_kw, self.load_kw),
             Action::Charge => reason::charges_for_load(power_kw, self.load_kw),
-            Action::Rest if Action::at(self.lasting_kw(room)) == Action::Rest => reason::rests_at_limit(),
+            Action::Rest if Action::at(self.lasting_kw(headroom)) == Action::Rest => reason::rests_at_limit(),
             Action::Rest => reason::rests_for_load(self.load_kw),
         }
     }

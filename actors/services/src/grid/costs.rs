@@ -12,7 +12,7 @@ use crate::storage::Choice;
 const WEAR: f64 = 0.05;
 
 /// The extra cost of storing a bought kWh, for each unit of `co2Weight`, where the batteries hold all that is bought in a
-/// day. Such energy is partly lost, and may take the room of solar power. That adds little to the CO2 of a district with
+/// day. Such energy is partly lost, and may take the battery capacity needed for solar power. That adds little to the CO2 of a district with
 /// smaller batteries, so its cost is lower in proportion. Chosen on CityLearn's phases 1 and 2.
 const BOUGHT: f64 = 5.0;
 

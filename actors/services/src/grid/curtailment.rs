@@ -30,26 +30,26 @@ pub(super) fn limit<'a>(scope: &mut Scope<'a, Grid>, area: Area<'a>, drawn_kw: O
     // The plants that are limited below get another reason.
     twins.iter().for_each(|twin| twin.explain(scope, reason::cannot_curtail()));
     let Some((drawn_kw, limit_kw)) = drawn_kw.zip(area.limit_kw()) else { return };
-    let room_kw = drawn_kw + limit_kw;
+    let headroom_kw = drawn_kw + limit_kw;
     let plants = twins.into_iter().filter_map(Plant::read);
     let (measured, unmeasured): (Vec<_>, Vec<_>) = plants.partition(|plant| plant.is_measured);
     // Plants without a reading may give nothing, so the others must make the whole cut. A rise is shared.
-    let is_shared = room_kw > 0.0 && !measured.is_empty() && !unmeasured.is_empty();
-    let group_room_kw = if is_shared { room_kw / 2.0 } else { room_kw };
-    limit_group(scope, &measured, group_room_kw, limit_kw);
-    limit_group(scope, &unmeasured, group_room_kw, limit_kw);
+    let is_shared = headroom_kw > 0.0 && !measured.is_empty() && !unmeasured.is_empty();
+    let group_headroom_kw = if is_shared { headroom_kw / 2.0 } else { headroom_kw };
+    limit_group(scope, &measured, group_headroom_kw, limit_kw);
+    limit_group(scope, &unmeasured, group_headroom_kw, limit_kw);
 }
 
 /// Each plant gives way by its share of the power, and may rise by its share of the peak powers.
-fn limit_group(scope: &mut Scope<'_, Grid>, plants: &[Plant<'_>], room_kw: f64, limit_kw: f64) {
+fn limit_group(scope: &mut Scope<'_, Grid>, plants: &[Plant<'_>], headroom_kw: f64, limit_kw: f64) {
     let total_kw: f64 = plants.iter().map(|plant| plant.power_kw).sum();
     let total_peak_kw: f64 = plants.iter().map(|plant| plant.peak_kw).sum();
-    let has_ample_room = room_kw >= total_kw;
-    let must_fall = room_kw < 0.0 && total_kw > 0.0;
+    let has_ample_headroom = headroom_kw >= total_kw;
+    let must_fall = headroom_kw < 0.0 && total_kw > 0.0;
     for plant in plants {
         let share = if must_fall { plant.power_kw / total_kw } else { plant.peak_kw / total_peak_kw };
-        let allowed = (100.0 * (plant.power_kw + share * room_kw) / plant.peak_kw).floor();
-        let percent = if has_ample_room && plant.is_measured { 100.0 } else { allowed.clamp(0.0, 100.0) };
+        let allowed = (100.0 * (plant.power_kw + share * headroom_kw) / plant.peak_kw).floor();
+        let percent = if has_ample_headroom && plant.is_measured { 100.0 } else { allowed.clamp(0.0, 100.0) };
         match plant.twin {
             PlantTwin::Solar(twin) => scope.set_for(twin, solar::POWER_LIMIT, percent, HOLD),
             PlantTwin::Wind(twin) => scope.set_for(twin, wind_turbine::POWER_LIMIT, percent, HOLD),

@@ -100,7 +100,7 @@ impl Guard {
         let lacking_kw = total(&pumps, |pump| pump.wanted_kw) + cars.wanted_kw() - free_kw;
         let discharge_max_kw = load_kw.unwrap_or_default() + limit_kw;
         let discharge_kw = total(batteries, |battery| battery.desired_kw).min(discharge_max_kw).max(lacking_kw);
-        let room_kw = free_kw + dispatch(batteries, discharge_kw, |_| f64::INFINITY);
+        let headroom_kw = free_kw + dispatch(batteries, discharge_kw, |_| f64::INFINITY);
 
         let reason = if discharge_max_kw < 0.0 {
             reason::exports_too_much(limit_kw)
@@ -112,12 +112,12 @@ impl Guard {
         scope.explain(area.transformer, reason);
 
         let urgent_heat_kw = total(&pumps, |pump| if pump.is_urgent { pump.wanted_kw } else { 0.0 });
-        let urgent_cars_kw = cars.urgent_kw.min(room_kw - urgent_heat_kw);
-        if total(&pumps, |pump| pump.rating_kw) + CARS_MARGIN * cars.wanted_kw() <= room_kw {
+        let urgent_cars_kw = cars.urgent_kw.min(headroom_kw - urgent_heat_kw);
+        if total(&pumps, |pump| pump.rating_kw) + CARS_MARGIN * cars.wanted_kw() <= headroom_kw {
             pumps.iter_mut().for_each(|pump| pump.wanted_kw = pump.rating_kw);
         }
         let heat_wanted_kw = total(&pumps, |pump| pump.wanted_kw);
-        cars.limit(scope, (room_kw - heat_wanted_kw).max(urgent_cars_kw));
+        cars.limit(scope, (headroom_kw - heat_wanted_kw).max(urgent_cars_kw));
 
         // Cars may use their previous limit for another minute, so batteries do not reduce their power yet.
         let taken_kw = (cars.power_kw - cars.yielding_kw).max(urgent_cars_kw);

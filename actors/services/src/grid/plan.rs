@@ -1,7 +1,7 @@
 //! Plans the power of each battery for a day, by price, CO2 and the transformer's peak.
 //!
 //! Each later step has a low and a high load, and the battery is assumed to react once it knows which. So a plan keeps
-//! room for unexpected sun, and energy for unexpected load.
+//! free capacity for unexpected sun, and energy for unexpected load.
 
 use kvarter_control::kinds::battery::PLAN;
 use kvarter_control::Scope;

@@ -106,8 +106,8 @@ impl Trend {
             }
         }
         let slope = median(slopes.into_iter())?.max(f64::MIN_POSITIVE);
-        let room = (limit - direction * self.drifts.last()?).max(0.0);
-        Some((room / slope).min(HEALTHY_DAYS_LEFT - 1.0).round())
+        let headroom = (limit - direction * self.drifts.last()?).max(0.0);
+        Some((headroom / slope).min(HEALTHY_DAYS_LEFT - 1.0).round())
     }
 
     /// 1 if wear raises the signal, or else −1. A worn driver draws more power, and a lamp with failed LEDs less.

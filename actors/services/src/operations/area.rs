@@ -43,7 +43,7 @@ impl Area {
         self.districts.iter().any(|own| own == district)
     }
 
-    pub(super) fn has_room_for(&self, district: &str) -> bool {
+    pub(super) fn has_capacity_for(&self, district: &str) -> bool {
         // In JSON, each name has two quotes and a comma.
         self.districts.iter().map(|name| name.len() + 3).sum::<usize>() + district.len() + 4 <= DISTRICTS_BYTES_MAX
     }
@@ -60,7 +60,7 @@ impl Area {
 
     /// Returns whether it is new and fits.
     pub(super) fn add_district(&mut self, district: &str) -> bool {
-        let is_added = !self.has_district(district) && self.has_room_for(district);
+        let is_added = !self.has_district(district) && self.has_capacity_for(district);
         if is_added {
             self.districts.push(district.to_owned());
         }

@@ -27,7 +27,7 @@ impl State {
             let Some(playbook) = record.overridden(incident::PLAYBOOK).and_then(|name| playbooks.get(name)) else {
                 continue;
             };
-            if is_new && self.has_room(city) {
+            if is_new && self.has_capacity(city) {
                 self.incidents.push(Incident::open(city, record.full_name(), playbook));
             }
         }
@@ -104,7 +104,7 @@ impl State {
         {
             return self.incidents.get_mut(index);
         }
-        if !self.has_room(city) {
+        if !self.has_capacity(city) {
             return None;
         }
         let numbers = city
@@ -116,7 +116,7 @@ impl State {
         self.incidents.last_mut()
     }
 
-    fn has_room(&self, city: &mut City<'_>) -> bool {
+    fn has_capacity(&self, city: &mut City<'_>) -> bool {
         if self.incidents.len() >= INCIDENTS_MAX {
             city.report_problem(text::too_many_incidents(INCIDENTS_MAX));
         }

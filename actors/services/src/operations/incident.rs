@@ -258,7 +258,7 @@ impl Incident {
             worst.into_iter().for_each(|level| *level = CRISIS);
         }
         self.peak_stage = levels.values().copied().fold(self.peak_stage.max(least), u32::max);
-        let omitted = levels.keys().filter(|it| !self.area.has_district(it) && !self.area.has_room_for(it)).count();
+        let omitted = levels.keys().filter(|it| !self.area.has_district(it) && !self.area.has_capacity_for(it)).count();
         if omitted > 0 {
             city.report_problem(text::too_many_districts(omitted));
         }

@@ -41,7 +41,7 @@ fn commuters(half_hour: i64) -> i64 {
 }
 
 #[test]
-fn signs_lead_to_the_nearest_garage_with_room() {
+fn signs_lead_to_the_nearest_garage_with_free_spaces() {
     let mut centre = centre();
     count(&mut centre, 1, &[("near", 40), ("far", 40)]);
     assert_eq!(shown(&centre), "near");

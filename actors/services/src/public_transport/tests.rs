@@ -320,7 +320,7 @@ fn a_full_state_fits_and_is_a_problem() {
     let stretches = "it learns the running times of only 20000 of 20005 stretches between stops";
     assert_eq!(town.city.decisions.problems, [stretches, "it follows only 4000 of 4003 buses"]);
 
-    // Silent buses and stretches of expired timetables make room.
+    // Silent buses and stretches of expired timetables are evicted.
     town.city.set("z/long", record::STATUS, record::Status::Expired);
     town.report_of("z/bus-0", "unknown", 1_000, StoppedAt, SILENT_MAX_S + 1);
     town.city.run();

@@ -16,7 +16,7 @@ use super::category::Category;
 
 /// Reports that get their device and their work in one run. The others follow in the next.
 const SURVEYED_MAX: usize = 100;
-/// Open work orders of this service. Tours and other records need room in the same district.
+/// Open work orders of this service. Tours and other records need capacity in the same district.
 const ORDERS_MAX: usize = 5_000;
 
 /// These alarms are about the connection or the data, and say nothing about what a citizen sees.

@@ -220,10 +220,10 @@ impl Known {
     /// How much longer the bin is expected to overflow before the next round if it is not emptied on these tours.
     fn spared_days(&self, rate: f64, deviation: f64, horizon: Horizon) -> f64 {
         let overflow_probability = |level: f64, days: f64| {
-            let room = 1.0 - level - rate * days;
+            let headroom = 1.0 - level - rate * days;
             let spread = (deviation * days.sqrt()).hypot(LEVEL_DEVIATION);
             // The logistic function is within 0.01 of the normal distribution, and has longer tails, as waste has.
-            1.0 / (1.0 + (1.702 * room / spread).exp())
+            1.0 / (1.0 + (1.702 * headroom / spread).exp())
         };
         let reached_days = (horizon.begin_s + REACHED_S - self.at_s).max(0.0) / DAY_S;
         let step_days = (horizon.next_round_s - horizon.begin_s) / DAY_S / f64::from(MOMENTS);

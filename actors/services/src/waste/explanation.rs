@@ -84,7 +84,7 @@ impl Explanation<'_> {
             tours.filter(|tour| trucks.iter().any(|truck| truck.twin.full_name() == tour.truck)).collect();
         if tours.is_empty() && !trucks.iter().any(|truck| truck.is_on_duty) {
             reason::no_shift()
-        } else if !tours.is_empty() && !tours.iter().any(|tour| tour.has_room()) {
+        } else if !tours.is_empty() && !tours.iter().any(|tour| tour.has_time_left()) {
             reason::shifts_full()
         } else {
             reason::not_worth(bin.rate * 100.0)

@@ -25,8 +25,8 @@ use crate::whole::whole;
 
 /// The tours are planned again at this interval, up to the setting `planTime`. Each plan is a reading of its bins.
 const REPLAN_S: f64 = 6.0 * HOUR_S;
-/// A shift with less time left has no room for a further bin and the way to it. Assumed.
-const ROOM_MIN_S: f64 = 0.5 * HOUR_S;
+/// A shift with less time left is too short for a further bin and the way to it. Assumed.
+const TIME_LEFT_MIN_S: f64 = 0.5 * HOUR_S;
 /// A tour that is planned during its shift begins at the next multiple of this time.
 const LATE_BEGIN_S: f64 = 0.25 * HOUR_S;
 
@@ -69,7 +69,7 @@ pub(super) struct DayPlan {
     /// One for each truck with a shift.
     #[prost(message, repeated, tag = "8")]
     pub(super) tours: Vec<PlannedTour>,
-    /// Bins for which the search had no room.
+    /// Bins for which the search had no capacity.
     #[prost(uint64, tag = "9")]
     pub(super) left_out: u64,
 }
@@ -328,8 +328,8 @@ impl DayPlan {
 }
 
 impl PlannedTour {
-    pub(super) fn has_room(&self) -> bool {
-        self.shift_end_s - self.end_s >= ROOM_MIN_S
+    pub(super) fn has_time_left(&self) -> bool {
+        self.shift_end_s - self.end_s >= TIME_LEFT_MIN_S
     }
 
     /// Whether some of it is yet to be driven. A connected truck gets other stops when its shift begins.
@@ -459,7 +459,7 @@ fn shifts_left<'t, 'a>(town: &'t Town<'a>) -> Vec<(&'t Truck<'a>, Shift)> {
         }
         let begin_s = ((town.now_s / LATE_BEGIN_S).floor() + 1.0) * LATE_BEGIN_S;
         let needs_sheet = !truck.is_connected && !truck.is_on_duty;
-        (needs_sheet && shift.end_s - begin_s >= ROOM_MIN_S).then_some((truck, Shift { begin_s, ..shift }))
+        (needs_sheet && shift.end_s - begin_s >= TIME_LEFT_MIN_S).then_some((truck, Shift { begin_s, ..shift }))
     };
     town.trucks.iter().filter_map(left).collect()
 }

@@ -327,7 +327,7 @@ fn a_work_order_refers_to_its_bin_with_the_district() {
 }
 
 #[test]
-fn bins_without_room_for_a_work_order_are_a_problem() {
+fn bins_without_capacity_for_a_work_order_are_a_problem() {
     let mut city = city(&[(900.0, 0.0, 0.01); ORDERS_MAX + 1]);
     (0..=ORDERS_MAX).for_each(|number| city.report(&format!("b/{number}"), STATUS, Status::Vandalized));
     plan(&mut city);

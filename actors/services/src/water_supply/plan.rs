@@ -27,10 +27,10 @@ const WIDTH_MIN_PERCENT: f64 = 2.0;
 const EMERGENCY_PERCENT: f64 = 5.0;
 
 /// A number of pumps that has never run is tried only this far below the top of the band, percent.
-const TRIAL_ROOM_PERCENT: f64 = 10.0;
+const TRIAL_HEADROOM_PERCENT: f64 = 10.0;
 
 /// Low pressure starts another pump only this far below the top of the band, percent.
-const PRESSURE_ROOM_PERCENT: f64 = 5.0;
+const PRESSURE_HEADROOM_PERCENT: f64 = 5.0;
 
 /// Switching a pump costs as much as running it for this time, hours.
 const SWITCH_H: f64 = 0.02;
@@ -121,11 +121,11 @@ impl Situation {
         let lifts = tank.lifts(self.pumps);
         let mut steps = self.cheapest(tank, &lifts);
         let untried = lifts.len();
-        let has_room_for_trial = self.level < (self.band.high - TRIAL_ROOM_PERCENT).max(self.band.low);
+        let has_headroom_for_trial = self.level < (self.band.high - TRIAL_HEADROOM_PERCENT).max(self.band.low);
         let trial_waits = self.has_low_source && untried > 1 && self.level >= self.band.low;
-        let is_trial = untried <= self.pumps && has_room_for_trial && !trial_waits;
+        let is_trial = untried <= self.pumps && has_headroom_for_trial && !trial_waits;
         let planned = if is_trial { untried } else { self.without_spilling(steps[0], tank, &lifts) };
-        let needs_pressure = self.has_low_pressure && self.level < self.band.high - PRESSURE_ROOM_PERCENT;
+        let needs_pressure = self.has_low_pressure && self.level < self.band.high - PRESSURE_HEADROOM_PERCENT;
         let (pumps, cause) = if self.level >= self.band.high {
             (0, Cause::Full)
         } else if self.level < self.band.emergency {

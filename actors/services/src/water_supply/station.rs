@@ -61,10 +61,10 @@ impl<'a> Station<'a> {
     /// reported that it has stopped.
     pub(super) fn orders(&self, wanted: usize) -> Vec<bool> {
         let others_on = self.steered.iter().skip(wanted).filter(|pump| is_on(**pump)).count();
-        let room = self.pumps_max.saturating_sub(self.released_running + others_on);
+        let startable = self.pumps_max.saturating_sub(self.released_running + others_on);
         let mut chosen: Vec<usize> = (0..wanted).collect();
         chosen.sort_by_key(|index| !is_on(self.steered[*index]));
-        chosen.truncate(room);
+        chosen.truncate(startable);
         (0..self.steered.len()).map(|index| chosen.contains(&index)).collect()
     }
 }

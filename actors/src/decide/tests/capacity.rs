@@ -17,7 +17,7 @@ fn counts(shard: &Shard) -> [usize; 3] {
 
 fn lacks(shard: &Shard) -> Vec<String> {
     let mut scan = Scan::new(&shard.state, &shard.catalog, shard.now);
-    scan.add_lack_of_room(&shard.catalog, shard.limits.district_devices_max);
+    scan.add_capacity_conditions(&shard.catalog, shard.limits.district_devices_max);
     scan.finish(&[]).conditions.iter().map(|it| format!("{} {} {}", it.severity, it.rule, it.cause)).collect()
 }
 

@@ -6,8 +6,8 @@ use super::*;
 
 const DEVICE: DeviceNumber = DeviceNumber(7);
 
-fn slots(room: usize) -> Slots<u32> {
-    Slots::new(Arc::new(Semaphore::new(room)))
+fn slots(capacity: usize) -> Slots<u32> {
+    Slots::new(Arc::new(Semaphore::new(capacity)))
 }
 
 /// Starts each requested actor, as actor 1.
@@ -83,20 +83,20 @@ fn a_further_report_without_work_does_not_keep_an_actor_longer() {
 
 #[test]
 fn many_waiting_devices_get_their_actors_in_several_ticks() {
-    let room = Arc::new(Semaphore::new(0));
-    let mut slots = Slots::<u32>::new(Arc::clone(&room));
+    let permits = Arc::new(Semaphore::new(0));
+    let mut slots = Slots::<u32>::new(Arc::clone(&permits));
     for device in (0..).take(TICK_ACTIVATIONS_MAX + 1) {
         assert!(slots.touch(DeviceNumber(device)).is_empty());
     }
-    room.add_permits(2 * TICK_ACTIVATIONS_MAX);
+    permits.add_permits(2 * TICK_ACTIVATIONS_MAX);
     let activations = [0, 1, 2].map(|us| slots.tick(Timestamp(us)).len());
     assert_eq!(activations, [TICK_ACTIVATIONS_MAX, 1, 0]);
 }
 
 #[test]
 fn without_an_idle_one_a_device_waits_for_room() {
-    let room = Arc::new(Semaphore::new(1));
-    let (mut here, mut there) = (Slots::<u32>::new(Arc::clone(&room)), Slots::<u32>::new(room));
+    let permits = Arc::new(Semaphore::new(1));
+    let (mut here, mut there) = (Slots::<u32>::new(Arc::clone(&permits)), Slots::<u32>::new(permits));
     let actions = here.touch(DeviceNumber(1));
     spawn(&mut here, &actions);
     assert!(there.touch(DeviceNumber(2)).is_empty());
@@ -145,9 +145,9 @@ proptest! {
     /// With any events, a device never has two actors, the limit holds, and all permits are returned.
     #[test]
     fn actors_stay_within_the_room(events in prop::collection::vec((0u8..6, 0u32..6, 0i64..4_000_000), 1..200)) {
-        const ROOM: usize = 3;
-        let room = Arc::new(Semaphore::new(ROOM));
-        let mut slots: Slots<u32> = Slots::new(Arc::clone(&room));
+        const CAPACITY: usize = 3;
+        let permits = Arc::new(Semaphore::new(CAPACITY));
+        let mut slots: Slots<u32> = Slots::new(Arc::clone(&permits));
         let mut alive: BTreeMap<DeviceNumber, u32> = BTreeMap::new();
         let mut draining: BTreeMap<u32, DeviceNumber> = BTreeMap::new();
         let (mut now, mut next_actor) = (Timestamp(0), 0);
@@ -185,8 +185,8 @@ proptest! {
                     SlotAction::Quarantine(_) => {}
                 }
             }
-            prop_assert!(alive.len() + draining.len() <= ROOM);
-            prop_assert_eq!(room.available_permits(), ROOM - alive.len() - draining.len());
+            prop_assert!(alive.len() + draining.len() <= CAPACITY);
+            prop_assert_eq!(permits.available_permits(), CAPACITY - alive.len() - draining.len());
         }
     }
 }

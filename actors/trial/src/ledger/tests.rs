@@ -221,7 +221,7 @@ fn blocks_begin_at_local_noon_when_the_clock_changes() {
 }
 
 #[test]
-fn the_record_has_room_for_a_year_of_nights() {
+fn a_year_of_nights_fits_into_the_record() {
     let pairs = u16::try_from(7 * WEEKS_MAX / 2).unwrap();
     let mut accounts = Nights::new(plan(0, 1, pairs)).ledger.accounts;
     for account in &mut accounts {

@@ -13,7 +13,7 @@ use tokio::time::{Instant, sleep_until};
 use super::{FaultOutcome, Fault, FaultInjection};
 use crate::drill::{RECOVERY_MAX, device};
 use crate::journal::Undo;
-use crate::stage::{Filler, Room};
+use crate::stage::{Filler, FreeSpace};
 
 /// A node checks its free space once a second.
 const NOTICED_WITHIN: Duration = Duration::from_secs(3);
@@ -26,17 +26,17 @@ pub(crate) struct FullDisk;
 impl Fault for FullDisk {
     async fn begin(&self, injection: &FaultInjection<'_>) -> anyhow::Result<()> {
         injection.note_each(|node| Undo::Empty { node })?;
-        injection.struck.iter().try_for_each(|node| match injection.room() {
-            Room::Little => injection.filler(node).fill(Room::Little),
+        injection.struck.iter().try_for_each(|node| match injection.free_space() {
+            FreeSpace::Little => injection.filler(node).fill(FreeSpace::Little),
             // After the process has ended, because it would recreate its ballast.
-            Room::Nothing => Ok(node.kill()?),
+            FreeSpace::Nothing => Ok(node.kill()?),
         })
     }
 
     async fn outlast(&self, injection: &FaultInjection<'_>) -> anyhow::Result<FaultOutcome> {
         let begin = Instant::now();
-        let outcome = match (injection.room(), injection.struck.as_slice()) {
-            (Room::Nothing, [node]) => injection.outlast_without_room(node).await?,
+        let outcome = match (injection.free_space(), injection.struck.as_slice()) {
+            (FreeSpace::Nothing, [node]) => injection.outlast_without_space(node).await?,
             (_, [_one]) => injection.taken_over().await,
             (_, all) => {
                 sleep_until(begin + NOTICED_WITHIN).await;
@@ -58,9 +58,9 @@ impl Fault for FullDisk {
 
 impl FaultInjection<'_> {
     /// Checks that a node starts while nothing is free, serves for the duration of the fault, and leads nothing.
-    async fn outlast_without_room(&self, node: &NodeProcess) -> anyhow::Result<FaultOutcome> {
+    async fn outlast_without_space(&self, node: &NodeProcess) -> anyhow::Result<FaultOutcome> {
         self.wait_until_gone().await?;
-        self.filler(node).fill(Room::Nothing)?;
+        self.filler(node).fill(FreeSpace::Nothing)?;
         self.require_down(node)?;
         let successor = self.successor(node).await?;
         self.ctx.health.wait_until_whole(RECOVERY_MAX).await?;
@@ -95,7 +95,7 @@ impl FaultInjection<'_> {
         Filler::of(self.ctx.cluster().data_dir(), node.id)
     }
 
-    fn room(&self) -> Room {
-        if self.struck.len() == 1 && self.step.round.is_multiple_of(2) { Room::Nothing } else { Room::Little }
+    fn free_space(&self) -> FreeSpace {
+        if self.struck.len() == 1 && self.step.round.is_multiple_of(2) { FreeSpace::Nothing } else { FreeSpace::Little }
     }
 }

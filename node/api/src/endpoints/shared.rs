@@ -22,9 +22,9 @@ impl SharedConnection {
     /// A place on the connection, until it is dropped.
     pub(super) fn join(&mut self, dialer: &Dialer, deadline: Duration) -> Arc<Dialing> {
         // The count includes the new place.
-        let has_room = |joined: &Arc<Dialing>| Arc::strong_count(joined) <= STREAMS_PER_CONNECTION as usize;
+        let has_capacity = |joined: &Arc<Dialing>| Arc::strong_count(joined) <= STREAMS_PER_CONNECTION as usize;
         let is_lost = |joined: &Arc<Dialing>| matches!(joined.peek(), Some(Err(_)));
-        let joined = self.0.upgrade().filter(|joined| has_room(joined) && !is_lost(joined)).unwrap_or_else(|| {
+        let joined = self.0.upgrade().filter(|joined| has_capacity(joined) && !is_lost(joined)).unwrap_or_else(|| {
             let dialer = dialer.clone();
             Arc::new(async move { dialer.dial(deadline).await.map_err(Arc::new) }.boxed().shared())
         });

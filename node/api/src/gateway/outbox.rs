@@ -39,11 +39,11 @@ impl EventOutbox {
         self.waiting.is_empty()
     }
 
-    pub(super) fn has_room(&self) -> bool {
+    pub(super) fn has_capacity(&self) -> bool {
         self.waiting.len() < WAITING_MAX
     }
 
-    /// Moves all waiting events to the reader; waits until it has room. Cancel safe.
+    /// Moves all waiting events to the reader; waits until it has capacity. Cancel safe.
     pub(super) async fn flush(&mut self) {
         while !self.waiting.is_empty() {
             let count = self.waiting.len().min(self.reader.max_capacity());

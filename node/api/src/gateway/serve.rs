@@ -1,4 +1,4 @@
-//! The loop of one connection: sends requests and frames and reads responses, each only while there is room for the
+//! The loop of one connection: sends requests and frames and reads responses, each only while there is capacity for the
 //! results.
 
 use std::pin::pin;
@@ -89,7 +89,7 @@ impl Driver {
                     None => is_writable = false,
                 },
                 () = self.outbox.flush(), if !self.outbox.is_empty() => {}
-                response = connection.from_node.message(), if self.outbox.has_room() => match response {
+                response = connection.from_node.message(), if self.outbox.has_capacity() => match response {
                     Ok(Some(response)) => match self.respond(response) {
                         Ok(None) => {}
                         Ok(Some(End::Nearer(leader))) if leaving.is_some() || leader == connection.id => {}
@@ -224,7 +224,7 @@ impl Driver {
     }
 }
 
-/// Waits for room for one frame; `None` if the transport accepts no more.
+/// Waits for capacity for one frame; `None` if the transport accepts no more.
 async fn writable(to_node: Option<&Sender<Frame>>) -> Option<Permit<'_, Frame>> {
     to_node?.reserve().await.ok()
 }

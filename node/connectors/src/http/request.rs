@@ -120,7 +120,7 @@ impl Endpoint {
         if !self.rate.lock().unwrap_or_else(PoisonError::into_inner).admit(Instant::now()) {
             return Err(problem(StatusCode::TOO_MANY_REQUESTS, "more requests in a second than --rate-max"));
         }
-        if !self.intake.has_room(announced) {
+        if !self.intake.has_capacity(announced) {
             return Err(problem(StatusCode::TOO_MANY_REQUESTS, "too many messages wait for the cluster"));
         }
         match timeout(BODY_TIMEOUT, Limited::new(request.into_body(), HTTP_BODY_BYTES_MAX).collect()).await {

@@ -69,7 +69,7 @@ impl<'a> Stations<'a> {
             kinds,
             networks,
             uplink,
-            addresses_max: open_files::make_room_for(MODBUS_ADDRESSES_MAX),
+            addresses_max: open_files::raise_limit_for(MODBUS_ADDRESSES_MAX),
             stations: BTreeMap::new(),
             running: FuturesUnordered::new(),
             members: BTreeMap::new(),

@@ -46,7 +46,7 @@ impl MqttClient {
         let (outgoing, outgoing_rx) = mpsc::channel(session::OUTGOING_MAX);
         outgoing.send(Outgoing::Subscribe { filter: filter.to_owned(), state_filters: Vec::new() }).await?;
         let window = receive_maximum.min(orders::IN_FLIGHT_MAX);
-        let connection = Connection { outgoing, window, room: Semaphore::new(window.into()) };
+        let connection = Connection { outgoing, window, permits: Semaphore::new(window.into()) };
         tokio::select! {
             // The reader knows better than the writer why a connection has ended.
             biased;
@@ -62,7 +62,7 @@ struct Connection {
     /// Messages that may wait for their acknowledgement.
     window: u16,
     /// The free part of the window.
-    room: Semaphore,
+    permits: Semaphore,
 }
 
 impl Connection {
@@ -70,10 +70,10 @@ impl Connection {
         // A broker acknowledges in order, so an id is free again long before its next turn.
         for id in (SUBSCRIPTION_ID + 1..=u16::MAX).cycle() {
             let Some(MqttMessage { topic, payload }) = messages.recv().await else { break };
-            self.room.acquire().await?.forget();
+            self.permits.acquire().await?.forget();
             self.outgoing.send(Outgoing::Publish { id, topic, payload, expiry_s: Some(MESSAGE_EXPIRY_S) }).await?;
         }
-        self.room.acquire_many(self.window.into()).await?.forget();
+        self.permits.acquire_many(self.window.into()).await?.forget();
         self.outgoing.send(Outgoing::Disconnect).await?;
         std::future::pending().await
     }
@@ -98,7 +98,7 @@ impl Connection {
                 }
                 Incoming::Acknowledged { code, .. } => {
                     ensure!(code < FAILURE, "it refuses a message: {}", packet::reason(code));
-                    self.room.add_permits(1);
+                    self.permits.add_permits(1);
                 }
                 Incoming::Subscribed { code } => {
                     ensure!(code < FAILURE, "it refuses the subscription: {}", packet::reason(code));

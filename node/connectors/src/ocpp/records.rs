@@ -77,7 +77,7 @@ impl Records {
     pub(super) async fn run(&self, reads: mpsc::Receiver<TwinRead>) -> Result<Infallible, ApiError> {
         tokio::select! {
             failed = self.read_all(reads) => failed,
-            failed = self.watch_room() => failed,
+            failed = self.watch_capacity() => failed,
         }
     }
 
@@ -95,7 +95,7 @@ impl Records {
     }
 
     /// Also ends the failure of a session that could not be stored. Its station's next attempt renews that.
-    async fn watch_room(&self) -> Result<Infallible, ApiError> {
+    async fn watch_capacity(&self) -> Result<Infallible, ApiError> {
         loop {
             let limit = through_outages(|| self.client.cluster_status()).await?.district_devices_max as usize;
             let records = self.list(&self.district, None, TwinFilter::default()).await?.len();

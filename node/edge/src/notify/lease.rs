@@ -23,7 +23,7 @@ const RENEWAL_S: i64 = 5;
 const LEASE_S: i64 = 20;
 /// After this time another notifier tries a receiver that fails, since the cause may be the holder's own network.
 const FAILING_TURN_S: i64 = 60;
-/// Room for texts in the record.
+/// Capacity of the record for texts.
 const NAME_BYTES_MAX: usize = 200;
 const ERROR_BYTES_MAX: usize = 600;
 

@@ -46,13 +46,13 @@ impl SegmentStore {
             (Detail::Days, Detail::Sums, days_age),
         ] {
             let oldest_us = self.oldest_kept_us(bounds.confirmed_us, age);
-            let lacks_room = |store: &Self| match from {
+            let is_over_capacity = |store: &Self| match from {
                 Detail::Readings => store.bytes() > bounds.bytes,
                 _ => store.summary_bytes() > bytes,
             };
             // The newest file stays: it says where to continue.
             while let Some(index) = self.oldest(from).filter(|index| index + 1 < self.segments.len())
-                && (lacks_room(self) || self.age_from_us(index, bounds) < oldest_us)
+                && (is_over_capacity(self) || self.age_from_us(index, bounds) < oldest_us)
             {
                 ended_early += usize::from(self.age_from_us(index, bounds) >= oldest_us);
                 self.reduce(index, to, bounds, sums)?;
@@ -157,8 +157,8 @@ impl Segment {
     /// `older_us`: when the file before this one ends. The rows of a replay are much older than their entries.
     fn can_take(&self, next: &Self, next_us: i64, older_us: i64) -> bool {
         let begin_us = self.times.first_us.max(older_us);
-        let has_room = self.bytes < SUMS_FILE_BYTES && begin_us > before(next_us, SUMS_FILE_SPAN);
-        self.footer.detail == Detail::Sums && has_room && self.entries.1 + 1 == next.entries.0
+        let has_capacity = self.bytes < SUMS_FILE_BYTES && begin_us > before(next_us, SUMS_FILE_SPAN);
+        self.footer.detail == Detail::Sums && has_capacity && self.entries.1 + 1 == next.entries.0
     }
 }
 

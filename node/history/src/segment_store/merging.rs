@@ -29,7 +29,7 @@ const ROWS_MAX: usize = 2_000_000;
 /// Backups and repairs hold a file in memory.
 const BYTES_MAX: u64 = 32 << 20;
 /// A file ends as a whole, so it takes at most this fraction of the room.
-const FILES_IN_ROOM: u64 = 16;
+const FILES_IN_CAPACITY: u64 = 16;
 
 /// What may be merged.
 #[derive(Clone, Copy, Debug)]
@@ -62,8 +62,8 @@ impl SegmentStore {
         let mut rest = &self.segments[..];
         while let Some(first) = rest.first() {
             let is_readings = first.footer.detail == Detail::Readings;
-            let room = if is_readings { limits.bytes } else { sums.summaries.bytes };
-            let (run, is_complete) = run(rest, BYTES_MAX.min(room / FILES_IN_ROOM));
+            let capacity = if is_readings { limits.bytes } else { sums.summaries.bytes };
+            let (run, is_complete) = run(rest, BYTES_MAX.min(capacity / FILES_IN_CAPACITY));
             rest = &rest[run.len()..];
             let due = if is_complete { Some(run).filter(|run| run.len() > 1) } else { never_merged(run) };
             if let Some(sources @ [first, .., last]) = due

@@ -16,7 +16,7 @@ const DAYS: i64 = 16;
 const OFFSET_US: i64 = -5 * HOUR_US;
 const METER: Series<'static> = Series { device: "quay/meter", attribute: "energy" };
 /// Only the newest file fits.
-const NO_ROOM: Bounds = Bounds { confirmed_us: i64::MAX, age: Duration::MAX, bytes: 0 };
+const NO_CAPACITY: Bounds = Bounds { confirmed_us: i64::MAX, age: Duration::MAX, bytes: 0 };
 
 fn aggregation(attribute: &str) -> Aggregation {
     match attribute {
@@ -103,7 +103,7 @@ fn row_count(store: &SegmentStore) -> usize {
 fn assert_statistics_stay(series: Series<'_>, value: &dyn Fn(i64) -> f64) -> [usize; 2] {
     let (_dir, mut store) = store_with(series, "", value);
     let [hours, days] = [HOUR_US, DAY_US].map(|length_us| statistics(&store, series, length_us));
-    store.prune(NO_ROOM, KEPT).unwrap();
+    store.prune(NO_CAPACITY, KEPT).unwrap();
     assert_eq!(statistics(&store, series, HOUR_US), hours);
     let hourly_rows = row_count(&store);
 
@@ -111,13 +111,13 @@ fn assert_statistics_stay(series: Series<'_>, value: &dyn Fn(i64) -> f64) -> [us
     let mut month = Draft::after(store.last());
     month.reach(store.last() + 1, 40 * DAY_US);
     store.add(&month).unwrap();
-    store.prune(NO_ROOM, KEPT).unwrap();
+    store.prune(NO_CAPACITY, KEPT).unwrap();
     let merge = store.next_merge(limits, KEPT).unwrap();
     let content = merge.content(&store, KEPT);
     store.complete(&merge, content).unwrap();
     assert_eq!((statistics(&store, series, HOUR_US), store.names().len()), (hours, 2));
 
-    store.prune(NO_ROOM, with(Summaries { hours_age: Duration::ZERO, ..KEPT.summaries })).unwrap();
+    store.prune(NO_CAPACITY, with(Summaries { hours_age: Duration::ZERO, ..KEPT.summaries })).unwrap();
     assert_eq!(statistics(&store, series, DAY_US), days);
     [hourly_rows, row_count(&store)]
 }
@@ -177,7 +177,7 @@ fn a_gap_in_an_import_stays_marked() {
     let days = statistics(&store, METER, DAY_US);
     assert!(days[6].ends_with("None {Missing}"), "{days:?}");
     let rows = row_count(&store);
-    store.prune(NO_ROOM, with(Summaries { hours_age: Duration::ZERO, ..KEPT.summaries })).unwrap();
+    store.prune(NO_CAPACITY, with(Summaries { hours_age: Duration::ZERO, ..KEPT.summaries })).unwrap();
     assert!(row_count(&store) < rows / 2);
     assert_eq!(statistics(&store, METER, DAY_US), days);
 }
@@ -197,7 +197,7 @@ fn a_search_by_periods_says_whether_it_has_met_summaries_of_days() {
             maximum: None,
         };
         for (hours_age, has_all_hours) in [(Duration::MAX, true), (Duration::ZERO, false)] {
-            store.prune(NO_ROOM, with(Summaries { hours_age, ..KEPT.summaries })).unwrap();
+            store.prune(NO_CAPACITY, with(Summaries { hours_age, ..KEPT.summaries })).unwrap();
             let found =
                 Search::new(&store, Vec::new(), series, &|| false).summarize_periods(query, &borders_us).unwrap();
             assert_eq!(found.has_all_hours, has_all_hours, "{series:?}");
@@ -226,12 +226,12 @@ fn an_import_that_is_undone_leaves_no_summary_whenever_that_happens() {
     let undone = UndoneImports([("quay".to_owned(), BTreeSet::from(["old".to_owned()]))].into());
     let (_dir, mut store) = store_with(level, "old", &|quarter| quarter as f64);
     let only_days = with(Summaries { hours_age: Duration::ZERO, ..KEPT.summaries });
-    store.prune(NO_ROOM, only_days).unwrap();
+    store.prune(NO_CAPACITY, only_days).unwrap();
     assert_eq!(periods(&store, level, DAY_US, UndoneImports::NONE).len(), 15);
     assert_eq!(periods(&store, level, DAY_US, &undone), []);
 
     let (_dir, mut store) = store_with(level, "old", &|quarter| quarter as f64);
-    store.prune(NO_ROOM, Sums { undone_imports: &undone, ..KEPT }).unwrap();
+    store.prune(NO_CAPACITY, Sums { undone_imports: &undone, ..KEPT }).unwrap();
     assert_eq!(row_count(&store), 0);
 }
 
@@ -258,7 +258,7 @@ fn a_day_whose_gap_is_filled_keeps_its_mean() {
         }
         draft.reach(draft.last() + 1, 3 * DAY_US);
         store.add(&draft).unwrap();
-        store.prune(NO_ROOM, with(Summaries { hours_age: Duration::ZERO, ..KEPT.summaries })).unwrap();
+        store.prune(NO_CAPACITY, with(Summaries { hours_age: Duration::ZERO, ..KEPT.summaries })).unwrap();
         assert_eq!(periods(&store, level, DAY_US, UndoneImports::NONE)[0].mean, 30.0, "{import}");
         assert_eq!(row_count(&store), 6);
     }
@@ -275,7 +275,7 @@ fn a_retired_device_has_summaries_by_its_own_kind_also_if_its_name_is_used_again
         draft.reach(store.last() + 1, 20 * DAY_US);
         store.add(&draft).unwrap();
         let reused = Summaries { registration: &|_| Some(("lamp".to_owned(), 21 * DAY_US)), ..KEPT.summaries };
-        store.prune(NO_ROOM, with(reused)).unwrap();
+        store.prune(NO_CAPACITY, with(reused)).unwrap();
         assert_eq!(periods(&store, exchanged, DAY_US, UndoneImports::NONE).len(), 15 * rows_min, "{kind}");
     }
 }
@@ -283,10 +283,10 @@ fn a_retired_device_has_summaries_by_its_own_kind_also_if_its_name_is_used_again
 #[test]
 fn only_a_new_revision_deletes_the_summaries_of_a_device_and_a_lack_of_room_ends_hours_first() {
     let (_dir, mut store) = store_with(METER, "", &cabinet(0, i64::MAX, 0));
-    store.prune(NO_ROOM, KEPT).unwrap();
+    store.prune(NO_CAPACITY, KEPT).unwrap();
     let days = statistics(&store, METER, DAY_US);
     let tight = Summaries { bytes: store.summary_bytes() - 1, ..KEPT.summaries };
-    assert_eq!(store.prune(NO_ROOM, with(tight)).unwrap(), 1);
+    assert_eq!(store.prune(NO_CAPACITY, with(tight)).unwrap(), 1);
     assert!(store.summaries_outgrow(i64::MAX, tight));
     assert_eq!(statistics(&store, METER, DAY_US), days);
 

@@ -17,7 +17,7 @@ const LAMP: &str = "quay/lamp";
 const ATTRIBUTES: [(&str, Aggregation); 3] =
     [("gain", Aggregation::Balance), ("energy", Aggregation::Counter), ("share", Aggregation::Mean)];
 /// Only the newest file fits.
-const NO_ROOM: Bounds = Bounds { confirmed_us: i64::MAX, age: Duration::MAX, bytes: 0 };
+const NO_CAPACITY: Bounds = Bounds { confirmed_us: i64::MAX, age: Duration::MAX, bytes: 0 };
 
 fn lasting(series: Series<'_>) -> Option<Lasting> {
     let known = ATTRIBUTES.into_iter().find(|(name, _)| *name == series.attribute);
@@ -69,7 +69,7 @@ fn rising(hours: u32) -> Vec<Option<f64>> {
 #[test]
 fn a_value_that_is_stored_only_when_it_changes_holds_a_year_later() {
     let (_dir, mut store) = store_with(&rising(20));
-    prune(&mut store, NO_ROOM);
+    prune(&mut store, NO_CAPACITY);
     let query = Query {
         from_us: 365 * DAY_US,
         until_us: 366 * DAY_US,
@@ -137,7 +137,7 @@ proptest! {
     ) {
         let (_dir, mut store) = store_with(&values);
         let before = days(&store);
-        prune(&mut store, NO_ROOM);
+        prune(&mut store, NO_CAPACITY);
         assert_eq!(store.names().len(), 2);
         assert_same(&days(&store), &before);
     }
@@ -162,7 +162,7 @@ fn a_crash_before_the_merged_files_are_deleted_leaves_each_row_once() {
     let before = days(&store);
     let read = |name: String| (std::fs::read(dir.path().join(&name)).unwrap(), name);
     let files: Vec<_> = store.names().into_iter().map(read).collect();
-    prune(&mut store, NO_ROOM);
+    prune(&mut store, NO_CAPACITY);
     for (content, name) in files {
         std::fs::write(dir.path().join(name), content).unwrap();
     }
@@ -179,8 +179,8 @@ fn a_gap_stays_between_sums_until_another_replica_fills_it() {
     let before = days(&store);
     std::fs::remove_file(dir.path().join(&store.names()[2])).unwrap();
     let mut store = SegmentStore::open(dir.path()).unwrap();
-    prune(&mut store, NO_ROOM);
-    prune(&mut other, NO_ROOM);
+    prune(&mut store, NO_CAPACITY);
+    prune(&mut other, NO_CAPACITY);
     assert_eq!((store.names().len(), store.gaps(51).len()), (3, 1));
     for names in store.lacks(&other.names(), 51) {
         for name in &names {
@@ -202,7 +202,7 @@ fn the_sums_of_a_replayed_past_are_merged_too() {
         draft.reach(draft.last() + 1, 700 * DAY_US + hour);
         store.add(&draft).unwrap();
     }
-    prune(&mut store, NO_ROOM);
+    prune(&mut store, NO_CAPACITY);
     assert_eq!(store.names().len(), 3, "the first sums, all later ones, and the newest file");
 }
 
@@ -211,7 +211,7 @@ fn sums_end_after_ten_years() {
     let (_dir, mut store) = store_with(&[]);
     for year in 0..13 {
         add(&mut store, year * 370 * 24, &rising(2));
-        prune(&mut store, NO_ROOM);
+        prune(&mut store, NO_CAPACITY);
     }
     assert_eq!(store.sums_times_us().map(|times| times.start() / (370 * DAY_US)), Some(2));
 }

@@ -87,8 +87,8 @@ impl<'c> Cluster<'c> {
         names.filter(has_district).filter_map(|name| name.parse().ok()).collect()
     }
 
-    /// Fails if `district` has no room for `new` twins of `class`.
-    pub(super) async fn check_room(&self, district: &str, class: KindClass, new: usize) -> anyhow::Result<()> {
+    /// Fails if `district` has no capacity for `new` twins of `class`.
+    pub(super) async fn check_capacity(&self, district: &str, class: KindClass, new: usize) -> anyhow::Result<()> {
         let mut count = new;
         if self.districts.contains(district) {
             let district = Some(DistrictName::new(district)?);
@@ -98,7 +98,7 @@ impl<'c> Cluster<'c> {
             }
         }
         let what = if class == KindClass::Record { "records" } else { "devices" };
-        plan::check_room(district, count, what, self.district_twins_max)
+        plan::check_capacity(district, count, what, self.district_twins_max)
     }
 
     /// Reads all rows, and gives their outcomes to `each` in the order of the list.

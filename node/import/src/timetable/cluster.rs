@@ -82,11 +82,11 @@ pub(super) async fn apply(client: &Client, plan: &Plan, district: &District) -> 
 }
 
 async fn apply_in_order(client: &Client, plan: &Plan, district: &District) -> anyhow::Result<()> {
-    // Only those go first whose room is needed, beginning with the ones that are not in force.
+    // Only those go first whose capacity is needed, beginning with the ones that are not in force.
     let mut retired: Vec<&String> = plan.retired.iter().collect();
     retired.sort_by_key(|name| plan.expired.contains(*name));
-    let room_lacking = (district.records() + plan.new_timetables.len()).saturating_sub(district.twins_max);
-    let (retired_first, retired_last) = retired.split_at(room_lacking.min(retired.len()));
+    let excess = (district.records() + plan.new_timetables.len()).saturating_sub(district.twins_max);
+    let (retired_first, retired_last) = retired.split_at(excess.min(retired.len()));
     retire(client, retired_first).await?;
 
     let record = |name: &String| Device { name: name.clone(), kind: record::KIND.to_owned(), ..Device::default() };

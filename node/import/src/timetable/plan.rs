@@ -42,7 +42,7 @@ pub(super) struct Plan {
     pub(super) shortened: BTreeMap<String, Content>,
     /// Old records that have no trips left.
     pub(super) expired: BTreeSet<String>,
-    /// Records that expired before. If room is short, also some that expire now.
+    /// Records that expired before. If capacity is short, also some that expire now.
     pub(super) retired: BTreeSet<String>,
     /// Old records that stay in force until the feed begins, and the last day of their trips.
     pub(super) earlier: usize,
@@ -70,7 +70,7 @@ pub(super) enum Refusal {
         "the district has no room: it would have {needed} {what} and may have {most}; import a part with --agency or \
          --route-type, or raise `city.district_devices_max` of the nodes"
     )]
-    NoRoom { what: &'static str, needed: usize, most: usize },
+    OverCapacity { what: &'static str, needed: usize, most: usize },
 }
 
 impl Plan {
@@ -96,7 +96,7 @@ impl Plan {
         if plan.new_timetables.is_empty() && plan.updated.is_empty() && plan.expired.is_empty() {
             plan.retired.clear();
         }
-        plan.make_room(district)?;
+        plan.fit_into(district)?;
         Ok(plan)
     }
 
@@ -187,11 +187,11 @@ impl Plan {
         }
     }
 
-    fn make_room(&mut self, district: &District) -> Result<(), Refusal> {
+    fn fit_into(&mut self, district: &District) -> Result<(), Refusal> {
         let most = district.twins_max;
         self.devices = district.devices.len() + self.new_stops.len();
         if self.devices > most && !self.new_stops.is_empty() {
-            return Err(Refusal::NoRoom { what: "devices", needed: self.devices, most });
+            return Err(Refusal::OverCapacity { what: "devices", needed: self.devices, most });
         }
         self.records = district.records() + self.new_timetables.len() - self.retired.len();
         if self.new_timetables.is_empty() {
@@ -203,7 +203,7 @@ impl Plan {
             self.records -= 1;
         }
         if self.records > most {
-            return Err(Refusal::NoRoom { what: "records", needed: self.records, most });
+            return Err(Refusal::OverCapacity { what: "records", needed: self.records, most });
         }
         Ok(())
     }

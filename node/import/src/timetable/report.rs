@@ -42,13 +42,13 @@ impl Report<'_> {
             )
         };
         let period = format!("the feed is for {} to {}", twins.period.first, twins.period.last);
-        let room = format!(
+        let capacity = format!(
             "the district has room: {} and {} with this feed, of at most {} each",
             counted(plan.devices, "device"),
             counted(plan.records, "record"),
             district.twins_max,
         );
-        [summary, period, changes, room].into_iter().chain(self.notes()).collect::<Vec<_>>().join("\n")
+        [summary, period, changes, capacity].into_iter().chain(self.notes()).collect::<Vec<_>>().join("\n")
     }
 
     pub(super) fn json(&self) -> Json {

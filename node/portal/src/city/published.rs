@@ -101,7 +101,7 @@ impl CurrentCopies {
     }
 
     /// The bytes that the other data sets leave for this one.
-    fn room_for(&self, selection: &str) -> usize {
+    fn free_bytes_for(&self, selection: &str) -> usize {
         let copies = self.by_selection.lock();
         let others = copies.iter().filter(|(other, _)| *other != selection).filter_map(|(_, copy)| copy.peek());
         let used = others.map(|copy| Result::as_ref(&copy).map_or(0, |current| current.bytes)).sum();
@@ -168,7 +168,7 @@ impl City {
                 Current::new(twins, Files::of(table, english))
             };
             let current = in_thread(render).await?;
-            if current.bytes > copies.room_for(&selection) {
+            if current.bytes > copies.free_bytes_for(&selection) {
                 calls.log.warn(format_args!(
                     "the data set {id} is not served: with its {} MiB, open data would exceed {} MiB of memory; \
                      publish fewer data sets or attributes",
@@ -342,7 +342,7 @@ mod tests {
                 .await
                 .unwrap();
         }
-        assert_eq!(copies.room_for("buses"), CURRENT_BYTES_MAX - 2 * bytes);
-        assert_eq!(copies.room_for("bins"), CURRENT_BYTES_MAX - bytes);
+        assert_eq!(copies.free_bytes_for("buses"), CURRENT_BYTES_MAX - 2 * bytes);
+        assert_eq!(copies.free_bytes_for("bins"), CURRENT_BYTES_MAX - bytes);
     }
 }

@@ -17,7 +17,7 @@ use crate::reports::record::with_given;
 use crate::reports::{followers, place};
 use crate::{Answer, Form, Listed as _, Page, Problem, Visit, dotted, icon, secret, text};
 
-/// In UTF-16 units, as browsers count. Each takes at most three bytes of the room in the kind.
+/// In UTF-16 units, as browsers count. Each takes at most three bytes of the kind's limit.
 const TITLE_LENGTH_MAX: usize = 80;
 const TEXT_LENGTH_MAX: usize = 1_000;
 

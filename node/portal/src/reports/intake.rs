@@ -24,7 +24,7 @@ use crate::{Language, Listed, Problem, Visit, text};
 /// As in Open311.
 pub(super) const DESCRIPTION_CHARACTERS_MAX: usize = 4_000;
 pub(super) const PHOTOS_MAX: usize = 3;
-/// Room in the kinds.
+/// Limits of the kinds.
 const DESCRIPTION_BYTES_MAX: usize = 8_000;
 const ADDRESS_BYTES_MAX: usize = 256;
 const URLS_BYTES_MAX: usize = 1_400;

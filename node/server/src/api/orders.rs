@@ -58,7 +58,7 @@ impl OrderService for Orders {
             if selected.preview.device_count == 0 {
                 return Err(status::not_found("no device that you may read matches the order"));
             }
-            self.check_has_room().await?;
+            self.check_capacity().await?;
             let (author, now_us) = (caller.identity(), caller.access().now_us());
             let checkpoint = Checkpoint::new(&name, selected.preview, selected.listed, author, digest, now_us);
             self.0.create(&name, selected.labels, &checkpoint).await?
@@ -131,7 +131,7 @@ impl Orders {
     }
 
     /// Calls at the same moment may each find room.
-    async fn check_has_room(&self) -> Result<(), Status> {
+    async fn check_capacity(&self) -> Result<(), Status> {
         let records = self.0.all().await?;
         if records.iter().filter(|record| !record.checkpoint.order.has_ended()).count() >= ACTIVE_MAX {
             return Err(status::limit(format!("{ACTIVE_MAX} orders are running: wait for one to end, or halt one")));

@@ -63,8 +63,8 @@ impl Attempts {
             attempt.summary = format!("(and {more} more objects) {}", attempt.summary);
         }
         let caller = if attempt.subject.is_empty() { &attempt.address } else { &attempt.subject };
-        let has_room = self.callers.contains_key(caller) || self.callers.len() < CALLERS_MAX;
-        let tally = self.callers.entry(if has_room { caller.clone() } else { OTHERS.to_owned() }).or_default();
+        let has_capacity = self.callers.contains_key(caller) || self.callers.len() < CALLERS_MAX;
+        let tally = self.callers.entry(if has_capacity { caller.clone() } else { OTHERS.to_owned() }).or_default();
         if attempt.outcome == Outcome::Denied {
             tally.count_denial(unknown_token);
         }
@@ -80,9 +80,9 @@ impl Attempts {
         let Entry { node, subject, address, outcome, .. } = attempt;
         let summary = "further calls, too many to list".to_owned();
         let mut further = Entry { node, outcome, summary, ..Entry::default() };
-        if has_room && subject.is_empty() {
+        if has_capacity && subject.is_empty() {
             further.address = address;
-        } else if has_room {
+        } else if has_capacity {
             further.subject = subject;
         }
         let counted = self.counts.entry(further).or_default();

@@ -200,20 +200,20 @@ async fn expired_days_are_deleted_and_not_copied_again() {
 #[tokio::test]
 async fn a_full_log_deletes_attempts_before_changes_and_says_so() {
     let harness = Harness::new();
-    let roomy = harness.open("roomy", CONFIG);
+    let large = harness.open("large", CONFIG);
     for entry in [change("old"), denial("client:x", "newer"), change("today")] {
         harness.pass(DAY_S);
-        roomy.record(entry);
+        large.record(entry);
     }
-    roomy.write().unwrap();
-    let config = config::Audit { bytes: roomy.files().index(FileIndex::bytes) - 1, ..CONFIG };
+    large.write().unwrap();
+    let config = config::Audit { bytes: large.files().index(FileIndex::bytes) - 1, ..CONFIG };
     let full = harness.open("full", config);
-    copy(&roomy, &full).await;
+    copy(&large, &full).await;
     assert!(full.complaints()[0].contains("nearly full"));
     full.prune().unwrap();
 
     let restarted = harness.open("full", config);
-    copy(&roomy, &restarted).await;
+    copy(&large, &restarted).await;
     let page = all(&restarted);
     assert_eq!(summaries(&page), ["old", "today"]);
     assert_eq!(page.warnings, ["entries up to 2027-01-17 were deleted for lack of room: see `audit.bytes`"]);

@@ -113,7 +113,7 @@ impl History {
             hour_of: &|time_us| sums::hour_of(city.time_zone(), time_us),
             hours_age: Duration::from_secs(settings.hourly_days * DAY.as_secs()),
             days_age: Duration::from_secs(settings.daily_days * DAY.as_secs()),
-            bytes: self.room(replica, settings.summary_bytes, SegmentStore::summary_bytes),
+            bytes: self.quota(replica, settings.summary_bytes, SegmentStore::summary_bytes),
         };
         let lasting = |series: Series<'_>| sums::lasting(&catalog, series);
         let day_of = |time_us: i64| sums::day_of(city.time_zone(), time_us);
@@ -125,12 +125,12 @@ impl History {
         Bounds {
             age: Duration::from_secs(settings.days * DAY.as_secs()),
             confirmed_us: replica.city.cluster().confirmed_time().0,
-            bytes: self.room(replica, settings.bytes, SegmentStore::bytes),
+            bytes: self.quota(replica, settings.bytes, SegmentStore::bytes),
         }
     }
 
     /// The replica's part of `total`. `used` says how much of that a shelf takes.
-    fn room(&self, replica: &Replica, total: u64, used: fn(&SegmentStore) -> u64) -> u64 {
+    fn quota(&self, replica: &Replica, total: u64, used: fn(&SegmentStore) -> u64) -> u64 {
         let others = self.replicas().into_iter().filter(|other| other.shard != replica.shard);
         let others: Vec<u64> = others.map(|other| used(&other.store())).collect();
         // The log needs the disk more.

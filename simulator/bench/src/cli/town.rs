@@ -14,7 +14,7 @@ use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
 use super::{ConnectionArgs, stop_token};
-use crate::copies::district_room;
+use crate::copies::district_capacity;
 use crate::{Copies, Load, LoadOutcome, LoadProgress, LoadReport, ModelSource, TownModel};
 use crate::{remove_drill_devices, require_no_drill};
 
@@ -90,7 +90,7 @@ impl TownArgs {
         ensure!(!self.duration.is_zero(), "--for must be above zero");
         let defaults = self.connection.connect().await?.config().clone();
         let client = Client::connect(ClientConfig { resume_deadline: OUTAGE_MAX, ..defaults }).await?;
-        district_room(&client.cluster_status().await?)?;
+        district_capacity(&client.cluster_status().await?)?;
         let model = self.model(&client).await?;
         model.notes().iter().for_each(|note| log(&format!("note: {note}")));
         self.confirm(&client, &model).await?;

@@ -159,6 +159,6 @@ fn copies_share_the_shard_of_their_district_and_need_a_cluster_that_isolates_the
     };
     let shards = choose_shards(&status, ["a", "b", "c", "d"].map(str::to_owned).to_vec()).unwrap();
     assert_eq!(Vec::from_iter(shards.into_values()), [2, 1, 2, 1]);
-    assert_eq!(district_room(&status).unwrap(), 14_000);
-    assert!(district_room(&v1::ClusterStatus { cluster_version: 10, ..status }).is_err());
+    assert_eq!(district_capacity(&status).unwrap(), 14_000);
+    assert!(district_capacity(&v1::ClusterStatus { cluster_version: 10, ..status }).is_err());
 }

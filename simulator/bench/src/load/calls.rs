@@ -111,7 +111,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn calls_that_wait_for_room_show_it() {
+    async fn calls_that_wait_for_capacity_show_it() {
         // 2,000 calls are due per second, and each takes a second, so half of them wait for another second.
         let call = |_number| async {
             sleep(SECOND).await;

@@ -27,7 +27,7 @@ pub(crate) struct LoadGateway {
     payload: Payload,
     /// Number of the payload's attribute in the cluster's catalog.
     attribute: u32,
-    /// The next batch waits until the last one is fully answered, not just for room in the stream.
+    /// The next batch waits until the last one is fully answered, not just for capacity in the stream.
     is_one_by_one: bool,
     book: Book,
 }

@@ -93,13 +93,13 @@ fn nearest(world: &World, aboard_max: usize, at: Timestamp) -> Option<(u32, Stop
     let mut pairs = Vec::new();
     for (number, van) in (0_u32..).zip(world.vehicles()).filter(|(_, van)| !van.is_truck && van.ahead.is_empty()) {
         let is_aboard = |job: &&Job| job.carrier == Some(number as usize);
-        let has_room = world.jobs().iter().filter(is_aboard).count() < aboard_max;
+        let has_capacity = world.jobs().iter().filter(is_aboard).count() < aboard_max;
         for job in world.jobs() {
             let is_admitted = [job.from, job.to].iter().all(|place| world.streets(van).admits(place.point()));
             // A van sets off some minutes before the goods are ready.
             let is_free = job.carrier.is_none() && job.ready_s <= at.as_second() + 300 && !is_taken(job);
             let (action, place) = if is_aboard(&job) { (Action::Deliver, job.to) } else { (Action::PickUp, job.from) };
-            if is_aboard(&job) || has_room && is_admitted && is_free {
+            if is_aboard(&job) || has_capacity && is_admitted && is_free {
                 let stop = Stop { not_before_s: job.ready_s, ..Stop::new(StopId(0), action, &job.name, place.point()) };
                 pairs.push((van.place.distance_m(stop.place), number, stop));
             }

@@ -3,7 +3,7 @@
 //! Vehicles that give way to oncoming traffic wait inside the junction, where no detector sees them. A signal's own plan
 //! lets them leave in a turning phase, which the queue model mostly skips. Amber and clearance suffice for one or two of
 //! them. If there are more, crossing traffic enters before they have left, and all may block each other for good. A lane
-//! that stands still during green shows that the room inside is full.
+//! that stands still during green shows that the space inside is full.
 
 use super::{Cause, HEADWAY_S, Junction, Lane, Phase};
 

@@ -198,7 +198,7 @@ fn a_truck_takes_only_its_kinds_of_waste_and_unloads_before_it_would_mix_them() 
 }
 
 #[test]
-fn a_bin_for_which_the_shift_has_no_room_reports_it() {
+fn a_bin_that_does_not_fit_into_the_shift_has_that_as_its_reason() {
     let mut town = town(&["a/one"], &[(900.0, 0.9, 0.5), (-9e3, 0.9, 0.5)]);
     town.set("a/one", fleet_vehicle::SHIFT_END, 6.5);
     plan(&mut town);

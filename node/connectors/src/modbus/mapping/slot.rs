@@ -154,7 +154,7 @@ impl Slot {
         } else if r#type.words() > 1 && word_order.is_none() {
             "it has several registers, so set `word_order` to high_first or low_first; `kvarter connect modbus read` \
              shows what each gives"
-        } else if !slot.has_room() {
+        } else if !slot.fits_address_space() {
             "it ends after the last register"
         } else {
             return Ok(slot);
@@ -166,7 +166,7 @@ impl Slot {
         Block { first: self.first, count: self.r#type.words() }
     }
 
-    pub(super) fn has_room(self) -> bool {
+    pub(super) fn fits_address_space(self) -> bool {
         self.first.address.checked_add(self.r#type.words() - 1).is_some()
     }
 

@@ -69,7 +69,7 @@ impl RegisterMap {
     }
 
     fn neighbour(&self, slot: Slot) -> Option<Slot> {
-        Some(Slot { first: self.base.neighbour(slot.first)?, ..slot }).filter(|neighbour| neighbour.has_room())
+        Some(Slot { first: self.base.neighbour(slot.first)?, ..slot }).filter(|neighbour| neighbour.fits_address_space())
     }
 }
 

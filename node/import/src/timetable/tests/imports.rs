@@ -112,15 +112,15 @@ fn daily_imports_do_not_fill_the_district() {
 }
 
 #[test]
-fn replaced_and_empty_records_make_room_and_a_full_district_is_refused() {
+fn replaced_and_empty_records_free_capacity_and_a_full_district_is_refused() {
     let mut district = empty(2);
     district.other_records.insert("districts/transit/devices/order".to_owned());
     district.timetables.insert("districts/transit/devices/empty".to_owned(), Stored::default());
     import(&winter(10), &mut district);
     import(&winter(12), &mut district);
     let next = season(date(2027, 4, 1), date(2027, 9, 30), 10, TODAY);
-    assert!(matches!(Plan::new(&next, &district), Err(Refusal::NoRoom { what: "records", needed: 3, most: 2 })));
-    assert!(matches!(Plan::new(&next, &empty(1)), Err(Refusal::NoRoom { what: "devices", needed: 2, most: 1 })));
+    assert!(matches!(Plan::new(&next, &district), Err(Refusal::OverCapacity { what: "records", needed: 3, most: 2 })));
+    assert!(matches!(Plan::new(&next, &empty(1)), Err(Refusal::OverCapacity { what: "devices", needed: 2, most: 1 })));
 }
 
 #[test]

@@ -24,7 +24,7 @@ impl Backlog {
 
     /// Whether the stream may take further requests and deliveries. One acknowledgement can stand for thousands of
     /// readings, so these count, too: a client that does not read gets no more than another window of them stored.
-    pub(super) fn has_room(&self) -> bool {
+    pub(super) fn has_capacity(&self) -> bool {
         self.responses.len() < RESPONSES_MAX && self.readings < READINGS_IN_FLIGHT_MAX
     }
 
@@ -60,12 +60,12 @@ mod tests {
             let response = ConnectResponse { message: Some(Message::Acknowledged(acknowledged)) };
             let mut backlog = Backlog::default();
             for _ in 0..fitting {
-                assert!(backlog.has_room());
+                assert!(backlog.has_capacity());
                 backlog.push(response.clone());
             }
-            assert!(!backlog.has_room());
+            assert!(!backlog.has_capacity());
             assert_eq!(backlog.pop(), Some(response));
-            assert!(backlog.has_room());
+            assert!(backlog.has_capacity());
         }
     }
 }

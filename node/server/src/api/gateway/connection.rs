@@ -173,10 +173,10 @@ impl Connection {
         // While the client is above its limit, nothing is read, and flow control makes it wait.
         let mut reads_at = None;
         loop {
-            let has_room = self.backlog.has_room();
+            let has_capacity = self.backlog.has_capacity();
             reads_at.take_if(|at| *at <= Instant::now());
             let may_read =
-                is_open && has_room && reads_at.is_none() && self.waiting.is_none() && self.stream.may_read();
+                is_open && has_capacity && reads_at.is_none() && self.waiting.is_none() && self.stream.may_read();
             let is_answered = self.backlog.is_empty() && self.waiting.is_none() && self.stream.is_idle();
             if is_answered && !is_open {
                 return End::Finished;
@@ -218,7 +218,7 @@ impl Connection {
                     Err(_) => return End::Lost,
                 },
                 Some((call, answer)) = self.calls.next() => self.stream.answered(call, answer),
-                delivery = receive(self.mailbox.as_mut()), if has_room && self.mailbox.is_some() => {
+                delivery = receive(self.mailbox.as_mut()), if has_capacity && self.mailbox.is_some() => {
                     match delivery {
                         Some(mut delivery) => {
                             delivery.epoch += Town::of(&self.meta.borrow().documents).first_epoch();
@@ -268,7 +268,7 @@ impl Connection {
 
     /// Tells the client about a better node, if a hint is due.
     fn hint(&mut self) {
-        let may_hint = self.backlog.has_room() && self.moving_since.is_none() && self.stream.has_attached();
+        let may_hint = self.backlog.has_capacity() && self.moving_since.is_none() && self.stream.has_attached();
         if self.hint_at > Instant::now() || !may_hint {
             return;
         }

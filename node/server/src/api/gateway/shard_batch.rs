@@ -84,7 +84,7 @@ impl BatchSize {
 
 impl ShardBatch {
     /// An empty one with room for the readings of `batch`.
-    pub(crate) fn with_room(batch: BatchSize) -> Self {
+    pub(crate) fn with_capacity(batch: BatchSize) -> Self {
         let mut readings = message::Readings::default();
         readings.reserve(batch.readings);
         let text_buffer = BytesMut::with_capacity(batch.text_bytes.min(TEXT_BUFFER_BYTES_MAX));
@@ -152,8 +152,8 @@ impl ShardBatch {
     #[inline]
     pub(crate) fn takes(&self, sequence: u64, batch: BatchSize) -> bool {
         let is_same = self.shares.last().is_some_and(|share| share.sequence == sequence);
-        let has_room = self.bytes < PART_BYTES_FULL && self.bytes + batch.bytes() <= JOINED_BYTES_MAX;
-        !self.is_closed && (is_same || has_room)
+        let has_capacity = self.bytes < PART_BYTES_FULL && self.bytes + batch.bytes() <= JOINED_BYTES_MAX;
+        !self.is_closed && (is_same || has_capacity)
     }
 
     /// Sequence of the last batch in it; 0 if empty.

@@ -134,7 +134,7 @@ impl ShardSession {
     #[inline]
     pub(crate) fn push_reading(&mut self, sequence: u64, batch: BatchSize, index: u32, reading: &Reading) {
         if !self.shard_batches.back().is_some_and(|shard_batch| shard_batch.takes(sequence, batch)) {
-            self.shard_batches.push_back(ShardBatch::with_room(batch));
+            self.shard_batches.push_back(ShardBatch::with_capacity(batch));
         }
         if let Some(shard_batch) = self.shard_batches.back_mut() {
             shard_batch.push(sequence, index, reading);

@@ -204,7 +204,7 @@ impl<'a> Planner<'a> {
         let own = last_part(&original.name);
         let numbered = (2..=usize::MAX).map(|number| {
             let suffix = format!("-{number}");
-            format!("{district}/{own:.room$}{suffix}", room = NAME_BYTES_MAX - suffix.len())
+            format!("{district}/{own:.own_max$}{suffix}", own_max = NAME_BYTES_MAX - suffix.len())
         });
         let mut names = std::iter::once(format!("{district}/{own}")).chain(numbered);
         names.find(|name| self.after.iter().all(|entry| entry.name != *name)).expect("some number is free")

@@ -106,17 +106,17 @@ pub(crate) async fn page(caller: &Caller, selection: &Selection, page_token: &st
     let mut has_met_drill = false;
     let mut page = Page { twins: Vec::new(), next_page_token: String::new(), age_ms: 0 };
     while let Some(at) = next {
-        let room = size.saturating_sub(u32::try_from(page.twins.len()).unwrap_or(u32::MAX));
-        if room == 0 || bytes > PAGE_BYTES_MAX || Instant::now() > enough {
+        let free_slots = size.saturating_sub(u32::try_from(page.twins.len()).unwrap_or(u32::MAX));
+        if free_slots == 0 || bytes > PAGE_BYTES_MAX || Instant::now() > enough {
             break;
         }
         // A nearly full page would otherwise need a call for each twin that it skips.
-        let limit = if has_met_drill { PAGE_SIZE_MAX } else { room };
+        let limit = if has_met_drill { PAGE_SIZE_MAX } else { free_slots };
         let list = message::ListTwins { from_device: at.device.0, limit, ..selection.request() };
         let remaining = until.saturating_duration_since(Instant::now());
         let mut listed = caller.with_deadline(remaining).ask(at.shard, list).await?;
         if selection.skips_drills {
-            has_met_drill |= skip_drills(&mut listed, room as usize);
+            has_met_drill |= skip_drills(&mut listed, free_slots as usize);
         }
         bytes += listed.encoded_len();
         page.age_ms = page.age_ms.max(listed.age_ms);
@@ -128,13 +128,13 @@ pub(crate) async fn page(caller: &Caller, selection: &Selection, page_token: &st
 }
 
 /// Keeps the first `room` twins outside of drill districts. Returns whether there was one inside.
-fn skip_drills(listed: &mut message::TwinsListed, room: usize) -> bool {
+fn skip_drills(listed: &mut message::TwinsListed, free_slots: usize) -> bool {
     let count = listed.twins.len();
     listed.twins.retain(|twin| !is_in_drill_district(&twin.name));
     let has_skipped = listed.twins.len() < count;
-    if let Some(surplus) = listed.twins.get(room) {
+    if let Some(surplus) = listed.twins.get(free_slots) {
         listed.next_device = Some(surplus.device);
-        listed.twins.truncate(room);
+        listed.twins.truncate(free_slots);
     }
     has_skipped
 }
@@ -225,10 +225,10 @@ mod tests {
     fn a_page_without_drills_continues_at_the_first_twin_that_did_not_fit() {
         let names = ["drill-0/a", "quay/b", "drill-1/c", "quay/d"];
         let twin = |(name, device): (&str, u32)| message::Twin { name: name.into(), device, ..Default::default() };
-        for (room, kept, next_device) in [(1, vec![1], Some(3)), (2, vec![1, 3], None)] {
+        for (free_slots, kept, next_device) in [(1, vec![1], Some(3)), (2, vec![1, 3], None)] {
             let twins = names.into_iter().zip(0..).map(twin).collect();
             let mut listed = message::TwinsListed { twins, ..Default::default() };
-            assert!(skip_drills(&mut listed, room));
+            assert!(skip_drills(&mut listed, free_slots));
             assert_eq!(listed.twins.iter().map(|twin| twin.device).collect::<Vec<_>>(), kept);
             assert_eq!(listed.next_device, next_device);
         }

@@ -163,7 +163,7 @@ impl Junction {
     pub(super) fn is_full(&self, arm: usize) -> bool {
         let lanes = self.layout.lanes.iter().zip(&self.lanes);
         let lanes = lanes.filter(|(lane, _)| lane.arm == arm && !lane.is_cycle_track);
-        lanes.map(|(_, lane)| lane.cars.len()).sum::<usize>() >= self.layout.arms[arm].room
+        lanes.map(|(_, lane)| lane.cars.len()).sum::<usize>() >= self.layout.arms[arm].capacity
     }
 
     /// For each lane, whether a phase serves it.

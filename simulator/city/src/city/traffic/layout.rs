@@ -37,7 +37,7 @@ pub(super) struct Arm {
     /// The same by bicycle.
     pub(super) cycle_s: i64,
     /// Cars that fit on it.
-    pub(super) room: usize,
+    pub(super) capacity: usize,
     /// The segments of this length, from the junction outwards.
     pub(super) segments: Vec<u32>,
     /// Junction and arm at the other end.
@@ -152,7 +152,7 @@ fn approach(plan: &Plan, meetings: &[Vec<u32>], junction_at: &[Option<usize>], c
     let segment = &network.segments[first as usize];
     let lanes = f64::from(segment.class.lanes());
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "some hundred at most")]
-    let (room, travel_s, cycle_s) = (
+    let (capacity, travel_s, cycle_s) = (
         (length_m * lanes / CAR_M).max(2.0) as usize,
         travel_s.max(5.0) as i64,
         (length_m / (BICYCLE_KMH / 3.6)) as i64,
@@ -165,7 +165,7 @@ fn approach(plan: &Plan, meetings: &[Vec<u32>], junction_at: &[Option<usize>], c
         length_m,
         travel_s,
         cycle_s,
-        room,
+        capacity,
         segments,
         from,
         to: None,

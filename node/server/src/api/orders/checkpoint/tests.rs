@@ -119,8 +119,8 @@ fn the_largest_order_fits_into_its_record() {
         order.name_failure(&device, CommandState::Failed, &"ø".repeat(500));
     }
     let catalog = Catalog::built_in();
-    let room = catalog.kind(ORDER_KIND).unwrap().attribute_named("checkpoint").unwrap().bytes_max;
-    assert!(order.encoded_len().div_ceil(3) * 4 <= room as usize, "{} bytes", order.encoded_len());
+    let bytes_max = catalog.kind(ORDER_KIND).unwrap().attribute_named("checkpoint").unwrap().bytes_max;
+    assert!(order.encoded_len().div_ceil(3) * 4 <= bytes_max as usize, "{} bytes", order.encoded_len());
 }
 
 #[test]
