@@ -217,7 +217,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn another_fault_excuses_no_broken_promise() {
+    fn disturbances_can_be_excused_but_broken_promises_cannot() {
         let mut violations = Violations::default();
         violations.disturbed("a leader changed".to_owned());
         violations.broken("a damaged node was admitted".to_owned());

@@ -52,7 +52,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn disks_are_damaged_in_every_way_within_five_rounds() {
+    fn every_kind_of_disk_damage_occurs_within_five_rounds() {
         let damages: Vec<_> = (1..=5).map(Damage::of_round).collect();
         assert_eq!(damages, Damage::ALL);
         assert_eq!(Damage::of_round(6), Damage::ALL[0]);

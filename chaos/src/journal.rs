@@ -196,7 +196,7 @@ mod tests {
     const AHEAD: ClockShift = ClockShift { ahead_s: 600 };
 
     #[tokio::test]
-    async fn the_last_of_two_equal_faults_undoes_it() {
+    async fn overlapping_equal_faults_are_undone_only_when_the_last_one_ends() {
         let data = tempfile::tempdir().unwrap();
         let journal = Journal::of(data.path());
         journal.note(vec![Undo::EndHang { node: 1 }; 2]).unwrap();
@@ -208,7 +208,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_was_noted_is_undone_and_struck_off_last_first() {
+    async fn recorded_faults_are_undone_in_reverse_order_and_removed_from_the_journal() {
         let data = tempfile::tempdir().unwrap();
         let (journal, clocks) = (Journal::of(data.path()), Clocks::of(data.path()));
         assert_eq!(journal.open().unwrap(), []);
@@ -224,7 +224,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_can_not_be_undone_stays_noted_and_leaves_nothing_else_undone() {
+    async fn a_failed_undo_stays_in_the_journal_and_does_not_block_the_others() {
         let data = tempfile::tempdir().unwrap();
         let journal = Journal::of(data.path());
         // A directory in its place keeps the file from being written.

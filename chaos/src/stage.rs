@@ -136,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn what_can_not_be_removed_is_reported_and_what_was_not_made_is_nothing() {
+    fn removal_ignores_a_missing_file_and_reports_other_errors() {
         let data = tempfile::tempdir().unwrap();
         let launcher = data.path().join(LAUNCHER);
         remove_if_there(&launcher).unwrap();
@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn a_process_that_was_started_otherwise_has_no_clock_network_or_poison_of_its_own() {
+    fn a_process_started_outside_the_stage_has_no_clock_network_or_poison_injection() {
         let node = NodeProcess { id: 77, pid: std::process::id(), ..NodeProcess::default() };
         assert!(!Clocks::of(Path::new("/d")).is_read_by(&node));
         assert!(!Networks::has(&node));

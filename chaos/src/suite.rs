@@ -160,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn every_row_shows_how_and_with_what_outcome() {
+    fn text_and_json_show_the_outcome_of_each_drill() {
         let suite = suite([ran(true), skipped()]);
         let text = suite.to_string();
         assert!(text.contains("skipped: it needs root") && text.ends_with("PASSED in 9 s"), "{text}");

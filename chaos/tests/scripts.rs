@@ -121,7 +121,7 @@ async fn copies_of_a_service_count_each_reading_once_although_they_and_their_lea
 }
 
 #[tokio::test]
-async fn an_existing_cluster_gets_only_the_harm_that_was_asked_for() {
+async fn an_existing_cluster_gets_only_the_requested_faults() {
     let user = User::new();
     let mut dev = user.command("kvarter dev --idle --nodes 1 --shards 1");
     let _dev = start_logged(&mut dev, &user.0.path().join("dev.log")).unwrap();

@@ -13,7 +13,7 @@ fn count(trace: &str, what: &str) -> u32 {
 }
 
 #[test]
-fn the_kept_seeds_hold_and_a_seed_repeats_itself() {
+fn the_kept_seeds_pass_and_a_seed_is_reproducible() {
     let seeds = &kept_seeds()[1..];
     let traces: Vec<String> = seeds.iter().map(|seed| play(seed)).collect();
     assert!(traces.iter().any(|trace| count(trace, "snapshots") > 0), "no replica ever installed a snapshot");

@@ -299,7 +299,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_host_or_name_is_refused_before_anything_is_written() {
+    fn an_invalid_host_or_name_is_refused_before_anything_is_written() {
         let dir = tempfile::tempdir().unwrap();
         let dir = dir.path().join("city");
         for options in [["--node", "10.0.0.1"], ["--node", "kv1:7400"], ["--node", "kv_1=a"], ["--client", "../x"]] {

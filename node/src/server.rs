@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_is_not_wanted_ends_with_the_exit_code_that_help_documents() {
+    fn a_removed_or_refused_node_ends_with_the_exit_code_that_help_documents() {
         let codes = [
             (StartError::Removed { node: NodeId(4) }, Some(3)),
             (StartError::Refused { reason: "another disk".to_owned() }, Some(4)),

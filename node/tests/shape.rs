@@ -107,7 +107,7 @@ fn sources() -> Vec<PathBuf> {
 }
 
 #[test]
-fn every_member_of_the_workspace_has_its_place() {
+fn every_workspace_member_is_in_the_list_of_crates() {
     let workspace = manifest(".");
     let members = workspace["workspace"]["members"].as_array().unwrap();
     let members: BTreeSet<&str> = members.iter().map(|member| member.as_str().unwrap()).collect();
@@ -170,7 +170,7 @@ fn a_library_is_built_once_whichever_crate_is_chosen() {
 }
 
 #[test]
-fn a_program_elsewhere_compiles_only_what_the_client_needs() {
+fn an_external_program_compiles_only_what_the_client_needs() {
     let program = tempfile::tempdir().unwrap();
     let client = root().join("node/api");
     let manifest = format!(
@@ -289,7 +289,7 @@ fn a_module_stands_beside_its_directory() {
 }
 
 #[test]
-fn every_promise_names_tests_that_there_are() {
+fn every_test_that_a_promise_cites_exists() {
     let sources: String = sources().iter().map(|file| std::fs::read_to_string(file).unwrap()).collect();
     let functions: BTreeSet<&str> =
         sources.split("fn ").skip(1).filter_map(|rest| rest.split(['(', '<']).next()).collect();

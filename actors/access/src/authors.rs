@@ -121,7 +121,7 @@ mod tests {
     }
 
     #[test]
-    fn a_role_for_some_districts_or_kinds_makes_no_link() {
+    fn a_role_limited_to_some_districts_or_kinds_cannot_author_a_link() {
         let district = Scope { districts: vec!["city".to_owned()], ..Scope::default() };
         let kind = Scope { kinds: vec!["link".to_owned()], ..Scope::default() };
         for scope in [district, kind] {

@@ -49,7 +49,7 @@ fn add(policy: &mut Policy, subject: &str, proof: Proof, secret: u8) -> String {
 }
 
 #[test]
-fn at_first_certificates_may_do_everything_and_tokens_nothing() {
+fn the_initial_policy_allows_certificates_everything_and_tokens_nothing() {
     let mut policy = Policy::initial();
     add(&mut policy, "client:lamps", Proof::Token, 7);
     assert!(policy.rights(&certified("client:lamps", 1), NOW_US).is_unrestricted);
@@ -109,7 +109,7 @@ fn a_crew_changes_work_orders_and_no_other_records() {
 }
 
 #[test]
-fn a_session_that_only_reads_keeps_nothing_else() {
+fn a_read_only_session_has_no_permission_but_read() {
     let mut policy = policy([]);
     let session = Identity { only_reads: true, ..root() };
     let rights = policy.rights(&session, NOW_US);
@@ -141,7 +141,7 @@ fn granting_twice_changes_nothing() {
 }
 
 #[test]
-fn the_last_admin_is_one_who_can_log_in() {
+fn an_admin_who_cannot_log_in_does_not_count_as_the_last_admin() {
     let mut policy = policy([binding("admin", "client:mistyped", Scope::default())]);
     assert_eq!(policy.check_has_admin(&[root()], NOW_US), Ok(()));
     policy.revoke_all("client:root", None, NOW_US + 60, NOW_US);
@@ -172,7 +172,7 @@ fn a_revoked_key_is_refused_under_any_name() {
 }
 
 #[test]
-fn a_label_that_would_give_its_author_more_is_found() {
+fn a_label_change_that_would_widen_its_authors_rights_is_detected() {
     let rights = Rights::of([
         &binding("engineer", "client:x", scope(&[], &["battery"], &[])),
         &binding("operator", "client:x", scope(&[], &[], &[("owner", "x")])),

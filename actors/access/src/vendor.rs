@@ -106,7 +106,7 @@ mod tests {
     }
 
     #[test]
-    fn a_program_that_ignores_the_longest_hold_lets_a_vendor_only_read() {
+    fn without_support_for_hold_limits_a_vendor_has_only_the_rights_of_a_reader() {
         let rights = Rights::of(&[binding("vendor", "quay")]);
         assert_eq!(rights.without_vendor(), Rights::of(&[binding("reader", "quay")]));
         assert_eq!(rights.only_reading(), rights.without_vendor());

@@ -211,7 +211,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn off_is_a_text_only_where_a_text_belongs() {
+    fn off_is_parsed_as_text_only_for_text_attributes() {
         let document =
             "{name: a, title: A, steps: [{title: B, wait: no, set: {kind: fan, values: {mode: off, lit: off}}}]}";
         let playbook = Playbook::parse(document).unwrap().with_texts(document, &|_, attribute| attribute == "mode");

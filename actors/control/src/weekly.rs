@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn hours_that_clocks_show_twice_are_alike_and_those_they_never_show_are_passed_over() {
+    fn a_repeated_local_hour_uses_the_same_slot_and_a_skipped_hour_is_left_out() {
         let mut profile = WeeklyProfile::default();
         // Each hour of a week, starting on a Monday, has its own value.
         for hour in 0..=HOURS {
@@ -209,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn a_profile_of_an_earlier_program_is_taken_over_once() {
+    fn a_profile_without_a_time_zone_is_migrated_once() {
         for changed in [date(2026, 1, 12), date(2026, 7, 13)] {
             let mut profile = mornings(changed, &TimeZone::UTC);
             // As stored by the older program.

@@ -42,7 +42,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_delay_stays_in_the_upper_half_of_its_doubling(failures in 1u32..100, random: u64) {
+        fn a_delay_is_between_half_and_all_of_its_exponential_bound(failures in 1u32..100, random: u64) {
             let backoff = Backoff { first: Duration::from_millis(20), max: Duration::from_secs(5) };
             let longest = (0.02 * 2f64.powi(i32::try_from(failures).unwrap() - 1)).min(5.0);
             let delay = backoff.delay(failures, random).as_secs_f64();

@@ -31,7 +31,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_drill_and_digits_is_reserved() {
+    fn only_drill_followed_by_digits_is_a_reserved_district_id() {
         for id in ["drill-0", "drill-007", "drill-123456789012345678901234567890"] {
             assert!(is_drill_district(id), "{id}");
         }
@@ -41,7 +41,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_district_of_a_name_counts() {
+    fn only_the_district_part_of_a_name_makes_it_a_drill_name() {
         for name in ["drill-0", "drill-0/lamp", "districts/drill-0", "districts/drill-0/devices/lamp"] {
             assert!(is_in_drill_district(name), "{name}");
         }

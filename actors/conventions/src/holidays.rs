@@ -159,7 +159,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn easter_is_that_of_the_almanac() {
+    fn easter_matches_the_almanac() {
         assert_eq!([2026, 2027, 2038, 2049].map(easter_in_march), [31 + 5, 28, 31 + 25, 31 + 18]);
     }
 }

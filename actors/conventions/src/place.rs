@@ -58,7 +58,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_on_earth_is_refused() {
+    fn coordinates_out_of_range_are_refused() {
         assert!(Point::from_degrees(-90.0, 180.0).unwrap().is_on_earth());
         assert!(!Point::from_degrees(90.1, 0.0).unwrap().is_on_earth());
         assert!(!Point::from_degrees(0.0, 1e300).unwrap().is_on_earth());

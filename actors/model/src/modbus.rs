@@ -86,7 +86,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_of_an_earlier_release_leaves_a_kind_its_attributes_and_rules() {
+    fn a_file_of_an_earlier_release_inherits_the_modbus_attributes_and_rules() {
         let catalog = Catalog::built_in();
         let pump = catalog.kind("pump").unwrap();
         let mut file = Kind::clone(pump);

@@ -315,13 +315,13 @@ mod tests {
     }
 
     #[test]
-    fn ways_follow_the_streets() {
+    fn routes_follow_the_streets() {
         assert_eq!(measured(&streets(), at(300.0, 5.0), at(200.0, 995.0)), [15.0; 2]);
         assert_eq!(measured(&streets(), at(700.0, 5.0), at(300.0, -5.0)), [4.0; 2]);
     }
 
     #[test]
-    fn ways_obey_one_way_streets_however_long_the_detour() {
+    fn routes_obey_one_way_streets_however_long_the_detour() {
         let streets = with_one_way(&[[0, 1]]);
         assert_eq!(measured(&streets, at(300.0, 0.0), at(400.0, 0.0)), [1.0; 2]);
         assert_eq!(measured(&streets, at(400.0, 0.0), at(300.0, 0.0)), [39.0; 2]);
@@ -330,12 +330,12 @@ mod tests {
     }
 
     #[test]
-    fn a_place_without_a_legal_way_is_far_but_not_out_of_reach() {
+    fn a_place_without_a_legal_route_is_far_but_reachable() {
         assert_eq!(measured(&with_one_way(&[[4, 5]]), at(3_400.0, 0.0), at(3_200.0, 0.0)), [10.0, 2.0]);
     }
 
     #[test]
-    fn ways_lead_around_a_barred_area_and_out_of_it() {
+    fn routes_lead_around_a_barred_area_and_out_of_it() {
         let streets = streets().avoiding(&[Area::between(at(-50.0, 400.0), at(50.0, 600.0))]);
         assert_eq!(measured(&streets, at(300.0, 0.0), at(200.0, 1_000.0)), [25.0; 2]);
         assert_eq!(measured(&streets, at(0.0, 500.0), at(200.0, 1_000.0)), [7.0; 2]);

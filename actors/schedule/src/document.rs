@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn a_schedule_and_its_record_name_each_other() {
+    fn schedule_names_and_record_names_convert_in_both_directions() {
         let record = record_of(" Park/Summer").unwrap().short();
         assert_eq!((record.as_str(), schedule_name(&record).as_deref()), ("park/schedule-summer", Some("park/summer")));
         assert!(record_of(&format!("park/{}", "a".repeat(NAME_BYTES_MAX))).is_ok());
@@ -201,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn what_people_type_gets_one_form() {
+    fn typed_input_is_normalized() {
         let typed = r#"{"kind":" Pump","devices":["Quay/P-1","park/p-2"],"days":["5-1 .. 9-30","x"],
             "weekdays":["Monday-Friday"],"hours":["8:00-22.30"],"when":["g.level>1"]}"#;
         let mut document = Document::parse(typed).unwrap();

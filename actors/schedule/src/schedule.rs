@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_work_is_refused_with_its_field() {
+    fn an_invalid_schedule_is_refused_with_the_field_at_fault() {
         for (changes, mistake, field) in [
             (json!({ "kind": "" }), Mistake::NoKind, "kind"),
             (json!({ "kind": "lighting" }), Mistake::UnknownKind, "kind"),

@@ -104,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_district_draws_beyond_its_share_without_being_steered_is_taken_from_the_others() {
+    fn the_excess_draw_of_an_unsteered_district_is_subtracted_from_the_other_shares() {
         let mut city = city();
         city.configure(charging_budget::BUDGET, 50.0);
         city.set_mode(DISTRICTS[1], Mode::Advise);

@@ -73,7 +73,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_rate_follows_what_has_come_lately() {
+    fn a_rate_follows_recent_observations() {
         let mut rate = Rate::assumed(50.0, 1.0, 1.0);
         (0..200).for_each(|day| rate.observe(if day % 2 == 0 { 8.0 } else { 12.0 }, 1.0));
         assert!((rate.mean - 10.0).abs() < 0.1 && (rate.deviation() - 2.0).abs() < 0.1, "{rate:?}");

@@ -387,7 +387,7 @@ mod tests {
     }
 
     #[test]
-    fn while_it_advises_an_empty_station_misses_the_mean_rentals_of_the_others() {
+    fn in_advise_mode_the_possible_gain_of_an_empty_station_is_the_mean_rentals_of_the_others() {
         let mut city = Harness::new::<Sharing>();
         city.set_mode("city/sharing", Mode::Advise);
         add_station(&mut city, "a/empty", 0.0, 0);

@@ -44,7 +44,7 @@ fn hours_ahead(cluster: &TestCity, begin: Timestamp) -> i64 {
 }
 
 #[tokio::test(start_paused = true)]
-async fn two_nodes_whose_clocks_disagree_serve_by_the_right_one() {
+async fn two_nodes_whose_clocks_disagree_use_the_correct_clock() {
     let (mut cluster, begin) = stopped(TestCity::new(3)).await;
     // Node 2 is the preferred leader.
     for (turn, error_us) in [YEAR_US, -YEAR_US].into_iter().enumerate() {

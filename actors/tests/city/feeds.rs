@@ -56,7 +56,7 @@ async fn a_wholly_purged_log_begins_after_its_last_entry() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_replica_that_came_by_snapshot_leads_with_services_and_readers_attached() {
+async fn a_replica_restored_from_a_snapshot_leads_with_services_and_readers_attached() {
     let mut cluster = TestCity::new(3);
     let (city, shard) = cluster.begin().await;
     let mut gateway = Gateway::open(&city, shard, 6, &[LAMP, SENSOR]).await;
@@ -100,7 +100,7 @@ async fn a_replica_that_came_by_snapshot_leads_with_services_and_readers_attache
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_leader_that_came_by_snapshot_gets_the_unprocessed_readings_from_other_replicas() {
+async fn a_leader_restored_from_a_snapshot_gets_the_unprocessed_readings_from_other_replicas() {
     let mut cluster = TestCity::new(3);
     let (city, shard) = cluster.begin().await;
     let gateway = Gateway::open(&city, shard, 6, &[LAMP, SENSOR]).await;

@@ -219,7 +219,7 @@ fn an_entry_of_every_fact_has_the_bytes_that_it_always_had() {
 }
 
 #[test]
-fn the_pages_after_it_have_the_bytes_that_they_always_had() {
+fn the_pages_after_every_fact_have_the_bytes_that_they_always_had() {
     check_pages(&facts(), "pages.hex");
 }
 
@@ -375,7 +375,7 @@ fn bounds_and_limits_have_the_bytes_that_they_always_had() {
 
 /// Since cluster version 9.
 #[test]
-fn what_an_order_has_replaced_has_the_bytes_that_it_always_had() {
+fn values_replaced_by_an_order_have_the_bytes_that_they_always_had() {
     let value = |number| Value::Number(number).to_message();
     let held = |level, holder| desired(1, 2, level, holder);
     let earlier = message::Earlier { replaced: Some(held(93.0, "client:night").into()), reported: Some(value(92.0)) };

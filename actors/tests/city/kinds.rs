@@ -44,7 +44,7 @@ async fn a_kind_can_be_corrected_until_a_device_is_of_it_and_then_only_extended(
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_leader_with_an_older_catalog_than_the_asked_node_refuses_nothing_by_it() {
+async fn a_leader_does_not_refuse_a_request_because_its_catalog_is_older_than_the_callers() {
     let mut cluster = TestCity::new(3);
     let city = start(&mut cluster).await;
     let shard = city.assign_district("a").await.unwrap();
@@ -95,7 +95,7 @@ async fn register(city: &City, shard: ShardId, name: &str, kind: &str) -> String
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_kind_that_devices_are_of_can_not_be_removed_and_one_without_can_be_until_it_is_put_again() {
+async fn only_a_kind_without_devices_can_be_removed_and_it_can_be_put_again() {
     const GONE: &str = "kind `bench` is not in the catalog";
     let mut cluster = TestCity::new(3);
     let city = start(&mut cluster).await;

@@ -126,7 +126,7 @@ async fn a_command_is_delivered_acknowledged_and_survives_a_restart() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn who_is_short_of_memory_takes_no_more_devices_and_serves_those_that_it_has() {
+async fn a_node_short_of_memory_refuses_new_devices_and_serves_existing_ones() {
     let mut cluster = TestCity::new(1);
     let (city, shard) = cluster.begin().await;
     let mut gateway = Gateway::open(&city, shard, 7, &[LAMP]).await;
@@ -282,7 +282,7 @@ async fn lighting_dims_a_lamp_and_its_metrics_survive_a_restart() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn any_node_answers_and_delivers_and_outlives_the_leader() {
+async fn a_follower_answers_and_delivers_also_after_the_leader_stops() {
     let mut cluster = TestCity::new(3);
     let (_, shard) = cluster.begin().await;
     let follower = cluster.follower(shard).await;
@@ -360,7 +360,7 @@ async fn a_shard_serves_while_the_meta_group_has_no_quorum() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_full_inbox_refuses_at_once_and_what_it_took_is_answered() {
+async fn a_full_inbox_refuses_at_once_and_accepted_requests_are_answered() {
     let mut cluster = TestCity::new(1);
     cluster.config.inbox_requests_max = 4;
     let (city, shard) = cluster.begin().await;
@@ -404,7 +404,7 @@ async fn a_full_disk_rejects_writes_and_reports_it_until_space_is_freed() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_nobody_knows_is_not_found() {
+async fn an_unknown_device_is_not_found_and_an_invalid_district_is_refused() {
     let mut cluster = TestCity::new(1);
     cluster.start_all().await;
     let city = cluster.city(1).clone();

@@ -10,7 +10,7 @@ fn hold(speed: f64) -> Request {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_new_leader_delivers_the_kept_hold_and_refuses_another() {
+async fn a_new_leader_delivers_the_hold_of_a_device_out_of_service_and_refuses_another() {
     let mut cluster = TestCity::new(3);
     cluster.config.services.clear();
     let (city, shard) = cluster.begin().await;

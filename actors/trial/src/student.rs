@@ -35,7 +35,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn quantiles_are_those_of_the_tables() {
+    fn quantiles_match_the_published_tables() {
         for (degrees, quantile) in [(1, 12.706), (2, 4.303), (5, 2.571), (10, 2.228), (27, 2.052), (120, 1.980)] {
             assert!((student(0.975, degrees) - quantile).abs() < 1e-3, "{degrees}");
         }

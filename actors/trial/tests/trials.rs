@@ -28,7 +28,7 @@ fn recording(days: u32) -> Recording {
 }
 
 #[test]
-fn trials_meet_their_bars_with_a_step_in_the_use() {
+fn trials_meet_their_statistical_targets_despite_a_step_in_the_use() {
     let bars = recording(300).bars(&plan(0, 1, 14), Variant::Step, 100).unwrap();
     assert!(bars.false_claims.unwrap() <= 0.08 && bars.coverage.unwrap() >= 0.92, "{bars:?}");
     assert!((0.75..1.0).contains(&bars.power.unwrap()) && bars.width.unwrap() <= 1.2, "{bars:?}");
@@ -48,7 +48,7 @@ fn weather_and_weekdays_are_removed_from_a_trial_of_seven_pairs() {
 }
 
 #[test]
-fn a_fair_coin_orders_each_pair() {
+fn the_order_of_the_arms_in_each_pair_is_random_and_balanced() {
     let plan = plan(0, 1, 182);
     assert!((0..182).all(|pair| plan.arm(2 * pair) != plan.arm(2 * pair + 1)));
     let baseline_first = (0..182).filter(|pair| plan.arm(2 * pair) == Arm::Baseline).count();
@@ -56,7 +56,7 @@ fn a_fair_coin_orders_each_pair() {
 }
 
 #[test]
-fn a_short_history_announces_nothing_and_a_longer_trial_a_smaller_gain() {
+fn an_announcement_needs_enough_history_and_a_longer_trial_detects_a_smaller_gain() {
     let announced = |days: u32, pairs: u16| {
         let mut count = 0.0;
         let counted = |hour: Sample| {
@@ -73,7 +73,7 @@ fn a_short_history_announces_nothing_and_a_longer_trial_a_smaller_gain() {
 }
 
 #[test]
-fn only_the_plain_form_of_a_name_is_a_trials() {
+fn only_the_canonical_form_of_a_trial_name_is_parsed() {
     assert_eq!(service_of("a/trial-water-supply-12"), Some(("a/water-supply".to_owned(), 12)));
     assert_eq!(["a/trial-grid-01", "a/trial-grid", "a/grid-1"].map(service_of), [None, None, None]);
 }

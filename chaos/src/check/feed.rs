@@ -234,7 +234,7 @@ mod tests {
     }
 
     #[test]
-    fn a_right_history_passes() {
+    fn a_correct_history_passes() {
         let ledger = ledger();
         assert_eq!(audit(&ledger, &history(&ledger)), Violations::default());
     }
@@ -272,7 +272,7 @@ mod tests {
     }
 
     #[test]
-    fn devices_share_a_position_once_each_and_with_no_other_fact() {
+    fn distinct_devices_may_share_a_position_but_other_facts_may_not() {
         let mut audit = FeedAudit::default();
         for device in ["a", "b", "c"] {
             audit.shared_fact(1, at(5), device);
@@ -325,7 +325,7 @@ mod tests {
     }
 
     #[test]
-    fn a_reading_that_nobody_sent_is_caught() {
+    fn a_reading_that_was_never_sent_is_caught() {
         let mut ledger = Ledger::new(ledger().devices().to_vec(), 1_000_000);
         for _ in 0..READINGS {
             ledger.send();
@@ -344,7 +344,7 @@ mod tests {
     }
 
     #[test]
-    fn a_new_speaker_for_a_device_is_distinguished_from_the_previous_one() {
+    fn a_new_sender_for_a_device_is_distinguished_from_the_previous_one() {
         let device = "districts/d/devices/0";
         let speak = |first_observed_us| {
             let mut ledger = Ledger::new(vec![device.to_owned()], first_observed_us);
@@ -366,7 +366,7 @@ mod tests {
     }
 
     #[test]
-    fn what_nobody_followed_counts_as_lost() {
+    fn accepted_readings_that_the_audit_never_saw_count_as_lost() {
         let ledger = ledger();
         let found = FeedAudit::default().conclude(std::slice::from_ref(&ledger), 0, 0);
         assert_eq!(found.count, ledger.accepted_count());

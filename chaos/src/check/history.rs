@@ -62,13 +62,13 @@ mod tests {
     }
 
     #[test]
-    fn a_history_has_what_was_acknowledged_and_perhaps_what_has_no_answer() {
+    fn a_history_must_have_acknowledged_readings_and_may_have_unanswered_ones() {
         assert_eq!(check(&[entry(0)]), [""; 0]);
         assert_eq!(check(&[entry(0), entry(4)]), [""; 0]);
     }
 
     #[test]
-    fn whatever_else_it_has_or_lacks_is_caught() {
+    fn missing_repeated_rejected_invented_and_changed_readings_are_caught() {
         let is = |what: &str, at: i64| format!("a, observed at {at} µs: {what} in the history of node 3");
         assert_eq!(check(&[]), [is("acknowledged, but not", 5_000)]);
         assert_eq!(check(&[entry(0), entry(0)]), [is("more than once", 5_000)]);

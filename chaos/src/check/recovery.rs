@@ -83,13 +83,13 @@ mod tests {
     }
 
     #[test]
-    fn what_changes_during_a_backup_is_not_compared() {
+    fn items_that_change_during_a_backup_are_not_compared() {
         let saved = inventory(&[("twins", "before")]).unchanged_in(&inventory(&[("twins", "after")]));
         assert_eq!(saved, inventory(&[]));
     }
 
     #[test]
-    fn a_part_without_items_fails() {
+    fn an_inventory_section_without_items_fails() {
         let found = check(&Inventory::default(), &inventory(&[]));
         assert!(found.contains(&"ballots saw 0 items, expected at least 1".to_owned()), "{found:?}");
         assert_eq!(check_recovery(&Inventory::default(), &Inventory::default()).count, 7);

@@ -188,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stale_read_is_named() {
+    fn a_stale_read_is_reported() {
         let mut stale = history();
         stale.reads[4] = read(240, 8, 2);
         let went_back = Violation::RegisterWentBack { device: "d".to_owned(), at: at(8), before: at(9) };
@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn a_write_before_what_was_read_is_named() {
+    fn a_write_positioned_before_an_earlier_read_is_reported() {
         let mut history = history();
         history.writes[2].outcome = WriteOutcome::Applied(at(7));
         let found = violations(history);
@@ -204,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lost_write_is_named() {
+    fn a_lost_write_is_reported() {
         let mut history = history();
         history.reads[4].value = Some(1);
         let wrong =
@@ -215,14 +215,14 @@ mod tests {
     }
 
     #[test]
-    fn an_overwritten_unknown_write_that_comes_back_is_named() {
+    fn an_overwritten_unknown_write_that_comes_back_is_reported() {
         let mut history = history();
         history.reads[4].value = Some(2);
         assert!(matches!(violations(history)[..], [Violation::RegisterShowsWrongValue { shown: Some(2), .. }]));
     }
 
     #[test]
-    fn an_unknown_write_that_was_seen_and_then_lost_is_named() {
+    fn an_unknown_write_that_was_seen_and_then_lost_is_reported() {
         let mut lost = history();
         lost.reads = vec![read(120, 6, 2), read(140, 8, 1), read(220, 9, 3)];
         let wrong =
@@ -235,7 +235,7 @@ mod tests {
     }
 
     #[test]
-    fn two_values_at_one_position_are_named() {
+    fn two_values_at_one_position_are_reported() {
         let mut torn = history();
         torn.reads = vec![read(120, 6, 1), read(140, 6, 2), read(220, 9, 3)];
         assert!(matches!(violations(torn)[..], [Violation::RegisterShowsWrongValue { shown: Some(2), written: 1, .. }]));
@@ -252,7 +252,7 @@ mod tests {
     }
 
     #[test]
-    fn a_value_that_nobody_wrote_and_one_that_was_refused_are_named() {
+    fn a_value_that_was_never_written_or_was_refused_is_reported() {
         let mut invented = history();
         invented.reads[4].value = Some(77);
         assert!(matches!(violations(invented)[..], [Violation::RegisterShowsWrongValue { shown: Some(77), .. }]));
@@ -262,7 +262,7 @@ mod tests {
     }
 
     #[test]
-    fn too_few_operations_are_no_pass() {
+    fn too_few_operations_fail_the_check() {
         let few = RegisterHistory { reads: vec![read(20, 5, 1)], ..history() };
         assert!(matches!(violations(few)[..], [Violation::TooLittleSeen { checker: "registers", seen: 1, .. }]));
     }

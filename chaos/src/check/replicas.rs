@@ -83,13 +83,13 @@ mod tests {
     }
 
     #[test]
-    fn a_missing_replica_is_not_a_pass() {
+    fn a_missing_replica_fails_the_check() {
         let hashes = &hashes()[..5];
         assert!(matches!(check_replicas(hashes, &placed()).first[..], [Violation::TooLittleSeen { seen: 1, .. }]));
     }
 
     #[test]
-    fn a_replica_at_a_node_that_is_to_have_none_stands_for_no_other_and_is_compared() {
+    fn an_unexpected_replica_is_compared_but_does_not_replace_a_missing_one() {
         let mut hashes = hashes();
         hashes[5].node = 4;
         let found = check_replicas(&hashes, &placed()).first;
@@ -99,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn a_shard_whose_replicas_nobody_names_is_not_a_pass() {
+    fn a_shard_without_known_replicas_fails_the_check() {
         let mut placed = placed();
         placed.insert(2, BTreeSet::new());
         let found = check_replicas(&hashes(), &placed).first;

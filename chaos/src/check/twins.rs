@@ -103,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn a_value_that_nobody_sent_is_caught() {
+    fn a_value_that_was_never_sent_is_caught() {
         let invented = Violation::TwinInvented { device: "a".to_owned(), twin_us: 2_500 };
         assert_eq!(check(Some(2_500), Some(2_000)), [invented]);
     }
@@ -120,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn a_device_that_somebody_else_speaks_for_later_is_held_against_the_later_word() {
+    fn a_twin_with_two_senders_is_checked_against_the_later_one() {
         let mut later = Ledger::new(vec!["a".to_owned()], 50_000);
         let serial = later.send();
         later.accept(serial);
@@ -133,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn no_devices_is_not_a_pass() {
+    fn a_check_without_devices_fails() {
         assert!(matches!(check_twins(&[], &[]).first[..], [Violation::TooLittleSeen { checker: "twins", .. }]));
     }
 }

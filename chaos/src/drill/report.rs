@@ -192,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn a_report_shows_how_often_was_struck_and_what_was_checked() {
+    fn a_report_shows_the_number_of_strikes_and_of_checked_items() {
         let report = report(&[1, 2, 3], LoadReport::default(), Verdict::default());
         let text = report.to_string();
         assert!(text.contains("3 strikes"), "{text}");

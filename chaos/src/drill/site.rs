@@ -239,7 +239,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_command_is_repeated_by_its_outcome_and_not_by_its_words() {
+    async fn a_retry_depends_on_the_outcome_code_and_not_on_the_message() {
         for (command, stderr, is_repeated) in [
             ("twin", "warning: slow\n{\"error\": \"reworded\", \"outcome\": \"not_applied\"}", true),
             ("twin", r#"{"error": "reworded", "outcome": "perhaps_applied"}"#, true),

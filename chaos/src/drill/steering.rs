@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn only_commands_that_nobody_saw_end_are_waited_for() {
+    fn only_unfinished_commands_are_waited_for() {
         assert_eq!(time_to_end(&[command(CommandState::Failed)], 0), Duration::ZERO);
         let open = [command(CommandState::Failed), command(CommandState::Delivered)];
         assert_eq!(time_to_end(&open, 1_001_000), Duration::from_secs(4) + EXPIRY_SLACK);

@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn a_process_is_paused_or_gone() {
+    fn a_paused_process_is_recognised_and_a_zombie_counts_as_gone() {
         let stat = |state| format!("Boot=b\nStat=7 (kvarter) {state} 0 7 7 0 -1 4 9 0 0 0 5 3 0 0 20 0 12 0 4711 1");
         assert_eq!(parse_process(&stat("T")), Some(Process { id: "b@4711".into(), is_paused: true }));
         assert_eq!([parse_process(&stat("Z")), parse_process("Boot=b\nStat=\n")], [None, None]);

@@ -38,7 +38,7 @@ fn only_expectations_with_a_limit_are_counted_and_marked() {
 }
 
 #[test]
-fn only_a_broken_rule_has_its_remedy_and_an_unchecked_one_is_not_kept() {
+fn only_a_broken_rule_shows_its_remedy_and_an_unchecked_one_does_not_count_as_kept() {
     let rule = |outcome| RuleResult {
         key: "resume",
         title: "Nothing is lost",
@@ -67,7 +67,7 @@ fn only_a_run_that_passed_is_green() {
 }
 
 #[test]
-fn the_text_of_users_stays_text() {
+fn user_text_is_escaped_in_every_format() {
     let text = "<x a=\"&\">\u{1b}\0\u{ffff}";
     let mut report = Report { name: text.into(), reason: Some(text.into()), script: text.into(), ..failed() };
     report.faults[0].title = text.into();

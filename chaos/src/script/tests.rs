@@ -71,7 +71,7 @@ fn faults_repeat_at_an_interval_or_after_each_recovery() {
 }
 
 #[test]
-fn the_seed_decides_what_is_drawn() {
+fn the_seed_determines_the_random_timeline() {
     let text = Script::built_in("random").unwrap().text;
     assert_eq!(timeline(&text, 7), timeline(&text, 7));
     assert_ne!(timeline(&text, 7), timeline(&text, 8));

@@ -114,7 +114,7 @@ mod tests {
     }
 
     #[test]
-    fn a_clock_that_can_not_be_removed_is_reported_and_one_that_was_not_made_is_nothing() {
+    fn removing_clocks_ignores_missing_files_and_reports_other_errors() {
         let data = tempfile::tempdir().unwrap();
         let clocks = Clocks::of(data.path());
         clocks.set(2, ClockShift { ahead_s: 600 }).unwrap();

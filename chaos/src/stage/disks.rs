@@ -241,7 +241,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn images_are_known_by_their_names() {
+    fn the_node_id_is_parsed_from_the_image_name() {
         let disks = Disks::of(Path::new("data"));
         let name = disks.image(12).file_name().unwrap().to_str().unwrap().to_owned();
         assert_eq!(node_of_image(&name), Some(12));
@@ -274,7 +274,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_plain_directory_is_neither_a_disk_nor_hidden_by_one() {
+    async fn a_plain_directory_is_not_treated_as_a_disk_or_mounted_over() {
         let data = tempfile::tempdir().unwrap();
         let disks = Disks::of(data.path());
         assert!(!disks.is_mounted(1).unwrap());

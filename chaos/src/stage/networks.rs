@@ -184,7 +184,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn links_have_names_that_systems_take_and_nodes_addresses_of_their_own() {
+    fn interface_names_fit_the_length_limit_and_each_node_has_its_own_addresses() {
         for node in [1, 9] {
             let cables = Networks::cables(node, CutOff::Everybody);
             assert!(cables.iter().all(|cable| cable.len() <= 15), "{cables:?}");

@@ -16,7 +16,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_setting_is_a_number_as_nodes_read_it() {
+    fn the_poison_setting_has_the_variable_and_number_that_nodes_read() {
         let (name, number) = setting().split_once('=').map(|(a, b)| (a.to_owned(), b.parse())).unwrap();
         assert_eq!((name.as_str(), number), (VARIABLE, Ok(POISON_NUMBER)));
     }

@@ -246,7 +246,7 @@ mod tests {
     }
 
     #[test]
-    fn each_damage_is_where_it_should_be_and_all_comes_back() {
+    fn each_damage_changes_only_the_expected_files_and_is_fully_undone() {
         assert_eq!(changed(Damage::FlippedLog), ["ballast", "log/0002.raftlog"]);
         assert_eq!(changed(Damage::ShortLog), ["ballast", "log/0002.raftlog"]);
         assert_eq!(changed(Damage::FlippedCheckpoint), ["ballast", "state/db"]);
@@ -264,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_damaged_was_acknowledged() {
+    fn log_damage_hits_acknowledged_entries() {
         let damaged = |damage| {
             let data = data();
             DiskSwap::of(data.path(), NODE).swap(damage).unwrap();

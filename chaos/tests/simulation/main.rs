@@ -6,7 +6,7 @@ mod play;
 use play::{kept_seeds, play};
 
 #[test]
-fn the_first_kept_seed_holds() {
+fn the_first_kept_seed_passes() {
     let trace = play(kept_seeds()[0]);
     assert!(trace.contains("  holds  "), "{trace}");
 }

@@ -97,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn the_nodes_word_is_kept() {
+    fn the_retry_delay_from_a_node_is_respected() {
         let entropy = Entropy::new(Some(1));
         let after = Duration::from_secs(3);
         assert!(Failures::default().add(&entropy, Some(after)) >= after);
@@ -117,7 +117,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_connection_that_lasted_ends_a_row_of_failures() {
+    async fn a_lasting_connection_resets_the_failure_streak() {
         let entropy = Entropy::new(Some(1));
         let mut resume = Resume::new(Duration::from_secs(30));
         let error = ApiError::Unknown { reason: None, message: "lost".to_owned() };

@@ -115,7 +115,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn it_follows_the_cluster_forward_and_back_and_runs_on_without_it() {
+    async fn the_clock_follows_the_cluster_in_both_directions_and_keeps_running_without_it() {
         let clock = ClusterClock::default();
         for time in [UNIX_EPOCH + 90_000 * DAY, UNIX_EPOCH + 9_000 * DAY] {
             respond(&clock, time, Duration::ZERO).await;
@@ -127,7 +127,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn latency_corrects_no_clock() {
+    async fn latency_alone_causes_no_clock_correction() {
         let clock = ClusterClock::default();
         respond(&clock, machine_time() - DAY, 2 * DAY).await;
         assert_eq!(clock.correction(), None);

@@ -214,7 +214,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn whatever_is_delivered_an_id_is_executed_once_and_in_time(
+        fn a_command_id_is_executed_at_most_once_and_before_its_deadline_for_any_deliveries(
             deliveries in prop::collection::vec((0_u8..5, 0_u64..4, 0_u64..3, any::<bool>()), 1..200),
         ) {
             let mut ledger = CommandLedger::new(CLOCK_BOUND);

@@ -117,7 +117,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_node_shows_the_name_that_is_called_unless_there_is_one_for_all() {
+    fn the_tls_server_name_is_the_called_host_unless_one_is_configured() {
         let identity = |domain: &str| TlsIdentity {
             ca_pem: Vec::new(),
             certificate_pem: Vec::new(),

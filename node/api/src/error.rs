@@ -251,7 +251,7 @@ mod tests {
     }
 
     #[test]
-    fn the_reason_decides_and_not_the_code() {
+    fn an_error_is_classified_by_its_reason_and_not_by_its_status_code() {
         let error = refused(Code::Unavailable, "OUTCOME_UNKNOWN", |_| {});
         assert!(matches!(error, ApiError::Unknown { reason: Some(ErrorReason::OutcomeUnknown), .. }), "{error:?}");
         let error = refused(Code::DeadlineExceeded, "NOT_LEADER", |_| {});
@@ -259,7 +259,7 @@ mod tests {
     }
 
     #[test]
-    fn a_broken_connection_proves_nothing() {
+    fn a_broken_connection_has_an_unknown_outcome() {
         for code in [Code::Unavailable, Code::Unknown, Code::Internal, Code::Cancelled, Code::DeadlineExceeded] {
             let error = ApiError::from(Status::new(code, "h2 protocol error"));
             assert!(matches!(error, ApiError::Unknown { reason: None, .. }), "{error:?}");
@@ -267,7 +267,7 @@ mod tests {
     }
 
     #[test]
-    fn a_connection_never_made_applies_nothing() {
+    fn a_failure_to_connect_counts_as_not_applied() {
         let connect = tonic::ConnectError("connection refused".into());
         let error = ApiError::from(Status::from_error(Box::new(connect)));
         assert!(matches!(error, ApiError::NotApplied { reason: None, .. }), "{error:?}");
@@ -321,7 +321,7 @@ mod tests {
     }
 
     #[test]
-    fn a_foreign_reason_is_not_ours() {
+    fn a_reason_from_another_error_domain_is_ignored() {
         let details = ErrorDetails::with_error_info("NOT_LEADER", "example.com", HashMap::new());
         let error = ApiError::from(Status::with_error_details(Code::Unavailable, "proxy", details));
         assert!(matches!(error, ApiError::Unknown { reason: None, .. }), "{error:?}");

@@ -213,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn the_name_of_the_servers_may_have_its_first_name() {
+    fn domain_is_accepted_as_the_old_key_for_the_server_name() {
         let profile = load(&format!("domain = 'kvarter'\n{TEXT}")).1.unwrap();
         assert_eq!(profile.server_name.as_deref(), Some("kvarter"));
     }

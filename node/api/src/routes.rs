@@ -75,7 +75,7 @@ mod tests {
     const THERE: EndpointId = EndpointId::nth(1);
 
     #[test]
-    fn the_last_word_about_a_district_counts() {
+    fn the_latest_route_of_a_district_wins() {
         let mut routes = Routes::default();
         assert_eq!(routes.find("c"), None);
         routes.remember("c", HERE);
@@ -86,7 +86,7 @@ mod tests {
     }
 
     #[test]
-    fn no_way_leads_to_a_node_that_was_left() {
+    fn forgetting_a_node_removes_its_routes() {
         let mut routes = Routes::new(2);
         for (district, id) in [("a", HERE), ("b", THERE), ("c", THERE), ("d", HERE)] {
             routes.remember(district, id);
@@ -96,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_used_stays_and_the_rest_is_bounded() {
+    fn routes_in_use_stay_cached_and_the_cache_is_bounded() {
         let mut routes = Routes::new(4);
         routes.remember("used", THERE);
         for other in 0..100 {

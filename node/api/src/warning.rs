@@ -206,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn text_stays_text_and_times_have_an_offset() {
+    fn cap_text_is_escaped_and_times_have_an_offset() {
         let first = message("a", "Alert", None);
         let cap = Warning { area: "<b> &\u{1b}".to_owned(), ..message("b", "Update", Some(&first)) }.to_cap();
         assert!(cap.contains("<areaDesc>&lt;b&gt; &amp; </areaDesc>"), "{cap}");

@@ -268,7 +268,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_exported_reads_back() {
+    fn an_exported_configuration_reads_back_unchanged() {
         let fountain = "name: fountain\ndescription: \"a\\n---\\nb\"\nsource: ours\nattributes: []";
         let kinds = [kind_to_public(&kvarter_model::Kind::from_yaml(fountain).unwrap())];
         let lighting =

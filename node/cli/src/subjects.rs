@@ -155,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn a_namesake_has_a_valid_credential() {
+    fn a_subject_that_differs_only_in_case_is_suggested_if_it_has_a_valid_credential() {
         assert_eq!(subjects().namesake("client:Lumen"), Some("client:lumen"));
         assert_eq!(subjects().namesake("client:lumen"), None);
     }

@@ -113,7 +113,7 @@ mod tests {
     }
 
     #[test]
-    fn long_cells_go_on_below_themselves() {
+    fn long_cells_wrap_within_their_column() {
         let mut table = Table::new(&["DEVICE", "REPORTED"]);
         table.row([&"a/lamp", &"dimmingLevel=50 powerState=on status=ok"]);
         assert_eq!(table.to_string().lines().count(), 2, "no terminal");

@@ -118,7 +118,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_written_is_read_again() {
+    fn the_content_of_a_part_twin_reads_back_unchanged() {
         let row = |server: &str, status: &str| Instance { server: server.into(), status: status.into(), seen_at: 90 };
         let content = Content {
             version: 7,

@@ -119,7 +119,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn systems_are_named_as_programs_name_them() {
+    fn coordinate_systems_are_parsed_from_their_common_names() {
         let utm = ["EPSG:25832", "epsg:25832", "25832", "urn:ogc:def:crs:EPSG::25832"];
         for name in utm {
             assert_eq!(name.parse::<Crs>().unwrap().to_string(), "EPSG:25832");

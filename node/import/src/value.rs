@@ -142,7 +142,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_value_is_what_it_looks_like() {
+    fn the_type_of_a_value_is_inferred_from_its_text() {
         let kind = |text: &str| parse(text).kind.expect("a value");
         assert_eq!(kind("true"), value::Kind::Boolean(true));
         assert_eq!(kind("-40"), value::Kind::Integer(-40));
@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_kind_has_as_text_is_text() {
+    fn a_value_for_a_text_attribute_is_always_read_as_text() {
         let attribute =
             |name: &str, of: ValueType| Attribute { name: name.to_owned(), r#type: of.into(), ..Attribute::default() };
         let attributes = [attribute("description", ValueType::Text), attribute("level", ValueType::Number)];
@@ -169,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_assignment_is_refused() {
+    fn an_assignment_needs_a_name_and_an_equals_sign() {
         assert_eq!(parse_assignment("a=b=c"), Ok(("a".to_owned(), "b=c".to_owned())));
         assert!(parse_assignment("level").is_err());
         assert!(parse_assignment("=4").is_err());

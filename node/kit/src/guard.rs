@@ -102,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn an_idle_sender_saves_up_no_more_than_a_second() {
+    fn the_burst_of_an_idle_sender_is_limited_to_one_second_of_its_rate() {
         let mut limit = RateLimit::new(10);
         let later = Instant::now() + Duration::from_secs(60);
         assert_eq!((0..100).filter(|_| limit.admit(later)).count(), 10);

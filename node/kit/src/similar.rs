@@ -17,7 +17,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn another_case_is_closer_than_a_typing_error() {
+    fn a_difference_in_case_is_closer_than_a_typing_error() {
         let known = ["Lumex", "lumen", "nordlys", "a"];
         assert_eq!(closest("Lumen", known), Some("lumen"));
         assert_eq!(closest("lumne", known), Some("lumen"));

@@ -134,7 +134,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn times_without_an_offset_are_the_citys() {
+    fn times_without_an_offset_are_in_the_citys_time_zone() {
         let zone = TimeZone::get("Europe/Copenhagen").unwrap();
         let read = |text| parse(text, &zone).map(|time| show(time, &zone));
         let same = ["2026-07-01T06:05:00Z", "2026-07-01 08:05:00+02:00", "2026-07-01 8:05", "1.7.2026 08.05.00"];

@@ -53,7 +53,7 @@ fn arguments(rest: &str) -> Vec<&str> {
 }
 
 #[test]
-fn a_built_in_language_has_only_the_texts_of_english_and_danish_has_all() {
+fn built_in_languages_have_no_ids_beyond_english_and_danish_is_complete() {
     for language in languages().iter() {
         let faults = mismatches(language, languages());
         assert!(faults.is_empty(), "{faults:#?}");

@@ -192,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn nodes_are_found_by_what_was_written_until_it_is_removed() {
+    fn the_fleet_file_lists_the_written_nodes_until_it_is_removed() {
         let dir = tempfile::tempdir().unwrap();
         let file = dir.path().join(LocalCluster::FILE);
         let cluster = LocalCluster::at(&file);
@@ -208,7 +208,7 @@ mod tests {
     }
 
     #[test]
-    fn the_file_is_an_array_and_another_one_is_named() {
+    fn a_fleet_file_that_is_not_an_array_is_refused_with_its_name() {
         let dir = tempfile::tempdir().unwrap();
         let file = dir.path().join(LocalCluster::FILE);
         let text = r#"[{"id": 2, "pid": 7, "api_address": "127.0.0.1:1", "admin_address": "127.0.0.1:2"}]"#;
@@ -251,7 +251,7 @@ mod tests {
     }
 
     #[test]
-    fn a_process_state_is_found_behind_any_name() {
+    fn the_process_state_is_parsed_whatever_the_process_name() {
         assert_eq!(process_state("77 (kvarter) T 1 77"), Some('T'));
         assert_eq!(process_state("77 (a) S (b) R 1"), Some('R'));
         assert_eq!(process_state("77"), None);

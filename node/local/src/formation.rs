@@ -160,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn nodes_that_do_not_take_part_are_not_missed() {
+    fn formation_ignores_nodes_that_do_not_take_part() {
         let mut without_third = [status(1, Some(2)), status(2, Some(2))];
         for status in &mut without_third {
             status.nodes[2].reachable = false;

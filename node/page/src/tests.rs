@@ -138,7 +138,7 @@ fn the_page_may_call_its_node_through_a_proxy() {
 }
 
 #[test]
-fn a_session_counts_at_nodes_that_know_the_signer() {
+fn a_session_is_valid_only_at_nodes_that_know_its_signer() {
     let nodes = Arc::new(Two::default());
     let (one, two, stranger) = (links("one", &nodes), links("two", &nodes), links("three", &Arc::default()));
     let token = vec![one.renewed(&session())];
@@ -171,7 +171,7 @@ fn only_pages_of_the_cluster_may_call() {
 }
 
 #[test]
-fn every_file_of_the_page_is_in_the_program() {
+fn every_file_of_the_page_is_embedded_in_the_program() {
     fn files(dir: &Path, root: &Path, found: &mut BTreeSet<String>) {
         for entry in std::fs::read_dir(dir).unwrap() {
             let path = entry.unwrap().path();

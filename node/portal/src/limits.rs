@@ -278,7 +278,7 @@ mod tests {
     }
 
     #[test]
-    fn a_share_returns_to_its_quota() {
+    fn a_dropped_share_is_returned_to_its_quota() {
         let quota = Quota::new(Refusals::new("tests", &Metrics::new()), 15, 10);
         let mut share = quota.take(client("192.0.2.1"), 10).unwrap();
         assert_eq!(share.grow(1), Err(Problem::Busy));

@@ -197,7 +197,7 @@ pub(crate) mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn without_a_claim_a_store_shows_only_who_owns_it() {
+    async fn an_unclaimed_store_allows_only_ownership_checks() {
         let directory = tempfile::tempdir().unwrap();
         let store = claimed(&directory);
         store.write("votes/1f.key", "secret").await.unwrap();

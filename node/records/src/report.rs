@@ -130,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn staff_write_what_the_page_writes() {
+    fn rejecting_and_reopening_write_the_same_changes_as_the_page() {
         let examples: serde_json::Value = serde_json::from_str(include_str!("../../tests/shared-rules.json")).unwrap();
         let plain = |(attribute, value): Change| {
             let value = match value.kind {

@@ -155,7 +155,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_meta_group_is_no_shard() {
+    fn the_meta_group_is_not_counted_as_a_shard() {
         let shard = |shard, leader| ShardStatus { shard, leader, ..ShardStatus::default() };
         let shards = vec![shard(0, Some(1)), shard(1, Some(2)), shard(2, None), shard(3, Some(2))];
         let mut metrics = ClusterMetrics::default();

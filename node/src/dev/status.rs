@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn a_moment_is_known_once_cluster_and_play_have_reported_theirs() {
+    fn the_status_is_known_once_both_cluster_and_player_have_reported() {
         let cluster = ClusterMetrics { shards: 3, ..ClusterMetrics::default() };
         let mut status = Status { cluster, ..Status::default() };
         assert!(!status.is_known());
@@ -165,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn each_node_has_its_place_among_the_leaders() {
+    fn the_status_line_has_a_leader_count_for_each_node() {
         let cluster = ClusterMetrics { leaders: [(NodeId(3), 11)].into(), ..ClusterMetrics::default() };
         let status = Status { cluster, nodes: 3, running: vec![NodeId(2), NodeId(3)], ..Status::default() };
         assert!(status.line().contains("nodes 2/3, leaders 0+0+11"), "{}", status.line());

@@ -84,7 +84,7 @@ mod tests {
     }
 
     #[test]
-    fn an_authority_that_serves_itself_is_trusted_under_its_names_alone() {
+    fn a_self_signed_authority_is_trusted_as_a_server_only_under_its_own_names() {
         let authority = |name: &str| {
             let mut params = CertificateParams::new([name.to_owned()]).unwrap();
             params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);

@@ -192,7 +192,7 @@ fn a_file_keeps_its_owner() {
 }
 
 #[test]
-fn setup_takes_no_server_from_a_part() {
+fn setup_refuses_to_drop_a_server_that_a_part_runs_on() {
     let town = Town::new();
     town.write(EDGE_FILE, "[portal]\nservers = ['kv2', 'kv3']");
     let before = files(town.dir());

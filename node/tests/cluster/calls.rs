@@ -13,7 +13,7 @@ const CALLS: u32 = 1_024;
 const ROUNDS: usize = 5;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_connection_bears_as_many_calls_at_once_as_it_may_have() {
+async fn a_connection_handles_its_maximum_of_concurrent_calls() {
     let cluster = ProcessCluster::start().await;
     let device = cluster.register("harbour/building-1", "building").await;
     let config = cluster.only(NODES[0]).config().clone();

@@ -60,7 +60,7 @@ async fn peers(dir: &Path) -> Vec<(&'static str, Box<dyn Peer>)> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn every_connector_stores_each_acknowledged_message_once_whatever_is_killed() {
+async fn every_connector_stores_each_acknowledged_message_once_despite_killed_processes() {
     let mut cluster = ProcessCluster::start().await;
     let dir = tempfile::tempdir().unwrap();
     let peers = peers(dir.path()).await;

@@ -90,7 +90,7 @@ impl Playing {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_city_can_be_left_and_found_again() {
+async fn a_dev_town_resumes_after_a_stop() {
     let dir = tempfile::tempdir().unwrap();
     let playing = Playing::start(dir.path()).await;
     // The town begins in the rush hour, when lamps need full light and save nothing.
@@ -151,7 +151,7 @@ async fn a_new_town_has_a_past_and_current_values() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn ctrl_c_ends_a_play_in_order() {
+async fn ctrl_c_stops_a_running_town_cleanly() {
     let dir = tempfile::tempdir().unwrap();
     let playing = Playing::start(dir.path()).await;
     playing.signal(Signal::INT);

@@ -26,7 +26,7 @@ async fn until_retired(client: &Client, cursors: &[Position], devices: usize) ->
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn every_node_serves_the_same_facts_also_of_devices_that_are_retired_since() {
+async fn every_node_serves_the_same_facts_including_those_of_retired_devices() {
     let mut cluster = ProcessCluster::start().await;
     cluster.join(4);
     let is_spread = async || {

@@ -23,7 +23,7 @@ async fn order(client: &Client, device: &DeviceName, number: u32) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_cursor_below_what_all_nodes_keep_gets_the_gap_and_goes_on_behind_it() {
+async fn a_cursor_older_than_the_retained_log_gets_a_gap_and_continues_after_it() {
     let mut cluster = ProcessCluster::start_with(|settings| {
         set(settings, "retention", "entries", i64::from(KEPT));
         set(settings, "history", "file_rows", 500);

@@ -7,7 +7,7 @@ use serde_json::{Value as Json, json};
 use crate::test_harness::{ProcessCluster, set};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_a_later_list_does_not_mention_stays_and_a_wrong_list_is_undone() {
+async fn an_import_keeps_unmentioned_values_and_can_be_undone() {
     let cluster = ProcessCluster::single().await;
     for list in [
         "device,kind,latitude,longitude,street\nharbour/lamp-1,luminaire,56.15,10.2,Algade\n",

@@ -5,7 +5,7 @@ use kvarter_api::{ApiError, DeviceName};
 use crate::test_harness::{ProcessCluster, NODES};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_kind_is_removed_once_no_device_is_of_it() {
+async fn a_kind_can_be_removed_once_it_has_no_devices() {
     let cluster = ProcessCluster::start().await;
     let client = cluster.only(1);
     let luminaire = client.kind("luminaire").await.expect("a built-in kind");

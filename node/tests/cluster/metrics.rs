@@ -41,7 +41,7 @@ fn assert_the_manual_lists(page: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_metrics_page_shows_how_proposals_syncs_and_peers_fare() {
+async fn the_metrics_page_covers_proposals_syncs_and_peers() {
     let cluster = ProcessCluster::start().await;
     let mut sensors = Sensors::connect(cluster.client()).await;
     sensors.report().await;
@@ -81,7 +81,7 @@ async fn the_metrics_page_shows_how_proposals_syncs_and_peers_fare() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_bundle_has_what_each_node_can_provide() {
+async fn a_debug_bundle_has_the_files_of_reachable_nodes_and_marks_the_others() {
     let mut cluster = ProcessCluster::start().await;
     cluster.kill(3).await;
     let directory = tempfile::tempdir().unwrap();

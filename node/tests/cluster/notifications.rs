@@ -137,7 +137,7 @@ async fn a_notifier_that_starts_while_the_cluster_is_down_reports_that_and_its_r
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_alarm_spares_a_receiver_until_a_swap_puts_it_on_duty() {
+async fn a_receiver_gets_no_alarm_until_a_swap_puts_it_on_duty() {
     let cluster = ProcessCluster::single().await;
     let (dir, mut tasks) = (tempfile::tempdir().unwrap(), JoinSet::new());
     let webhooks = Webhooks::start(dir.path(), &mut tasks).await;

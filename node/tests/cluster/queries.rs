@@ -78,7 +78,7 @@ fn lamp_names(numbers: impl IntoIterator<Item = u32>) -> Vec<String> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn twins_are_found_by_what_they_report_and_where_they_stand() {
+async fn twins_are_found_by_reported_values_and_location() {
     let cluster = ProcessCluster::start().await;
     let client = cluster.client();
     let _lamps = lamps(client).await;
@@ -121,7 +121,7 @@ async fn twins_are_found_by_what_they_report_and_where_they_stand() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_command_that_nobody_has_taken_is_called_back() {
+async fn an_undelivered_command_can_be_cancelled() {
     let cluster = ProcessCluster::start().await;
     let client = cluster.client();
     cluster.register(&lamp(0).short(), KIND).await;
@@ -158,7 +158,7 @@ async fn obey(stream: GatewayStream, mut events: GatewayEvents, sent: Sent) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_order_goes_to_all_that_match_in_waves_and_to_none_twice() {
+async fn an_order_reaches_each_matching_device_once_in_waves() {
     let cluster = ProcessCluster::start().await;
     let client = cluster.client();
     let (stream, events) = lamps(client).await;
@@ -214,7 +214,7 @@ async fn an_order_goes_to_all_that_match_in_waves_and_to_none_twice() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_an_order_holds_is_listed_and_released_together() {
+async fn the_holds_of_an_order_are_listed_and_released_together() {
     let cluster = ProcessCluster::start().await;
     let client = cluster.client();
     let (stream, events) = lamps(client).await;

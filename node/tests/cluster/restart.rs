@@ -5,7 +5,7 @@ use crate::replicas;
 use crate::sensors::Sensors;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_was_acknowledged_survives_the_death_of_all_nodes() {
+async fn acknowledged_readings_survive_the_death_of_all_nodes() {
     let mut cluster = ProcessCluster::start().await;
     let cursors = feed::cursors(cluster.client()).await;
     let mut sensors = Sensors::connect(cluster.client()).await;

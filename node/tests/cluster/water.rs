@@ -18,7 +18,7 @@ UNITS CMH
 ";
 
 #[tokio::test(flavor = "multi_thread")]
-async fn leaks_accepts_an_imported_network_and_follows_its_changes() {
+async fn the_leaks_service_accepts_an_imported_network_and_follows_its_changes() {
     let cluster = ProcessCluster::single().await;
     let import = async |model: &str, option: &str| {
         let file = cluster.file("town.inp", model);

@@ -169,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn the_wrong_half_a_typing_error_and_a_weak_key_are_refused() {
+    fn the_wrong_half_of_a_key_pair_a_typing_error_and_a_weak_key_are_refused() {
         let secret = EscrowSecret::generate();
         let public = secret.escrow().to_string();
         assert_eq!(secret.expose().parse::<Escrow>(), Err(EscrowError::Private));

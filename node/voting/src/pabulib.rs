@@ -212,7 +212,7 @@ mod tests {
         VOTES\nvoter_id;age;vote;points\n1;;b, a,b;1,2,1\n2;30\n3;;a,b;0,3\n";
 
     #[test]
-    fn an_odd_file_is_read_and_written_without_its_order() {
+    fn an_irregular_file_is_read_and_written_without_the_order_of_its_ballots() {
         let File { mut election, warnings, selected } = read(ODD).unwrap();
         assert_eq!(selected, None);
         assert_eq!((election.budget, warnings.len()), (100.5, 2));

@@ -318,7 +318,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn people_get_a_table_and_programs_one_object() {
+    fn results_are_rendered_as_a_table_as_json_and_as_a_page() {
         let metrics = vec![
             Metric { name: "energy".to_owned(), unit: "kWh", values: vec![100.0, 48.25] },
             Metric { name: "orders".to_owned(), unit: "", values: vec![0.0, 7.0] },

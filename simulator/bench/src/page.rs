@@ -74,7 +74,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_page_needs_nothing_else_and_trusts_nobody() {
+    fn a_page_is_self_contained_and_escapes_its_text() {
         let mut page = Page::new("load <1>");
         page.heading("a & b");
         page.paragraph("<script>");

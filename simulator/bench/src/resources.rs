@@ -87,7 +87,7 @@ mod tests {
     }
 
     #[test]
-    fn processor_time_is_found_behind_a_strange_name() {
+    fn cpu_time_is_parsed_despite_parentheses_in_the_process_name() {
         let stat = "7 (a) b (c) S 1 7 7 0 -1 4 1 2 3 4 250 50 0 0 20 0 1";
         let ticks = 300 * 1_000_000_000 / rustix::param::clock_ticks_per_second();
         assert_eq!(cpu(stat), Some(Duration::from_nanos(ticks)));

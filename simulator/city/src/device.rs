@@ -118,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn metres_lead_there_and_back() {
+    fn an_offset_in_metres_survives_conversion_to_a_place_and_back() {
         let centre = Place { latitude: 56.0, longitude: 10.0 };
         let way = Spot { east: 1_500.0, north: -700.0 };
         assert!(centre.to(centre.moved(way)).distance(way) < 1e-6);

@@ -158,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_draws_of_neighbouring_moments_are_even() {
+    fn the_first_draws_of_neighbouring_moments_are_uniform_and_independent() {
         let shares = draws(20_000, Draw::share);
         assert!((mean(&shares) - 0.5).abs() < 0.01);
         let below_tenth = shares.iter().filter(|share| **share < 0.1).count();
@@ -189,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn a_wave_is_smooth_and_goes_through_its_heights() {
+    fn a_wave_changes_smoothly() {
         let at = |second| wave(7, Subject::Wind, 3_600, second);
         for second in (0..36_000).step_by(60) {
             assert!((at(second) - at(second + 60)).abs() < 0.25, "second {second}");

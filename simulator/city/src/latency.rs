@@ -109,7 +109,7 @@ mod tests {
     }
 
     #[test]
-    fn a_distribution_goes_as_far_as_there_are_latencies() {
+    fn a_distribution_ends_at_the_quantile_that_its_sample_size_supports() {
         let mut latencies = Latencies::coarse();
         assert_eq!(latencies.distribution(), []);
         (1..=1_000).for_each(|ms| latencies.record(Duration::from_millis(ms)));
@@ -120,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_measured_is_zero_and_ages_are_capped() {
+    fn an_empty_summary_is_zero_and_huge_latencies_are_capped() {
         let mut latencies = Latencies::default();
         assert_eq!(latencies.summary(), LatencySummary::default());
         latencies.record(Duration::from_secs(100_000));

@@ -155,7 +155,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_device_is_found_behind_its_alias() {
+    fn each_device_is_found_by_its_gateway_and_alias() {
         let assignment = GatewayAssignment { gateways: 3 };
         for device in (0..50).map(DeviceIndex) {
             let (gateway, alias) = assignment.of(device);

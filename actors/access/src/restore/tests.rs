@@ -25,7 +25,7 @@ fn later(policy: &Policy, restored_to_us: Option<i64>) -> [LaterPolicy; 1] {
 }
 
 #[test]
-fn what_was_granted_or_added_later_is_dropped_and_what_was_renewed_is_kept() {
+fn later_grants_and_credentials_are_dropped_and_renewed_ones_are_kept() {
     let mut policy = Policy::initial();
     grant(&mut policy, "reader", "client:renewed", Some(1_000), 90);
     let old = add(&mut policy, "client:renewed", Proof::Token, 1, 90);
@@ -47,7 +47,7 @@ fn what_was_granted_or_added_later_is_dropped_and_what_was_renewed_is_kept() {
 }
 
 #[test]
-fn the_backup_before_shows_that_an_earlier_release_has_only_renewed_a_role() {
+fn a_role_that_an_earlier_release_renewed_is_kept_if_the_previous_backup_has_it() {
     let released = |granted_us| Policy {
         bindings: vec![Binding { subject: "client:a".into(), role: "reader".into(), granted_us, ..Binding::default() }],
         ..Policy::default()
@@ -85,7 +85,7 @@ fn later_revocations_and_erasures_hold() {
 }
 
 #[test]
-fn a_cluster_that_went_back_before_a_grant_has_not_revoked_it() {
+fn a_grant_that_an_earlier_restore_skipped_does_not_count_as_revoked() {
     let mut policy = Policy::initial();
     grant(&mut policy, "reader", "client:old", None, 10);
     let mut wrong = policy.clone();

@@ -37,7 +37,7 @@ fn link(policy: &mut Policy, caller: &Identity, person: &str, secret: u8) -> Res
 }
 
 #[test]
-fn a_person_keeps_the_roles_of_her_first_name_and_nobody_else_gets_them() {
+fn roles_stay_with_the_account_that_first_logged_in_under_a_name() {
     let mut policy = policy(&[("admin", "ida@city.example"), ("reader", "group:staff")]);
     let ida = log_in(&mut policy, &login("Ida@City.example", "a", &[]), 1).unwrap();
     assert_eq!(policy.rights(&ida, NOW_US), *Rights::unrestricted());
@@ -97,7 +97,7 @@ fn only_another_admin_can_make_a_personal_link() {
 }
 
 #[test]
-fn a_session_is_replaced_once_and_does_not_grow_longer() {
+fn a_session_can_be_replaced_once_and_its_lifetime_is_not_extended() {
     let mut policy = policy(&[("reader", "bo@city.example")]);
     let linked = link(&mut policy, &root(), "bo@city.example", 1).unwrap();
     let session = NewSession { digest: &[2; DIGEST_BYTES], until_us: 2 * END_US };

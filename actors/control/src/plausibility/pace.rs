@@ -155,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn a_slow_sensor_is_trusted_from_its_second_rest_and_is_still_found_when_it_sticks() {
+    fn a_slow_sensor_is_trusted_from_its_second_constant_period_and_still_detected_when_stuck() {
         assert_eq!(trusted(&bin(), &[&SLOW_CYCLE[..], &[(60, 30)]].concat()), [3, 7, 7, 10]);
         assert_eq!(trusted(&bin(), &[(1, 1), (2, 7), (3, 7), (4, 7), (5, 30)]), [1, 3, 7, 7, 10]);
     }
@@ -179,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn a_rest_at_a_value_with_its_own_rule_is_not_learnt() {
+    fn a_constant_period_at_an_exempt_value_does_not_extend_the_allowance() {
         let rule = Plausibility { detection_limit: 2.0, may_rest_at: vec![100.0], ..bin() };
         assert_eq!(trusted(&rule, &[(2, 8), (100, 8), (50, 30), (2, 30)]), [8, 8, 3, 10]);
     }

@@ -49,7 +49,7 @@ fn noise() -> impl Strategy<Value = Vec<f64>> {
 }
 
 #[test]
-fn a_few_readings_are_enough() {
+fn short_series_give_the_expected_use_and_marks() {
     use Mark::{FalseReading, Jump, Overflow, Reset, Unconfirmed};
     let cases: &[(&[f64], f64, &[Mark])] = &[
         (&[64_500.0, 64_501.0, 0.0, 64_502.0], 2.0, &[FalseReading]),
@@ -85,20 +85,20 @@ fn a_few_readings_are_enough() {
 }
 
 #[test]
-fn a_program_may_rise_by_any_amount_and_a_sum_that_loses_a_part_is_not_counted_again() {
+fn a_program_counter_may_rise_by_any_amount_and_a_partial_drop_is_not_counted_again() {
     let steps = steps_of(Source::Program, &[0.0, 1.0, 9e3, 8_990.0, 6e3, 6_010.0, 5.0]);
     assert_eq!((total(&steps), marks(&steps)), (9_005.0, vec![Mark::Jump, Mark::Reset]));
 }
 
 #[test]
-fn a_count_of_each_day_may_pass_that_of_the_day_before_at_once() {
+fn a_counter_that_resets_daily_may_exceed_the_previous_days_total_at_once() {
     let wet_day = (0..24).map(|hour| f64::from(3 * hour));
     let showers = [2.0, 3.0, 4.0].into_iter().flat_map(|rain| [[0.0; 12], [rain; 12]]).flatten();
     assert_eq!(total(&steps(&wet_day.chain(showers).collect::<Vec<_>>())), 69.0 + 9.0);
 }
 
 #[test]
-fn an_exchange_in_a_gap_of_days_is_no_use() {
+fn a_meter_exchange_during_a_gap_of_days_is_marked_as_a_jump() {
     let mut counts = counts(&[0.0; HOURS], |hour, _| if hour == 300 { 4e3 } else { lamps(hour, 0.0) });
     counts[250..350].fill(f64::NAN);
     assert_eq!(marks(&steps(&counts)), [Mark::Jump]);
@@ -118,21 +118,21 @@ fn three_days_in_the_wrong_unit_and_a_spike_after_an_exchange_add_no_use() {
 }
 
 #[test]
-fn a_false_zero_within_a_standstill_marks_no_later_use() {
+fn a_false_zero_during_a_standstill_does_not_mark_later_use() {
     let mut counts = counts(&[0.0; HOURS], |hour, _| if (240..320).contains(&hour) { 0.0 } else { 2.0 });
     counts[260] = 0.0;
     assert_eq!(marks(&steps(&counts)), [Mark::Still]);
 }
 
 #[test]
-fn some_hours_in_a_larger_unit_lose_nothing() {
+fn some_hours_reported_in_a_larger_unit_lose_no_use() {
     let mut counts: Vec<f64> = (0..480).map(|hour| f64::from(640_000 + 10 * hour)).collect();
     counts[250..262].iter_mut().for_each(|count| *count /= 1e3);
     assert_eq!((total(&steps(&counts)), marks(&steps(&counts))), (4_790.0, vec![Mark::FalseReading]));
 }
 
 #[test]
-fn a_false_zero_moves_no_use_of_a_count_that_is_renewed_daily() {
+fn a_false_zero_does_not_change_the_steps_of_a_counter_that_updates_daily() {
     let healthy = counts(&[0.0; HOURS], lamps);
     let mut renewed: Vec<f64> = (0..HOURS).map(|hour| healthy[hour / 24 * 24]).collect();
     let expected = steps(&renewed);
@@ -141,7 +141,7 @@ fn a_false_zero_moves_no_use_of_a_count_that_is_renewed_daily() {
 }
 
 #[test]
-fn renewals_put_no_use_into_the_pause_of_a_lamp() {
+fn a_counter_that_updates_every_few_hours_assigns_no_use_to_a_lamps_off_hours() {
     let healthy = counts(&[0.0; HOURS], lamps);
     for hours in [2_u8, 3, 4] {
         let counts: Vec<f64> = (0..HOURS).map(|hour| healthy[hour - hour % usize::from(hours)]).collect();
@@ -192,7 +192,7 @@ proptest! {
     }
 
     #[test]
-    fn a_count_that_is_renewed_daily_belongs_to_the_day_before(noise in noise(), first in 0..23_usize) {
+    fn a_counter_that_updates_daily_assigns_its_use_to_the_previous_day(noise in noise(), first in 0..23_usize) {
         let healthy = counts(&noise, lamps);
         let counts: Vec<f64> = (first..HOURS).map(|hour| healthy[hour / 24 * 24]).collect();
         let steps = steps(&counts);

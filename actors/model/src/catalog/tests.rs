@@ -36,7 +36,7 @@ fn the_built_in_kinds_are_valid_and_survive_their_documents() {
 }
 
 #[test]
-fn a_retired_kind_is_known_and_no_current_one() {
+fn a_retired_kind_can_be_looked_up_but_is_not_current() {
     let lamp = Kind::from_yaml(LAMP).unwrap();
     let before = Catalog::default().updated(&[(lamp.document_key(), lamp.to_document())].into()).unwrap();
     let retired = Kind { is_retired: true, ..lamp };
@@ -124,7 +124,7 @@ fn a_kind_may_be_extended_but_not_changed() {
 }
 
 #[test]
-fn a_value_is_held_to_its_attribute() {
+fn a_value_is_checked_against_the_type_and_range_of_its_attribute() {
     let kind = Kind::from_yaml(LAMP).unwrap();
     let (state, power) = (&kind.attributes[0], &kind.attributes[1]);
     assert_eq!(power.value_type, ValueType::Number);

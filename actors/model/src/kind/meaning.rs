@@ -278,7 +278,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_without_meanings_does_not_take_them_from_a_kind() {
+    fn a_file_without_meanings_inherits_them_from_the_stored_kind() {
         let catalog = Catalog::built_in();
         let pump = catalog.kind("water_pump").unwrap();
         let mut old_file = Kind::clone(pump);

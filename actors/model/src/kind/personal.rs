@@ -92,14 +92,14 @@ mod tests {
     }
 
     #[test]
-    fn a_removed_mark_and_a_longer_life_protect_less() {
+    fn removing_or_raising_personal_days_counts_as_less_protection() {
         let with_days = |days: u32| kind(RECORD, &format!("type: text, personal_days: {days}")).unwrap();
         let protects_less = |days| with_days(days).less_protected(&with_days(7)).is_some();
         assert_eq!([0, 6, 7, 8].map(protects_less), [true, false, false, true]);
     }
 
     #[test]
-    fn a_released_file_of_a_built_in_kind_keeps_the_mark() {
+    fn a_released_file_of_a_built_in_kind_keeps_its_attributes_personal() {
         let catalog = Catalog::built_in();
         let order = catalog.kind("work_order").unwrap();
         let mut file = Kind::clone(order);

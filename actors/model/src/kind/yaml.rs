@@ -100,7 +100,7 @@ safe_state: {level: 0}
 ";
 
     #[test]
-    fn what_is_wrong_is_reported_in_the_terms_of_the_document() {
+    fn errors_are_reported_in_the_terms_of_the_document() {
         Kind::from_yaml(FOUNTAIN).unwrap();
         let cases = [
             ("safe_state: {level: 0}", "---\nname: bench", "line 7: another kind begins: write one kind per file"),

@@ -73,13 +73,13 @@ fn tours_follow_a_one_way_ring_in_its_direction() {
 }
 
 #[test]
-fn a_remote_group_is_worth_a_way_that_one_of_its_bins_is_not() {
+fn a_remote_group_of_bins_is_visited_only_if_their_prizes_outweigh_the_distance() {
     let group = |count| vec![bin(at(2_000.0, 0.0), 2_000.0); count];
     assert_eq!([2, 3].map(|count| tasks_of(&tours(&[truck()], &group(count))[0]).len()), [0, 3]);
 }
 
 #[test]
-fn a_deadline_comes_before_a_shorter_way() {
+fn meeting_a_deadline_takes_priority_over_a_shorter_route() {
     let jobs = |latest_s| [job(at(-100.0, 0.0), at(-1e3, 0.0), 1e4), job(at(100.0, 0.0), at(3e3, 0.0), latest_s)];
     assert_eq!(tasks_of(&tours(&[van()], &jobs(1e4))[0]), [0, 0, 1, 1]);
     assert_eq!(tasks_of(&tours(&[van()], &jobs(340.0))[0]), [1, 1, 0, 0]);
@@ -106,7 +106,7 @@ fn a_task_in_a_barred_area_goes_to_another_vehicle() {
 }
 
 #[test]
-fn a_vehicle_finishes_what_it_has_begun_after_its_shift_and_begins_nothing() {
+fn after_its_shift_a_vehicle_finishes_its_current_task_and_begins_no_other() {
     let carried = Task { visits: vec![Visit::new(at(5e3, 0.0), 30.0, -1.0)], prize_m: 1e6, vehicle: Some(0) };
     let tasks = [carried, job(at(1e3, 0.0), at(2e3, 0.0), 1e4)];
     assert_eq!(tasks_of(&tours(&[Vehicle { until_s: 10.0, load: 1.0, ..van() }], &tasks)[0]), [0]);

@@ -119,7 +119,7 @@ fn the_sun_is_within_two_minutes_of_the_naval_observatorys_tables() {
 }
 
 #[test]
-fn the_holidays_of_each_country_are_those_of_the_python_package() {
+fn the_holidays_of_each_country_match_the_python_package() {
     let mut lines = include_str!("../../fixtures/holidays.txt").lines().skip(1);
     for country in Country::all() {
         for year in 2028..2032 {

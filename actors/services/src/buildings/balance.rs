@@ -113,7 +113,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_balance_with_hardly_any_losses_or_stores_keeps_its_temperatures_in_range() {
+    fn a_balance_with_tiny_losses_and_heat_capacity_keeps_its_temperatures_in_range() {
         let factors = [0.004, 0.08, 0.05, 0.15, 0.01, 0.03, 0.0, 0.0];
         let balance = HeatBalance { factors, power_max_kw: 5.0, follows_carnot: true };
         let step = Step {

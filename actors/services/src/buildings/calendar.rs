@@ -111,7 +111,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_danish_holidays_of_a_leap_year_are_those_of_the_almanac() {
+    fn the_danish_holidays_of_a_leap_year_match_the_almanac() {
         let year = jiff::civil::date(2028, 1, 1).series(1.day()).take(366);
         let holidays = year.filter(|date| is_danish_holiday(*date)).map(|date| date.strftime("%-d/%-m").to_string());
         assert_eq!(holidays.collect::<Vec<_>>().join(" "), "1/1 13/4 14/4 16/4 17/4 25/5 4/6 5/6 25/12 26/12");

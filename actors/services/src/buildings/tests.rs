@@ -139,7 +139,7 @@ fn has_jumped(town: &mut Harness, minutes: u64, indoor_c: f64) -> bool {
 }
 
 #[test]
-fn a_building_whose_temperature_has_jumped_is_heated_in_time_until_it_steps_back() {
+fn a_building_whose_temperature_has_jumped_is_heated_by_its_hours_until_the_reading_returns() {
     let mut town = town();
     town.set("hall", OPENING_HOURS, r#"["monday",8,16]"#);
     assert!(!has_jumped(&mut town, 10, 16.0));
@@ -209,7 +209,7 @@ fn closing_days_apply_to_their_group_from_the_first_to_the_last() {
 }
 
 #[test]
-fn learnt_hours_do_not_heat_on_a_holiday_but_people_who_come_do() {
+fn on_a_holiday_a_building_with_learnt_hours_is_heated_only_when_occupied() {
     let mut town = town();
     town.configure(buildings::PUBLIC_HOLIDAYS, buildings::PublicHolidays::Denmark);
     town.now = time("2026-05-04T00:00+02");

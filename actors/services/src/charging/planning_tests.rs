@@ -77,7 +77,7 @@ fn a_car_charges_in_the_cheapest_quarter_hours_and_the_difference_is_the_gain() 
 }
 
 #[test]
-fn while_it_advises_it_counts_what_waiting_would_have_gained() {
+fn advise_mode_counts_what_waiting_would_have_gained() {
     let (mut street, names) = street(1);
     street.set_mode(&street.name(), Mode::Advise);
     assert_eq!(night(&mut street, &names[0]), [0.0, 0.25, 0.5, 0.75]);
@@ -128,7 +128,7 @@ fn totals_w(street: &Harness, names: &[String]) -> Vec<f64> {
 }
 
 #[test]
-fn each_transformer_gives_its_chargers_what_its_other_load_leaves_also_when_it_falls_silent() {
+fn chargers_get_the_spare_capacity_of_their_transformer_also_when_it_falls_silent() {
     let (mut street, names) = street_with_transformers();
     street.report("north", transformer::ACTIVE_POWER, 10.0);
     street.run_after(MINUTE);
@@ -287,7 +287,7 @@ fn in_a_baseline_block_no_car_waits_for_a_lower_price_and_the_limit_holds() {
 }
 
 #[test]
-fn what_a_full_connection_delays_is_neither_a_gain_nor_a_loss() {
+fn a_delay_caused_by_a_full_connection_is_neither_a_gain_nor_a_loss() {
     let (mut street, names) = street(4);
     street.configure(charging::CONNECTION_LIMIT, 22.0);
     street.forecast.prices = series(&street, |hour| 100.0 * hour.floor());
@@ -303,7 +303,7 @@ fn what_a_full_connection_delays_is_neither_a_gain_nor_a_loss() {
 }
 
 #[test]
-fn what_a_car_lacks_when_it_leaves_is_reported() {
+fn the_energy_that_a_car_lacks_at_departure_is_reported() {
     let (mut street, names) = busy_street(1);
     street.report(&names[0], CHARGING_STATE, ChargingState::Idle);
     street.report(&names[0], ENERGY_NEEDED, 0.0);

@@ -120,7 +120,7 @@ fn cars_that_do_not_report_their_need_are_charged_up_to_the_limit() {
 }
 
 #[test]
-fn what_a_car_does_not_take_others_get() {
+fn power_that_a_car_does_not_draw_goes_to_other_cars() {
     let (mut street, names) = busy_street(12);
     let mut satisfied_cars = |car_w: f64| {
         obey(&mut street, &names, car_w);
@@ -436,7 +436,7 @@ fn a_silent_free_charger_that_confirms_nothing_is_named_and_is_sent_its_safe_sta
 }
 
 #[test]
-fn a_charger_that_stays_at_its_rating_is_named_and_leaves_others_their_safe_state_until_it_draws() {
+fn a_charger_that_ignores_its_limit_is_named_and_others_get_their_safe_state_until_it_draws_power() {
     let (mut street, names) = street_with_a_free_charger();
     let mut play = |state: ChargingState, power_w: f64, minutes: u32| {
         for _ in 0..minutes {

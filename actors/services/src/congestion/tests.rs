@@ -99,7 +99,7 @@ fn old_readings_of_known_sensors_are_a_replay_only_once_newer_ones_arrive() {
 }
 
 #[test]
-fn the_most_roads_fit_into_the_state_and_further_ones_are_a_problem() {
+fn the_maximum_number_of_roads_fits_into_the_state_and_further_ones_are_a_problem() {
     let mut city = Harness::new::<Congestion>();
     add_road(&mut city, "a/retired");
     city.retire("a/retired");

@@ -39,7 +39,7 @@ fn a_job_shows_its_progress_across_restarts() {
 }
 
 #[test]
-fn vans_report_why_they_drive_and_a_shared_way_is_counted_once_also_as_advice() {
+fn vans_report_a_reason_and_a_shared_route_is_counted_once_in_either_mode() {
     for (mode, prefix) in [(Mode::Automatic, ""), (Mode::Advise, "Advice only: ")] {
         let mut city = city();
         city.set_mode("city/fleet", mode);
@@ -58,7 +58,7 @@ fn vans_report_why_they_drive_and_a_shared_way_is_counted_once_also_as_advice() 
 }
 
 #[test]
-fn the_search_for_a_job_that_came_during_another_waits_for_a_period() {
+fn a_job_that_arrives_during_a_search_delays_the_next_search_by_one_period() {
     let mut city = city();
     plan(&mut city);
     let periods = ["b/1", "b/2", "b/3"].map(|job| {
@@ -157,7 +157,7 @@ fn an_idle_vehicle_goes_to_where_jobs_came_at_this_time_of_day() {
 }
 
 #[test]
-fn the_most_cells_fit_into_the_state_and_are_a_problem() {
+fn the_maximum_number_of_demand_cells_fits_into_the_state_and_is_reported_as_a_problem() {
     let mut city = city();
     let place = Point { latitude_e7: -800_000_000, longitude_e7: -1_700_000_000 }.into();
     let demand = Demand { place, part: 5.0, rate: Rate::assumed(1.0, 1.0, 1.0), jobs_this_hour: 1_000 };

@@ -209,7 +209,7 @@ fn a_pump_that_rounds_its_speed_follows_its_order_and_one_that_stands_still_does
 }
 
 #[test]
-fn a_level_that_does_not_move_keeps_no_pump_from_starting_by_itself() {
+fn a_constant_level_leaves_a_pump_free_to_start_by_itself() {
     let mut brook = brook();
     let orders = [0.0; 7].map(|speed| speed_after(&mut brook, 0.3, speed));
     assert_eq!(orders, [None; 7]);
@@ -280,7 +280,7 @@ fn excess_of_shower(town: &mut Harness, noise: f64) -> f64 {
 }
 
 #[test]
-fn the_gain_is_near_the_true_difference_from_an_open_gate_also_while_it_advises() {
+fn the_gain_is_near_the_true_difference_from_an_open_gate_also_in_advise_mode() {
     let mut advised = town();
     advised.set_mode("flood", Mode::Advise);
     let mut steered = town();

@@ -82,7 +82,7 @@ mod tests {
     }
 
     #[test]
-    fn the_gain_is_counted_above_the_mean_of_all_hours_in_whatever_order_they_come() {
+    fn the_gain_above_the_mean_load_does_not_depend_on_the_order_of_the_hours() {
         // The mean is 50 kW, and the export counts for it as a load.
         let mut hours = [drawn(10.0, -20.0), drawn(-30.0, -10.0), drawn(60.0, 30.0), drawn(100.0, 15.0)];
         for _ in 0..hours.len() {

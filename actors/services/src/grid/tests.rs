@@ -61,7 +61,7 @@ fn a_battery_charges_before_expensive_hours_and_discharges_in_them() {
 }
 
 #[test]
-fn the_battery_takes_an_overload_until_it_is_empty_and_then_the_heat_pump_gives_way() {
+fn the_battery_covers_an_overload_until_it_is_empty_and_then_the_heat_pump_is_limited() {
     let mut city = city();
     city.report("hall", building::HEAT_PUMP_POWER, 40.0);
     assert_eq!(minute(&mut city, 110.0, 50.0), Some(20.0));
@@ -151,7 +151,7 @@ fn missing_prices_are_named() {
 }
 
 #[test]
-fn a_battery_that_gives_nothing_is_left_out_and_the_heat_pump_gives_way() {
+fn a_battery_that_delivers_no_power_is_left_out_and_the_heat_pump_is_limited() {
     let mut city = city();
     for _ in 0..13 {
         city.report("hall", building::HEAT_PUMP_POWER, 40.0);

@@ -61,7 +61,7 @@ fn a_wrong_clock_neither_expires_an_idea_nor_extends_its_deadline() {
 }
 
 #[test]
-fn support_and_the_answer_keep_the_terms_that_were_promised() {
+fn changed_settings_do_not_affect_the_support_and_answer_terms_of_existing_ideas() {
     let mut town = town();
     assert_eq!(stages_after(&mut town, 0), [Status::Support; 2]);
     town.configure(ideas::SUPPORT_NEEDED, 500);
@@ -79,7 +79,7 @@ fn support_and_the_answer_keep_the_terms_that_were_promised() {
 }
 
 #[test]
-fn a_missing_key_counts_until_its_round_ends() {
+fn a_round_without_its_key_is_counted_until_the_round_ends() {
     let mut town = town_with_round();
     town.set(ROUND, idea_round::KEY_STATE, idea_round::KeyState::Missing);
     for (status, rounds) in [(idea_round::Status::Closed, 1), (idea_round::Status::Cancelled, 0)] {
@@ -132,7 +132,7 @@ fn a_round_that_cannot_open_explains_why() {
 }
 
 #[test]
-fn an_idea_fits_a_round_as_on_the_page() {
+fn the_service_and_the_page_agree_on_whether_an_idea_fits_a_round() {
     let examples = include_str!("../../../../node/tests/shared-rules.json");
     for example in serde_json::from_str::<serde_json::Value>(examples).unwrap()["ideas"].as_array().unwrap() {
         let mut town = town_with_round();

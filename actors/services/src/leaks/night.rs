@@ -159,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn the_nights_of_a_version_without_the_alarm_raise_it_at_once() {
+    fn nights_stored_by_a_version_without_the_alarm_can_raise_it_at_once() {
         let mut nights = Nights { flows_m3_h: (0..42).map(|day| (day, 10.0)).collect(), ..Nights::default() };
         let day = Day { readings: vec![Some(16.0); 24], hours: vec![Some(6.0); 24], ..Day::default() };
         assert!(nights.alarm(&day, 42).is_some());

@@ -49,7 +49,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn pressures_that_move_together_have_no_noise_of_their_own_unless_the_gauge_is_alone() {
+    fn correlated_pressures_have_no_individual_noise_unless_there_is_only_one_gauge() {
         let main =
             Pipe { ends: [None, Some(0)], length_m: 1.0, flow_m3_h: 10.0, conductance: Some(1e3), can_be_shut: false };
         let mut network = Network::default();

@@ -132,7 +132,7 @@ fn a_work_order_has_the_id_of_the_node_even_if_other_twins_only_have_its_number(
 }
 
 #[test]
-fn it_reports_what_it_accepts_and_leaves_out_before_any_reading() {
+fn accepted_and_ignored_parts_of_the_network_are_reported_before_any_reading() {
     let mut town = Harness::new::<Leaks>();
     town.register::<WaterPipe>("valve", None);
     town.run();
@@ -286,7 +286,7 @@ fn gauges_and_tanks_that_are_not_used_are_a_problem_until_they_are_retired() {
 }
 
 #[test]
-fn influences_that_are_learnt_anew_are_a_problem() {
+fn relearning_the_influence_of_pumps_and_tanks_is_reported_as_a_problem() {
     let mut town = Harness::new::<Leaks>();
     town.register::<WaterGauge>("gauge", None);
     town.register::<WaterTank>("tank", None);

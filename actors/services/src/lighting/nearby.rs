@@ -40,7 +40,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_finds_the_same_sensors_as_the_distance_on_the_sphere() {
+    fn the_search_finds_the_same_sensors_as_the_spherical_distance() {
         let place = |north: i32, east: i32| Point {
             latitude_e7: 561_000_000 + 3_100 * north,
             longitude_e7: 102_000_000 + 4_700 * east,

@@ -425,7 +425,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(48))]
 
     #[test]
-    fn a_lamp_has_its_minimum_or_full_light_and_more_traffic_for_each_watt_never_means_less(
+    fn a_lamp_is_at_its_minimum_or_full_light_and_more_traffic_per_watt_never_dims_it(
         minimum in 2.0..100.0f64,
         watts in 10.0..200.0f64,
         further_watts in 0.0..200.0f64,

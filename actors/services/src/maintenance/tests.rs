@@ -23,7 +23,7 @@ fn next_day(street: &mut Harness, lamps: u8, temperature_c: impl Fn(u8) -> f64) 
 }
 
 #[test]
-fn drifting_lamps_share_an_order_while_a_heat_wave_and_a_warm_make_cause_none() {
+fn drifting_lamps_share_a_work_order_but_a_heat_wave_or_a_warmer_model_causes_none() {
     let mut street = street(12);
     street.advance(Duration::from_hours(12));
     for day in 0..46 {

@@ -74,7 +74,7 @@ fn count(harness: &Harness, event: Event) -> usize {
 }
 
 #[test]
-fn signs_belong_together_by_cause_place_and_time() {
+fn alarms_and_reports_are_grouped_by_cause_place_and_time() {
     let mut harness = town();
     let old = flood(&mut harness, "a/old", 0.0);
     harness.advance(Duration::from_hours(2));
@@ -115,7 +115,7 @@ fn an_incident_does_not_end_by_an_unconfirmed_time() {
 }
 
 #[test]
-fn steps_wait_for_people_happen_once_and_end_with_the_incident() {
+fn steps_wait_for_approval_run_once_and_end_with_the_incident() {
     let (mut harness, _) = flooded_town();
     assert_eq!(["a/pump", "far/pump"].map(|name| harness.ordered(name, pump::SPEED)), [Some(100.0), None]);
     assert_eq!(harness.ordered("a/lamp", luminaire::DIMMING_LEVEL), None);
@@ -151,7 +151,7 @@ fn steps_wait_for_people_happen_once_and_end_with_the_incident() {
 }
 
 #[test]
-fn what_nobody_takes_escalates() {
+fn an_incident_that_is_not_taken_escalates_once() {
     let mut harness = town();
     for source in ["a/one", "a/two"] {
         raise::<FloodLevel>(&mut harness, "high_water", Severity::High, source, 0.0);
@@ -166,7 +166,7 @@ fn what_nobody_takes_escalates() {
 }
 
 #[test]
-fn a_stage_falls_one_level_at_a_time_and_a_calm_incident_waits_only_for_its_lead() {
+fn a_stage_falls_one_level_at_a_time_and_a_calm_incident_stays_open_only_if_it_has_a_lead() {
     for (is_taken, end) in [(false, Status::Closed), (true, Status::Calm)] {
         let (mut harness, alarms) = flooded_town();
         if is_taken {
@@ -248,7 +248,7 @@ fn block_pumps(harness: &mut Harness, district: &str, north_m: f64) {
 }
 
 #[test]
-fn while_it_advises_it_opens_nothing_and_forgets_nothing() {
+fn advise_mode_opens_no_incident_but_keeps_its_alarms_for_automatic_mode() {
     let mut harness = town();
     harness.set_mode("city/operations", Mode::Advise);
     flood(&mut harness, "a/one", 0.0);
@@ -261,7 +261,7 @@ fn while_it_advises_it_opens_nothing_and_forgets_nothing() {
 }
 
 #[test]
-fn an_alarm_leaves_a_flood_when_it_turns_critical_or_is_raised_again_alone() {
+fn an_alarm_leaves_an_alarm_flood_when_it_turns_critical_or_is_raised_again_alone() {
     let mut harness = town();
     let alarms: Vec<_> = (0..12)
         .map(|number| raise::<Pump>(&mut harness, "blocked", Severity::High, &format!("a/pump-{number}"), 0.0))
@@ -285,7 +285,7 @@ fn an_unusable_sender_is_a_problem_before_any_incident() {
 }
 
 #[test]
-fn critical_alarms_under_a_lead_are_one_update_in_five_minutes() {
+fn further_critical_alarms_update_a_taken_incident_once_in_five_minutes() {
     let (mut harness, _) = flooded_town();
     harness.set(FIRST, incident::TAKEN_AT, harness.now.seconds());
     for source in ["a/three", "a/four"] {
@@ -309,7 +309,7 @@ fn a_gauge_whose_gateway_is_gone_is_in_doubt() {
 }
 
 #[test]
-fn reports_alone_steer_nothing_and_enlarge_no_step() {
+fn citizen_reports_alone_steer_no_device_and_do_not_widen_a_steps_area() {
     let report_flooding = |harness: &mut Harness, north_m: u32| {
         let name = format!("city/report-{north_m}");
         harness.register::<kinds::Report>(&name, Some(at(north_m.into())));

@@ -151,7 +151,7 @@ fn a_garage_that_fills_every_morning_is_expected_to_do_so_again() {
 }
 
 #[test]
-fn a_garage_is_expected_to_fill_by_the_citys_clocks_whatever_program_has_learnt_it() {
+fn parking_forecasts_follow_local_time_also_with_a_profile_from_an_earlier_program() {
     let mut centre = centre();
     let zone = centre.time_zone.clone();
     let change = jiff::civil::date(2026, 3, 29).to_zoned(zone.clone()).unwrap().timestamp();

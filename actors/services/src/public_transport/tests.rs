@@ -180,7 +180,7 @@ fn no_bus_may_leave_a_stop_before_its_time() {
 }
 
 #[test]
-fn a_bus_waits_for_another_one_if_those_who_change_gain_more() {
+fn a_bus_waits_for_a_connection_if_transferring_passengers_gain_more_than_others_lose() {
     let mut town = Town::new();
     // Line 1 is on time at a/3, and line 2 a minute later; the next bus would come after an hour.
     town.report("1", "ten", 3, InTransitTo, 130);
@@ -304,7 +304,7 @@ fn an_incomplete_timetable_is_a_problem() {
 }
 
 #[test]
-fn a_full_state_fits_and_is_a_problem() {
+fn a_state_at_its_limits_fits_and_is_reported_as_a_problem() {
     let mut town = Town::new();
     let stops: Vec<String> = (0..=STRETCHES_MAX).map(|number| format!("z/{number}")).collect();
     add_timetable(&mut town.city, "z/long", "z", &stops, &json!([]));
@@ -329,7 +329,7 @@ fn a_full_state_fits_and_is_a_problem() {
 }
 
 #[test]
-fn a_state_with_the_crc32_of_trips_keeps_its_buses_and_running_times() {
+fn an_old_state_with_crc32_trip_keys_keeps_its_buses_and_running_times() {
     let fixed = |tag: u8, number: u32| [[tag << 3 | 5].as_slice(), &number.to_le_bytes()].concat();
     let nested = |tag: u8, bytes: Vec<u8>| [vec![tag << 3 | 2, u8::try_from(bytes.len()).unwrap()], bytes].concat();
     let key = |text: &str| fixed(1, crc32fast::hash(text.as_bytes()));

@@ -218,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn one_quick_repair_is_no_ground_for_a_promise() {
+    fn one_quick_repair_does_not_shorten_the_promised_time() {
         assert_eq!(history([(5, Some(0))], Origin::Own).promise("lamp", TODAY), Some(FIRST_GUESS_DAYS));
     }
 

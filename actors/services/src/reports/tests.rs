@@ -92,7 +92,7 @@ fn a_rejection_expires_the_comments_before_it_and_withdraws_the_work() {
 }
 
 #[test]
-fn reports_of_one_lamp_share_their_work_and_its_end_answers_both() {
+fn reports_of_one_lamp_share_a_work_order_whose_completion_closes_both() {
     let mut town = town();
     add(&mut town, A, "lamp", 10.0);
     add(&mut town, B, "Lamp", -5.0);
@@ -108,7 +108,7 @@ fn reports_of_one_lamp_share_their_work_and_its_end_answers_both() {
 }
 
 #[test]
-fn a_report_mentions_what_its_device_has_shown_but_not_that_a_gateway_is_gone() {
+fn a_report_is_linked_to_an_earlier_device_alarm_but_not_to_a_gateway_alarm() {
     let mut town = town();
     for (name, rule, lamp) in [("city/x", "defective", "a/lamp-1"), ("city/y", "gateway_gone", "a/lamp-2")] {
         town.register::<Alarm>(name, None);
@@ -136,7 +136,7 @@ fn a_report_joins_existing_work_and_gets_its_own_if_that_is_withdrawn() {
 }
 
 #[test]
-fn a_town_decides_the_devices_and_the_promise_of_its_category() {
+fn a_category_defines_its_device_kinds_and_its_promised_days() {
     let mut town = town();
     town.register::<ReportCategory>("city/category-rats", None);
     town.set("city/category-rats", report_category::DEVICE_KINDS, "pump, waste_container");
@@ -150,7 +150,7 @@ fn a_town_decides_the_devices_and_the_promise_of_its_category() {
 }
 
 #[test]
-fn another_device_gets_other_work() {
+fn changing_the_device_of_a_report_replaces_its_work_order() {
     let mut town = reported_lamp();
     town.set(A, report::DEVICE, "a/lamp-2");
     settle(&mut town);
@@ -174,7 +174,7 @@ fn a_broken_promise_gets_a_new_date_and_counts_once() {
 }
 
 #[test]
-fn a_rejection_is_answered_withdraws_the_work_and_teaches_nothing() {
+fn a_rejection_is_answered_withdraws_the_work_order_and_stays_out_of_the_history() {
     let mut town = reported_lamp();
     town.set(A, report::STATUS, Status::Rejected);
     town.set(A, report::ANSWER, "It is a private lamp.");
@@ -211,7 +211,7 @@ fn duplicates_of_each_other_keep_their_work() {
 }
 
 #[test]
-fn a_crew_can_undo_its_tap_unnoticed_and_later_reopens_the_report() {
+fn a_crew_can_undo_done_unnoticed_at_first_and_a_later_undo_reopens_the_report() {
     let mut town = reported_lamp();
     town.set(WORK, work_order::VISITED_AT, town.now.0 / 1_000_000);
     set_work(&mut town, WORK, work_order::Status::Done);
@@ -222,7 +222,7 @@ fn a_crew_can_undo_its_tap_unnoticed_and_later_reopens_the_report() {
 }
 
 #[test]
-fn a_full_list_of_updates_keeps_its_numbers() {
+fn updates_keep_their_numbers_when_the_oldest_are_dropped() {
     let mut town = reported_lamp();
     for number in 0..9 {
         town.set(A, report::ANSWER, &format!("{}{number}", "\"\u{1}".repeat(499)));
@@ -232,7 +232,7 @@ fn a_full_list_of_updates_keeps_its_numbers() {
 }
 
 #[test]
-fn it_explains_why_it_cannot_answer() {
+fn the_service_reports_a_problem_when_it_cannot_update_a_report() {
     let mut town = reported_lamp();
     town.set(A, report::STATUS, Status::Open);
     town.set(WORK, work_order::STATUS, work_order::Status::Done);

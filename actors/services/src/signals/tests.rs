@@ -48,7 +48,7 @@ fn a_signal_shows_green_to_the_cars_that_stand() {
 }
 
 #[test]
-fn a_time_plan_that_somebody_has_chosen_stands() {
+fn a_time_plan_chosen_by_an_operator_is_not_overridden() {
     let mut town = junction();
     after(&mut town, 4, r#"["", ""]"#);
     town.set(SIGNAL, CURRENT_TIME_PLAN, 2);
@@ -232,7 +232,7 @@ fn lanes_or_counts_that_fall_silent_in_traffic_raise_an_alarm() {
 }
 
 #[test]
-fn cars_are_read_with_their_marks() {
+fn lane_arrivals_are_parsed_with_their_vehicle_types() {
     let lane = |text: &str| lanes(text).remove(0);
     let mixed = lane(r#"["0 b7 x 12 e"]"#);
     assert_eq!((mixed.arrivals_s, mixed.weight), (vec![0, 7, 12], 17.0 / 3.0));

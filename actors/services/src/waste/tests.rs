@@ -338,7 +338,7 @@ fn bins_without_capacity_for_a_work_order_are_a_problem() {
 }
 
 #[test]
-fn bins_beyond_one_search_are_a_problem() {
+fn more_bins_than_one_search_takes_are_reported_as_a_problem() {
     let mut city = city(&vec![(900.0, 0.9, 0.7); 3_002]);
     city.run();
     city.run();
@@ -349,7 +349,7 @@ fn bins_beyond_one_search_are_a_problem() {
 }
 
 #[test]
-fn the_most_emptyings_fit_into_the_state_and_are_a_problem() {
+fn the_maximum_number_of_emptyings_fits_into_the_state_and_is_reported_as_a_problem() {
     let mut city = city(&[]);
     for name in (0..EMPTIED_MAX).map(|number| format!("b/{number}")) {
         city.register::<WasteContainer>(&name, None);

@@ -230,7 +230,7 @@ mod tests {
     }
 
     #[test]
-    fn without_flow_meters_a_lasting_change_of_the_use_counts_but_water_in_an_unseen_tank_hardly_does() {
+    fn without_flow_meters_the_profile_follows_a_lasting_change_in_use_but_hardly_an_unmonitored_tank() {
         let mut profile = Profile::default();
         days_of(&mut profile, 100.0, 7 * 24);
         // An unseen tank supplies the customers for a quarter of a day, and then fills again.

@@ -208,7 +208,7 @@ fn a_tank_near_empty_or_full_wins_over_the_plan() {
 }
 
 #[test]
-fn what_is_missing_is_named_until_it_is_supplied() {
+fn missing_inputs_are_named_until_they_are_supplied() {
     let mut works = Harness::new::<WaterSupply>();
     works.register::<WaterTank>("tank", None);
     works.register::<WaterPump>("pump", None);

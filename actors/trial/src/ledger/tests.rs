@@ -113,7 +113,7 @@ fn beside(others_kw: f64, count: impl Fn(f64) -> Option<f64>) -> Vec<(Option<f64
 }
 
 #[test]
-fn the_others_stand_in_for_a_small_faulty_meter_in_both_blocks_of_a_pair() {
+fn healthy_meters_stand_in_for_a_small_faulty_one_in_both_blocks_of_a_pair() {
     let all = (Some(240.0), false);
     let fewer = (Some(240.0), true);
     assert_eq!(beside(9.0, |hour| (hour < 80.0).then_some(hour)), [all, all, fewer, fewer, fewer, fewer], "dead");
@@ -154,7 +154,7 @@ fn days_for_settling_are_not_measured() {
 }
 
 #[test]
-fn a_block_that_loses_a_measured_day_is_measured_by_the_other() {
+fn a_block_that_loses_one_measured_day_is_measured_by_its_other_day() {
     // The first measured day uses 24 kWh, and the second 48.
     let without = |gap: std::ops::Range<f64>| {
         let count = |hour: f64| (!gap.contains(&hour)).then_some(hour + (hour - 48.0).max(0.0));

@@ -96,7 +96,7 @@ impl History {
 }
 
 #[test]
-fn a_right_history_passes_and_is_counted() {
+fn a_correct_history_passes_and_is_counted() {
     let (found, counts) = history().conclude();
     assert_eq!(found.first, []);
     let counted = (counts.issued, counts.accepted, counts.executed, counts.succeeded, counts.expired);
@@ -104,14 +104,14 @@ fn a_right_history_passes_and_is_counted() {
 }
 
 #[test]
-fn an_effect_twice_is_named() {
+fn a_repeated_effect_is_reported() {
     let mut history = history();
     history.deliveries[1].deed = Some(Deed::Done);
     assert_eq!(history.violations(), [Violation::EffectRepeated { command: name("done") }]);
 }
 
 #[test]
-fn a_late_effect_is_named_by_whichever_deadline_is_nearer() {
+fn a_late_effect_is_reported_by_the_earlier_of_its_deadlines() {
     let mut late = history();
     late.deliveries[0].arrived_us = 6 * SECOND_US + 1_000 + CLOCK_BOUND_US + 1;
     assert!(matches!(late.violations()[..], [Violation::EffectLate { late_us, .. }] if late_us > CLOCK_BOUND_US));
@@ -122,7 +122,7 @@ fn a_late_effect_is_named_by_whichever_deadline_is_nearer() {
 }
 
 #[test]
-fn a_delivery_of_a_deposed_leader_is_named_although_its_device_refuses_it() {
+fn a_delivery_of_a_deposed_leader_is_reported_although_its_device_refuses_it() {
     let mut stale = history();
     stale.deliveries.push(delivered("failed", 2, 3 * SECOND_US, None));
     let command = name("failed");
@@ -133,7 +133,7 @@ fn a_delivery_of_a_deposed_leader_is_named_although_its_device_refuses_it() {
 }
 
 #[test]
-fn a_desired_state_of_a_deposed_leader_is_named_although_its_device_refuses_it() {
+fn a_desired_state_of_a_deposed_leader_is_reported_although_its_device_refuses_it() {
     let mut stale = history();
     // After the last command, which had epoch 3, and before it.
     stale.desired = vec![desired(2, 3)];
@@ -146,14 +146,14 @@ fn a_desired_state_of_a_deposed_leader_is_named_although_its_device_refuses_it()
 }
 
 #[test]
-fn a_delivery_of_what_nobody_ordered_is_named_although_its_device_does_nothing() {
+fn a_delivery_without_a_command_is_reported_although_its_device_does_nothing() {
     let mut history = history();
     history.deliveries.push(delivered("invented", 3, 2 * SECOND_US, None));
     assert_eq!(history.violations(), [Violation::DeliveredWithoutCommand { command: name("invented") }]);
 }
 
 #[test]
-fn a_delivery_past_its_deadline_is_named_although_its_device_refuses_it() {
+fn a_delivery_past_its_deadline_is_reported_although_its_device_refuses_it() {
     let late_us = CLOCK_BOUND_US + TRANSIT_MAX_US + 1;
     let mut late = history();
     late.issued_mut("failed").receipts.clear();
@@ -164,7 +164,7 @@ fn a_delivery_past_its_deadline_is_named_although_its_device_refuses_it() {
 }
 
 #[test]
-fn a_delivery_after_the_end_of_its_command_is_named() {
+fn a_delivery_after_the_end_of_its_command_is_reported() {
     let late_us = CLOCK_BOUND_US + TRANSIT_MAX_US + 1;
     let mut late = history();
     let ended_us = 2 * SECOND_US;
@@ -176,7 +176,7 @@ fn a_delivery_after_the_end_of_its_command_is_named() {
 }
 
 #[test]
-fn an_accepted_command_that_is_gone_is_named() {
+fn a_lost_accepted_command_is_reported() {
     let mut history = history();
     history.feed.retain(|(id, _)| *id != "unheard");
     let watched = CommandState::Expired;
@@ -185,7 +185,7 @@ fn an_accepted_command_that_is_gone_is_named() {
 }
 
 #[test]
-fn a_command_that_does_not_end_is_named() {
+fn a_command_that_does_not_end_is_reported() {
     let mut history = history();
     history.feed.pop();
     history.issued_mut("unheard").receipts.pop();
@@ -194,7 +194,7 @@ fn a_command_that_does_not_end_is_named() {
 }
 
 #[test]
-fn a_backward_receipt_is_named() {
+fn a_backward_receipt_is_reported() {
     let mut swapped = history();
     swapped.issued_mut("done").receipts.swap(0, 1);
     assert!(swapped.violations().contains(&Violation::ReceiptWentBack {
@@ -213,7 +213,7 @@ fn a_backward_receipt_is_named() {
 }
 
 #[test]
-fn a_receipt_without_its_effect_is_named() {
+fn a_receipt_without_its_effect_is_reported() {
     let mut history = history();
     history.deliveries[0].deed = None;
     let state = CommandState::Succeeded;
@@ -221,7 +221,7 @@ fn a_receipt_without_its_effect_is_named() {
 }
 
 #[test]
-fn a_delivery_of_a_deposed_leader_that_is_obeyed_is_named() {
+fn a_delivery_of_a_deposed_leader_that_is_obeyed_is_reported() {
     let mut history = history();
     (history.deliveries[2].connection, history.deliveries[2].epoch) = (1, 1);
     let stale = Violation::StaleDeliveryObeyed { command: name("failed"), shard: 4, epoch: 1, highest: 2 };
@@ -229,21 +229,21 @@ fn a_delivery_of_a_deposed_leader_that_is_obeyed_is_named() {
 }
 
 #[test]
-fn a_command_that_expires_before_its_time_is_named() {
+fn a_command_that_expires_before_its_time_is_reported() {
     let mut history = history();
     history.issued_mut("unheard").receipts[1].seen_us = 2 * SECOND_US;
     assert_eq!(history.violations(), [Violation::ExpiredEarly { command: name("unheard"), early_us: 4 * SECOND_US }]);
 }
 
 #[test]
-fn what_was_refused_must_not_be_there() {
+fn a_refused_command_that_was_applied_is_reported() {
     let mut history = history();
     history.issued_mut("done").outcome = IssueOutcome::Refused;
     assert!(history.violations().contains(&Violation::RefusedCommandApplied { command: name("done") }));
 }
 
 #[test]
-fn an_unknown_outcome_is_either_there_or_without_effect() {
+fn a_command_with_an_unknown_outcome_must_be_in_the_feed_or_have_no_effect() {
     let mut there = history();
     there.issued_mut("done").outcome = IssueOutcome::Unknown;
     assert_eq!(there.violations(), []);
@@ -258,7 +258,7 @@ fn an_unknown_outcome_is_either_there_or_without_effect() {
 }
 
 #[test]
-fn an_effect_that_nobody_ordered_is_named() {
+fn an_effect_without_a_command_is_reported() {
     let mut history = history();
     history.deliveries.push(delivered("invented", 3, 2 * SECOND_US, Some(Deed::Done)));
     let command = name("invented");
@@ -267,7 +267,7 @@ fn an_effect_that_nobody_ordered_is_named() {
 }
 
 #[test]
-fn commands_that_nobody_saw_through_are_no_pass() {
+fn an_audit_that_saw_no_command_fails() {
     let (found, _) = CommandAudit::default().conclude(&[], &Deliveries::default(), 1);
     assert!(matches!(found.first[..], [Violation::TooLittleSeen { checker: "commands", seen: 0, expected: 1, .. }]));
 }

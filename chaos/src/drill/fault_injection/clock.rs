@@ -130,7 +130,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn clocks_go_wrong_in_every_way_within_three_rounds() {
+    fn every_kind_of_clock_fault_occurs_within_three_rounds() {
         let faults = [1, 2, 3].map(ClockFault::of_round);
         let off = |ahead_s| ClockFault::Off(ClockShift { ahead_s });
         assert_eq!(faults, [off(600), off(-600), ClockFault::Jumping]);
@@ -138,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn a_clock_that_was_not_set_does_not_show_it() {
+    fn a_clock_shift_is_confirmed_only_by_a_matching_offset() {
         let shift = |ahead_s| ClockShift { ahead_s };
         assert!(shows(shift(600), 600_400_000) && shows(shift(-600), -599_000_000) && shows(shift(0), 0));
         assert!(!shows(shift(600), 0) && !shows(shift(600), -600_000_000) && !shows(shift(-600), 3_000));

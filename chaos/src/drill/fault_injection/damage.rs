@@ -106,7 +106,7 @@ mod tests {
     use super::last_line;
 
     #[test]
-    fn the_last_word_is_the_last_line_with_one() {
+    fn last_line_skips_blank_lines() {
         assert_eq!(last_line("started\nerror: the log is gone\n\n"), Some("error: the log is gone".to_owned()));
         assert_eq!(last_line("\n \n"), None);
     }

@@ -105,7 +105,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_value_of_a_register_is_distinguished() {
+    fn register_values_survive_encoding_and_decoding() {
         for number in [0, 1, 2, 777, VALUES_MAX - 1, VALUES_MAX] {
             assert_eq!(decode(&encode(number)), Some(number));
         }

@@ -37,7 +37,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_time_in_the_future_is_named_also_after_its_correction() {
+    fn a_time_in_the_future_is_reported_also_after_its_correction() {
         let mut history = History::default();
         for ahead_us in [-60_000_000, 60_000_000, 0] {
             history.shard_times.entry(1).or_default().note(ahead_us);

@@ -169,7 +169,7 @@ fn about_the_last_reading(problem: &str) -> [String; 1] {
 }
 
 #[test]
-fn a_reading_that_the_feed_loses_repeats_invents_or_has_out_of_order_is_named() {
+fn a_reading_that_the_feed_loses_repeats_invents_or_has_out_of_order_is_reported() {
     let in_feeds = |change: fn(&mut Feed)| messages(|history, replicas| feeds(history, replicas, change));
     let lost = in_feeds(|feed| feed.retain(|(index, _)| *index != 49));
     assert_eq!(lost, about_the_last_reading("acknowledged, but not in the feed"));
@@ -185,7 +185,7 @@ fn a_reading_that_the_feed_loses_repeats_invents_or_has_out_of_order_is_named() 
 }
 
 #[test]
-fn a_reading_that_one_history_loses_repeats_or_changes_is_named() {
+fn a_reading_that_one_history_loses_repeats_or_changes_is_reported() {
     let in_history =
         |change: fn(&mut Vec<FoundReading>)| messages(|history, _| change(history.recorded.get_mut(&(2, 1)).unwrap()));
     let lost = in_history(|recorded| recorded.truncate(39));
@@ -197,7 +197,7 @@ fn a_reading_that_one_history_loses_repeats_or_changes_is_named() {
 }
 
 #[test]
-fn totals_that_count_a_reading_twice_or_never_are_named() {
+fn totals_that_count_a_reading_twice_or_never_are_reported() {
     let changes: [fn(&mut ReadingTotals); 3] =
         [|totals| totals.stored += 1, |totals| totals.duplicate += 1, |totals| totals.stored -= 1];
     for change in changes {
@@ -207,7 +207,7 @@ fn totals_that_count_a_reading_twice_or_never_are_named() {
 }
 
 #[test]
-fn a_feed_that_differs_or_does_not_make_the_state_is_named() {
+fn a_feed_that_differs_or_does_not_reproduce_the_state_is_reported() {
     let shorter = found(|history, _| drop(history.feeds.get_mut(&(2, 1)).unwrap().remove(4)));
     assert!(matches!(&shorter[..], [Violation::FeedsDiffer { reader, .. }] if reader == "node 2"), "{shorter:?}");
     let subscriber = found(|history, _| drop(history.subscribed.get_mut(&1).unwrap().pop()));
@@ -222,7 +222,7 @@ fn a_feed_that_differs_or_does_not_make_the_state_is_named() {
 }
 
 #[test]
-fn replicas_that_differ_are_named() {
+fn replicas_that_differ_are_reported() {
     let found = found(|_, replicas| replicas.hashes[2].hash = "2".to_owned());
     assert!(found.iter().any(|one| matches!(one, Violation::ReplicasDiffer { node: 3, .. })), "{found:?}");
 }
@@ -233,7 +233,7 @@ fn register(change: impl FnOnce(&mut RegisterHistory)) -> Vec<Violation> {
 }
 
 #[test]
-fn a_stale_read_is_named_and_a_concurrent_one_is_not() {
+fn a_stale_read_is_reported_and_a_concurrent_one_is_not() {
     // It began after the end of the write at index 69, but returns the previous value.
     let stale = register(|register| register.reads.push(read(68, 8, 1_930)));
     assert!(matches!(stale[..], [Violation::RegisterWentBack { .. }]), "{stale:?}");
@@ -245,7 +245,7 @@ fn a_stale_read_is_named_and_a_concurrent_one_is_not() {
 }
 
 #[test]
-fn a_write_that_took_effect_after_it_was_refused_twice_or_out_of_order_is_named() {
+fn a_write_applied_despite_a_refusal_or_twice_or_out_of_order_is_reported() {
     let with_outcome = |outcome| register(|register| register.writes[0].outcome = outcome);
     assert!(matches!(with_outcome(WriteOutcome::Refused)[..], [Violation::RegisterBroken { .. }]));
     assert_eq!(with_outcome(WriteOutcome::Unknown), [], "it is not known whether it took effect");
@@ -258,7 +258,7 @@ fn a_write_that_took_effect_after_it_was_refused_twice_or_out_of_order_is_named(
 }
 
 #[test]
-fn commands_that_break_their_promise_are_named() {
+fn lost_refused_unfinished_and_misordered_commands_are_reported() {
     let outcome = |place: usize, outcome| found(|history, _| history.issued[place].outcome = outcome);
     let lost = outcome(1, IssueOutcome::Accepted);
     assert!(matches!(lost[..], [Violation::CommandLost { .. }]), "{lost:?}");
@@ -277,7 +277,7 @@ fn commands_that_break_their_promise_are_named() {
 }
 
 #[test]
-fn what_must_not_arrive_is_named_although_its_device_refuses_it() {
+fn a_stale_or_late_delivery_is_reported_although_its_device_refuses_it() {
     let arrived = |arrival: Arrival| found(|history, _| history.arrivals.push(arrival));
     let stale = arrived(arrival(2, None));
     assert!(matches!(stale[..], [Violation::DeliveredStale { epoch: 2, highest: 3, .. }]), "{stale:?}");

@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn a_call_begins_few_districts() {
+    fn a_call_has_a_limited_number_of_districts() {
         let calls = calls(devices(1_000, 1_000));
         assert_eq!(calls.iter().map(Vec::len).max(), Some(DISTRICTS_PER_CALL));
         assert_eq!(calls.iter().map(Vec::len).sum::<usize>(), 1_000);

@@ -230,7 +230,7 @@ mod tests {
     }
 
     #[test]
-    fn a_value_that_a_new_leader_delivers_after_its_end_does_not_take_the_device_again() {
+    fn an_expired_value_that_a_new_leader_delivers_is_not_applied_again() {
         let below = value(50.0, Priority::Service, Some(60));
         for (following, expected) in [(vec![], None), (vec![below], Some(50.0))] {
             let held = DesiredAttribute { following, ..value(80.0, Priority::Operator, Some(10)) };
@@ -242,7 +242,7 @@ mod tests {
     }
 
     #[test]
-    fn the_values_below_take_over_in_turn_and_an_operators_endless_one_stays() {
+    fn lower_priority_values_take_over_in_turn_and_an_operators_endless_one_stays() {
         let following = vec![value(0.0, Priority::Operator, None), value(50.0, Priority::Service, Some(20))];
         let mut gateway =
             Gateway::with(DesiredAttribute { following, ..value(80.0, Priority::Emergency, Some(10)) }, None);
@@ -279,7 +279,7 @@ mod tests {
     }
 
     #[test]
-    fn a_slow_program_gets_the_latest_state_and_a_release_of_an_older_node_is_one() {
+    fn a_slow_program_gets_the_latest_state_and_a_release_from_an_older_node_is_recognised() {
         let mut gateway = Gateway::with(value(10.0, Priority::Operator, None), None);
         gateway.deliver(value(20.0, Priority::Operator, None), 1);
         gateway.deliver(value(30.0, Priority::Operator, None), 2);

@@ -168,7 +168,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn a_node_that_failed_rests_and_the_next_one_stays() {
+    async fn a_failed_node_is_skipped_and_its_replacement_stays_preferred() {
         let mut choice = Choice::new(3, 1);
         assert_eq!(choice.pick(Instant::now()), EndpointId(1));
         choice.fail(EndpointId(1), Instant::now());
@@ -178,7 +178,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn when_all_failed_the_longest_rested_is_tried() {
+    async fn when_all_nodes_failed_the_one_that_failed_first_is_tried() {
         let mut choice = Choice::new(3, 0);
         for node in [2, 0, 1] {
             choice.fail(EndpointId(node), Instant::now());
@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_learned_member_follows_silent_nodes_and_precedes_former_ones() {
+    async fn a_learned_member_is_tried_after_silent_nodes_and_before_former_members() {
         let mut choice = Choice::new(3, 0);
         choice.add_learned();
         choice.end_probe(EndpointId(3), true, Instant::now());
@@ -223,7 +223,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_learned_node_is_called_once_it_was_reached_and_never_in_turn() {
+    async fn a_learned_node_is_usable_only_after_a_probe_and_stays_out_of_the_rotation() {
         let mut choice = Choice::new(1, 0);
         let learned = EndpointId(1);
         choice.add_learned();

@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_to_nothing_is_refused() {
+    fn an_answer_without_a_request_is_refused() {
         let mut attachments = Attachments::default();
         assert_eq!(
             attachments.answer(answer(&[(0, 1, "")]), &mut Redirects::default()),

@@ -50,7 +50,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_newest_of_the_last_minute_are_kept() {
+    fn only_the_newest_entries_of_the_last_minute_are_kept() {
         let begin = Instant::now();
         let mut recent = RecentAcknowledgements::default();
         recent.push(begin, acknowledgement(0));

@@ -87,7 +87,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_shard_counts_with_its_latest_word() {
+    fn totals_use_the_latest_sequence_of_each_shard() {
         let mut accounts = Accounts::default();
         accounts.shard(1, ReadingTotals { sequence: 2, stored: 10, rejected: 1, ..ReadingTotals::default() });
         accounts.shard(2, ReadingTotals { sequence: 3, stored: 5, late: 2, ..ReadingTotals::default() });

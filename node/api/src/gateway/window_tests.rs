@@ -195,7 +195,7 @@ fn only_unacknowledged_batches_are_sent_again() {
 }
 
 #[test]
-fn there_is_nothing_to_send_behind_the_last_batch_that_is_not_acknowledged() {
+fn a_rewind_does_not_resend_acknowledged_batches_after_an_unacknowledged_one() {
     let now = Instant::now();
     let mut window = Window::new();
     for sequence in 1..=2 {

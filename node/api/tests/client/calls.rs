@@ -208,7 +208,7 @@ async fn a_command_is_repeated_under_one_id() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_was_perhaps_applied_once_stays_unknown() {
+async fn an_unknown_outcome_stays_unknown_when_the_retry_is_refused() {
     let (_script, _nodes, client) =
         cluster([Status::unknown("the connection broke"), refusal(Code::FailedPrecondition, "LIMIT")]).await;
     let request = IssueCommandRequest { device: lamp().to_string(), ..IssueCommandRequest::default() };

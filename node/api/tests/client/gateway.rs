@@ -100,7 +100,7 @@ async fn a_stream_moves_to_a_node_that_leads_and_can_be_reached() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_that_acknowledges_nothing_is_left() {
+async fn a_stream_reconnects_when_its_node_acknowledges_nothing() {
     let (gateway, nodes) = Gateway::start(vec![Fate::SilentAfter(4)], 400);
     let (stream, events) =
         open(&nodes, ClientConfig { silence_max: Duration::from_millis(200), ..config(&nodes) }).await;
@@ -128,7 +128,7 @@ async fn a_cluster_that_is_slower_than_expected_is_waited_for() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_is_not_left_while_it_attaches_devices() {
+async fn a_stream_does_not_reconnect_while_its_node_attaches_devices() {
     let (gateway, nodes) = Gateway::start(vec![Fate::Slow(Duration::from_millis(100))], 400);
     let (stream, events) = open(&nodes, ClientConfig { silence_max: Duration::from_secs(2), ..config(&nodes) }).await;
     // The reading waits for three seconds behind these.
@@ -144,7 +144,7 @@ async fn a_node_is_not_left_while_it_attaches_devices() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_stream_that_is_forgotten_ends_and_explains_why() {
+async fn an_expired_stream_ends_with_its_reason() {
     let (gateway, nodes) = Gateway::start(vec![Fate::LostAfter(3), Fate::Refused("STREAM_EXPIRED")], 400);
     let (stream, events) = open(&nodes, config(&nodes)).await;
     stream.attach(attachments(8)).await.expect("the stream lives");
@@ -207,7 +207,7 @@ async fn command_acknowledgements_are_sent_again_after_a_loss() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_can_not_be_sent_is_refused_at_once() {
+async fn invalid_batches_and_aliases_are_refused_at_once() {
     let (gateway, nodes) = Gateway::start(Vec::new(), 400);
     let (stream, _events) = open(&nodes, config(&nodes)).await;
     stream.attach(attachments(2)).await.expect("the stream lives");

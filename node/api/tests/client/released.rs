@@ -81,7 +81,7 @@ fn released_protos_are_still_served() {
 }
 
 #[test]
-fn what_a_release_lost_is_noticed() {
+fn items_that_a_release_removed_are_detected() {
     let releases = releases();
     let lost: Vec<_> = releases["56f42bf"].difference(&releases["21e0c95"]).collect();
     let is_lost = |what: &str| lost.iter().any(|line| line.contains(what));

@@ -14,7 +14,7 @@ use crate::gateway_node::{Fate, Gateway};
 use crate::node::{config, connect};
 
 #[tokio::test(start_paused = true)]
-async fn calls_go_by_the_renewed_certificate_and_one_that_is_no_good_changes_nothing() {
+async fn calls_use_the_renewed_certificate_and_an_invalid_one_changes_nothing() {
     let (script, mut nodes) = (Script::default(), StubNodes::default());
     nodes.start(Routes::new(TwinServiceServer::new(script.clone())));
     let client = connect(&nodes, config(&nodes)).await;

@@ -57,7 +57,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_code_is_one_of_the_kind() {
+    fn each_complaint_code_is_a_text_of_the_alarm_kind() {
         let alarm = kvarter_records::translation::test_harness::kind("alarm");
         for code in TOPICS.iter().flat_map(|(_, codes)| *codes) {
             assert!(alarm.texts.contains_key(*code), "{code}");

@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_goes_where_too_few_would_be_left_or_names_are_not_informative() {
+    fn no_node_is_removed_if_too_few_would_remain_or_the_names_have_no_order() {
         assert!(next(&status(&["k-0", "k-1", "k-2", "k-3"]), 2).is_err_and(|error| error.starts_with("2 nodes")));
         assert!(next(&status(&["a-0", "b-0", "a-1", "b-1"]), 1).is_err());
         assert_eq!(next(&status(&["k-0"]), 1), Ok(None), "a cluster that is small already");

@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn what_nodes_complain_of_is_reported_while_they_answer() {
+    fn complaints_of_a_node_are_shown_only_while_it_is_reachable() {
         let mut status = status();
         status.nodes[2].complaints = vec!["its disk is full".to_owned()];
         assert_eq!(troubles(&status), ["k-2: its disk is full"]);

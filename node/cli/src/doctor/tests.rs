@@ -116,7 +116,7 @@ fn a_cluster_that_does_not_answer_is_critical_and_a_missing_profile_is_not() {
 }
 
 #[test]
-fn a_read_that_fails_is_not_called_a_change() {
+fn a_failed_read_is_reported_as_could_not_be_checked() {
     let error = ApiError::Unknown { reason: None, message: "no answer".to_owned() };
     assert_eq!(of_failure(error.into()).text, "could not be checked: no answer");
 }
@@ -223,7 +223,7 @@ fn a_part_in_the_file_must_be_enrolled() {
 }
 
 #[test]
-fn roles_beyond_a_programs_work_are_found_and_the_file_shows_a_scope_that_is_too_wide() {
+fn excess_roles_and_scopes_wider_than_the_edge_file_are_found() {
     let with = |added: RoleBinding| faults(|facts| facts.bindings.as_mut().unwrap().push(added));
     assert_eq!(with(binding("admin", "edge-bins", "")), ["critical rights"]);
     assert_eq!(with(binding("operator", "edge-bins", "")), ["warning rights"]);
@@ -277,7 +277,7 @@ fn a_device_that_cannot_be_handed_back_is_a_warning() {
 }
 
 #[test]
-fn a_copy_that_differs_from_what_runs_is_named_and_nothing_is_to_be_pruned() {
+fn an_edge_file_that_differs_from_the_running_parts_gives_only_a_parts_warning() {
     for (file, difference) in [(file_with_bins(false), "runs with other settings"), (Vec::new(), "lacks it")] {
         let found = diagnosis(|facts| {
             facts.parts = Ok(vec![sample("bins", NOW, vec![set(part::SETTINGS_DIGEST, "other")])]);

@@ -292,7 +292,7 @@ mod tests {
     }
 
     #[test]
-    fn without_a_reason_it_reports_what_the_service_lacks() {
+    fn without_a_reason_the_output_shows_what_the_service_lacks() {
         let service = with_reported(lighting("advise"), FALLBACK, "there is no traffic_flow_sensor");
         let shown = text(&twin("quay/lamp", "luminaire", &[]), service, Vec::new());
         assert!(shown.contains("No service has given a reason for it.\n  quay/lighting only advises"), "{shown}");
@@ -300,7 +300,7 @@ mod tests {
     }
 
     #[test]
-    fn the_reason_of_a_service_that_is_off_comes_with_that_fact_and_with_open_work() {
+    fn the_output_mentions_that_the_service_is_off_and_lists_open_work_orders() {
         let order = with_reported(twin("quay/repair-lamp", "work_order", &[]), "description", "It runs 9 K warmer.");
         let shown = text(&lamp(), lighting("off"), vec![order]);
         assert!(shown.ends_with("is off, so it decides nothing\n\nwork_order quay/repair-lamp: It runs 9 K warmer."));

@@ -211,7 +211,7 @@ fn a_required_kind_without_twins_is_a_fault_if_it_releases_all_devices() {
 }
 
 #[test]
-fn a_reference_with_a_typing_error_is_lacking() {
+fn a_mistyped_reference_counts_as_a_missing_input() {
     let mut kind = filling();
     kind.inputs[2] =
         v1::Input { kind: "water_pump".to_owned(), attribute: "tank".to_owned(), ..kind.inputs[2].clone() };
@@ -239,7 +239,7 @@ fn a_reference_to_any_kind_may_name_a_twin_that_the_service_does_not_see() {
 }
 
 #[test]
-fn a_short_check_counts_all_lacks_and_names_the_first_of_each_fault() {
+fn a_short_check_counts_all_missing_inputs_and_names_the_first_of_each_fault() {
     let kinds = kinds();
     let mut twins = Vec::from(["works/a", "works/b"].map(|name| twin(name, "water_tank", &[])));
     twins.push(tank("works/c", 50.0, 10, Quality::Uncertain));

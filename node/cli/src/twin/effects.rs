@@ -119,7 +119,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn many_references_that_follow_are_counted_and_other_effects_stay() {
+    fn many_updated_references_are_folded_into_a_count_and_other_effects_stay_listed() {
         let effect = |of_type: EffectType| Effect { r#type: of_type.into(), ..Effect::default() };
         let mut effects = vec![effect(EffectType::ReferenceFollows); 170];
         effects.push(effect(EffectType::Hold));

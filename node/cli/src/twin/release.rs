@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn what_still_holds_is_named_with_its_holder_or_with_the_safe_state() {
+    fn a_remaining_hold_is_shown_with_its_holder_or_with_the_safe_state() {
         let lamp =
             kvarter_records::conversion::kind_to_public(kvarter_model::Catalog::built_in().kind("luminaire").unwrap());
         let text = |priority: Priority, holder: &str, until_time| {

@@ -12,7 +12,7 @@ fn record<K: RecordKind>(name: &str, content: impl IntoIterator<Item = Change>) 
 }
 
 #[test]
-fn the_report_has_no_word_from_outside_the_catalogues() {
+fn the_report_has_no_untranslated_word() {
     let action = r#"{"title": "Ø", "work": "Ø", "set": {"kind": "pump", "values": {"speed": 0.5}}}"#;
     let planned = [set(incident_step::STATUS, incident_step::Status::Planned), set(incident_step::DEVICES, 2)];
     let warning = [

@@ -65,7 +65,7 @@ fn a_year_has_the_sums_of_its_days_and_a_bar_for_each_month() {
 }
 
 #[test]
-fn only_kroner_have_a_rate_of_their_own() {
+fn only_danish_kroner_have_a_default_exchange_rate() {
     let report = Report::new(month(None).unwrap(), Currency::new("DKK", None).unwrap(), Vec::new());
     let conversion = english(&report).conversion().unwrap();
     assert!(conversion.ends_with("central rate in ERM II: 1 EUR = 7.46038 DKK."), "{conversion}");
@@ -204,7 +204,7 @@ fn a_month_that_has_expired_is_named_as_gone() {
 }
 
 #[test]
-fn text_of_users_stays_text_in_the_page_and_the_sheet() {
+fn user_text_is_escaped_in_the_page_and_the_sheet() {
     let text = "=1+1 <script>\"";
     let title = || [("da".to_owned(), text.to_owned())].into();
     let mut lamps = service("lamps", "<b>");
@@ -282,7 +282,7 @@ fn indicators_have_their_own_csv_in_the_chosen_currency() {
 }
 
 #[test]
-fn the_page_and_the_sheets_have_no_word_from_outside_the_catalogues() {
+fn the_page_and_the_sheets_have_no_untranslated_word() {
     let mut services: Vec<_> = ["HUR", "EUR", "", "", ""].map(|unit| service("ø", unit)).into();
     for service in &mut services {
         service.kind.baseline = [("en".to_owned(), "Ø".to_owned())].into();

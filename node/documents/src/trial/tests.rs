@@ -29,7 +29,7 @@ fn assert_has(page: &str, parts: &[&str]) {
 }
 
 #[test]
-fn the_page_explains_what_was_saved_against_what_how_sure_that_is_and_what_else_changed() {
+fn the_page_shows_the_saving_its_baseline_its_interval_and_side_effects() {
     let english = [
         "Compared with a timer, the service saved 25 kWh a day.",
         "25.0 %",
@@ -208,7 +208,7 @@ fn too_few_pairs_are_not_called_a_result() {
 }
 
 #[test]
-fn the_page_has_no_word_from_outside_the_catalogues() {
+fn the_page_has_no_untranslated_word() {
     let mut trial = Trial { name: "ø".to_owned(), ..finished() };
     let plan = trial.plan.as_mut().unwrap();
     plan.service = "ø/ø".to_owned();

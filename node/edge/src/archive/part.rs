@@ -72,7 +72,7 @@ mod tests {
     }
 
     #[test]
-    fn an_archive_runs_once_where_its_directory_is() {
+    fn an_archive_is_a_single_instance_part_with_a_directory() {
         let needs = needs("dir = 'archive'\ndistrict = ['harbour']\nsegment_age = '24h'").unwrap();
         assert_eq!(needs.placement, Placement::Once);
         assert_eq!(needs.directories, ["dir"]);

@@ -118,7 +118,7 @@ proptest! {
 
     /// The archiver is killed any number of times, after any message and at any byte of its output.
     #[test]
-    fn an_archive_that_is_killed_anywhere_has_everything_once(
+    fn an_archive_that_is_killed_at_any_point_stores_each_fact_once(
         feed in feed(),
         bytes_max in 1u64..2_000,
         kills in prop::collection::vec((any::<prop::sample::Index>(), any::<prop::sample::Index>()), 0..6),
@@ -150,7 +150,7 @@ proptest! {
     }
 
     #[test]
-    fn of_records_that_are_cut_off_the_whole_ones_are_read(feed in feed(), cut: prop::sample::Index) {
+    fn a_truncated_file_yields_its_complete_records(feed in feed(), cut: prop::sample::Index) {
         let bytes = records(&feed);
         let mut reader = RecordReader::new(&bytes[..cut.index(bytes.len() + 1)]);
         let mut read = Vec::new();
@@ -214,7 +214,7 @@ fn a_file_from_the_future_is_sealed() {
 }
 
 #[test]
-fn a_file_is_sealed_when_it_is_old_also_when_it_only_moved_on() {
+fn an_old_file_is_sealed_even_if_only_its_cursor_advanced() {
     let dir = TempDir::new().expect("a directory");
     let mut archive = archive(dir.path(), 1_000_000);
     let moved = FeedMessage { shard: SHARD, next: Some(at(9, u32::MAX)), ..FeedMessage::default() };
@@ -229,7 +229,7 @@ fn a_file_is_sealed_when_it_is_old_also_when_it_only_moved_on() {
 }
 
 #[test]
-fn what_was_all_but_sealed_is_sealed_at_the_next_start() {
+fn an_interrupted_seal_is_completed_at_the_next_start() {
     let dir = TempDir::new().expect("a directory");
     let file = sealed(dir.path(), some_facts(1..=3));
     std::fs::rename(&file.path, file.path.with_extension(OPEN)).expect("renamed");
@@ -266,7 +266,7 @@ fn a_missing_file_and_another_filter_and_a_second_writer_are_noticed() {
 }
 
 #[test]
-fn a_feed_that_goes_back_is_not_written() {
+fn a_feed_message_out_of_order_is_refused() {
     let dir = TempDir::new().expect("a directory");
     let mut archive = archive(dir.path(), 1_000_000);
     let mut feed = some_facts(1..=2);

@@ -171,7 +171,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(48))]
 
     #[test]
-    fn never_two_processes_may_write_and_one_does_soon_after_the_last_fault(seed in any::<u64>()) {
+    fn at_most_one_process_may_write_and_one_does_soon_after_the_last_fault(seed in any::<u64>()) {
         let mut world = World::new(seed);
         world.run(FAULTY, |writers| writers.len() <= 1)?;
         world.is_faulty = false;

@@ -158,7 +158,7 @@ fn a_second_process_on_a_server_is_a_standby_like_any_other() {
 }
 
 #[test]
-fn a_twin_that_has_gone_back_is_not_free_before_each_term_is_over() {
+fn a_lease_twin_that_was_rolled_back_is_not_taken_before_a_full_term_has_passed() {
     let (mut town, mut holder, mut standby) = Town::with_pair();
     town.pass(4, &mut [&mut holder, &mut standby]);
     town.twin = enrolled();

@@ -231,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn pagerduty_gets_the_life_of_an_alarm_under_one_key() {
+    fn pagerduty_gets_all_events_of_an_alarm_under_one_dedup_key() {
         let long = Alarm { source: "x".repeat(127), ..described(&"ø".repeat(500)) };
         let events = [Event::Raised, Event::Acknowledged, Event::Cleared];
         let notice = Notice::new(events.map(|event| Change { event, alarm: long.clone() }).to_vec());

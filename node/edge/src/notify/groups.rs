@@ -129,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn a_group_is_one_alarm_and_one_end_and_what_outlasts_it_is_sent() {
+    fn a_group_sends_one_raise_and_one_clear_and_alarms_that_outlast_it_are_sent_separately() {
         let mut ledger = Ledger::default();
         let mut poll = |alarms: &[&Alarm]| deliver(&mut ledger, Severity::Medium, alarms);
         let first = alarm("first");
@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn a_more_severe_alarm_is_sent_but_a_summary_only_to_a_pager() {
+    fn a_more_severe_alarm_in_a_group_is_sent_but_a_summary_only_to_a_pager() {
         let first = Alarm { severity: Severity::Medium, ..alarm("first") };
         for (rule, routes_by_severity, count) in
             [("silent", false, 1), (SUMMARY_RULE, false, 0), (SUMMARY_RULE, true, 1)]

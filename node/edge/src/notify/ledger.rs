@@ -295,7 +295,7 @@ mod tests {
     }
 
     #[test]
-    fn a_further_case_is_delivered_without_an_end() {
+    fn an_alarm_that_is_raised_again_is_delivered_without_a_clear() {
         let mut ledger = Ledger::default();
         deliver(&mut ledger, &[&in_state(State::Acknowledged)]);
         assert_eq!(deliver(&mut ledger, &[&Alarm { raised_s: 50, ..alarm("a") }]), [Event::Raised]);

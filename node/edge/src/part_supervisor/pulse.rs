@@ -100,7 +100,7 @@ mod tests {
     }
 
     #[test]
-    fn a_blocked_thread_hangs_soon_an_endless_loop_later_and_a_slow_thread_never() {
+    fn a_blocked_thread_counts_as_hung_soon_an_endless_loop_later_and_a_slow_thread_never() {
         assert_eq!(hangs_after_s(|_| 1, |_| Some(7)), Some(21));
         assert_eq!(hangs_after_s(|_| 1, |_| None), Some(20));
         assert_eq!(hangs_after_s(|_| 1, Some), Some(300));

@@ -49,7 +49,7 @@ fn other_nodes_replace_those_of_the_file() {
 }
 
 #[test]
-fn hyphens_stay_in_names_that_others_have_chosen() {
+fn hyphens_become_underscores_in_keys_but_not_in_header_names() {
     let mut table: toml::Table = "[[receiver]]\nwork-orders = true\nheaders = { X-Key = 'a' }".parse().unwrap();
     document::use_underscores(&mut table, 2);
     let expected: toml::Table = "[[receiver]]\nwork_orders = true\nheaders = { X-Key = 'a' }".parse().unwrap();
@@ -112,7 +112,7 @@ fn an_empty_or_missing_file_is_refused() {
 }
 
 #[test]
-fn a_directory_needs_one_server_or_to_be_shared() {
+fn a_part_with_a_directory_needs_a_single_server_or_shared_storage() {
     let town = Town::new();
     for servers in ["", "servers = ['kv1', 'kv2']"] {
         let faults = town.faults(&format!("[portal]\ndir = 'photos'\n{servers}"));

@@ -56,7 +56,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_silent_supervisor_hangs_and_one_that_has_ended_does_not() {
+    fn a_silent_supervisor_counts_as_hung_and_an_ended_one_does_not() {
         let (beats_tx, beats) = sync_channel(1);
         assert!(finds_hang(&beats, Duration::ZERO));
         drop(beats_tx);

@@ -178,7 +178,7 @@ fn the_number_of_a_crossing_depends_only_on_its_position() {
 }
 
 #[test]
-fn what_is_left_out_is_counted_and_can_be_included() {
+fn skipped_features_are_counted_and_options_can_include_them() {
     let point = json!({"properties": {"highway": "crossing"}, "geometry": {"type": "Point", "coordinates": [9, 55]}});
     let text = collection(&[
         line(&json!({"highway": "primary", "maxspeed": "DK:urban"}), &EASTWARD),

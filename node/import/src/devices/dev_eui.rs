@@ -101,7 +101,7 @@ mod tests {
     }
 
     #[test]
-    fn the_number_names_a_bin_and_its_dev_eui_is_always_a_label() {
+    fn a_bin_is_named_by_its_number_and_its_dev_eui_is_always_a_label() {
         let crowded = "Nr,a1,a2,a3,a4,a5,a6,a7,a8,Dev EUI\nB 1,a,a,a,a,a,a,a,a,24E1\n";
         for (list, options) in [(LIST, ""), ("deveui,Bin no.\n24E1,B 1\n", ""), (crowded, ""), (crowded, "--label a1")]
         {
@@ -111,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_of_other_things_name_no_bin() {
+    fn other_number_columns_are_not_used_as_the_bins_name() {
         for heading in ["Husnr", "Løbenr", "fid", "Application ID", "Serial number", "Navn"] {
             let bin = &bins(&[], &format!("{heading},DevEUI\n7,24E1\n"), "").unwrap()[0];
             assert_eq!(last_part(&bin.name), "24e1", "{heading}");

@@ -132,7 +132,7 @@ fn a_property_is_found_by_name_title_or_map_and_converted_to_its_unit() {
 }
 
 #[test]
-fn a_column_means_for_each_row_what_its_kind_defines() {
+fn a_column_is_interpreted_by_the_kind_of_each_row() {
     let list = "id,kind,capacity,tank\nTårn 1,water_tank,800,\nb,battery,50,\np,water_pump,large,Tårn 1\n";
     let [tank, battery, pump] = &devices(list, "--district works")[..] else { panic!("three rows") };
     assert_eq!((&tank.properties["capacity"], &battery.properties["capacity"]), (&800.0.into(), &50.0.into()));
@@ -255,7 +255,7 @@ fn only_columns_that_name_modbus_set_or_suggest_its_properties() {
 }
 
 #[test]
-fn the_summary_shows_what_is_read_and_what_looks_wrong() {
+fn the_summary_lists_the_columns_read_and_likely_mistakes() {
     let list = format!(
         "id,lat,lon,storedWasteKind,binFullnessThreshold,Størrelse (l),fillingLevel,comment,note\n\
          a,56.15,10.21,glass,80,240,0.5,{},1\nb,56.16,10.2,,90\nc,10.21,56.15\nI alt,0,0\ne,,,rest\n",

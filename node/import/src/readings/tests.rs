@@ -112,7 +112,7 @@ fn the_hour_that_occurs_twice_is_placed_by_the_order_of_the_rows() {
 }
 
 #[test]
-fn what_is_left_out_is_counted_with_its_reason() {
+fn skipped_rows_and_values_are_counted_by_reason() {
     let content = "device,time,fillingLevel,binCapacity,fullAt,note\n\
         bin-1,2026-12-01,0.5,240,1800000000,new\nbin-1,2026-12-01,0.5\nbin-1,2026-12-02,NULL\nbin-9,2026-12-01,0.5\n\
         bin-1,soon,0.5\nbin-1,2026-12-03,7";

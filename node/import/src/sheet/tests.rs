@@ -44,7 +44,7 @@ fn a_file_that_breaks_off_is_an_error_with_its_line() {
 }
 
 #[test]
-fn a_workbook_gives_what_its_cells_mean() {
+fn workbook_cells_are_read_according_to_their_format() {
     let bytes = workbook(&[("Bins", "Bins of the town\n\nid|volume|level|seen\n~42|#1100.5|%0.07|@46357.5833333333")]);
     assert_eq!(rows(&open(&bytes, None).unwrap()).unwrap(), ["4: 0042|1100.5|7%|2026-12-01 14:00:00"]);
 }

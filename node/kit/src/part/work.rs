@@ -71,7 +71,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn only_a_long_attempt_withdraws_a_failure() {
+    async fn only_a_long_running_attempt_clears_the_previous_failure() {
         let status = WorkStatus::default();
         status.fail("no space");
         status.attempt(sleep(ATTEMPT_GRACE / 2)).await;

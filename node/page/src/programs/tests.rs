@@ -73,7 +73,7 @@ async fn json_of(response: Response) -> Json {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_token_gets_zeros_and_lacks_only_what_has_no_value() {
+async fn json_for_a_token_includes_zeros_and_omits_only_unset_fields() {
     let page = page_with(|_| {});
     let history = json_of(send(&page, post(READ, TOKEN), "\u{feff}{}").await).await;
     let (zero, text) = (&history["points"][0], &history["points"][1]);

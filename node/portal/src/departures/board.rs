@@ -274,7 +274,7 @@ mod tests {
     }
 
     #[test]
-    fn without_buses_it_is_the_timetable_also_after_midnight() {
+    fn without_live_buses_the_board_shows_the_timetable_also_after_midnight() {
         assert_eq!(board("a/2", &[], &[], 10), [(35, None), (995, None)]);
         assert_eq!(board("a/2", &[], &[], 980), [(995, None)]);
         assert_eq!(board("a/3", &predicted("t1", 10), &[], 0), [], "the end of the line");

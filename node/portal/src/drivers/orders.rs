@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn a_tap_does_not_overturn_the_office() {
+    fn a_crew_cannot_change_a_work_order_that_the_office_has_closed() {
         assert_eq!(new_status(&order("open", Some(NOW)), "Hold Øst", State::Done), Ok(None), "a repeat");
         assert_eq!(new_status(&order("done", None), "Hold Øst", State::Open), Err(Refusal::NotYours));
         assert_eq!(new_status(&order("dismissed", None), "Hold Øst", State::Done), Err(Refusal::NotYours));

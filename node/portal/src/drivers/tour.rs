@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn a_late_tap_marks_its_own_stop_once_or_none() {
+    fn a_tap_after_replanning_marks_its_own_stop_at_most_once() {
         let mut logbook = Logbook::default();
         let planned_anew = plan(&[3, 1], false);
         assert_eq!(tap(&mut logbook, &planned_anew, 2, State::Done, 10), Err(Refusal::NotYours));

@@ -138,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn and_binds_closer_than_or_and_a_missing_attribute_matches_nothing() {
+    fn the_and_operator_binds_tighter_than_or_and_a_missing_attribute_matches_nothing() {
         for text in ["on|no;no", "level==0.1..0.5", "level==1,0.5", r#"name=="Å;(|\"""#, "at>2026-01-01T00:00:00Z"] {
             assert_eq!(holds(text), Some(true), "{text}");
         }
@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_understood_is_refused() {
+    fn an_unsupported_condition_is_refused() {
         for text in ["level=1", "level>0,5", "name~=a", "level.unitCode", "on;", "(on", "level==1...2", "name==ok"] {
             assert_eq!(holds(text), None, "{text}");
         }

@@ -55,7 +55,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn text_stays_text_in_the_elements_that_the_specification_names() {
+    fn xml_has_the_specified_element_names_and_escapes_text() {
         let mut xml = String::new();
         write_element(&mut xml, "service_request_updates", &json!([{ "a": "<ø>&]]>\0\u{ffff}" }]));
         assert_eq!(

@@ -270,7 +270,7 @@ mod tests {
     }
 
     #[test]
-    fn updates_go_once_to_those_who_confirmed_and_wait_for_a_claim() {
+    fn updates_are_mailed_once_to_confirmed_followers_and_not_before_the_retry_time() {
         let asked = Follower { mailed: Some(0), ..follower("a@example.org") };
         let confirmed = Follower { consent: Status::Active, ..asked.clone() };
         assert_eq!(tasks(&[asked]), "");
@@ -280,14 +280,14 @@ mod tests {
     }
 
     #[test]
-    fn an_address_ends_unconfirmed_erased_or_with_its_report() {
+    fn a_follower_ends_when_unconfirmed_or_when_its_address_or_report_is_gone() {
         let expired = Follower { since: NOW - CONFIRMATION_TIME_MAX - SECOND, ..follower("a@example.org") };
         let orphan = Follower { report: "8".into(), ..follower("b@example.org") };
         assert_eq!(tasks(&[expired, follower(""), orphan]), "End EndIfAddressIsGone EndIfReportIsGone");
     }
 
     #[test]
-    fn a_jump_ends_no_address_and_leaves_no_claim() {
+    fn a_clock_jump_neither_ends_a_follower_nor_blocks_its_mail() {
         let ahead = NOW + CONFIRMATION_TIME_MAX * 2;
         assert_eq!(tasks_at(&[follower("a@example.org")], ahead), "AskToConfirm");
         assert_eq!(

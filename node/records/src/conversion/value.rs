@@ -93,7 +93,7 @@ mod tests {
     }
 
     #[test]
-    fn what_no_twin_takes_is_refused() {
+    fn values_that_no_twin_can_store_are_refused() {
         let point = |latitude, longitude| value::Kind::Point(v1::Point { latitude, longitude });
         for kind in [
             value::Kind::Number(f64::NAN),

@@ -97,7 +97,7 @@ fn every_declared_text_is_recognised_as_itself_and_has_danish() {
 }
 
 #[test]
-fn a_text_that_is_made_to_be_slow_or_deep_has_an_answer_that_decodes() {
+fn a_pathological_text_is_recognised_and_the_response_can_be_decoded() {
     use prost::Message as _;
 
     let kinds = built_in();

@@ -110,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn a_listener_in_the_way_is_found() {
+    fn an_occupied_port_is_detected() {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
         let occupied_address = listener.local_addr().unwrap();
         let mut reservation = Reservation::default();

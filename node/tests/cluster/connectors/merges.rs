@@ -72,7 +72,7 @@ async fn a_moved_device_has_one_sender_until_a_label_chooses_another() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_connector_of_all_districts_leaves_a_running_namesake_its_devices() {
+async fn a_connector_of_all_districts_does_not_take_the_devices_of_a_running_one_with_its_name() {
     let cluster = ProcessCluster::single().await;
     let dir = tempfile::tempdir().unwrap();
     let quay = Source::new("quay", dir.path(), &cluster).await;

@@ -10,7 +10,7 @@ fn election(budget: f64, costs: &[f64], ballots: &[&[usize]]) -> Election {
 }
 
 #[test]
-fn a_minority_gets_its_share_and_the_majority_sees_where_its_money_went() {
+fn a_minority_gets_its_share_and_a_lost_project_shows_where_its_funds_went() {
     let outcome = election(90.0, &[40.0, 50.0, 30.0], &[&[0, 1], &[0, 1], &[2]]).count();
     assert_eq!(outcome.winners, [0, 2]);
     assert_eq!((outcome.purse, outcome.spent, outcome.satisfied_voters), (44.0, 70.0, 3));
@@ -29,7 +29,7 @@ fn ties_go_to_more_votes_then_to_the_lower_cost_then_to_the_first_id() {
 }
 
 #[test]
-fn a_project_needs_a_vote_and_may_cost_nothing_or_all() {
+fn a_project_needs_a_vote_and_may_cost_nothing_or_the_whole_budget() {
     assert!(election(10.0, &[0.0, 1.0], &[]).count().winners.is_empty());
     assert_eq!(election(0.3, &[0.1, 0.2, 0.0, 0.0, 1e12], &[&[0, 1, 2, 4], &[]]).count().winners, [2, 0, 1]);
 }

@@ -382,14 +382,14 @@ mod tests {
     }
 
     #[test]
-    fn the_median_is_the_middle() {
+    fn the_median_is_the_middle_value() {
         assert_eq!(median(vec![9.0, 1.0, 5.0]), Some(5.0));
         assert_eq!(median(vec![4.0, 2.0]), Some(3.0));
         assert_eq!(median(Vec::new()), None);
     }
 
     #[test]
-    fn nothing_is_divided_by_nothing() {
+    fn a_ratio_with_a_zero_denominator_is_none() {
         assert_eq!(Contrast { kvarter: 3.0, etcd: 0.0 }.ratio(), None);
         assert_eq!(Contrast { kvarter: 3.0, etcd: 2.0 }.ratio(), Some(1.5));
     }

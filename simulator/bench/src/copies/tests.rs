@@ -50,7 +50,7 @@ fn number(report: &CopyReport, attribute: &str) -> f64 {
 }
 
 #[tokio::test]
-async fn a_forgotten_kind_does_not_shrink_the_town() {
+async fn a_list_with_many_rows_of_an_unknown_kind_is_refused() {
     let row = |number| format!("d-{number};{}", if number % 4 == 0 { "jetty" } else { "fountain" });
     let list = format!("id;kind\n{}", (0..100).map(row).collect::<Vec<_>>().join("\n"));
     let error = model(&list).await.err().unwrap().to_string();
@@ -137,7 +137,7 @@ fn a_copy_reports_a_set_value_until_its_release() {
 }
 
 #[test]
-fn a_tally_ignores_the_order_but_not_a_loss_behind_a_repeat() {
+fn a_tally_ignores_the_order_but_detects_a_loss_masked_by_a_repeat() {
     let tally = |readings: [(&str, i64); 2]| {
         let mut tally = Tally::default();
         readings.into_iter().for_each(|(attribute, observed_us)| tally.add(attribute, observed_us));

@@ -14,7 +14,7 @@ fn distance(measured: Content, simulated: Content) -> f64 {
 }
 
 #[test]
-fn alike_is_zero_and_the_measures_match_their_definitions() {
+fn equal_data_has_distance_zero_and_the_measures_match_their_definitions() {
     assert!(distance(hours(|hour| hour), hours(|hour| hour)).abs() < 1e-12);
     assert!((distance(hours(|_| 2.0), hours(|_| 3.0)) - 0.5).abs() < 1e-12);
     let values = |shift: u32| Content::Values((0..100).map(|value| f64::from(value + shift)).collect());
@@ -28,7 +28,7 @@ fn alike_is_zero_and_the_measures_match_their_definitions() {
 }
 
 #[test]
-fn small_files_make_a_page_without_references() {
+fn small_input_files_give_a_self_contained_page() {
     let dir = tempfile::tempdir().unwrap();
     let write = |name: &str, text: &str| std::fs::write(dir.path().join(name), text).unwrap();
     write(

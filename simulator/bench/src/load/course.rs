@@ -277,7 +277,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_system_that_is_too_slow_can_not_hide_it() {
+    async fn the_backlog_of_a_slow_system_shows_in_its_latency() {
         // One client completes 400 records per second, but 800 are due. On average they wait for half the phase.
         let recorder = drive(phase(Pace::Steady { records_per_s: 800.0 }), 1, Duration::from_millis(10)).await;
         assert!(recorder.latencies.summary().p50_ms > 3_000.0, "{:?}", recorder.latencies.summary());
@@ -300,7 +300,7 @@ mod tests {
     }
 
     #[test]
-    fn a_record_is_counted_once_its_time_has_come() {
+    fn the_count_of_due_records_agrees_with_their_due_times() {
         let (phase, instant) = (phase(Pace::Steady { records_per_s: 2_500.0 }), Duration::from_micros(1));
         for record in [0, 1, 999, 5_000] {
             let due = phase.due(record).unwrap();
@@ -311,7 +311,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn what_is_due_already_goes_along_and_nothing_is_left_out() {
+    async fn overdue_records_are_batched_and_none_is_skipped() {
         let steady = Pace::Steady { records_per_s: 1_001.0 };
         let phase = Phase { records_per_request: 5, records_max: 50, duration: 4 * SECOND, ..phase(steady) };
         let course = Course::begin(phase, &CancellationToken::new());
@@ -329,7 +329,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn streams_beside_each_other_take_turns() {
+    async fn parallel_streams_are_staggered() {
         let phase = Phase { records_max: 40, ..phase(Pace::Steady { records_per_s: 4.0 }) };
         let course = Course::begin(phase, &CancellationToken::new());
         let (first, second) = (course.beside(Duration::ZERO), course.beside(SECOND / 2));

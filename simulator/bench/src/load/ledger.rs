@@ -146,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_was_sent_is_found() {
+    fn only_sent_readings_are_found() {
         let ledger = ledger();
         assert_eq!(ledger.find(1, 7_000), Some(Serial(7)));
         assert_eq!(ledger.find(2, 7_000), None, "number 8 was not sent");
@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn bits_report_whether_they_are_new() {
+    fn setting_a_bit_reports_whether_it_was_new() {
         let mut bits = Bits::default();
         assert!(bits.set(200) && !bits.set(200) && bits.is_set(200));
         assert!(!bits.is_set(199) && !bits.is_set(100_000));

@@ -172,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn a_second_without_answers_stands_in_the_line_too() {
+    fn a_second_without_answers_still_appears_in_the_time_series() {
         let mut recorder = AnswerRecorder::default();
         recorder.answered(&PHASE, (Group(1), ms(200)), [(ms(193), true), (ms(193), false)].into_iter());
         recorder.disconnected(ms(2_999));
@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn the_longest_silence_of_a_killed_leader_counts() {
+    fn the_longest_silence_is_measured_from_the_last_answer_before_a_kill() {
         let mut recorder = AnswerRecorder::default();
         let record = |recorder: &mut AnswerRecorder, answers: &[(u32, u64)]| {
             for (group, at) in answers {

@@ -68,7 +68,7 @@ mod tests {
     }
 
     #[test]
-    fn the_answer_is_just_below_the_limit() {
+    fn the_search_finds_a_rate_just_below_the_limit() {
         for (first, limit) in [(10_000.0, 137_000.0), (10_000.0, 900.0), (5_000.0, 5_000.0), (1.0, 9_999.0)] {
             let answer = search(first, limit).answer().unwrap();
             assert!(answer <= limit && answer * PRECISION >= limit, "{first} {limit} {answer}");
@@ -76,12 +76,12 @@ mod tests {
     }
 
     #[test]
-    fn a_search_ends_when_nothing_keeps_the_bound() {
+    fn a_search_ends_when_no_rate_meets_the_bound() {
         assert_eq!(search(10_000.0, 0.0).answer(), None);
     }
 
     #[test]
-    fn a_search_ends_when_nothing_breaks_the_bound() {
+    fn a_search_ends_when_no_rate_exceeds_the_bound() {
         assert!(search(1.0, f64::INFINITY).answer().unwrap() >= 32_768.0);
     }
 }

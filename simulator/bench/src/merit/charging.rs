@@ -95,7 +95,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_was_charged_has_a_price() {
+    fn the_mean_price_and_the_delivered_share_follow_from_the_totals() {
         let play =
             ChargingMetrics { energy_kwh: 50.0, cost_eur: 4.0, wanted_kwh: 60.0, got_kwh: 45.0, ..Default::default() };
         let values: Vec<f64> = metrics(&[play]).iter().map(|metric| metric.values[0]).collect();

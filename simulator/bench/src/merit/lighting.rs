@@ -203,7 +203,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_last_solstices_are_over() {
+    fn the_chosen_solstices_are_the_latest_completed_ones() {
         let at = |text: &str| solstices(text.parse().unwrap());
         assert_eq!(at("2026-11-28T00:00:00Z"), [date(2025, 12, 21), date(2026, 6, 21)]);
         assert_eq!(at("2026-12-23T01:00:00Z"), [date(2026, 12, 21), date(2026, 6, 21)]);

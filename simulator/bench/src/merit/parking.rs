@@ -112,7 +112,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_garage_that_is_alike_every_week_is_as_a_week_ago() {
+    fn last_week_predicts_a_garage_with_a_weekly_pattern_exactly() {
         let at = |half_hour: i32| Timestamp::UNIX_EPOCH + SignedDuration::from_mins(i64::from(half_hour) * 30);
         // One more car in each half hour of a day.
         let garage: Garage = (0..4 * 7 * 48).map(|number| (at(number), f64::from(number % 48))).collect();

@@ -205,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn what_can_not_be_placed_is_left_out() {
+    fn points_that_cannot_be_plotted_are_left_out() {
         let mut plot = Plot::over("a & b", "s", "ms").line("p50", [(1.0, f64::NAN), (2.0, 5.0), (3.0, 6.0)]);
         plot.y.1 = Axis::Logarithmic;
         let svg = plot.line("p99", [(1.0, 0.0)]).svg();

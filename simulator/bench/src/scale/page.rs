@@ -143,7 +143,7 @@ mod tests {
     use crate::compare::PhaseResult;
 
     #[test]
-    fn one_page_has_what_grows_with_devices_nodes_and_shards() {
+    fn the_page_shows_scaling_by_devices_nodes_and_shards() {
         let cluster = |devices, nodes, shards, records_per_s, cpu_us_per_record| {
             let phase = PhaseResult { records_per_s, cpu_us_per_record, ..PhaseResult::default() };
             ClusterResult { devices, nodes, shards, prepare_s: 1.0, resident_bytes_per_node: 2e8, phase }

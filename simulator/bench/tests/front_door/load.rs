@@ -42,7 +42,7 @@ async fn every_reading_of_a_load_is_counted_once_over_lost_connections() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn devices_that_report_in_rounds_send_what_follows_from_their_turns() {
+async fn devices_that_report_in_rounds_send_the_values_expected_for_their_turns() {
     let (city, _nodes, client) = StubCity::start(vec![], None).await;
     let names: Vec<String> = (0..3).map(|number| format!("districts/rounds/devices/{number}")).collect();
     let device =

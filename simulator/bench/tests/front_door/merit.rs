@@ -21,7 +21,7 @@ fn plan() -> LightingPlan {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_service_that_orders_nothing_saves_nothing_and_both_plays_have_one_trace() {
+async fn a_service_without_orders_saves_nothing_and_both_runs_have_the_same_readings() {
     let (city, _nodes, client) = StubCity::start(vec![], None).await;
     let mut progress = Vec::new();
     let merit = plan().run(&client, &mut |words: &str| progress.push(words.to_owned())).await.unwrap();

@@ -44,7 +44,7 @@ fn replay() -> World {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_replay_has_the_outcomes_that_its_files_foretell_over_lost_connections() {
+async fn a_replay_has_the_outcomes_predicted_from_its_files_despite_lost_connections() {
     let (city, _nodes, client) = StubCity::start(vec![4, 9, 3], None).await;
     let player = Player::prepare(&client, replay(), OPTIONS).await.unwrap();
     let status = watch::Sender::new(PlayStatus::default());
@@ -98,7 +98,7 @@ async fn a_lamp_obeys_a_repeated_command_once_and_reports_its_new_level() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_play_in_steps_goes_as_far_as_it_is_led_and_reports_how_many_orders_came() {
+async fn a_stepped_play_advances_only_on_request_and_counts_the_orders_received() {
     let (world, lamp, delivery) = town();
     let (city, _nodes, client) = StubCity::start(vec![], Some((lamp, delivery))).await;
     let mut play = Player::prepare(&client, world, OPTIONS).await.unwrap().in_steps();

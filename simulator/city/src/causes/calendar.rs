@@ -115,7 +115,7 @@ mod tests {
     }
 
     #[test]
-    fn an_hour_of_a_day_is_found_again() {
+    fn day_and_hour_survive_conversion_to_a_moment_and_back() {
         for day in [20_100, 20_250] {
             let moment = moment_of(day, 7.25);
             let local = LocalTime::of(moment);
@@ -132,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn holidays_are_lived_like_sundays() {
+    fn holidays_count_as_sundays() {
         assert_eq!(easter(2025), date(2025, 4, 20));
         assert_eq!(easter(2026), date(2026, 4, 5));
         for holiday in ["2025-12-25", "2025-04-17", "2025-04-21", "2025-05-29", "2025-06-09"] {

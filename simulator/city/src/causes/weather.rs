@@ -129,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn a_year_is_a_danish_one() {
+    fn a_year_of_weather_matches_the_danish_climate() {
         for seed in [1, 2] {
             let year = year(seed);
             assert!((7.0..10.5).contains(&mean(year.iter().map(|weather| weather.temperature))));

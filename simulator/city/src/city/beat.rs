@@ -160,7 +160,7 @@ mod tests {
         }
 
         #[test]
-        fn a_beat_that_begins_later_goes_on_as_if_it_had_begun_before(devices in 1..500_u32, later_s in 0..900_i64) {
+        fn a_beat_that_starts_later_has_the_same_turns_as_one_that_started_earlier(devices in 1..500_u32, later_s in 0..900_i64) {
             let (mut whole, start_s) = (beat(devices, 1_000_000), 1_000_000 + later_s);
             while whole.due() < Timestamp::from_second(start_s).unwrap() {
                 whole.next_turn();

@@ -213,7 +213,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn it_does_not_matter_how_often_it_is_advanced(steps in prop::collection::vec(1..2_000_i64, 1..40)) {
+        fn the_charged_energy_does_not_depend_on_the_step_size(steps in prop::collection::vec(1..2_000_i64, 1..40)) {
             let (mut often, mut minute) = (charger(), 0);
             for step in steps {
                 minute += step;

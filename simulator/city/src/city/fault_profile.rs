@@ -289,7 +289,7 @@ mod tests {
     }
 
     #[test]
-    fn bins_double_and_lose_as_measured() {
+    fn bin_readings_are_duplicated_and_lost_at_the_measured_rates() {
         let fault_profile = FaultProfile::measured();
         let arrivals = |of: fn(&Arrival) -> bool| {
             let all = moments(40_000)

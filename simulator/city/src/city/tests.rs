@@ -84,7 +84,7 @@ fn a_battery_empties_at_the_ordered_power_and_stops_at_the_end() {
 }
 
 #[test]
-fn a_charger_s_load_follows_its_limit() {
+fn a_chargers_load_follows_its_limit() {
     let mut city = village(None);
     let charging = (0..40_000)
         .find(|minute| number(&mut city, Signal::EvChargerPowerActiveImport, after(*minute)) > 3_000.0)
@@ -295,7 +295,7 @@ fn reported(days: i64, act: impl FnOnce(&mut SimulatedCity)) -> BTreeMap<String,
 }
 
 #[test]
-fn people_report_what_is_wrong_and_dark_lamps_more_the_more_there_are() {
+fn citizen_reports_follow_the_seed_and_rise_with_the_number_of_dark_lamps() {
     let baseline = reported(2, |_| {});
     assert_eq!(baseline, reported(2, |_| {}), "the same seed is the same reports");
     let all: usize = baseline.values().sum();

@@ -66,7 +66,7 @@ mod tests {
     }
 
     #[test]
-    fn time_runs_at_the_speed_asked_for_until_it_meets_the_wall() {
+    fn time_runs_at_the_requested_speed_until_it_reaches_the_wall_clock() {
         let pace = Pace::new(at(1_000), Speed::Times(60.0));
         assert_eq!(pace.reached(Duration::from_secs(10), at(5_000)), at(1_600));
         assert_eq!(pace.reached(Duration::from_secs(100), at(5_100)), at(5_100));

@@ -166,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn the_crew_dismisses_a_mistake_but_hurries_for_a_real_follower() {
+    fn the_crew_dismisses_a_mistaken_report_but_fixes_one_with_a_follower_quickly() {
         let outcomes = |followers: &[Twin]| {
             let visit = Visit::of(&record("category", "lamp"), followers).unwrap();
             [100, 120, 600].map(|now_s| visit.next_status(&record("status", "acknowledged"), now_s))

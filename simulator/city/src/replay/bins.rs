@@ -153,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn what_an_emptying_found_came_since_the_one_before() {
+    fn the_waste_found_at_an_emptying_is_spread_over_the_time_since_the_previous_one() {
         let bins = load("site_id,collected_local,fill_before_pct\n7,2016-06-01,9\n7,2016-06-09,50\n7,2016-06-03,100\n");
         assert_eq!(
             [1, 2, 5, 9].map(|days| (bins.as_ref().unwrap().gathered(0, day(days)) * 10.0).round()),

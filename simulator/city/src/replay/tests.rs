@@ -109,7 +109,7 @@ fn files_are_merged_by_time_with_their_own_observation_times() {
 }
 
 #[test]
-fn a_tally_foretells_stored_late_and_duplicate() {
+fn a_tally_predicts_stored_late_and_duplicate_readings() {
     let late = ["2014-09-01T00:05:00Z,1,3,80,105", "2014-09-01T00:00:00Z,1,2,83,101"];
     let replay = Recording::new(&late, &PARKING_ROWS).load(None).unwrap();
     let [traffic, parking] = &replay.tallies[..] else { panic!("two files are played") };

@@ -44,7 +44,7 @@ struct AttributeDocument {
 }
 
 #[test]
-fn the_table_is_that_of_the_catalog() {
+fn the_signal_table_matches_the_catalog() {
     let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../actors/kinds");
     for kind in SimulatedKind::ALL {
         let text = std::fs::read_to_string(dir.join(format!("{}.yaml", kind.name()))).unwrap();
@@ -89,7 +89,7 @@ fn values_take_the_type_of_the_catalog() {
 }
 
 #[test]
-fn poison_is_never_of_the_right_type() {
+fn a_poison_value_never_has_the_right_type() {
     for signal in Signal::ALL {
         let is_right = match (encoded(signal, Value::Poison), signal.shape()) {
             (v1::reading::Value::Text(text), Shape::Enum(texts)) => texts.contains(&text.as_str()),

@@ -109,7 +109,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pipe_is_registered_with_its_facts() {
+    fn a_pipe_is_registered_with_its_properties() {
         let world = district(&[WaterTank, WaterPipe]);
         let pipe = world.registration(world.devices_of(WaterPipe)[0]);
         let mut names: Vec<String> = pipe.properties.into_keys().collect();

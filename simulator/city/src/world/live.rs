@@ -137,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn one_district_leaks_and_only_since_a_day() {
+    fn one_district_leaks_starting_about_a_day_before_the_given_time() {
         let mut town = town().with_leak_at(night() + SignedDuration::from_hours(25));
         let mut leaking =
             |at| numbers(&mut town, Signal::WaterGaugeInflow, at).iter().filter(|m3_h| **m3_h > 6.0).count();

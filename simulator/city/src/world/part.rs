@@ -188,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn left_alone_lamps_burn_while_it_is_dark_and_are_safe() {
+    fn uncontrolled_lamps_are_lit_while_it_is_dark_and_no_street_is_unsafe() {
         let (_, districts) = played(part(), at(24), None);
         let light = districts.iter().fold(LightMetrics::default(), |sum, district| sum.with(district));
         assert_eq!((districts.len(), light.unsafe_street_minutes), (2, 0));

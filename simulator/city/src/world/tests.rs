@@ -64,7 +64,7 @@ proptest! {
 }
 
 #[test]
-fn one_seed_is_one_city_with_one_trace() {
+fn the_seed_determines_the_trace() {
     assert_eq!(trace(7, &[60_000]), trace(7, &[60_000]));
     assert_ne!(trace(7, &[60_000]), trace(8, &[60_000]));
 }

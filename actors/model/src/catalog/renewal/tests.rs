@@ -26,7 +26,7 @@ fn put(documents: &mut BTreeMap<String, Bytes>, kind: &Kind) {
 }
 
 #[test]
-fn each_program_extends_the_stored_kinds_once_whoever_starts_again() {
+fn each_program_version_extends_the_stored_kinds_once_in_any_order_of_restarts() {
     let (older, newer) =
         (pump(|_| {}), pump(|pump| (pump.safe_after_s, pump.attributes[1].maximum) = (900, Some(5.0))));
     let mut documents = BTreeMap::new();
@@ -45,7 +45,7 @@ fn each_program_extends_the_stored_kinds_once_whoever_starts_again() {
 }
 
 #[test]
-fn a_safe_state_that_was_never_sent_goes_unless_operators_have_put_it_to_use() {
+fn a_dropped_safe_state_is_removed_unless_operators_have_put_it_to_use() {
     let older = Kind::clone(
         pump(|pump| pump.safe_state = [("speed".to_owned(), Value::Number(0.0))].into()).kind("pump").unwrap(),
     );
@@ -85,7 +85,7 @@ fn a_kind_of_a_later_version_does_not_delay_the_merge() {
 }
 
 #[test]
-fn the_danish_of_the_last_release_goes_with_its_last_node_unless_operators_have_written_it() {
+fn built_in_danish_titles_are_removed_after_the_upgrade_and_those_of_operators_stay() {
     let with_danish = |title: &str| {
         pump(|pump| {
             pump.title.insert("da".to_owned(), title.to_owned());
@@ -102,7 +102,7 @@ fn the_danish_of_the_last_release_goes_with_its_last_node_unless_operators_have_
 }
 
 #[test]
-fn a_kind_of_operators_is_not_taken_for_a_built_in_one() {
+fn a_kind_defined_by_operators_is_not_overwritten_by_a_built_in_one_of_the_same_name() {
     let mut documents = BTreeMap::new();
     start(&std::iter::empty::<Kind>().collect(), &mut documents);
     let own = Kind { description: "Ours.".to_owned(), ..Kind::clone(pump(|_| {}).kind("pump").unwrap()) };
@@ -138,7 +138,7 @@ fn an_own_service_shadows_a_built_in_one_despite_their_common_attributes() {
 const RELEASED: &str = include_str!("released.txt");
 
 #[test]
-fn kinds_that_released_programs_stored_become_those_of_today_where_nobody_changed_them() {
+fn unchanged_kinds_of_released_programs_are_upgraded_to_the_current_ones() {
     let built_in = Catalog::built_in();
     for (release, is_first) in [("56f42bf", true), ("21e0c95", false)] {
         let mut documents = BTreeMap::new();
@@ -192,7 +192,7 @@ fn newer_rules_of_plausibility_arrive_unless_operators_have_their_own() {
 }
 
 #[test]
-fn newer_inputs_arrive_one_by_one_beside_those_that_operators_changed() {
+fn inputs_are_upgraded_individually_and_those_that_operators_changed_stay() {
     let service = |inputs: &[(&str, u32)]| {
         let input = |(name, age): &(&str, u32)| format!("{{kind: k, attribute: {name}, age_max_s: {age}, without: w}}");
         let inputs = inputs.iter().map(input).collect::<Vec<_>>().join(", ");

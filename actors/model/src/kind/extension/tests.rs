@@ -33,7 +33,7 @@ fn changed(changes: &[(&str, &str)]) -> Kind {
 const SETS: (&str, &str) = ("maximum: 100}]}", "maximum: 100}], sets: {speed: speed}, hold_s: 60}");
 
 #[test]
-fn what_is_new_comes_in_and_what_operators_changed_stays() {
+fn an_extension_adds_new_items_and_keeps_the_changes_of_operators() {
     let base = changed(&[]);
     let stored = changed(&[
         ("minimum: 0, maximum: 100, writable", "minimum: 0, maximum: 80, writable"),
@@ -61,7 +61,7 @@ fn what_is_new_comes_in_and_what_operators_changed_stays() {
 }
 
 #[test]
-fn what_is_taken_stays_and_is_reported_with_the_reason() {
+fn an_item_whose_name_or_number_is_taken_is_refused_with_the_reason() {
     let base = changed(&[]);
     let stored = changed(&[
         ("blocked]}", "blocked]}\n  - {number: 3, name: owner, type: text}"),
@@ -160,7 +160,7 @@ fn after(kind: &Kind, changes: &[(u8, u8)]) -> Kind {
 
 proptest! {
     #[test]
-    fn an_extension_can_always_be_put_and_changes_no_more_than_it_must(
+    fn an_extension_is_always_valid_idempotent_and_minimal(
         operators in vec((0..14_u8, 0..120_u8), 0..8),
         program in vec((0..14_u8, 0..120_u8), 0..8),
     ) {

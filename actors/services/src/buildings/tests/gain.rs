@@ -92,7 +92,7 @@ fn report_counter(town: &mut Harness, _power_kw: f64, energy_kwh: f64) {
 }
 
 #[test]
-fn the_gain_from_either_meter_is_within_a_tenth_of_what_the_baseline_draws_more() {
+fn the_gain_from_either_meter_is_within_a_tenth_of_the_true_saving() {
     let mut fixed = Hall::new();
     fixed.town.runs_baseline = true;
     fixed.play(7, report_power);
@@ -228,7 +228,7 @@ fn without_co2_a_trial_keeps_the_previous_air_flow_unless_the_people_need_more()
 }
 
 #[test]
-fn the_baseline_heats_no_longer_with_learnt_hours_than_with_entered_ones() {
+fn the_baseline_heats_for_the_same_time_with_learnt_hours_as_with_entered_ones() {
     let mut town = town();
     town.runs_baseline = true;
     for hour in 0..8 * 24 {
@@ -250,7 +250,7 @@ fn the_baseline_heats_no_longer_with_learnt_hours_than_with_entered_ones() {
 }
 
 #[test]
-fn what_an_operator_holds_gains_nothing() {
+fn values_that_an_operator_holds_count_no_gain() {
     let mut hall = Hall::new();
     hall.town.set("hall", building::FAN_RATING, 10.0);
     hall.town.set("hall", TEMPERATURE_SETPOINT, 12.0);

@@ -49,7 +49,7 @@ fn a_battery_charges_before_the_evening_tariff_and_reports_it() {
 }
 
 #[test]
-fn the_reason_has_the_power_that_is_ordered_when_the_load_departs_from_the_plan() {
+fn the_reason_states_the_ordered_power_when_the_load_departs_from_the_plan() {
     for load_kw in [31.0, 60.0, 118.0, 160.0, 0.0] {
         let mut city = priced_city();
         city.forecast.tariffs = Tariffs::decode("[0,-90, 1,200]");
@@ -109,7 +109,7 @@ fn a_battery_charges_from_the_grid_before_a_cloudy_day_but_not_before_a_sunny_on
 }
 
 #[test]
-fn what_a_battery_would_gain_while_the_service_advises_is_what_it_gains() {
+fn the_possible_gain_in_advise_mode_equals_the_gain_in_automatic_mode() {
     let [automatic, advising] = [Mode::Automatic, Mode::Advise].map(|mode| {
         let mut city = priced_city();
         city.advance(MINUTE);
@@ -151,7 +151,7 @@ fn a_battery_charges_before_a_recurring_overload_even_if_the_peak_has_no_weight(
 }
 
 #[test]
-fn what_an_operator_makes_a_battery_do_is_no_gain() {
+fn a_battery_that_an_operator_steers_counts_no_gain() {
     let mut city = priced_city();
     city.set("store", POWER_SETPOINT, -10.0);
     follow(&mut city, 10.0, [30.0; 4]);
@@ -177,7 +177,7 @@ fn the_gain_is_the_energy_that_is_no_longer_drawn_above_the_mean_load() {
 }
 
 #[test]
-fn a_new_mean_load_does_not_move_what_was_advised_into_the_gain() {
+fn a_new_mean_load_does_not_turn_possible_gain_into_actual_gain() {
     let mut city = priced_city();
     city.advance(MINUTE);
     city.set_mode("grid", Mode::Advise);

@@ -46,7 +46,7 @@ fn the_gain_is_against_the_previous_control_and_has_its_price_and_co2() {
 }
 
 #[test]
-fn a_meter_goes_before_the_rating_and_its_readings_outlast_a_restart() {
+fn a_meter_takes_priority_over_the_rating_and_its_readings_survive_a_restart() {
     let mut street = empty_street();
     meter(&mut street, 100.0, 60.0);
     street.run_after(MINUTE);
@@ -56,7 +56,7 @@ fn a_meter_goes_before_the_rating_and_its_readings_outlast_a_restart() {
 }
 
 #[test]
-fn lamps_without_a_meter_share_that_of_their_cabinet_whose_other_load_is_no_gain() {
+fn unmetered_lamps_use_their_cabinets_meter_and_its_other_load_is_no_gain() {
     let mut street = empty_street();
     add_lamp(&mut street, "next", 20.0);
     street.register::<Cabinet>("cabinet", None);
@@ -98,7 +98,7 @@ fn meter_cabinet(street: &mut Harness, levels: [f64; 10], lamps_w: f64) {
 }
 
 #[test]
-fn a_cabinet_shows_that_its_brighter_lamps_are_larger_although_one_reports_full_light_late() {
+fn lamp_sizes_are_learnt_from_the_cabinet_although_one_lamp_reports_full_light_late() {
     let mut street = unrated_street();
     let mut nearly_full = [100.0; 10];
     nearly_full[1] = 0.0;
@@ -110,7 +110,7 @@ fn a_cabinet_shows_that_its_brighter_lamps_are_larger_although_one_reports_full_
 }
 
 #[test]
-fn lamps_count_nothing_and_are_named_until_their_cabinet_has_shown_its_curve_and_their_shares() {
+fn unrated_lamps_count_no_gain_and_are_named_until_the_dimming_curve_and_their_shares_are_learnt() {
     let mut without_curve = unrated_street();
     meter_cabinet(&mut without_curve, [100.0; 10], 640.0);
     meter_cabinet(&mut without_curve, MINIMA, 192.0);
@@ -237,7 +237,7 @@ fn advice_counts_what_its_levels_would_have_gained() {
 }
 
 #[test]
-fn a_lamp_that_keeps_its_order_from_the_day_after_dusk_saves_nothing() {
+fn a_lamp_that_stays_off_after_dusk_counts_no_saving() {
     let mut street = street();
     assert_eq!(level_after(&mut street, 15 * 60, 0), Some(0.0));
     street.report("lamp", DIMMING_LEVEL, 0.0);

@@ -43,7 +43,7 @@ fn play(seconds: u32, mut lanes: impl FnMut(u32) -> [Vec<u32>; 2]) -> Vec<u32> {
 }
 
 #[test]
-fn green_goes_to_those_who_wait_after_the_least_green() {
+fn waiting_cars_get_green_after_the_minimum_green_time() {
     let phases = play(12, |_| [vec![], vec![0, 0, 3]]);
     assert_eq!(phases, [1, 1, 1, 2, 2, 2]);
 }
@@ -83,7 +83,7 @@ fn pedestrians_have_time_to_cross() {
 }
 
 #[test]
-fn a_lane_that_stays_green_loses_nothing_by_the_change() {
+fn a_phase_change_costs_nothing_for_a_lane_that_stays_green() {
     let mut junction = two_lanes(["20", "22"]);
     let seen = [vec![0; 10], vec![0]].map(|arrivals_s| Lane { arrivals_s, ..CARS });
     junction.observe(&seen, 1_000.0);
@@ -93,7 +93,7 @@ fn a_lane_that_stays_green_loses_nothing_by_the_change() {
 }
 
 #[test]
-fn nobody_waits_for_ever_beside_a_busy_road() {
+fn a_side_road_gets_green_in_time_beside_a_busy_road() {
     let phases = play(200, |_| [vec![0; 20], vec![0]]);
     let first = phases.iter().position(|phase| *phase == 2).unwrap();
     assert!(first <= 61, "it was red for {} s", 2 * first);

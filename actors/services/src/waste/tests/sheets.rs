@@ -206,7 +206,7 @@ fn a_bin_that_does_not_fit_into_the_shift_has_that_as_its_reason() {
 }
 
 #[test]
-fn the_gain_is_the_length_of_the_towns_rounds_less_that_of_the_tours_in_either_mode() {
+fn the_gain_is_the_distance_saved_against_fixed_rounds_in_either_mode() {
     for mode in [Mode::Automatic, Mode::Advise] {
         // The bin is 2.6 km there and back. It needs one emptying in the four days that are counted.
         let mut town = town(&["a/one"], &[(1e3, 0.6, 0.15)]);

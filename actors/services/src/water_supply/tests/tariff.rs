@@ -105,7 +105,7 @@ fn a_pump_has_its_reason_and_its_plan() {
 }
 
 #[test]
-fn the_gain_is_near_the_true_difference_from_level_switches_also_while_it_advises() {
+fn the_gain_is_near_the_true_difference_from_level_switches_also_in_advise_mode() {
     let [mut steered, mut advised] = [Mode::Automatic, Mode::Advise].map(Tariffed::new);
     steered.operate(2 * 96);
     advised.operate(2 * 96);
@@ -201,7 +201,7 @@ fn beside_a_large_tank_without_pumps_no_gain_is_counted_until_the_switches_were_
 }
 
 #[test]
-fn the_metered_switches_value_the_water_used_at_once_when_the_use_changes() {
+fn the_baseline_cost_from_metered_switches_follows_a_change_in_use_at_once() {
     let mut town = Tariffed::with_unpumped_tank(Mode::Advise);
     town.operate(6 * 96);
     assert_eq!(town.works.learning(), "measures the pumps' own switches of 1 tank(s), which takes one to four weeks");
@@ -232,7 +232,7 @@ fn without_a_flow_meter_the_gain_does_not_depend_on_the_rated_flow() {
 }
 
 #[test]
-fn switches_that_differ_from_day_to_day_are_watched_for_longer_than_a_week() {
+fn level_switches_that_vary_from_day_to_day_are_measured_for_longer_than_a_week() {
     let mut town = Tariffed::with_unpumped_tank(Mode::Advise);
     // The pump then starts about every 37 hours.
     town.use_m3_h = 7.0;

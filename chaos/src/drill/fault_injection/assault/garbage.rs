@@ -182,7 +182,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_right_refusal_with_a_reason_is_right() {
+    fn only_a_refusal_with_the_expected_code_and_a_message_passes() {
         let codes = &[Code::InvalidArgument];
         let of = |outcome| Answer::of_status("x", outcome, codes).wrong;
         assert_eq!(of(Err(Status::invalid_argument("name: too long"))), None);
@@ -211,7 +211,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn only_who_is_turned_away_by_the_other_end_was_refused() {
+    async fn only_a_handshake_rejected_by_the_peer_counts_as_a_refusal() {
         let _frozen = FrozenTime::begin();
         let domain = "localhost".to_owned();
         let blank = TlsIdentity { ca_pem: Vec::new(), certificate_pem: Vec::new(), key_pem: Vec::new(), domain };
@@ -240,7 +240,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_let_in_is_named() {
+    fn an_accepted_bad_request_is_reported() {
         let mut violations = Violations::default();
         let answers = vec![Answer::of_status("no certificate", Ok(()), &[]), Answer { what: "y", wrong: None }];
         check_answers(2, answers, &mut violations);

@@ -227,7 +227,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn rounds_take_turns_between_twice_and_ten_times() {
+    fn the_overload_factor_alternates_between_two_and_ten() {
         assert_eq!([1, 2, 3].map(factor_of_round), [2, 10, 2]);
     }
 }

@@ -13,7 +13,7 @@ fn trial(state: TrialState, result: Option<TrialResult>) -> Trial {
 }
 
 #[test]
-fn a_trial_that_has_not_finished_is_called_no_result() {
+fn an_unfinished_trial_is_shown_as_having_no_result() {
     for state in [TrialState::Waiting, TrialState::Running, TrialState::Stopped] {
         let shown = with_state(&trial(state, None), &Kind::default(), true);
         assert!(shown.lines().next().unwrap().contains(": no result"), "{shown}");

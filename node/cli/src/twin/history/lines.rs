@@ -200,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn a_time_reads_as_a_time_also_in_a_summary() {
+    fn a_time_attribute_is_formatted_as_a_time_also_in_a_summary() {
         let point = HistoryPoint {
             begin_time: Some(Timestamp { seconds: 1_800_000_000, nanos: 0 }),
             value: Some(1_800_086_400.0.into()),

@@ -56,7 +56,7 @@ fn removals(wanted: &Wanted, enrolled: &Enrolled) -> Vec<String> {
 }
 
 #[test]
-fn a_new_town_gets_one_key_for_a_sort_and_all_that_each_part_needs() {
+fn a_first_enrolment_creates_one_key_per_part_type_and_each_parts_role_twin_and_token() {
     let wanted = file_of(["bins", "lamps"].map(|name| connector(name, WantedToken::WithoutKey, &["street"])).into());
     let expected = [
         "create the key secrets/connect.key",
@@ -78,7 +78,7 @@ fn a_second_enrolment_changes_nothing() {
 }
 
 #[test]
-fn a_wider_or_narrower_scope_is_granted_and_leaves_the_old_binding_needless() {
+fn a_changed_scope_is_granted_and_the_old_binding_is_listed_for_removal() {
     let wider = bins("first", &[]);
     assert_eq!(changes(&wider, &enrolled()), ["grant client:edge-bins the role gateway"]);
     assert_eq!(removals(&wider, &enrolled()), ["revoke from client:edge-bins the role gateway --district street"]);
@@ -102,7 +102,7 @@ fn a_removed_part_loses_its_roles_and_works_again_when_it_returns() {
 }
 
 #[test]
-fn the_rights_of_parts_that_are_not_selected_are_not_needless() {
+fn the_rights_of_unselected_parts_are_not_listed_for_removal() {
     let not_selected = Wanted { parts: Vec::new(), ..bins("first", &[]) };
     assert!(removals(&not_selected, &enrolled()).is_empty());
     let only_others = Wanted { has_removed_parts: false, ..file_of(Vec::new()) };
@@ -123,7 +123,7 @@ fn a_copy_with_the_old_key_cannot_undo_a_rotation() {
 }
 
 #[test]
-fn a_copy_without_the_key_gets_no_new_one_while_any_part_has_a_token_of_the_old() {
+fn a_missing_key_is_not_regenerated_while_any_part_has_a_token_from_it() {
     let mut only_lamps = file_of(vec![connector("lamps", WantedToken::WithoutKey, &[])]);
     only_lamps.sorts.insert("bins".to_owned(), "connect");
     let expected = KeyError::Missing { file: "secrets/connect.key".to_owned(), part: "bins".to_owned() };

@@ -77,7 +77,7 @@ async fn an_acknowledgement_sends_no_message() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_standby_takes_over_with_what_the_holder_has_not_delivered() {
+async fn a_standby_that_takes_over_sends_only_the_undelivered_alarms() {
     let setup = Setup::new("kvarter", &[]).await;
     let mut channel = setup.channel();
     let standby = |alarms: &[Alarm]| Role::Standby { delivered: Snapshot::new(alarms.to_vec(), None).digest };

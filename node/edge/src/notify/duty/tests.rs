@@ -110,7 +110,7 @@ fn a_handover_brings_the_open_alarms_and_both_receivers_get_their_end() {
 }
 
 #[test]
-fn the_next_receiver_gets_what_has_ended_just_before_a_failure_was_noticed() {
+fn the_next_receiver_gets_an_alarm_that_cleared_just_before_the_first_one_failed() {
     let mut team = Team::standard();
     assert_eq!(team.poll(&pump(State::Cleared), 1_010), "a cleared");
     team.rotas.receivers.push(AlarmReceiver { name: "a".to_owned(), error: "503".to_owned() });
@@ -143,7 +143,7 @@ fn an_outage_sends_the_unacknowledged_alarms_to_all() {
 }
 
 #[test]
-fn a_rota_spares_no_outsider_and_nobody_on_duty_in_another() {
+fn receivers_outside_a_rota_or_on_duty_in_another_are_still_notified() {
     assert_eq!(Team::new([rota("ab", "ab")]).poll(&pump(State::Active), 10), "a raised, c raised");
     assert_eq!(Team::new([rota("ab", "ab"), rota("bc", "bc")]).poll(&pump(State::Active), 10), "a raised, b raised");
 }

@@ -98,7 +98,7 @@ fn twins_are_named_as_on_the_page() {
 }
 
 #[test]
-fn no_kind_of_message_has_a_word_from_outside_the_catalogues() {
+fn no_kind_of_message_has_an_untranslated_word() {
     let members = vec!["quay/pump-1".to_owned(); 4];
     let location = Some("56.1,10.2".to_owned());
     let message = "Cloudburst: standby staff, please report to the control room.";

@@ -130,7 +130,7 @@ fn boarding_rules_and_destinations_are_kept_for_each_stop() {
 }
 
 #[test]
-fn what_is_left_out_or_cut_is_named() {
+fn skipped_trips_and_shortened_texts_are_reported() {
     let trips = format!("t1,w,r4,{}\ncall,w,r4,\nbare,w,r4,\nidle,never,r4,\nlong,w,r4,\n", "ø".repeat(200));
     let long: String = (1..400).map(|sequence| format!("long,8:00:00,,a,{sequence},\n")).collect();
     let times = "t1,7:00:00,,a,1,\nt1,7:05:00,,b,2,\ncall,,,,1,zone\nidle,7:00:00,,a,1,\nidle,7:05:00,,c,2,\n";
@@ -152,7 +152,7 @@ fn what_is_left_out_or_cut_is_named() {
 }
 
 #[test]
-fn the_lengths_are_those_of_the_kind() {
+fn the_length_limits_match_the_timetable_kind() {
     let catalog = Catalog::built_in();
     let named = BYTES_MAX.map(|(attribute, bytes_max)| (attribute.key.name, bytes_max));
     for (attribute, bytes_max) in named.into_iter().chain([("trips", TRIPS_BYTES_MAX)]) {

@@ -124,7 +124,7 @@ fn replaced_and_empty_records_free_capacity_and_a_full_district_is_refused() {
 }
 
 #[test]
-fn what_people_have_added_stays() {
+fn manual_labels_and_edited_timetables_survive_an_import() {
     let mut district = empty(100);
     import(&winter(10), &mut district);
     district.devices.values_mut().for_each(|stop| stop.labels = [("upstream".to_owned(), "mast".to_owned())].into());

@@ -233,7 +233,7 @@ mod tests {
     }
 
     #[test]
-    fn a_report_that_is_reopened_or_comes_back_replaces_the_note() {
+    fn reopening_or_closing_a_report_replaces_the_noted_expiry_of_its_photo() {
         assert_eq!(fate("1f", Some(&open()), Some(930), TERMS), Fate::Keep);
         let closed = Owner { is_closed: true, ..open() };
         assert_eq!(fate("1f", Some(&closed), Some(LIFETIME_S), TERMS), Fate::Expire(1_030));

@@ -170,7 +170,7 @@ mod tests {
     }
 
     #[test]
-    fn a_remark_that_is_also_made_without_the_fault_does_not_name_it() {
+    fn a_remark_that_also_appears_without_the_fault_does_not_count_as_detection() {
         let remark = "pump-1 has no rating, so it counts no gain";
         let complaints = complaints_of(&[(20, remark), (40, format!("pump-1: `flow` is frozen, {remark}").as_str())]);
         assert_eq!(complaints.naming(&complaints_of(&[(20, remark)])).after, Some(SignedDuration::from_mins(40)));

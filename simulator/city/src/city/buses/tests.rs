@@ -41,7 +41,7 @@ fn buses_are_about_on_time_and_some_are_late() {
 }
 
 #[test]
-fn it_does_not_matter_how_often_it_is_advanced() {
+fn bus_positions_do_not_depend_on_the_step_size() {
     let (mut often, mut once) = (town(), town());
     let seen = arrivals(&mut often, 0.0, 8.0);
     once.drive_buses(at(8.0));

@@ -98,7 +98,7 @@ fn buses_cross_the_town() {
 
 proptest! {
     #[test]
-    fn numbers_and_roles_are_one_to_one(number in 0..400_000_u32) {
+    fn device_numbers_map_one_to_one_to_kind_and_ordinal(number in 0..400_000_u32) {
         let device = DeviceIndex(number % AARHUS.device_count());
         let (kind, ordinal) = AARHUS.role(device);
         prop_assert!(ordinal < AARHUS.count(kind));

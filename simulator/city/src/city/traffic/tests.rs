@@ -68,7 +68,7 @@ fn a_signal_that_follows_the_queues_shortens_them_and_one_that_never_changes_jam
 }
 
 #[test]
-fn the_same_seconds_pass_whenever_somebody_asks() {
+fn traffic_does_not_depend_on_the_step_size() {
     let (plan, end) = (town(), start() + jiff::SignedDuration::from_secs(900));
     let conditions = |_, _| Conditions { flow: 1.5, has_power: true };
     let (mut often, mut once) = (Traffic::new(&plan, start()), Traffic::new(&plan, start()));
@@ -100,7 +100,7 @@ fn on_a_coordinated_road_green_comes_with_the_cars() {
 }
 
 #[test]
-fn late_buses_and_bicycles_are_marked_among_what_comes() {
+fn late_buses_and_bicycles_are_marked_in_the_lane_arrivals() {
     let mut traffic = Traffic::new(&town(), start());
     let mut seen = Vec::new();
     for minute in 0..60 {

@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn few_neighbours_are_no_evidence() {
+    fn too_few_neighbour_samples_fail_the_check() {
         assert_eq!(check(10, 10, 99).violations.count, 2);
     }
 }
