@@ -62,7 +62,7 @@ const MOVES_MIN: usize = 3;
 const TASK_IDS: u64 = 64;
 
 #[derive(Clone, Debug, Serialize)]
-pub(crate) struct Outcome {
+pub(crate) struct SimulationOutcome {
     pub(crate) seed: u64,
     pub(crate) simulated_s: f64,
     /// The cluster was restored and had a node replaced before its faults.
@@ -84,13 +84,13 @@ pub(crate) struct Outcome {
     pub(crate) trace: Vec<String>,
 }
 
-impl Outcome {
+impl SimulationOutcome {
     pub(crate) fn is_passed(&self) -> bool {
         self.violations.count == 0
     }
 }
 
-impl fmt::Display for Outcome {
+impl fmt::Display for SimulationOutcome {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let verdict = if self.is_passed() { "holds" } else { "BROKEN" };
         let age = if self.is_aged { "aged" } else { "new" };
@@ -111,12 +111,12 @@ impl fmt::Display for Outcome {
 
 /// Simulates the cluster for `seed`, and checks it. Call it outside any async runtime. To reproduce a result, nothing
 /// else in the process may spawn tasks meanwhile.
-pub(crate) fn simulate(seed: u64) -> Outcome {
+pub(crate) fn simulate(seed: u64) -> SimulationOutcome {
     simulate_on(seed, |disk| Arc::new(disk))
 }
 
 /// Like [`simulate`], with nodes that access their disks through `disk`.
-fn simulate_on(seed: u64, disk: Disk) -> Outcome {
+fn simulate_on(seed: u64, disk: Disk) -> SimulationOutcome {
     align_task_ids();
     let ctx = Context::new(seed, disk);
     let mut nemesis = Nemesis::new(ctx.random(1));
@@ -134,7 +134,7 @@ fn simulate_on(seed: u64, disk: Disk) -> Outcome {
     let history = ctx.history.lock();
     history.feeds.iter().for_each(|((node, shard), feed)| ctx.note(&format!("node-{node}, shard-{shard}: {feed:?}")));
     let trace = ctx.trace.lock().clone();
-    Outcome {
+    SimulationOutcome {
         seed,
         simulated_s,
         is_aged: ctx.is_aged(),

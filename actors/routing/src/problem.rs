@@ -91,7 +91,7 @@ impl Visit {
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct Tour {
-    pub steps: Vec<Step>,
+    pub steps: Vec<TourStep>,
     /// By step.
     pub arrivals: Vec<Arrival>,
     pub length_m: f64,
@@ -107,7 +107,7 @@ pub struct Arrival {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Step {
+pub enum TourStep {
     /// Indexes in [`Problem::tasks`] and [`Task::visits`].
     Visit {
         task: usize,

@@ -63,7 +63,7 @@ impl Candidate<'_> {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Link<'a> {
+enum Dependency<'a> {
     Named(&'a str),
     /// The readings of this device are not trusted.
     Doubted(&'a str),
@@ -83,7 +83,7 @@ struct Explanation<'a> {
 #[derive(Default)]
 struct Explanations<'a> {
     /// For each link, one explanation of each group, since a thousand alarms may have the same.
-    by_link: BTreeMap<Link<'a>, Vec<Explanation<'a>>>,
+    by_link: BTreeMap<Dependency<'a>, Vec<Explanation<'a>>>,
     by_latitude: BTreeMap<i32, Vec<(Point, Explanation<'a>)>>,
 }
 
@@ -92,23 +92,23 @@ impl<'a> Explanations<'a> {
     fn add(&mut self, alarm: &Candidate<'a>, first: &'a str, began_s: f64) {
         let own = Explanation { first, until_s: alarm.raised_s, cleared_s: alarm.cleared_s };
         if alarm.explains_all {
-            self.insert(Link::Cluster, own);
+            self.insert(Dependency::Cluster, own);
             if alarm.cleared_s.is_none() {
-                self.insert(Link::Orders, Explanation { until_s: f64::INFINITY, ..own });
+                self.insert(Dependency::Orders, Explanation { until_s: f64::INFINITY, ..own });
             }
         }
-        alarm.lost.iter().for_each(|name| self.insert(Link::Named(name), own));
+        alarm.lost.iter().for_each(|name| self.insert(Dependency::Named(name), own));
         for subject in alarm.subjects.unwrap_or_default() {
             if subject.is_doubted {
-                self.insert(Link::Doubted(&subject.name), Explanation { until_s: f64::INFINITY, ..own });
+                self.insert(Dependency::Doubted(&subject.name), Explanation { until_s: f64::INFINITY, ..own });
             }
             if subject.alive_s as f64 > alarm.raised_s {
                 continue;
             }
-            self.insert(Link::Named(&subject.name), own);
+            self.insert(Dependency::Named(&subject.name), own);
             // Otherwise a group could creep from neighbour to neighbour.
             let shared = Explanation { until_s: began_s, ..own };
-            subject.links.iter().for_each(|link| self.insert(Link::Named(link), shared));
+            subject.links.iter().for_each(|link| self.insert(Dependency::Named(link), shared));
             if first == alarm.name
                 && let Some(point) = subject.location.map(Point::from)
             {
@@ -117,7 +117,7 @@ impl<'a> Explanations<'a> {
         }
     }
 
-    fn insert(&mut self, link: Link<'a>, new: Explanation<'a>) {
+    fn insert(&mut self, link: Dependency<'a>, new: Explanation<'a>) {
         let known = self.by_link.entry(link).or_default();
         match known.iter_mut().find(|it| it.first == new.first && it.cleared_s == new.cleared_s) {
             Some(same) => same.until_s = same.until_s.max(new.until_s),
@@ -134,9 +134,9 @@ impl<'a> Explanations<'a> {
 
     fn explain(&self, alarm: &Candidate<'a>, subject: &'a ConditionSubject, now_s: f64) -> Option<&'a str> {
         let names = [&subject.name].into_iter().chain(&subject.needs).chain(&subject.links);
-        let doubt = subject.is_doubted.then_some(Link::Doubted(&subject.name));
-        let orders = alarm.needs_orders.then_some(Link::Orders);
-        let links = names.map(|name| Link::Named(name)).chain(doubt).chain([Link::Cluster]).chain(orders);
+        let doubt = subject.is_doubted.then_some(Dependency::Doubted(&subject.name));
+        let orders = alarm.needs_orders.then_some(Dependency::Orders);
+        let links = names.map(|name| Dependency::Named(name)).chain(doubt).chain([Dependency::Cluster]).chain(orders);
         let linked = links.filter_map(|link| self.by_link.get(&link)).flatten().copied();
         let near = subject.location.into_iter().flat_map(|point| self.near(point.into()));
         let applies = |it: &Explanation<'a>| {

@@ -12,7 +12,7 @@ use crate::decide::touched::Latest;
 use crate::decide::{Decider, PanicIsolation, THIS_ENTRY};
 use crate::kind::{Class, Kind, ValueError, ValueType};
 use crate::message::{
-    self, Failure, FailureReason, ReadingOutcome as Outcome, ReadingRejection as Rejection, fact, shard_reply::Reply,
+    self, Failure, FailureReason, ReadingOutcome, ReadingRejection as Rejection, fact, shard_reply::Reply,
 };
 use crate::reading::{PART_BYTES_MAX, Reading, ReadingMark, UNCERTAIN_OFFSET};
 use crate::state::page;
@@ -80,7 +80,7 @@ impl Decider<'_> {
             };
             let outcome = match evaluated {
                 Ok((outcome, valid, mark)) => {
-                    if outcome != Outcome::Duplicate {
+                    if outcome != ReadingOutcome::Duplicate {
                         let Reading { device, observed_us, .. } = reading;
                         // No check changes a text.
                         match readings.text_bytes(row) {
@@ -96,7 +96,7 @@ impl Decider<'_> {
                 }
                 Err(rejection) => {
                     rejections.push(rejection as i32);
-                    Outcome::Rejected
+                    ReadingOutcome::Rejected
                 }
             };
             counts[outcome as usize] += 1;
@@ -106,10 +106,10 @@ impl Decider<'_> {
         self.push(fact::Fact::ReadingsAccepted(message::ReadingsAccepted {
             stream: request.stream.clone(),
             sequence: request.sequence,
-            stored: counts[Outcome::Stored as usize],
-            late: counts[Outcome::Late as usize],
-            duplicate: counts[Outcome::Duplicate as usize],
-            rejected: counts[Outcome::Rejected as usize],
+            stored: counts[ReadingOutcome::Stored as usize],
+            late: counts[ReadingOutcome::Late as usize],
+            duplicate: counts[ReadingOutcome::Duplicate as usize],
+            rejected: counts[ReadingOutcome::Rejected as usize],
         }));
         interlocked.into_iter().for_each(|device| self.keep_interlocks(device));
         self.activate_departed(readings, begin);
@@ -181,7 +181,7 @@ impl Decider<'_> {
             let observed_us = known.map_or(observed_us, |(last_us, _)| observed_us.max(last_us + 1));
             let attribute = attribute.to_message();
             let reading = Reading { device: *device, attribute, observed_us, value: Some(value) };
-            if let Ok((Outcome::Stored, valid, mark)) = self.evaluate(&reading) {
+            if let Ok((ReadingOutcome::Stored, valid, mark)) = self.evaluate(&reading) {
                 accepted.push(*device, valid.attribute, observed_us, valid.value);
                 marks.push(mark.0);
             }
@@ -236,7 +236,7 @@ impl Decider<'_> {
         self.append(message::Fact { fact: Some(fact::Fact::ReadingsReported(reported)), ..message::Fact::default() });
     }
 
-    fn evaluate<'r>(&mut self, reading: &Reading<'r>) -> Result<(Outcome, Valid<'r>, ReadingMark), Rejection> {
+    fn evaluate<'r>(&mut self, reading: &Reading<'r>) -> Result<(ReadingOutcome, Valid<'r>, ReadingMark), Rejection> {
         let (number, slot) = page::place(reading.device.0, recent::PER_PAGE);
         let index = self.scratch.recent.page(number).and_then(|page| page.kind(slot));
         let index = index.ok_or(Rejection::UnknownDevice)?;
@@ -248,10 +248,10 @@ impl Decider<'_> {
         let fingerprint = valid.value.fingerprint();
         let observation = Observation { observed_us: reading.observed_us, fingerprint, attribute: valid.attribute };
         let outcome = touched.observe(page, slot, observation, self.facts.len(), self.now.0);
-        let mut mark = ReadingMark::new(valid.is_in_range, outcome == Outcome::Late);
+        let mut mark = ReadingMark::new(valid.is_in_range, outcome == ReadingOutcome::Late);
         if let Some(rule) = rule
             && let Some(number) = valid.value.number()
-            && outcome != Outcome::Duplicate
+            && outcome != ReadingOutcome::Duplicate
             && self.catalog.knows(GUARDS_VERSION)
         {
             let Observation { attribute, observed_us, .. } = observation;
@@ -259,7 +259,7 @@ impl Decider<'_> {
             let candidate = Candidate { rule, attribute, number, observed_us, mark, learns_pace };
             mark = candidate.check(&mut touched.checked, page, slot);
         }
-        if valid.is_sign_of_life && outcome == Outcome::Stored && self.catalog.knows(INTERVALS_VERSION) {
+        if valid.is_sign_of_life && outcome == ReadingOutcome::Stored && self.catalog.knows(INTERVALS_VERSION) {
             mark = mark.sign_of_life();
         }
         Ok((outcome, valid, mark))
@@ -267,7 +267,7 @@ impl Decider<'_> {
 
     /// Like `evaluate_guarded`, for a reading that its gateway calls uncertain. What a rule doubts stays in doubt.
     #[cold]
-    fn evaluate_uncertain<'r>(&mut self, reading: &Reading<'r>) -> Result<(Outcome, Valid<'r>, ReadingMark), Rejection> {
+    fn evaluate_uncertain<'r>(&mut self, reading: &Reading<'r>) -> Result<(ReadingOutcome, Valid<'r>, ReadingMark), Rejection> {
         let reading = Reading { attribute: reading.attribute - UNCERTAIN_OFFSET, ..*reading };
         let attribute = AttributeNumber::from_message(reading.attribute);
         let attribute = attribute.filter(|_| self.catalog.knows(WITHDRAWALS_VERSION));
@@ -276,7 +276,7 @@ impl Decider<'_> {
         let was_doubted = self.last_checked(reading.device, attribute).is_some_and(Checked::is_doubted_by_rule);
         let (outcome, valid, mark) = self.evaluate_guarded(&reading)?;
         let mark = if was_doubted { mark.doubted() } else { mark.withdrawn() };
-        if outcome == Outcome::Stored
+        if outcome == ReadingOutcome::Stored
             && mark.is_uncertain()
             && let Some(number) = valid.value.number()
         {
@@ -295,7 +295,7 @@ impl Decider<'_> {
     }
 
     /// Like `evaluate`, but a panic rejects the reading without side effects.
-    fn evaluate_guarded<'r>(&mut self, reading: &Reading<'r>) -> Result<(Outcome, Valid<'r>, ReadingMark), Rejection> {
+    fn evaluate_guarded<'r>(&mut self, reading: &Reading<'r>) -> Result<(ReadingOutcome, Valid<'r>, ReadingMark), Rejection> {
         let (kinds, touched) = (self.kinds.len(), self.touched.get(&reading.device).cloned());
         PanicIsolation::EachReading.guarded(|| self.evaluate(reading)).unwrap_or_else(|_panic| {
             self.kinds.truncate(kinds);
@@ -314,7 +314,7 @@ pub(crate) fn defective_devices(
     submitted: &message::ReadingsSubmitted,
 ) -> impl Iterator<Item = DeviceNumber> {
     let devices = request.readings.iter().flat_map(|readings| &readings.device);
-    let rejected = devices.zip(&submitted.outcomes).filter(|(_, outcome)| **outcome == Outcome::Rejected as i32);
+    let rejected = devices.zip(&submitted.outcomes).filter(|(_, outcome)| **outcome == ReadingOutcome::Rejected as i32);
     let reasons = rejected.zip(&submitted.rejections);
     reasons.filter(|(_, reason)| **reason == Rejection::Defect as i32).map(|((device, _), _)| DeviceNumber(*device))
 }

@@ -4,7 +4,7 @@ use fnv::FnvHashMap;
 use smallvec::SmallVec;
 
 use crate::decide::plausibility::Checked;
-use crate::message::ReadingOutcome as Outcome;
+use crate::message::ReadingOutcome;
 use crate::reading::Reading;
 use crate::state::recent::{Observation, RecentPage, Ring};
 use crate::{AttributeNumber, DeviceNumber, DesiredValue};
@@ -90,7 +90,7 @@ impl Touched {
         observation: Observation,
         request: usize,
         now_us: i64,
-    ) -> Outcome {
+    ) -> ReadingOutcome {
         let place = self.latest.iter().position(|latest| latest.observation.attribute == observation.attribute);
         let before = match place {
             Some(place) => {
@@ -103,7 +103,7 @@ impl Touched {
         };
         let is_current = before == Some((observation.observed_us, observation.fingerprint));
         if is_current || page.is_recent(slot, &self.ring, observation) {
-            return Outcome::Duplicate;
+            return ReadingOutcome::Duplicate;
         }
         self.ring.push(observation);
         #[cfg(test)]
@@ -112,7 +112,7 @@ impl Touched {
         let yields =
             |observed_us| Reading::is_ahead(observed_us, now_us) && !Reading::is_ahead(observation.observed_us, now_us);
         if before.is_some_and(|(observed_us, _)| observation.observed_us < observed_us && !yields(observed_us)) {
-            return Outcome::Late;
+            return ReadingOutcome::Late;
         }
         self.stored += 1;
         let before = before.map(|(_, fingerprint)| fingerprint);
@@ -121,6 +121,6 @@ impl Touched {
             Some(place) => self.latest[place] = Latest { observation, request, before },
             None => self.latest.push(Latest { observation, request, before }),
         }
-        Outcome::Stored
+        ReadingOutcome::Stored
     }
 }

@@ -129,13 +129,13 @@ impl Running {
             let request =
                 ShardRequest { traceparent: span.traceparent(), ..ShardRequest::new(shard.handle.id(), request) };
             match commit(&self.assignment.inbox, &request).await? {
-                Outcome::Committed { .. } if instance.is_over() => return Ok(()),
-                Outcome::Committed { mistakes } => {
+                CommitOutcome::Committed { .. } if instance.is_over() => return Ok(()),
+                CommitOutcome::Committed { mistakes } => {
                     instance.on_committed(shard.now());
                     let _current = span.enter();
                     self.log_step(&request, &mistakes);
                 }
-                Outcome::Refused { cause } => {
+                CommitOutcome::Refused { cause } => {
                     instance.on_failure();
                     span.fail("refused");
                     span.around(self.report_failure(&cause)).await?;
@@ -174,7 +174,7 @@ fn panic_if_poisoned(ctx: ServiceContext<'_>, service: &str, poison: Option<f64>
     assert!(twin.desired().all(|setting| setting.value.as_ref().number() != Some(poison)), "a poisoned setting");
 }
 
-enum Outcome {
+enum CommitOutcome {
     /// `mistakes`: the refused requests of the service, as text.
     Committed { mistakes: Vec<String> },
     /// Certainly not applied, and the same request would be refused again.
@@ -182,10 +182,10 @@ enum Outcome {
 }
 
 /// Commits `request`, as soon as the shard has room for it. After an error, the stored state has to be read again.
-async fn commit(inbox: &Inbox, request: &ShardRequest) -> Result<Outcome, String> {
+async fn commit(inbox: &Inbox, request: &ShardRequest) -> Result<CommitOutcome, String> {
     if request.encoded_len() > STEP_BYTES_MAX {
         let cause = format!("one step may store at most {STEP_BYTES_MAX} bytes; divide the district");
-        return Ok(Outcome::Refused { cause });
+        return Ok(CommitOutcome::Refused { cause });
     }
     let answer = loop {
         match inbox.submit(Box::new(request.clone())) {
@@ -198,17 +198,17 @@ async fn commit(inbox: &Inbox, request: &ShardRequest) -> Result<Outcome, String
         Ok(Answer::Reply(Reply::ServiceStepTaken(taken))) => {
             let mistakes = taken.refused.into_iter().filter(|refused| !refused.transient);
             let mistakes = mistakes.map(|refused| refused.failure.unwrap_or_default().message).collect();
-            Ok(Outcome::Committed { mistakes })
+            Ok(CommitOutcome::Committed { mistakes })
         }
         // The twin that is to be retired is gone already.
         Ok(Answer::Reply(Reply::Failure(failure))) if failure.reason() == FailureReason::NotFound => {
-            Ok(Outcome::Committed { mistakes: Vec::new() })
+            Ok(CommitOutcome::Committed { mistakes: Vec::new() })
         }
         Ok(Answer::Reply(Reply::Failure(failure))) if is_lasting(&failure) => {
-            Ok(Outcome::Refused { cause: failure_cause(&failure) })
+            Ok(CommitOutcome::Refused { cause: failure_cause(&failure) })
         }
         Ok(Answer::Reply(Reply::Failure(failure))) => Err(failure.message),
-        Ok(Answer::Reply(_)) => Ok(Outcome::Committed { mistakes: Vec::new() }),
+        Ok(Answer::Reply(_)) => Ok(CommitOutcome::Committed { mistakes: Vec::new() }),
         Ok(Answer::NotLed(_)) => Err("the step was not taken: this node does not lead the shard".to_owned()),
         Ok(Answer::Unknown | Answer::Noted) | Err(_) => Err("whether the step was taken is unknown".to_owned()),
     }

@@ -14,7 +14,7 @@ use tokio::time::Instant;
 use crate::device::DeviceReport;
 use crate::shard::context::ShardContext;
 use crate::shard::defect::{Defect, Recurrences};
-use crate::shard::delivery::Outcome;
+use crate::shard::delivery::DeliveryOutcome;
 use crate::shard::devices::Devices;
 use crate::shard::inbox::ReplyTo;
 use crate::shard::pace::tick_period;
@@ -44,7 +44,7 @@ pub(crate) enum ShardMessage {
     Device(DeviceReport),
     Sent {
         node: NodeId,
-        outcomes: Vec<Outcome>,
+        outcomes: Vec<DeliveryOutcome>,
     },
 }
 
@@ -263,7 +263,7 @@ impl Leading {
         self.sweep_later();
     }
 
-    fn sent(&mut self, node: NodeId, outcomes: Vec<Outcome>) {
+    fn sent(&mut self, node: NodeId, outcomes: Vec<DeliveryOutcome>) {
         let written = self.devices.sent(node, outcomes);
         if !written.is_empty() {
             let bytes = written.len() * 64;

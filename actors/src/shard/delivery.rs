@@ -16,7 +16,7 @@ use crate::{DeviceNumber, Epoch, message};
 const CALL_DEADLINE: Duration = Duration::from_secs(2);
 
 /// The result of one delivery.
-pub(crate) struct Outcome {
+pub(crate) struct DeliveryOutcome {
     pub(crate) device: DeviceNumber,
     pub(crate) subject: Subject,
     pub(crate) delivered: Delivered,
@@ -24,7 +24,7 @@ pub(crate) struct Outcome {
 
 impl ShardContext {
     /// Sends `parcels` to `node` with `epoch`; returns one outcome for each.
-    pub(crate) async fn carry(&self, node: NodeId, epoch: Epoch, parcels: Vec<Parcel>) -> Vec<Outcome> {
+    pub(crate) async fn carry(&self, node: NodeId, epoch: Epoch, parcels: Vec<Parcel>) -> Vec<DeliveryOutcome> {
         let mut deliveries = message::Deliveries { shard: self.handle.id().0, epoch: epoch.0, deliveries: Vec::new() };
         let mut addressees = Vec::with_capacity(parcels.len());
         for Parcel { device, subject, mut delivery } in parcels {
@@ -52,7 +52,7 @@ impl ShardContext {
                     Delivered::NotWritten => span.fail("not_written"),
                     Delivered::Refused => span.fail("refused"),
                 }
-                Outcome { device, subject, delivered }
+                DeliveryOutcome { device, subject, delivered }
             })
             .collect()
     }

@@ -13,7 +13,7 @@ use ractor::{ActorId, ActorRef, ActorRuntime};
 use crate::device::{
     Delivered, DeviceActor, DeviceContext, DeviceEvent, DeviceMessage, DeviceReport, PendingDeliveries, Subject,
 };
-use crate::shard::delivery::Outcome;
+use crate::shard::delivery::DeliveryOutcome;
 use crate::shard::device_spans::DeviceSpans;
 use crate::shard::outbox::{Outbox, Parcel};
 use crate::shard::slots::{SlotAction, Slots};
@@ -221,10 +221,10 @@ impl Devices {
     }
 
     /// Handles the outcomes at `node`; returns the commands that reached their connection.
-    pub(crate) fn sent(&mut self, node: NodeId, outcomes: Vec<Outcome>) -> Vec<(DeviceNumber, String)> {
+    pub(crate) fn sent(&mut self, node: NodeId, outcomes: Vec<DeliveryOutcome>) -> Vec<(DeviceNumber, String)> {
         self.outbox.sent(node);
         let mut written = Vec::new();
-        for Outcome { device, subject, delivered } in outcomes {
+        for DeliveryOutcome { device, subject, delivered } in outcomes {
             if let (Subject::Command(id), Delivered::Written) = (&subject, delivered) {
                 written.push((device, id.clone()));
             }

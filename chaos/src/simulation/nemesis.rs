@@ -12,7 +12,7 @@ use rand::seq::IndexedRandom as _;
 
 use super::context::{Context, NODES, SHARDS, another};
 use super::hosts::Hosts;
-use super::network::Link;
+use super::network::LinkCondition;
 
 /// Concurrent faults.
 const ACTIVE_MAX: usize = 2;
@@ -285,12 +285,12 @@ fn make(fault: &Fault, hosts: &mut Hosts<'_>) {
     match *fault {
         Fault::PowerCut(ref nodes) => nodes.iter().for_each(|node| hosts.cut_power(*node)),
         Fault::Kill(node) => hosts.kill(node),
-        Fault::Cut { from, to, is_one_way: true } => ctx.network.set_one_way(from, to, Link::Cut),
-        Fault::Cut { from, to, is_one_way: false } => ctx.network.set(from, to, Link::Cut),
-        Fault::Isolate(node) => others(node).for_each(|other| ctx.network.set(node, other, Link::Cut)),
-        Fault::Hold(one, other) => ctx.network.set(one, other, Link::Held),
-        Fault::Slow(one, other, time) => ctx.network.set(one, other, Link::Slow(time)),
-        Fault::Stall(node) => others(node).for_each(|other| ctx.network.set(node, other, Link::Held)),
+        Fault::Cut { from, to, is_one_way: true } => ctx.network.set_one_way(from, to, LinkCondition::Cut),
+        Fault::Cut { from, to, is_one_way: false } => ctx.network.set(from, to, LinkCondition::Cut),
+        Fault::Isolate(node) => others(node).for_each(|other| ctx.network.set(node, other, LinkCondition::Cut)),
+        Fault::Hold(one, other) => ctx.network.set(one, other, LinkCondition::Held),
+        Fault::Slow(one, other, time) => ctx.network.set(one, other, LinkCondition::Slow(time)),
+        Fault::Stall(node) => others(node).for_each(|other| ctx.network.set(node, other, LinkCondition::Held)),
         Fault::WrongClock(node, ahead_us) | Fault::BootClock(node, ahead_us) => {
             ctx.node(node).clock.set_ahead_us(ahead_us)
         }

@@ -33,7 +33,7 @@ const BACKLOG_MAX: usize = 1_024;
 
 /// What happens to the packets from one host to another.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) enum Link {
+pub(super) enum LinkCondition {
     #[default]
     Healthy,
     Slow(Duration),
@@ -51,7 +51,7 @@ struct Wires {
     random: StdRng,
     elapsed: Duration,
     /// By sending and receiving host.
-    links: BTreeMap<(u64, u64), Link>,
+    links: BTreeMap<(u64, u64), LinkCondition>,
     /// By address.
     listeners: BTreeMap<String, Listener>,
     /// In the order in which they were sent.
@@ -109,11 +109,11 @@ impl Network {
         Arc::new(Interface { network: self.clone(), host, address })
     }
 
-    pub(super) fn set_one_way(&self, from: u64, to: u64, link: Link) {
+    pub(super) fn set_one_way(&self, from: u64, to: u64, link: LinkCondition) {
         self.0.lock().links.insert((from, to), link);
     }
 
-    pub(super) fn set(&self, one: u64, other: u64, link: Link) {
+    pub(super) fn set(&self, one: u64, other: u64, link: LinkCondition) {
         self.set_one_way(one, other, link);
         self.set_one_way(other, one, link);
     }
@@ -128,26 +128,26 @@ impl Network {
         wires.elapsed += time;
         for packet in std::mem::take(&mut wires.packets) {
             match wires.link(packet.from.host, packet.to.host) {
-                Link::Cut => packet.to.inbox.lock().has_lost_packet = true,
-                Link::Healthy | Link::Slow(_) if packet.due <= wires.elapsed => wires.deliver(&packet),
-                Link::Healthy | Link::Slow(_) | Link::Held => wires.packets.push(packet),
+                LinkCondition::Cut => packet.to.inbox.lock().has_lost_packet = true,
+                LinkCondition::Healthy | LinkCondition::Slow(_) if packet.due <= wires.elapsed => wires.deliver(&packet),
+                LinkCondition::Healthy | LinkCondition::Slow(_) | LinkCondition::Held => wires.packets.push(packet),
             }
         }
     }
 }
 
 impl Wires {
-    fn link(&self, from: u64, to: u64) -> Link {
+    fn link(&self, from: u64, to: u64) -> LinkCondition {
         self.links.get(&(from, to)).copied().unwrap_or_default()
     }
 
     /// Whether either direction is in this state.
-    fn is(&self, one: u64, other: u64, link: Link) -> bool {
+    fn is(&self, one: u64, other: u64, link: LinkCondition) -> bool {
         self.link(one, other) == link || self.link(other, one) == link
     }
 
     fn latency(&mut self, from: u64, to: u64) -> Duration {
-        if let Link::Slow(latency) = self.link(from, to) {
+        if let LinkCondition::Slow(latency) = self.link(from, to) {
             return latency;
         }
         // Most packets are fast.
@@ -187,11 +187,11 @@ impl Interface {
         let wires = &self.network.0;
         let latency = wires.lock().latency(self.host, host);
         sleep(latency).await;
-        let is = |link: Link| wires.lock().is(self.host, host, link);
-        if is(Link::Cut) && wires.lock().random.random() {
+        let is = |link: LinkCondition| wires.lock().is(self.host, host, link);
+        if is(LinkCondition::Cut) && wires.lock().random.random() {
             return Err(ErrorKind::ConnectionRefused.into());
         }
-        while is(Link::Cut) || is(Link::Held) {
+        while is(LinkCondition::Cut) || is(LinkCondition::Held) {
             sleep(CONNECT_PAUSE).await;
         }
         Ok(())
@@ -282,12 +282,12 @@ mod tests {
         let mut writer = network.interface(1, "one".to_owned()).connect("two").await.unwrap();
         let mut reader = listener.next().await.unwrap();
         let steps = [
-            (Link::Slow(Duration::from_secs(3)), "a", ""),
-            (Link::Healthy, "b", ""),
-            (Link::Held, "c", ""),
-            (Link::Healthy, "d", "abcd"),
-            (Link::Cut, "e", ""),
-            (Link::Healthy, "f", ""),
+            (LinkCondition::Slow(Duration::from_secs(3)), "a", ""),
+            (LinkCondition::Healthy, "b", ""),
+            (LinkCondition::Held, "c", ""),
+            (LinkCondition::Healthy, "d", "abcd"),
+            (LinkCondition::Cut, "e", ""),
+            (LinkCondition::Healthy, "f", ""),
         ];
         for (link, sent, expected) in steps {
             network.set(1, 2, link);

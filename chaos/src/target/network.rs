@@ -77,7 +77,7 @@ pub(crate) struct Impaired<'a> {
 }
 
 /// One connection.
-struct Link {
+struct ProxiedConnection {
     caller: Caller,
     /// The called node, if the network knows the nodes.
     node: Option<u64>,
@@ -98,7 +98,7 @@ impl Network {
         let nodes = self.proxied.as_ref().and_then(|cluster| cluster.nodes().ok()).unwrap_or_default();
         let open = move |address: &str| {
             let node = nodes.iter().find(|node| node.api_address == address).map(|node| node.id);
-            let link = Link { caller, node, conditions: network.conditions.subscribe() };
+            let link = ProxiedConnection { caller, node, conditions: network.conditions.subscribe() };
             let address = network.routes.get(address).map_or(address, String::as_str);
             let (near, far) = duplex(4 * PACKET_BYTES_MAX);
             network.spawn(link.carry(far, address.to_owned()));
@@ -133,7 +133,7 @@ impl Drop for Impaired<'_> {
     }
 }
 
-impl Link {
+impl ProxiedConnection {
     /// Connects the caller's `stream` with `address`, until either side ends.
     async fn carry(self, stream: impl AsyncRead + AsyncWrite, address: String) {
         let carrying = async {
@@ -226,7 +226,7 @@ mod tests {
     /// How long a packet to node 2 takes, if the impairment lasts for five seconds.
     async fn transit_s(caller: Caller, impairment: Impairment) -> u64 {
         let network = Network::default();
-        let link = Link { caller, node: Some(2), conditions: network.conditions.subscribe() };
+        let link = ProxiedConnection { caller, node: Some(2), conditions: network.conditions.subscribe() };
         let impaired = network.impair(impairment);
         let begin = Instant::now();
         let forwarding = async {

@@ -48,7 +48,7 @@ pub(crate) struct Network {
 }
 
 /// The connection from this replica to another one.
-pub(crate) struct Link {
+pub(crate) struct PeerLink {
     way: Way,
     heartbeats: Option<Heartbeats>,
 }
@@ -72,30 +72,30 @@ struct Heartbeats {
 }
 
 impl RaftNetworkFactory<Types> for Network {
-    type Network = Link;
+    type Network = PeerLink;
 
     /// A replica that is new, or returns after its removal, has acknowledged nothing yet. One that stayed repeats what
     /// it has with its next answer to a heartbeat.
-    async fn new_client(&mut self, target: u64, _node: &EmptyNode) -> Link {
+    async fn new_client(&mut self, target: u64, _node: &EmptyNode) -> PeerLink {
         self.promises.lock().remove(&NodeId(target));
         self.link(target)
     }
 
-    async fn new_heartbeat_client(&mut self, target: u64, _node: &EmptyNode) -> Link {
-        Link { heartbeats: Some(Heartbeats::default()), ..self.link(target) }
+    async fn new_heartbeat_client(&mut self, target: u64, _node: &EmptyNode) -> PeerLink {
+        PeerLink { heartbeats: Some(Heartbeats::default()), ..self.link(target) }
     }
 
-    async fn new_snapshot_client(&mut self, target: u64, _node: &EmptyNode) -> Link {
+    async fn new_snapshot_client(&mut self, target: u64, _node: &EmptyNode) -> PeerLink {
         self.link(target)
     }
 }
 
 impl Network {
-    fn link(&self, target: u64) -> Link {
+    fn link(&self, target: u64) -> PeerLink {
         let (peers, promises) = (Arc::clone(&self.peers), Arc::clone(&self.promises));
         let reporter = self.reporter.clone();
         let way = Way { shard: self.shard, log: self.log.clone(), target: NodeId(target), peers, promises, reporter };
-        Link { way, heartbeats: None }
+        PeerLink { way, heartbeats: None }
     }
 }
 
@@ -138,7 +138,7 @@ impl Way {
     }
 }
 
-impl NetBackoff<Types> for Link {
+impl NetBackoff<Types> for PeerLink {
     fn backoff(&self) -> Option<Backoff> {
         Some(Backoff::new(std::iter::repeat(UNREACHABLE_PAUSE)))
     }
@@ -168,7 +168,7 @@ pub(crate) fn append_result(response: wire::AppendResponse) -> Result<AppendResu
     })
 }
 
-impl NetStreamAppend<Types> for Link {
+impl NetStreamAppend<Types> for PeerLink {
     fn stream_append<'s, Input>(
         &'s mut self,
         input: Input,
@@ -278,7 +278,7 @@ impl Heartbeats {
     }
 }
 
-impl Link {
+impl PeerLink {
     async fn ask_for_vote(
         &self,
         rpc: &VoteRequest<Types>,
@@ -299,7 +299,7 @@ impl Link {
     }
 }
 
-impl NetVote<Types> for Link {
+impl NetVote<Types> for PeerLink {
     async fn vote(
         &mut self,
         rpc: VoteRequest<Types>,
@@ -317,7 +317,7 @@ impl NetVote<Types> for Link {
     }
 }
 
-impl NetSnapshot<Types> for Link {
+impl NetSnapshot<Types> for PeerLink {
     type SnapshotData = Arc<dyn AnyState>;
 
     async fn full_snapshot(
@@ -338,7 +338,7 @@ impl NetSnapshot<Types> for Link {
     }
 }
 
-impl NetTransferLeader<Types> for Link {
+impl NetTransferLeader<Types> for PeerLink {
     async fn transfer_leader(
         &mut self,
         req: TransferLeaderRequest<Types>,

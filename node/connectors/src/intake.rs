@@ -32,10 +32,10 @@ const SUSPECT_LATENESS: SignedDuration = SignedDuration::from_hours(1);
 
 /// Resolves when each value of a message is committed or refused for good, so that it may be acknowledged. Fails if
 /// the connector ends before.
-pub(crate) type Receipt = oneshot::Receiver<Outcome>;
+pub(crate) type Receipt = oneshot::Receiver<IntakeOutcome>;
 
 #[derive(Debug, Default)]
-pub(crate) struct Outcome {
+pub(crate) struct IntakeOutcome {
     /// Empty: all was stored. Otherwise the message's other values were.
     pub(crate) refusals: Vec<Refusal>,
     pub(crate) has_new_device: bool,
@@ -53,7 +53,7 @@ pub(crate) struct Intake {
 pub(crate) struct Submission {
     message: Message,
     arrived: Timestamp,
-    receipt: oneshot::Sender<Outcome>,
+    receipt: oneshot::Sender<IntakeOutcome>,
     permit: OwnedSemaphorePermit,
     /// Identifies the span in which the message was submitted. Empty unless that span is sampled.
     traceparent: String,
@@ -67,8 +67,8 @@ struct Reported {
     /// Whether it was meant for this connector.
     counts: bool,
     commits: Vec<(DeviceName, Arc<Kind>, Commit)>,
-    outcome: Outcome,
-    receipt: oneshot::Sender<Outcome>,
+    outcome: IntakeOutcome,
+    receipt: oneshot::Sender<IntakeOutcome>,
     _permit: OwnedSemaphorePermit,
 }
 
@@ -163,7 +163,7 @@ async fn report_all(
                 origin: message.origin,
                 counts: !observations.is_empty(),
                 commits: Vec::new(),
-                outcome: Outcome::default(),
+                outcome: IntakeOutcome::default(),
                 receipt,
                 _permit: permit,
             };

@@ -47,7 +47,7 @@ pub use inventory::{InventoryFile, read_inventory};
 use list::List;
 pub use notation::OptionNotation;
 pub use pass::Purpose;
-use pass::{Cluster, Outcome};
+use pass::{Cluster, EvaluatedRow};
 pub use preview::run as read_list;
 pub use replay::ReplayLists;
 pub use summary::Summary;
@@ -143,7 +143,7 @@ impl<'c> ListImport<'c> {
         }
         let mut counts = Counts::default();
         let mut refused = 0;
-        let count = |Outcome { row, result }| {
+        let count = |EvaluatedRow { row, result }| {
             match result {
                 Ok((_, change)) => counts.add(change),
                 Err(refusal) => {

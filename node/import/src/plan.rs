@@ -19,7 +19,7 @@ use serde::Serialize;
 pub(crate) const BATCH_TWINS: usize = 1_000;
 pub(crate) const BATCH_BYTES: usize = 256 << 10;
 
-pub struct Plan {
+pub struct ImportPlan {
     /// The new and the changed ones.
     devices: Vec<Device>,
     counts: Counts,
@@ -56,7 +56,7 @@ impl fmt::Display for Counts {
     }
 }
 
-impl Plan {
+impl ImportPlan {
     /// Changes nothing. Registered twins keep the place, labels, title and properties that `devices` leave out.
     pub async fn new(client: &Client, devices: Vec<Device>) -> anyhow::Result<Self> {
         let kinds = checking_kinds(&client.kinds().await?)?;

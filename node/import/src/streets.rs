@@ -14,7 +14,7 @@ use kvarter_api::{Client, DeviceName, TwinSelection};
 use kvarter_geo::streets::{StreetFile, StreetNetwork};
 use kvarter_kit::progress::note;
 
-use super::plan::{Counts, Plan};
+use super::plan::{Counts, ImportPlan};
 pub use names::Assignment;
 use segment::{Registered, Source};
 
@@ -71,7 +71,7 @@ impl StreetsImport<'_> {
                 let segment = &network.segments[*index];
                 segment::device(name, segment, &network.streets[segment.street], source)
             });
-            Plan::new(client, devices.collect()).await
+            ImportPlan::new(client, devices.collect()).await
         };
         let has_several = assignment.districts.len() > 1;
         let mut total = Counts::default();

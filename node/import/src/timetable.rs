@@ -26,7 +26,7 @@ use serde_json::Value as Json;
 
 use feed::Feed;
 pub use feed::Selection;
-use plan::Plan;
+use plan::TimetablePlan;
 use report::Report;
 use twins::Twins;
 
@@ -46,7 +46,7 @@ pub async fn import(
     let mut twins = Twins::new(feed, name).with_context(|| file.display().to_string())?;
     cluster::fit_to_kinds(client, &mut twins).await?;
     let district = cluster::read_district(client, name).await?;
-    let plan = Plan::new(&twins, &district).context("nothing was changed")?;
+    let plan = TimetablePlan::new(&twins, &district).context("nothing was changed")?;
     if !dry_run {
         cluster::apply(client, &plan, &district).await?;
     }

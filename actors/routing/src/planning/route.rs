@@ -1,7 +1,7 @@
 //! The nodes that one vehicle passes: what they cost, and where another task fits best.
 
 use super::model::Model;
-use crate::problem::{Arrival, Step, Tour};
+use crate::problem::{Arrival, TourStep, Tour};
 
 /// A late visit counts as this detour, and each second of it as more. Assumed.
 const LATE_M: f64 = 5_000.0;
@@ -179,10 +179,10 @@ impl Route {
     pub(super) fn tour(&self, model: &Model) -> Tour {
         let own = &model.problem.vehicles[self.vehicle];
         let step = |(leg, nodes): (usize, &[usize])| match model.task_of(nodes[1]) {
-            Some(task) => Some(Step::Visit { task, visit: nodes[1] - model.nodes[task].start }),
+            Some(task) => Some(TourStep::Visit { task, visit: nodes[1] - model.nodes[task].start }),
             None => {
                 let is_needed = model.task_of(nodes[0]).is_some() || leg == 0 && own.load > 0.0;
-                (own.depot.is_some() && is_needed).then_some(Step::Unload)
+                (own.depot.is_some() && is_needed).then_some(TourStep::Unload)
             }
         };
         let mut arrivals = Vec::new();

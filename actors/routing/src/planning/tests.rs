@@ -3,7 +3,7 @@
 use kvarter_conventions::Point;
 
 use super::*;
-use crate::{Area, Body, Step, Street, Streets, Task, Vehicle, Visit, at};
+use crate::{Area, Body, TourStep, Street, Streets, Task, Vehicle, Visit, at};
 
 fn van() -> Vehicle {
     Vehicle {
@@ -42,7 +42,7 @@ fn tours(vehicles: &[Vehicle], tasks: &[Task]) -> Vec<Tour> {
 }
 
 fn tasks_of(tour: &Tour) -> Vec<usize> {
-    tour.steps.iter().filter_map(|step| if let Step::Visit { task, .. } = step { Some(*task) } else { None }).collect()
+    tour.steps.iter().filter_map(|step| if let TourStep::Visit { task, .. } = step { Some(*task) } else { None }).collect()
 }
 
 #[test]
@@ -122,7 +122,7 @@ fn a_tour_shows_when_each_step_begins_and_how_far_it_is() {
 #[test]
 fn there_may_be_no_vehicles_or_no_tasks() {
     assert_eq!(tours(&[], &[bin(at(0.0, 0.0), 1.0)]), []);
-    assert_eq!(tours(&[Vehicle { load: 1.0, ..truck() }], &[])[0].steps, [Step::Unload]);
+    assert_eq!(tours(&[Vehicle { load: 1.0, ..truck() }], &[])[0].steps, [TourStep::Unload]);
 }
 
 #[test]
@@ -140,8 +140,8 @@ fn tours_keep_capacity_shift_and_order_and_serve_nothing_twice() {
             let (mut here, mut at_s, mut load) = (at(0.0, 0.0), 0.0, 0.0);
             for step in &tour.steps {
                 let visit = match *step {
-                    Step::Unload => Visit::new(at(0.0, 0.0), 100.0, -load),
-                    Step::Visit { task, visit } => {
+                    TourStep::Unload => Visit::new(at(0.0, 0.0), 100.0, -load),
+                    TourStep::Visit { task, visit } => {
                         assert_eq!(std::mem::replace(&mut served[task], visit + 1), visit, "seed {seed}");
                         tasks[task].visits[visit]
                     }

@@ -24,7 +24,7 @@ const WALLS: usize = 3;
 
 /// What acts on a building during one step, whichever control it has.
 #[derive(Clone, Copy)]
-pub(super) struct Step {
+pub(super) struct BalanceStep {
     pub(super) hours: f64,
     pub(super) outdoor_c: f64,
     pub(super) sun_w_m2: f64,
@@ -55,7 +55,7 @@ pub(super) fn efficiency(outdoor_c: f64) -> f64 {
     WATER_C / (WATER_C - outdoor_c).max(LIFT_MIN_K)
 }
 
-impl Step {
+impl BalanceStep {
     /// Takes the rooms to `rooms_c`, and returns each term summed over the step. `air` is a share of the full flow.
     pub(super) fn terms(self, temperatures: &mut Temperatures, rooms_c: f64, air: f64) -> [f64; TERMS] {
         let warmed_k = rooms_c - temperatures.rooms_c;
@@ -90,7 +90,7 @@ impl HeatBalance {
     }
 
     /// Runs a thermostat for one step, and returns the energy that it draws, kWh.
-    pub(super) fn heat(&self, temperatures: &mut Temperatures, setpoint_c: f64, air: f64, step: Step) -> f64 {
+    pub(super) fn heat(&self, temperatures: &mut Temperatures, setpoint_c: f64, air: f64, step: BalanceStep) -> f64 {
         let needed_kwh = |rooms_c: f64| -> f64 {
             let terms = step.terms(&mut { *temperatures }, rooms_c, air);
             terms.iter().zip(self.factors).map(|(term, factor)| term * factor).sum()
@@ -116,7 +116,7 @@ mod tests {
     fn a_balance_with_tiny_losses_and_heat_capacity_keeps_its_temperatures_in_range() {
         let factors = [0.004, 0.08, 0.05, 0.15, 0.01, 0.03, 0.0, 0.0];
         let balance = HeatBalance { factors, power_max_kw: 5.0, follows_carnot: true };
-        let step = Step {
+        let step = BalanceStep {
             hours: 0.25,
             outdoor_c: 15.0,
             sun_w_m2: 0.0,
@@ -127,7 +127,7 @@ mod tests {
         let mut temperatures = Temperatures { rooms_c: 20.0, walls_behind_k: 0.0 };
         for quarter in 0..960 {
             let sun_w_m2 = if quarter % 96 < 48 { 600.0 } else { 0.0 };
-            balance.heat(&mut temperatures, 16.0, 0.5, Step { sun_w_m2, ..step });
+            balance.heat(&mut temperatures, 16.0, 0.5, BalanceStep { sun_w_m2, ..step });
             let walls_c = temperatures.rooms_c - temperatures.walls_behind_k;
             assert!([temperatures.rooms_c, walls_c].iter().all(|it| (15.0..24.1).contains(it)), "{walls_c}");
         }

@@ -7,7 +7,7 @@ use kvarter_conventions::counter::{Counter, Mark, Source};
 use kvarter_conventions::time::as_f64::{DAY_S, HOUR_S};
 use prost::Message;
 
-use super::balance::{AIR, HeatBalance, Step, TERMS, Temperatures, efficiency};
+use super::balance::{AIR, HeatBalance, BalanceStep, TERMS, Temperatures, efficiency};
 use super::heating::ABOVE_OUTDOOR_MIN_K;
 use super::size;
 use super::ventilation::fans_kw;
@@ -102,7 +102,7 @@ impl Fit {
 
     /// Whether the counter has more than the building can draw, for the second time in a day. After a single jump it was
     /// replaced, and only the present sample is lost.
-    pub(super) fn keeps_jumping(&mut self, building: Twin<'_, Building>, step: Step, now: Time) -> bool {
+    pub(super) fn keeps_jumping(&mut self, building: Twin<'_, Building>, step: BalanceStep, now: Time) -> bool {
         if self.sample.take_if(|sample| sample.has_counted_too_much(building, step)).is_none() {
             return false;
         }
@@ -115,7 +115,7 @@ impl Fit {
         &mut self,
         building: Twin<'_, Building>,
         indoor_c: Option<f64>,
-        step: Option<Step>,
+        step: Option<BalanceStep>,
         now: Time,
     ) {
         self.power_max_kw = self.power_max_kw.max(building.heat_pump_power().unwrap_or(0.0));
@@ -196,13 +196,13 @@ impl Sample {
 
     /// Whether the readings are from well after this step: the service is catching up, or had released the building. The
     /// rooms have then warmed or cooled with energy that the sample lacks.
-    fn is_behind(&self, building: Twin<'_, Building>, step: Step) -> bool {
+    fn is_behind(&self, building: Twin<'_, Building>, step: BalanceStep) -> bool {
         let end_s = self.begin_s + (self.hours + step.hours) * HOUR_S;
         building.observed(TEMPERATURE).is_some_and(|observed| observed.seconds() - end_s > UNOBSERVED_MAX.as_secs_f64())
     }
 
     /// Whether its counter has more energy than the building can draw.
-    fn has_counted_too_much(&self, building: Twin<'_, Building>, step: Step) -> bool {
+    fn has_counted_too_much(&self, building: Twin<'_, Building>, step: BalanceStep) -> bool {
         let hours = (self.hours + step.hours).max(1.0);
         let is_too_much = |counted_kwh: f64| counted_kwh > size::heating_max_kw(building) * hours;
         let needs_counter = self.heat_pump_kwh.is_none() || building.heat_pump_power().is_none();
@@ -210,7 +210,7 @@ impl Sample {
     }
 
     /// Returns whether the counter was read in this step.
-    fn add(&mut self, building: Twin<'_, Building>, indoor_c: f64, step: Step) -> bool {
+    fn add(&mut self, building: Twin<'_, Building>, indoor_c: f64, step: BalanceStep) -> bool {
         let air = building.air_flow().unwrap_or(0.0) / 100.0;
         let mut temperatures = Temperatures { rooms_c: self.rooms_c, walls_behind_k: self.walls_behind_k };
         for (sum, term) in self.terms.iter_mut().zip(step.terms(&mut temperatures, indoor_c, air)) {

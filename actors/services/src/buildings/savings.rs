@@ -12,7 +12,7 @@ use kvarter_control::{Gain, Mode, Scope, Time, Twin};
 use kvarter_conventions::time::as_f64::HOUR_S;
 use prost::Message;
 
-use super::balance::{HeatBalance, Step, Temperatures};
+use super::balance::{HeatBalance, BalanceStep, Temperatures};
 use super::fit::Fit;
 use super::heating::{ABOVE_OUTDOOR_MIN_K, Conditions, ThermalModel};
 use super::ventilation::{OUTDOOR_PPM, fans_kw, settled_percent};
@@ -131,11 +131,11 @@ impl Comparison {
         heating: &Heating,
         district: &District,
         hours: f64,
-    ) -> Option<Step> {
+    ) -> Option<BalanceStep> {
         let before_ppm = self.co2_ppm;
         self.co2_ppm = building.co2();
         let air = building.air_flow().unwrap_or(0.0) / 100.0;
-        let step = Step {
+        let step = BalanceStep {
             hours,
             outdoor_c: district.outdoor_c?,
             sun_w_m2: district.sun_w_m2.unwrap_or(0.0),
@@ -208,7 +208,7 @@ impl Comparison {
     }
 
     /// Runs both controls for a step, and returns how much more the baseline draws, kWh.
-    fn advance(&mut self, balance: &HeatBalance, setpoints_c: Controls, air: Controls, step: Step) -> f64 {
+    fn advance(&mut self, balance: &HeatBalance, setpoints_c: Controls, air: Controls, step: BalanceStep) -> f64 {
         let mut own = Temperatures { rooms_c: self.own_c, walls_behind_k: self.own_behind_k };
         let mut fixed = Temperatures { rooms_c: self.fixed_c, walls_behind_k: self.fixed_behind_k };
         let own_kwh = balance.heat(&mut own, setpoints_c.own, air.own, step);
@@ -226,7 +226,7 @@ impl Comparison {
         building: Twin<'_, Building>,
         fit: &mut Option<Fit>,
         indoor_c: Option<f64>,
-        step: Option<Step>,
+        step: Option<BalanceStep>,
         now: Time,
     ) {
         let is_power_too_high = building.heat_pump_power() > Some(size::heating_max_kw(building));
@@ -263,7 +263,7 @@ impl Comparison {
         }
     }
 
-    fn learn_heat_pump(&mut self, building: Twin<'_, Building>, step: Step) {
+    fn learn_heat_pump(&mut self, building: Twin<'_, Building>, step: BalanceStep) {
         let Some((power_kw, indoor_c)) = building.heat_pump_power().zip(building.temperature()) else { return };
         let above_k = indoor_c - step.outdoor_c;
         // A building without a heat pump may report zero.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use kvarter_control::kinds::fleet_vehicle::ServiceProvided;
 use kvarter_conventions::Point;
-use kvarter_routing::{Action, Arrival, Step, Stop, StopId, Task, Vehicle};
+use kvarter_routing::{Action, Arrival, TourStep, Stop, StopId, Task, Vehicle};
 
 use super::roster::Estimate;
 use super::{Conditions, Crew, Errand, Errands, Roster, SHIFT_S, STOPS_MAX, Search};
@@ -89,9 +89,9 @@ impl Draft {
         for (start, tour) in self.starts.iter().zip(tours) {
             let is_own = |crew: &&mut Crew<'_>| crew.vehicle.full_name() == start.vehicle && !crew.is_held;
             let Some(crew) = roster.crews.iter_mut().find(is_own) else { continue };
-            let stop = |(number, step): (usize, &Step)| match *step {
-                Step::Visit { task, visit } => Some(self.errands[task].stops[visit].0.clone()),
-                Step::Unload => {
+            let stop = |(number, step): (usize, &TourStep)| match *step {
+                TourStep::Visit { task, visit } => Some(self.errands[task].stops[visit].0.clone()),
+                TourStep::Unload => {
                     let id = StopId::of(&format!("unload {} {} {number}", start.vehicle, start.at_s));
                     Some(Stop::new(id, Action::Unload, "", start.depot?))
                 }

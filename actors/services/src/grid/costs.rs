@@ -5,7 +5,7 @@ use kvarter_control::kinds::grid;
 
 use super::Grid;
 use super::battery::{Battery, EFFICIENCY, stored_kw};
-use super::outlook::{Step, daily_mean};
+use super::outlook::{OutlookStep, daily_mean};
 use crate::storage::Choice;
 
 /// The cost of moving a kWh into or out of a battery.
@@ -27,7 +27,7 @@ const OVERLOAD: f64 = 10.0;
 const MEAN_LOAD_MIN_KW: f64 = 0.1;
 
 pub(super) struct Costs<'s> {
-    pub(super) steps: &'s [Step],
+    pub(super) steps: &'s [OutlookStep],
     /// The cost of a kWh in each step.
     pub(super) energy: Vec<EnergyCost>,
     /// What the transformer carries above this is peak load.
@@ -60,7 +60,7 @@ impl<'s> Costs<'s> {
     /// `demand_kw` is the transformer's load in each step without its batteries, which hold `bands_kwh` together.
     pub(super) fn new(
         scope: &Scope<'_, Grid>,
-        steps: &'s [Step],
+        steps: &'s [OutlookStep],
         demand_kw: &[f64],
         limit_kw: Option<f64>,
         bands_kwh: f64,
@@ -73,7 +73,7 @@ impl<'s> Costs<'s> {
         let mean_price = daily_mean(steps, steps.iter().map(|step| step.terms.price.map_or(0.0, f64::abs)));
         let mean_co2 = daily_mean(steps, steps.iter().map(|step| step.terms.co2.unwrap_or(0.0)));
         let relative = |value: Option<f64>, mean: f64| if mean > 0.0 { Some(value? / mean) } else { None };
-        let energy = |step: &Step| EnergyCost {
+        let energy = |step: &OutlookStep| EnergyCost {
             price: relative(step.terms.price, mean_price).unwrap_or(1.0),
             export_price: relative(step.terms.export_price, mean_price).unwrap_or(0.0),
             co2: co2_weight * relative(step.terms.co2, mean_co2).unwrap_or(1.0),

@@ -5,7 +5,7 @@
 
 use prost::Message;
 
-use super::outlook::Step;
+use super::outlook::OutlookStep;
 use crate::rate::DailyRates;
 
 /// What was observed so many hours ago counts a third.
@@ -48,14 +48,14 @@ impl SunResponse {
 pub(super) fn expect(
     profile: &mut DailyRates,
     sun: &mut SunResponse,
-    steps: &[Step],
+    steps: &[OutlookStep],
     current_kw: f64,
     span_h: f64,
 ) -> Expected {
     let now = &steps[0];
     profile.observe(now.hour, current_kw, span_h);
     sun.observe(current_kw - profile.at(now.hour), now.extra_radiation, span_h);
-    let explained_kw = |step: &Step| profile.at(step.hour) + sun.extra_kw(step.extra_radiation);
+    let explained_kw = |step: &OutlookStep| profile.at(step.hour) + sun.extra_kw(step.extra_radiation);
     let residual_kw = current_kw - explained_kw(now);
     let load_kw = steps.iter().map(|step| explained_kw(step) + step.persistence * residual_kw).collect();
     Expected { load_kw, residual_kw }

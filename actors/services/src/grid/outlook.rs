@@ -40,7 +40,7 @@ pub(super) struct Terms {
     pub(super) co2: Option<f64>,
 }
 
-pub(super) struct Step {
+pub(super) struct OutlookStep {
     pub(super) begin: Time,
     pub(super) length_h: f64,
     /// As [`Scope::local_hour`].
@@ -58,7 +58,7 @@ impl Profiles {
     }
 
     /// Learns from the present, which counts for `span_h`. The first step begins with the current quarter of an hour.
-    pub(super) fn forecast_steps(&mut self, scope: &Scope<'_, Grid>, span_h: f64) -> Vec<Step> {
+    pub(super) fn forecast_steps(&mut self, scope: &Scope<'_, Grid>, span_h: f64) -> Vec<OutlookStep> {
         let forecast = scope.forecast();
         let begins: Vec<Time> = quarters(scope.now).collect();
         let hours: Vec<i64> = begins.iter().map(|begin| scope.local_hour(*begin)).collect();
@@ -92,14 +92,14 @@ impl Profiles {
             let radiation = forecast.solar_radiation.at(begin.max(scope.now).seconds());
             let extra_radiation = radiation.map_or(0.0, |radiation| radiation - self.radiation.at(hour));
             let length_h = quarters.len() as f64 * QUARTER.as_secs_f64() / HOUR_S;
-            Step { begin, length_h, hour, persistence, terms, extra_radiation }
+            OutlookStep { begin, length_h, hour, persistence, terms, extra_radiation }
         };
         indices.chunk_by(is_same_step).map(step).collect()
     }
 }
 
 /// The mean over the time of all steps.
-pub(super) fn daily_mean(steps: &[Step], values: impl Iterator<Item = f64>) -> f64 {
+pub(super) fn daily_mean(steps: &[OutlookStep], values: impl Iterator<Item = f64>) -> f64 {
     let total: f64 = steps.iter().zip(values).map(|(step, value)| step.length_h * value).sum();
     total / steps.iter().map(|step| step.length_h).sum::<f64>()
 }

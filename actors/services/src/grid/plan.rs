@@ -10,7 +10,7 @@ use kvarter_conventions::time::as_f64::HOUR_S;
 use super::area::Area;
 use super::battery::Battery;
 use super::costs::{Costs, Loads};
-use super::outlook::Step;
+use super::outlook::OutlookStep;
 use super::purpose::{Moment, Purpose, Weighed};
 use super::{Grid, Site, Station, load};
 use crate::prices::QUARTER;
@@ -94,7 +94,7 @@ impl Station {
 
 impl<'b, 'a> Schedule<'b, 'a> {
     /// Learns the current load of the battery's site.
-    fn new(scope: &Scope<'_, Grid>, battery: &'b Battery<'a>, steps: &[Step], span_h: f64) -> Self {
+    fn new(scope: &Scope<'_, Grid>, battery: &'b Battery<'a>, steps: &[OutlookStep], span_h: f64) -> Self {
         let mut site = scope.item(battery.twin).cloned().unwrap_or_default();
         let sun = site.sun.get_or_insert_default();
         let expected = load::expect(&mut site.load, sun, steps, battery.load_kw, span_h);
@@ -161,7 +161,7 @@ impl<'b, 'a> Schedule<'b, 'a> {
     }
 
     fn weigh(&self, costs: &Costs<'_>, step: usize, demand_kw: f64) -> Weighed {
-        let Step { begin, terms, .. } = costs.steps[step];
+        let OutlookStep { begin, terms, .. } = costs.steps[step];
         let energy = &costs.energy[step];
         let discharge_kw = self.discharge_kw[step];
         // Whether most of the battery's power changes what the site exports.

@@ -43,7 +43,7 @@ pub(super) struct Gauge {
 
 /// A pipe, as seen from one of its nodes.
 #[derive(Clone, Copy)]
-struct Link {
+struct AdjacentPipe {
     pipe: usize,
     other_end: Option<usize>,
 }
@@ -63,7 +63,7 @@ pub(super) struct Network {
     pipes: Vec<Pipe>,
     gauges: Vec<Gauge>,
     /// Both by node.
-    links: Vec<Vec<Link>>,
+    links: Vec<Vec<AdjacentPipe>>,
     use_m3_h: Vec<f64>,
     /// By gauge and node: the change of its reading for a leak of 1 m³/h.
     pub(super) signatures: Vec<Vec<f64>>,
@@ -112,7 +112,7 @@ impl Network {
     pub(super) fn valves_around(&self, node: usize) -> Vec<usize> {
         let inside = self.reach(node, |pipe, _| !pipe.can_be_shut);
         let links = inside.keys().flat_map(|node| &self.links[*node]);
-        let leads_out = |link: &&Link| link.other_end.is_none_or(|end| !inside.contains_key(&end));
+        let leads_out = |link: &&AdjacentPipe| link.other_end.is_none_or(|end| !inside.contains_key(&end));
         let border: Vec<usize> = links.filter(leads_out).map(|link| link.pipe).collect();
         if border.iter().all(|pipe| self.pipes[*pipe].can_be_shut) { border } else { Vec::new() }
     }
@@ -154,11 +154,11 @@ impl Network {
         for (index, pipe) in pipes.iter().enumerate() {
             let [start, end] = pipe.ends;
             if let Some(node) = start {
-                links[node].push(Link { pipe: index, other_end: end });
+                links[node].push(AdjacentPipe { pipe: index, other_end: end });
                 use_m3_h[node] -= pipe.flow_m3_h;
             }
             if let Some(node) = end {
-                links[node].push(Link { pipe: index, other_end: start });
+                links[node].push(AdjacentPipe { pipe: index, other_end: start });
                 use_m3_h[node] += pipe.flow_m3_h;
             }
         }

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use kvarter_control::Unstored;
-use kvarter_routing::{Step, Task, Vehicle};
+use kvarter_routing::{TourStep, Task, Vehicle};
 use prost::Message;
 
 use super::bin::{Bin, Horizon, PRIZE_MAX_M};
@@ -109,7 +109,7 @@ impl Ledger {
     fn empty_imagined(&mut self, advice: &DaySearch) {
         for tour in advice.search.tours().unwrap_or_default() {
             for (step, arrival) in tour.steps.iter().zip(&tour.arrivals) {
-                if let Step::Visit { task, .. } = *step {
+                if let TourStep::Visit { task, .. } = *step {
                     self.imagined_s.0.insert(advice.bins[task], arrival.at_s);
                 }
             }

@@ -11,7 +11,7 @@ use kvarter_control::kinds::{fleet_vehicle, waste_container};
 use kvarter_control::{Scope, Unstored, stored_times};
 use kvarter_conventions::time::SECOND_US;
 use kvarter_conventions::time::as_f64::{DAY_S, HOUR_S};
-use kvarter_routing::{Step, StopId, Tour};
+use kvarter_routing::{TourStep, StopId, Tour};
 use prost::Message;
 use serde_json::{Value, json};
 
@@ -436,7 +436,7 @@ impl Draft {
         let mut stops: Vec<PlannedStop> = Vec::new();
         for (step, arrival) in tour.steps.iter().zip(&tour.arrivals) {
             let after_s = whole((arrival.at_s - begin_s).round());
-            if let Step::Visit { task, .. } = *step {
+            if let TourStep::Visit { task, .. } = *step {
                 let bin = self.search.bins[task];
                 let (level, rate) = self.levels[&bin];
                 let level = level + rate * (arrival.at_s - self.plan.begin_s) / DAY_S;

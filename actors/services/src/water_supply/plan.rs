@@ -102,13 +102,13 @@ pub(super) enum Cause {
     Price,
 }
 
-pub(super) struct Plan {
+pub(super) struct PumpPlan {
     /// The number of pumps in each step from now on; at least one step.
     pub(super) steps: Vec<usize>,
     pub(super) cause: Cause,
 }
 
-impl Plan {
+impl PumpPlan {
     /// How many are to run now.
     pub(super) fn pumps(&self) -> usize {
         self.steps[0]
@@ -117,7 +117,7 @@ impl Plan {
 
 impl Situation {
     /// The level comes first, then the pressure, and then the price.
-    pub(super) fn plan(&self, tank: &Tank) -> Plan {
+    pub(super) fn plan(&self, tank: &Tank) -> PumpPlan {
         let lifts = tank.lifts(self.pumps);
         let mut steps = self.cheapest(tank, &lifts);
         let untried = lifts.len();
@@ -138,7 +138,7 @@ impl Situation {
             (planned, Cause::Price)
         };
         steps[0] = pumps;
-        Plan { steps, cause }
+        PumpPlan { steps, cause }
     }
 
     /// The most pumps, up to `wanted`, that cannot fill the tank to its brim before the next decision. The plan takes the

@@ -4,13 +4,13 @@ use kvarter_control::kinds::water_supply::{self, reason};
 use kvarter_control::{Reason, Scope, kinds};
 
 use super::WaterSupply;
-use super::plan::{Cause, Plan, Situation};
+use super::plan::{Cause, PumpPlan, Situation};
 use super::station::{Station, take_turns};
 
 pub(super) fn for_running(
     scope: &Scope<'_, WaterSupply>,
     situation: &Situation,
-    plan: &Plan,
+    plan: &PumpPlan,
 ) -> Reason<kinds::WaterSupply> {
     let band = situation.band;
     match (plan.cause, situation.price_of(0)) {
@@ -26,7 +26,7 @@ pub(super) fn for_running(
 /// Explains the steered pump with this index.
 pub(super) fn for_resting(
     situation: &Situation,
-    plan: &Plan,
+    plan: &PumpPlan,
     station: &Station<'_>,
     index: usize,
 ) -> Reason<kinds::WaterSupply> {

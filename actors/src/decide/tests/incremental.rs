@@ -22,7 +22,7 @@ const UNCERTAIN: u8 = 4;
 const SERVICE: &str = "a/lighting";
 
 #[derive(Clone, Debug)]
-enum Step {
+enum ShardEvent {
     Wait { seconds: i64 },
     Report { stream: u128, device: u32, attribute: u16, value: u8, age_s: i64 },
     Desire { device: u32, value: u8, minutes: u64 },
@@ -40,7 +40,7 @@ enum Step {
     Election,
 }
 
-fn step() -> impl Strategy<Value = Step> {
+fn step() -> impl Strategy<Value = ShardEvent> {
     let stream = || 1..4u128;
     let device = || 0..DEVICES;
     let seconds = prop::sample::select(vec![1, 1, 20, 31, 125, 301, 700, 2_701, 8_000]);
@@ -48,21 +48,21 @@ fn step() -> impl Strategy<Value = Step> {
     let attribute = prop::sample::select(vec![1, 1, 1, 4, 5]);
     let report = (stream(), device(), attribute, 0..5u8, age_s);
     prop_oneof![
-        8 => seconds.prop_map(|seconds| Step::Wait { seconds }),
-        20 => report.prop_map(|(stream, device, attribute, value, age_s)| Step::Report { stream, device, attribute, value, age_s }),
-        4 => (device(), 0..4u8, 0..3u64).prop_map(|(device, value, minutes)| Step::Desire { device, value, minutes }),
-        2 => (device(), device()).prop_map(|(device, target)| Step::Refer { device, target }),
-        2 => (device(), 0..KINDS.len(), any::<bool>()).prop_map(|(device, kind, is_hidden)| Step::Register { device, kind, is_hidden }),
-        2 => device().prop_map(|device| Step::Retire { device }),
-        4 => stream().prop_map(|stream| Step::Open { stream }),
-        2 => stream().prop_map(|stream| Step::Close { stream }),
-        4 => (stream(), device()).prop_map(|(stream, device)| Step::Attach { stream, device }),
-        2 => (stream(), device()).prop_map(|(stream, device)| Step::Detach { stream, device }),
-        2 => prop::option::of(device()).prop_map(|device| Step::Steer { device }),
-        2 => (stream(), 0..3i64).prop_map(|(stream, hours)| Step::Lag { stream, seconds: hours * 3_600 }),
-        1 => (20..400u32).prop_map(|silent_s| Step::ChangeKind { silent_s }),
-        1 => Just(Step::Snapshot),
-        1 => Just(Step::Election),
+        8 => seconds.prop_map(|seconds| ShardEvent::Wait { seconds }),
+        20 => report.prop_map(|(stream, device, attribute, value, age_s)| ShardEvent::Report { stream, device, attribute, value, age_s }),
+        4 => (device(), 0..4u8, 0..3u64).prop_map(|(device, value, minutes)| ShardEvent::Desire { device, value, minutes }),
+        2 => (device(), device()).prop_map(|(device, target)| ShardEvent::Refer { device, target }),
+        2 => (device(), 0..KINDS.len(), any::<bool>()).prop_map(|(device, kind, is_hidden)| ShardEvent::Register { device, kind, is_hidden }),
+        2 => device().prop_map(|device| ShardEvent::Retire { device }),
+        4 => stream().prop_map(|stream| ShardEvent::Open { stream }),
+        2 => stream().prop_map(|stream| ShardEvent::Close { stream }),
+        4 => (stream(), device()).prop_map(|(stream, device)| ShardEvent::Attach { stream, device }),
+        2 => (stream(), device()).prop_map(|(stream, device)| ShardEvent::Detach { stream, device }),
+        2 => prop::option::of(device()).prop_map(|device| ShardEvent::Steer { device }),
+        2 => (stream(), 0..3i64).prop_map(|(stream, hours)| ShardEvent::Lag { stream, seconds: hours * 3_600 }),
+        1 => (20..400u32).prop_map(|silent_s| ShardEvent::ChangeKind { silent_s }),
+        1 => Just(ShardEvent::Snapshot),
+        1 => Just(ShardEvent::Election),
     ]
 }
 
@@ -106,13 +106,13 @@ impl Watched {
             };
             watched.push(fact::Fact::DeviceRegistered(twin));
         }
-        (1..4).for_each(|stream| watched.take(&Step::Open { stream }));
+        (1..4).for_each(|stream| watched.take(&ShardEvent::Open { stream }));
         for device in 0..DEVICES - 2 {
             let stream = u128::from(device % 2 + 1);
-            watched.take(&Step::Attach { stream, device });
-            watched.take(&Step::Report { stream, device, attribute: 1, value: 1, age_s: 0 });
+            watched.take(&ShardEvent::Attach { stream, device });
+            watched.take(&ShardEvent::Report { stream, device, attribute: 1, value: 1, age_s: 0 });
         }
-        watched.take(&Step::Refer { device: 0, target: 7 });
+        watched.take(&ShardEvent::Refer { device: 0, target: 7 });
         watched
     }
 
@@ -129,11 +129,11 @@ impl Watched {
         self.shard.state.find(&name(device)).map_or(device * GAP, |number| number.0)
     }
 
-    fn take(&mut self, step: &Step) {
+    fn take(&mut self, step: &ShardEvent) {
         self.shard.now.0 += 1_000;
         match *step {
-            Step::Wait { seconds } => self.shard.sweep_after(Duration::from_secs(seconds.unsigned_abs())),
-            Step::Report { stream, device, attribute, value, age_s } => {
+            ShardEvent::Wait { seconds } => self.shard.sweep_after(Duration::from_secs(seconds.unsigned_abs())),
+            ShardEvent::Report { stream, device, attribute, value, age_s } => {
                 let offset = if value == UNCERTAIN { crate::UNCERTAIN_OFFSET } else { 0 };
                 let value = match (kind(device), attribute) {
                     ("luminaire", 4) => ValueRef::Text(if value == 0 { "defectiveLamp" } else { "ok" }),
@@ -145,7 +145,7 @@ impl Watched {
                 request.readings.as_mut().unwrap().attribute[0] += offset;
                 self.ask(Request::SubmitReadings(request));
             }
-            Step::Desire { device, value, minutes } => {
+            ShardEvent::Desire { device, value, minutes } => {
                 let (attribute, value) = match kind(device) {
                     "flood_level" => ("alertLevel", ValueRef::Number(f64::from(value))),
                     "fleet_vehicle" => ("hasGateway", ValueRef::Boolean(value > 1)),
@@ -155,32 +155,32 @@ impl Watched {
                 let patch = desiring(&name(device), attribute, value, Priority::Default);
                 self.ask(Request::PatchDesired(message::PatchDesired { for_ms: minutes * 60_000, ..patch }));
             }
-            Step::Refer { device, target } => {
+            ShardEvent::Refer { device, target } => {
                 self.ask(register([labelled(&name(device), kind(device), "upstream", &name(target))]))
             }
-            Step::Register { device, kind, is_hidden } => {
+            ShardEvent::Register { device, kind, is_hidden } => {
                 let kind = self.shard.state.device_named(&name(device)).map_or(KINDS[kind], |twin| twin.kind());
                 self.ask(register([labelled(&name(device), kind, "seen", if is_hidden { "no" } else { "yes" })]));
             }
-            Step::Retire { device } => self.ask(retire(&name(device))),
-            Step::Open { stream } => {
+            ShardEvent::Retire { device } => self.ask(retire(&name(device))),
+            ShardEvent::Open { stream } => {
                 let issued_us = self.shard.state.stream(StreamId(stream)).map_or(self.shard.now.0, |it| it.issued_us);
                 self.ask(Request::OpenStream(message::OpenStream { issued_us, ..opening(stream) }));
             }
-            Step::Close { stream } => self.ask(close_by(stream, 1, 0)),
-            Step::Attach { stream, device } => self.ask(attach(stream, &[&name(device)])),
-            Step::Detach { stream, device } => {
+            ShardEvent::Close { stream } => self.ask(close_by(stream, 1, 0)),
+            ShardEvent::Attach { stream, device } => self.ask(attach(stream, &[&name(device)])),
+            ShardEvent::Detach { stream, device } => {
                 let stream = StreamId(stream).to_message();
                 self.push(fact::Fact::SessionsClosed(message::SessionsClosed {
                     stream,
                     device: vec![self.number(device)],
                 }));
             }
-            Step::Steer { device } => self.steer(device),
-            Step::Lag { stream, seconds } => drop(self.lags_us.insert(stream, seconds * SECOND_US)),
-            Step::ChangeKind { silent_s } => self.change_lamps(silent_s),
-            Step::Snapshot => self.shard.restart(),
-            Step::Election => {
+            ShardEvent::Steer { device } => self.steer(device),
+            ShardEvent::Lag { stream, seconds } => drop(self.lags_us.insert(stream, seconds * SECOND_US)),
+            ShardEvent::ChangeKind { silent_s } => self.change_lamps(silent_s),
+            ShardEvent::Snapshot => self.shard.restart(),
+            ShardEvent::Election => {
                 self.notes = Notes::default();
                 self.holders = Holders::default();
                 self.shard.commit(|decider| decider.begin_leadership(kvarter_cluster::NodeId(2)));
@@ -300,7 +300,7 @@ proptest! {
 }
 
 /// Compares the scans after each of two lists of steps.
-fn compare_after(first: &[Step], second: &[Step]) {
+fn compare_after(first: &[ShardEvent], second: &[ShardEvent]) {
     let mut watched = Watched::new();
     for steps in [first, second] {
         steps.iter().for_each(|step| watched.take(step));
@@ -310,20 +310,20 @@ fn compare_after(first: &[Step], second: &[Step]) {
 
 #[test]
 fn scans_find_what_came_with_a_snapshot() {
-    let defect = Step::Report { stream: 1, device: 0, attribute: 4, value: 0, age_s: 0 };
-    compare_after(&[], &[defect, Step::Snapshot, Step::Steer { device: None }]);
+    let defect = ShardEvent::Report { stream: 1, device: 0, attribute: 4, value: 0, age_s: 0 };
+    compare_after(&[], &[defect, ShardEvent::Snapshot, ShardEvent::Steer { device: None }]);
 }
 
 #[test]
 fn scans_find_an_ignored_value_when_its_gateway_returns() {
-    let desire = Step::Desire { device: 0, value: 2, minutes: 0 };
-    compare_after(&[desire, Step::Close { stream: 1 }], &[Step::Open { stream: 1 }]);
+    let desire = ShardEvent::Desire { device: 0, value: 2, minutes: 0 };
+    compare_after(&[desire, ShardEvent::Close { stream: 1 }], &[ShardEvent::Open { stream: 1 }]);
 }
 
 #[test]
 fn scans_find_that_silence_ends_when_a_clock_goes_back() {
-    let lag = |seconds| Step::Lag { stream: 1, seconds };
-    compare_after(&[lag(1), Step::Wait { seconds: 3_000 }], &[lag(3_600)]);
+    let lag = |seconds| ShardEvent::Lag { stream: 1, seconds };
+    compare_after(&[lag(1), ShardEvent::Wait { seconds: 3_000 }], &[lag(3_600)]);
 }
 
 #[test]

@@ -53,11 +53,11 @@ pub(super) enum Kept {
     Earlier(Observation),
 }
 
-/// 0 for nothing, the number of a reported attribute, or [`Link::EARLIER`] plus an index in [`PageRings::earlier`].
+/// 0 for nothing, the number of a reported attribute, or [`RingLink::EARLIER`] plus an index in [`PageRings::earlier`].
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
-struct Link(u16);
+struct RingLink(u16);
 
-impl Link {
+impl RingLink {
     const NONE: Self = Self(0);
     const EARLIER: u16 = AttributeNumber::MAX.0 + 1;
 
@@ -69,8 +69,8 @@ impl Link {
 /// The rings of the devices of one page.
 #[derive(Clone, Default)]
 pub(super) struct PageRings {
-    /// For each slot, the oldest first. A ring that is not full begins with [`Link::NONE`].
-    links: [[Link; LENGTH]; SLOTS],
+    /// For each slot, the oldest first. A ring that is not full begins with [`RingLink::NONE`].
+    links: [[RingLink; LENGTH]; SLOTS],
     earlier: Vec<Observation>,
     /// A bit for each of `earlier` that has a link. The others are zeroed, and are used again.
     used: u128,
@@ -79,12 +79,12 @@ pub(super) struct PageRings {
 impl PageRings {
     /// Observations of all devices.
     pub(super) fn len(&self) -> usize {
-        self.links.as_flattened().iter().filter(|link| **link != Link::NONE).count()
+        self.links.as_flattened().iter().filter(|link| **link != RingLink::NONE).count()
     }
 
     /// The observations that a ring still has after `pushes` further ones, at most [`LENGTH`]. Oldest first.
     pub(super) fn remaining(&self, slot: usize, pushes: usize) -> impl Iterator<Item = Kept> {
-        self.links[slot][pushes..].iter().filter(|link| **link != Link::NONE).map(|link| match link.earlier_index() {
+        self.links[slot][pushes..].iter().filter(|link| **link != RingLink::NONE).map(|link| match link.earlier_index() {
             Some(index) => Kept::Earlier(self.earlier[index]),
             None => Kept::Reported(AttributeNumber(link.0)),
         })
@@ -95,7 +95,7 @@ impl PageRings {
         self.release(self.links[slot][0]);
         self.links[slot].copy_within(1.., 0);
         self.links[slot][LENGTH - 1] = match kept {
-            Kept::Reported(attribute) => Link(attribute.0),
+            Kept::Reported(attribute) => RingLink(attribute.0),
             Kept::Earlier(observation) => self.store(observation),
         };
     }
@@ -104,7 +104,7 @@ impl PageRings {
     pub(super) fn keep_replaced(&mut self, slot: usize, replaced: Observation) {
         let attribute = replaced.attribute;
         for position in 0..LENGTH {
-            if self.links[slot][position] == Link(attribute.0) {
+            if self.links[slot][position] == RingLink(attribute.0) {
                 self.links[slot][position] = self.store(replaced);
             }
         }
@@ -116,7 +116,7 @@ impl PageRings {
         }
     }
 
-    fn store(&mut self, observation: Observation) -> Link {
+    fn store(&mut self, observation: Observation) -> RingLink {
         let free = u16::try_from(self.used.trailing_ones()).expect("at most 128");
         let index = usize::from(free);
         if index == self.earlier.len() {
@@ -126,10 +126,10 @@ impl PageRings {
         }
         self.earlier[index] = observation;
         self.used |= 1 << index;
-        Link(Link::EARLIER + free)
+        RingLink(RingLink::EARLIER + free)
     }
 
-    fn release(&mut self, link: Link) {
+    fn release(&mut self, link: RingLink) {
         if let Some(index) = link.earlier_index() {
             self.earlier[index] = Observation::default();
             self.used &= !(1 << index);

@@ -14,7 +14,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 use tokio::task::{JoinSet, spawn_blocking};
 
-use super::{Caller, Condition, Link, Network};
+use super::{Caller, Condition, ProxiedConnection, Network};
 
 /// Columns of `/proc/net/tcp`.
 const LOCAL_ADDRESS: usize = 1;
@@ -64,7 +64,7 @@ impl PeerProxy {
         let from = stream.peer_addr()?.port();
         let to = stream.local_addr()?.port();
         let caller = spawn_blocking(move || caller(&cluster, from, to)).await??;
-        Link { caller, node: Some(node), conditions }.carry(stream, address.to_owned()).await;
+        ProxiedConnection { caller, node: Some(node), conditions }.carry(stream, address.to_owned()).await;
         Ok(())
     }
 }

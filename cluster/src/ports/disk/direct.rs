@@ -173,21 +173,21 @@ mod tests {
     use super::*;
 
     #[derive(Clone, Debug)]
-    enum Step {
+    enum FileOperation {
         Write { offset: u64, bytes: Vec<u8> },
         SetLength(u64),
         Allocate { offset: u64, length: u64 },
         Read { offset: u64, length: usize },
     }
 
-    fn step() -> impl Strategy<Value = Step> {
+    fn step() -> impl Strategy<Value = FileOperation> {
         let offset = 0..20_000_u64;
         prop_oneof![
             4 => (offset.clone(), prop::collection::vec(any::<u8>(), 1..9_000))
-                .prop_map(|(offset, bytes)| Step::Write { offset, bytes }),
-            1 => offset.clone().prop_map(Step::SetLength),
-            1 => (offset.clone(), 1..20_000_u64).prop_map(|(offset, length)| Step::Allocate { offset, length }),
-            2 => (offset, 0..20_000_usize).prop_map(|(offset, length)| Step::Read { offset, length }),
+                .prop_map(|(offset, bytes)| FileOperation::Write { offset, bytes }),
+            1 => offset.clone().prop_map(FileOperation::SetLength),
+            1 => (offset.clone(), 1..20_000_u64).prop_map(|(offset, length)| FileOperation::Allocate { offset, length }),
+            2 => (offset, 0..20_000_usize).prop_map(|(offset, length)| FileOperation::Read { offset, length }),
         ]
     }
 
@@ -203,12 +203,12 @@ mod tests {
             let files: [&dyn StoredFile; 2] = [&buffered, &direct];
             for step in &steps {
                 let [left, right] = files.map(|file| match step {
-                    Step::Write { offset, bytes } => file.write_at(bytes, *offset).map(|()| Vec::new()).unwrap(),
-                    Step::SetLength(length) => file.set_length(*length).map(|()| Vec::new()).unwrap(),
-                    Step::Allocate { offset, length } => {
+                    FileOperation::Write { offset, bytes } => file.write_at(bytes, *offset).map(|()| Vec::new()).unwrap(),
+                    FileOperation::SetLength(length) => file.set_length(*length).map(|()| Vec::new()).unwrap(),
+                    FileOperation::Allocate { offset, length } => {
                         file.allocate(*offset, *length).map(|()| Vec::new()).unwrap()
                     }
-                    Step::Read { offset, length } => {
+                    FileOperation::Read { offset, length } => {
                         let mut buffer = vec![0; *length];
                         let read = file.read_at(&mut buffer, *offset).unwrap();
                         buffer.truncate(read);

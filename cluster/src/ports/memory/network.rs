@@ -42,7 +42,7 @@ struct State {
     /// By port. A closed one stays, since it tells which host has the port.
     listeners: BTreeMap<u16, Listener>,
     /// By sending and receiving host.
-    links: BTreeMap<(u64, u64), watch::Sender<Link>>,
+    links: BTreeMap<(u64, u64), watch::Sender<HostLink>>,
     /// One for each connection. It ends with either process, or with the runtime of the connecting one.
     carriers: JoinSet<()>,
 }
@@ -62,7 +62,7 @@ impl Listener {
 
 /// One direction between two hosts.
 #[derive(Clone, Copy)]
-struct Link {
+struct HostLink {
     is_cut: bool,
     delay: Duration,
 }
@@ -106,11 +106,11 @@ impl MemoryNetwork {
         }
     }
 
-    fn healthy_link(&self) -> Link {
-        Link { is_cut: false, delay: self.latency }
+    fn healthy_link(&self) -> HostLink {
+        HostLink { is_cut: false, delay: self.latency }
     }
 
-    fn link(&self, from: u64, to: u64) -> watch::Sender<Link> {
+    fn link(&self, from: u64, to: u64) -> watch::Sender<HostLink> {
         self.state.lock().links.entry((from, to)).or_insert_with(|| watch::Sender::new(self.healthy_link())).clone()
     }
 
@@ -185,7 +185,7 @@ impl Transport for MemoryTransport {
 }
 
 /// Returns when something that entered `link` at `sent` arrives.
-async fn cross(link: &watch::Sender<Link>, sent: Instant) {
+async fn cross(link: &watch::Sender<HostLink>, sent: Instant) {
     let arrival = sent + link.borrow().delay;
     if arrival > Instant::now() {
         sleep_until(arrival).await;
@@ -194,7 +194,7 @@ async fn cross(link: &watch::Sender<Link>, sent: Instant) {
 }
 
 /// Forwards the bytes of `from` to `to`, in order, until either end is closed.
-async fn carry(mut from: ReadHalf<DuplexStream>, mut to: WriteHalf<DuplexStream>, link: watch::Sender<Link>) {
+async fn carry(mut from: ReadHalf<DuplexStream>, mut to: WriteHalf<DuplexStream>, link: watch::Sender<HostLink>) {
     let (tx, mut rx) = mpsc::channel::<(Instant, Bytes)>(PIECES_MAX);
     let sending = async move {
         // Pieces share it, so that the network adds few allocations to those that tests count.

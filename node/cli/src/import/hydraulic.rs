@@ -12,7 +12,7 @@ use kvarter_geo::Crs;
 use kvarter_import::assets::{Assets, SOURCE_LABEL};
 use kvarter_import::epanet::{self, Gauges};
 use kvarter_import::inp::{Inp, read_text};
-use kvarter_import::plan::Plan;
+use kvarter_import::plan::ImportPlan;
 use kvarter_import::swmm;
 use kvarter_kit::or_empty;
 use kvarter_kit::output::Output;
@@ -116,7 +116,7 @@ impl ModelArguments {
         dropped.iter().for_each(|name| assets.note(dropped_note, &name.short()));
 
         let Assets { devices, summary, notes, .. } = assets;
-        let plan = Plan::new(client, devices).await?;
+        let plan = ImportPlan::new(client, devices).await?;
         if !self.dry_run {
             plan.apply(client).await?;
             if self.prune {

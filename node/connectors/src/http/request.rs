@@ -17,7 +17,7 @@ use tokio::time::{Instant, timeout};
 use super::ngsi::{self, Entities};
 use crate::clock;
 use crate::health::Health;
-use crate::intake::{Intake, Outcome};
+use crate::intake::{Intake, IntakeOutcome};
 use crate::mapping::{Converted, Mapping};
 use crate::observation::Message;
 
@@ -181,7 +181,7 @@ impl Endpoint {
         })
     }
 
-    async fn commit(&self, messages: Vec<Message>) -> Result<Vec<Outcome>, Problem> {
+    async fn commit(&self, messages: Vec<Message>) -> Result<Vec<IntakeOutcome>, Problem> {
         let committing = async {
             let mut receipts = Vec::with_capacity(messages.len());
             for mut message in messages {

@@ -59,7 +59,7 @@ pub(super) struct Served {
 }
 
 /// What a station does next.
-enum Step {
+enum NextAction {
     Send { index: usize, assignment: Assignment, request: DeviceRequest, is_probe: bool },
     Wait { until: Option<Instant>, keeps_connection: bool },
 }
@@ -114,7 +114,7 @@ impl Station {
         while !self.has_ended() {
             match self.next_step(probe_at, uplink) {
                 None => {}
-                Some(Step::Send { index, assignment, request, is_probe }) => {
+                Some(NextAction::Send { index, assignment, request, is_probe }) => {
                     let began_at = Instant::now();
                     let spans = self.with_served(index, |served| served.trace_request(&request));
                     let current = spans.first().cloned().unwrap_or_default();
@@ -123,7 +123,7 @@ impl Station {
                         probe_at = Instant::now() + began_at.elapsed() * PROBE_PAUSES;
                     }
                 }
-                Some(Step::Wait { until, keeps_connection }) => {
+                Some(NextAction::Wait { until, keeps_connection }) => {
                     if !keeps_connection {
                         line.disconnect();
                     }
@@ -146,7 +146,7 @@ impl Station {
     }
 
     /// `None`: a device has ended its round.
-    fn next_step(&self, probe_at: Instant, uplink: &Uplink<'_>) -> Option<Step> {
+    fn next_step(&self, probe_at: Instant, uplink: &Uplink<'_>) -> Option<NextAction> {
         let now = Instant::now();
         let day = day_of(uplink.intake.now());
         let has_lease = uplink.lease.is_held();
@@ -163,13 +163,13 @@ impl Station {
             Turn::Device(index) => {
                 let device = &mut units[index].device;
                 let request = device.next_request(now)?;
-                Some(Step::Send { index, assignment: device.assignment.clone(), request, is_probe: device.is_dead() })
+                Some(NextAction::Send { index, assignment: device.assignment.clone(), request, is_probe: device.is_dead() })
             }
             Turn::Wait(until) => {
                 units.iter_mut().for_each(|served| served.report_condition(uplink));
                 let wakes = units.iter().filter_map(|served| served.device.steering.wake_at(now));
                 let keeps_connection = units.iter().any(|served| served.device.reports());
-                Some(Step::Wait { until: wakes.chain(until).min(), keeps_connection })
+                Some(NextAction::Wait { until: wakes.chain(until).min(), keeps_connection })
             }
         }
     }

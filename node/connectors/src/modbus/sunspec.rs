@@ -54,7 +54,7 @@ pub(super) struct Settings {
 /// Walks through the models of a device, one request at a time.
 #[derive(Clone, Debug)]
 pub(super) struct Discovery {
-    step: Step,
+    step: DiscoveryStep,
     /// Those that may still have the marker, the next one first.
     bases: Vec<u16>,
     has_marker: bool,
@@ -71,7 +71,7 @@ pub(super) struct Discovery {
 }
 
 #[derive(Clone, Copy, Debug)]
-enum Step {
+enum DiscoveryStep {
     Marker,
     /// With the address of a model's id.
     Header(u16),
@@ -115,7 +115,7 @@ impl Default for Settings {
 impl Discovery {
     pub(super) fn new() -> Self {
         Self {
-            step: Step::Marker,
+            step: DiscoveryStep::Marker,
             bases: BASES.to_vec(),
             has_marker: false,
             has_end: false,
@@ -137,38 +137,38 @@ impl Discovery {
     /// What to read next. `None`: the discovery has ended.
     pub(super) fn next(&self) -> Option<Block> {
         match self.step {
-            Step::Marker => self.bases.first().map(|base| holding(*base, 2)),
-            Step::Header(address) => Some(holding(address, 2)),
-            Step::Identity(common) => Some(holding(common.address, IDENTITY_LENGTH)),
-            Step::Battery(index) => BatterySearch::block(index),
-            Step::Done => None,
+            DiscoveryStep::Marker => self.bases.first().map(|base| holding(*base, 2)),
+            DiscoveryStep::Header(address) => Some(holding(address, 2)),
+            DiscoveryStep::Identity(common) => Some(holding(common.address, IDENTITY_LENGTH)),
+            DiscoveryStep::Battery(index) => BatterySearch::block(index),
+            DiscoveryStep::Done => None,
         }
     }
 
     /// Takes the reply to [`Self::next`]. `None`: the device has no such registers.
     pub(super) fn take(&mut self, reply: Option<&[u16]>) {
         self.step = match (self.step, reply) {
-            (Step::Marker, Some(words)) if words == MARKER => {
+            (DiscoveryStep::Marker, Some(words)) if words == MARKER => {
                 self.has_marker = true;
-                Step::Header(self.bases[0] + 2)
+                DiscoveryStep::Header(self.bases[0] + 2)
             }
-            (Step::Marker, _) if self.bases.len() > 1 => {
+            (DiscoveryStep::Marker, _) if self.bases.len() > 1 => {
                 self.bases.remove(0);
-                Step::Marker
+                DiscoveryStep::Marker
             }
-            (Step::Header(_), Some(&[END, _])) => {
+            (DiscoveryStep::Header(_), Some(&[END, _])) => {
                 self.has_end = true;
                 self.after_models()
             }
-            (Step::Header(address), Some(&[id, length])) if id != 0 => self.add(address, id, length),
-            (Step::Identity(common), Some(words)) => {
+            (DiscoveryStep::Header(address), Some(&[id, length])) if id != 0 => self.add(address, id, length),
+            (DiscoveryStep::Identity(common), Some(words)) => {
                 let string = |offset: usize| words.get(offset..offset + 16).map(text).unwrap_or_default();
                 self.identity = Some(Identity { maker: string(0), product: string(16), serial_number: string(48) });
-                Step::Header(common.address + common.length)
+                DiscoveryStep::Header(common.address + common.length)
             }
-            (Step::Header(_), _) => self.after_models(),
-            (Step::Battery(index), _) => self.add_battery(index, reply),
-            _ => Step::Done,
+            (DiscoveryStep::Header(_), _) => self.after_models(),
+            (DiscoveryStep::Battery(index), _) => self.add_battery(index, reply),
+            _ => DiscoveryStep::Done,
         };
     }
 
@@ -199,7 +199,7 @@ impl Discovery {
         self.bases.rotate_left(1);
     }
 
-    fn add(&mut self, header: u16, id: u16, length: u16) -> Step {
+    fn add(&mut self, header: u16, id: u16, length: u16) -> DiscoveryStep {
         // The model and the header after it.
         if header.checked_add(length).and_then(|address| address.checked_add(3)).is_none() {
             return self.after_models();
@@ -207,33 +207,33 @@ impl Discovery {
         let section = Section { id, address: header + 2, length };
         self.sections.push(section);
         if id == COMMON && length >= IDENTITY_LENGTH && self.identity.is_none() {
-            Step::Identity(section)
+            DiscoveryStep::Identity(section)
         } else {
-            Step::Header(section.address + length)
+            DiscoveryStep::Header(section.address + length)
         }
     }
 
-    fn after_models(&mut self) -> Step {
+    fn after_models(&mut self) -> DiscoveryStep {
         match &self.identity {
             Some(identity) if self.maker() == Maker::SolarEdge => {
                 self.batteries.begin(&identity.serial_number);
-                Step::Battery(0)
+                DiscoveryStep::Battery(0)
             }
-            _ => Step::Done,
+            _ => DiscoveryStep::Done,
         }
     }
 
-    fn add_battery(&mut self, index: usize, reply: Option<&[u16]>) -> Step {
+    fn add_battery(&mut self, index: usize, reply: Option<&[u16]>) -> DiscoveryStep {
         if let Some(words) = reply {
             self.batteries.take(index, words);
             if BatterySearch::block(index + 1).is_some() {
-                return Step::Battery(index + 1);
+                return DiscoveryStep::Battery(index + 1);
             }
         }
         self.may_hide_battery =
             index == 0 && self.batteries.sections().next().is_none() && Role::Solar.is_possible(&self.sections);
         self.sections.extend(self.batteries.sections());
-        Step::Done
+        DiscoveryStep::Done
     }
 
     fn maker(&self) -> Maker {

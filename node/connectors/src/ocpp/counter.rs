@@ -99,13 +99,13 @@ enum Origin {
 
 /// A reading, and the count that it follows.
 #[derive(Clone, Copy)]
-struct Step {
+struct RegisterStep {
     from: Count,
     stated_wh: f64,
     time: Timestamp,
 }
 
-impl Step {
+impl RegisterStep {
     fn rise_wh(self, offset_wh: f64) -> f64 {
         self.stated_wh + offset_wh - self.from.wh
     }
@@ -209,7 +209,7 @@ impl Counter {
         let Some(from) = self.before(time, occasion) else {
             return self.count_first(Count { wh: stated_wh, time }, is_start);
         };
-        let step = Step { from, stated_wh, time };
+        let step = RegisterStep { from, stated_wh, time };
         let offset_wh = match occasion {
             Occasion::Begin if is_start => {
                 if let Some(count) = self.overtaken_start(step) {
@@ -268,7 +268,7 @@ impl Counter {
     }
 
     /// A reading from before the last one adds nothing to the total. It is stored if its series is certain.
-    fn count_late(&self, step: Step, occasion: Occasion) -> Counted {
+    fn count_late(&self, step: RegisterStep, occasion: Occasion) -> Counted {
         let latest = self.series.first().map(|series| (series.origin, step.stated_wh + series.offset_wh));
         if let Some((origin, wh)) = latest {
             if wh == step.from.wh {
@@ -288,7 +288,7 @@ impl Counter {
     }
 
     /// The start of a queued transaction whose use a newer reading of the register already includes.
-    fn overtaken_start(&mut self, step: Step) -> Option<Count> {
+    fn overtaken_start(&mut self, step: RegisterStep) -> Option<Count> {
         let register = self.series.first()?;
         let count = Count { wh: step.stated_wh + register.offset_wh, time: step.time };
         if step.time >= step.from.time || step.stated_wh == 0.0 || !(0.0..step.from.wh).contains(&count.wh) {
@@ -300,7 +300,7 @@ impl Counter {
         Some(count)
     }
 
-    fn offset_of_start(&mut self, step: Step) -> Option<f64> {
+    fn offset_of_start(&mut self, step: RegisterStep) -> Option<f64> {
         if step.stated_wh == 0.0 {
             return Some(step.from.wh);
         }
@@ -311,7 +311,7 @@ impl Counter {
     }
 
     /// `None` unless it is a periodic reading with a wrong context. Otherwise it may show the offset of those.
-    fn offset_of_repeated_start(&mut self, step: Step) -> Option<f64> {
+    fn offset_of_repeated_start(&mut self, step: RegisterStep) -> Option<f64> {
         let offset_wh = self.start_wh? - step.stated_wh;
         let is_known = |series: &Series| (series.offset_wh - offset_wh).abs() <= COARSE_ROUNDING_WH;
         if step.stated_wh == 0.0 || !self.is_running || self.series.iter().any(is_known) {
@@ -326,7 +326,7 @@ impl Counter {
     }
 
     /// The difference of the final and the start reading counts, unless they are plainly of different series.
-    fn offset_of_end(&mut self, step: Step) -> Option<f64> {
+    fn offset_of_end(&mut self, step: RegisterStep) -> Option<f64> {
         let most_wh = TRANSACTION_WH + step.possible_wh();
         if let Some((start_wh, offset_wh)) = self.start_wh.zip(self.ends_offset_wh)
             && step.stated_wh + offset_wh >= start_wh - COARSE_ROUNDING_WH
@@ -355,7 +355,7 @@ impl Counter {
     }
 
     /// The series of a periodic reading.
-    fn fitting(&self, step: Step) -> Option<Series> {
+    fn fitting(&self, step: RegisterStep) -> Option<Series> {
         let known = self.series.iter().map(|series| match series.origin {
             Origin::Zero if self.is_running => (*series, STEP_WH),
             Origin::Zero => (*series, ROUNDING_WH),
@@ -365,12 +365,12 @@ impl Counter {
         step.nearest(known.chain(zero), ROUNDING_WH)
     }
 
-    fn may_count_from_zero(&self, step: Step) -> bool {
+    fn may_count_from_zero(&self, step: RegisterStep) -> bool {
         let plausible_wh = STEP_WH + energy_wh(PLAUSIBLE_POWER_W, step.from.time, step.time);
         self.is_running && self.start_wh.is_some_and(|start_wh| step.rise_wh(start_wh) <= plausible_wh)
     }
 
-    fn rises(&self, step: Step) -> bool {
+    fn rises(&self, step: RegisterStep) -> bool {
         self.fitting(step).is_some_and(|series| step.rise_wh(series.offset_wh) > 0.0)
     }
 
@@ -389,7 +389,7 @@ impl Counter {
     }
 
     /// A higher count cannot be older than a lower one. History would count the use between them twice.
-    fn advance(&mut self, wh: f64, step: Step, occasion: Occasion, now: Timestamp) -> Count {
+    fn advance(&mut self, wh: f64, step: RegisterStep, occasion: Occasion, now: Timestamp) -> Count {
         let newest = self.newest.unwrap_or(step.from);
         let mut count = Count { wh, time: step.time };
         if step.time < step.from.time || (step.time <= newest.time && wh > newest.wh) {

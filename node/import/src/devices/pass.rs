@@ -34,7 +34,7 @@ pub enum Purpose {
 }
 
 /// What a row means for the cluster.
-pub(super) struct Outcome {
+pub(super) struct EvaluatedRow {
     pub(super) row: u64,
     pub(super) result: Result<(Entry, Change), Refusal>,
 }
@@ -106,7 +106,7 @@ impl<'c> Cluster<'c> {
         &self,
         list: &List,
         purpose: Purpose,
-        mut each: impl FnMut(Outcome) -> anyhow::Result<()>,
+        mut each: impl FnMut(EvaluatedRow) -> anyhow::Result<()>,
     ) -> anyhow::Result<Filled> {
         let mut batches = Batches::new(list)?;
         let mut waiting = FuturesOrdered::new();
@@ -126,7 +126,7 @@ impl<'c> Cluster<'c> {
         }
     }
 
-    async fn run_batch(&self, batch: Vec<Row>, purpose: Purpose) -> Result<Vec<Outcome>, ApiError> {
+    async fn run_batch(&self, batch: Vec<Row>, purpose: Purpose) -> Result<Vec<EvaluatedRow>, ApiError> {
         let entries = batch.iter().filter_map(|(_, entry)| entry.as_ref().ok());
         let names = self.in_known_districts(entries.map(|entry| &entry.device.name));
         let twins = self.client.twins_following(&names).await?;
@@ -139,7 +139,7 @@ impl<'c> Cluster<'c> {
     }
 
     /// The cluster refuses a checked device only if others have changed it meanwhile.
-    async fn register(&self, outcomes: &mut [Outcome]) -> Result<(), ApiError> {
+    async fn register(&self, outcomes: &mut [EvaluatedRow]) -> Result<(), ApiError> {
         let mut results = Vec::new();
         let mut devices = Vec::new();
         for outcome in outcomes {
@@ -170,7 +170,7 @@ pub(super) fn outcomes(
     batch: Vec<Row>,
     known: &BTreeMap<String, Twin>,
     kinds: &BTreeMap<String, Kind>,
-) -> Vec<Outcome> {
+) -> Vec<EvaluatedRow> {
     let compare = |mut entry: Entry| {
         let twin = known.get(&entry.device.name);
         let kind = kinds.get(&entry.device.kind).ok_or_else(|| Refusal::row("its kind was just removed".to_owned()))?;
@@ -183,7 +183,7 @@ pub(super) fn outcomes(
         entry.device.properties.extend(entry.removed.iter().map(|name| (name.clone(), Value::default())));
         compare(&mut entry.device, twin, kind).map(|change| (entry, change))
     };
-    batch.into_iter().map(|(row, entry)| Outcome { row, result: entry.and_then(compare) }).collect()
+    batch.into_iter().map(|(row, entry)| EvaluatedRow { row, result: entry.and_then(compare) }).collect()
 }
 
 /// Checks a device as its shard would, and completes it with what the registered `twin` keeps.

@@ -9,7 +9,7 @@ use std::process::ExitCode;
 use anyhow::{Context as _, ensure};
 use futures::executor::block_on;
 use jiff::tz::TimeZone;
-use kvarter_api::v1::list_row::Outcome as RowOutcome;
+use kvarter_api::v1::list_row::Outcome;
 use kvarter_api::v1::{
     BatchGetTwinsResponse, Kind, ListColumn, ListRow, PreviewListRequest, PreviewListResponse, Twin,
 };
@@ -20,7 +20,7 @@ use rustix::process::{Resource, Rlimit, getrlimit, nice, setrlimit};
 
 use super::columns::Mapping;
 use super::list::List;
-use super::pass::{Batches, Filled, Outcome, outcomes};
+use super::pass::{Batches, Filled, EvaluatedRow, outcomes};
 use super::summary::Summary;
 use super::survey::Survey;
 use super::{ListOptions, dev_eui, geojson};
@@ -140,12 +140,12 @@ fn columns(list: &List, filled: &Filled) -> Vec<ListColumn> {
     (0..list.columns.headings.len()).map(column).collect()
 }
 
-fn to_public(Outcome { row, result }: &Outcome) -> ListRow {
+fn to_public(EvaluatedRow { row, result }: &EvaluatedRow) -> ListRow {
     let outcome = match result {
-        Ok((_, Change::New)) => RowOutcome::New,
-        Ok((_, Change::Changed)) => RowOutcome::Changed,
-        Ok((_, Change::Unchanged)) => RowOutcome::Unchanged,
-        Err(_) => RowOutcome::Refused,
+        Ok((_, Change::New)) => Outcome::New,
+        Ok((_, Change::Changed)) => Outcome::Changed,
+        Ok((_, Change::Unchanged)) => Outcome::Unchanged,
+        Err(_) => Outcome::Refused,
     };
     ListRow {
         number: *row,

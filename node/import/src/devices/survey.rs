@@ -9,7 +9,7 @@ use kvarter_conventions::{district_of, last_part};
 use super::columns::Target;
 use super::layout::property_named;
 use super::list::{Entry, List};
-use super::pass::{Filled, Outcome};
+use super::pass::{Filled, EvaluatedRow};
 use super::references::References;
 use super::refusal::{Refusal, Scope};
 use crate::plan::{Change, Counts};
@@ -97,7 +97,7 @@ impl<'l> Survey<'l> {
     }
 
     /// Fails if the row shows that a whole column is wrong.
-    pub(super) fn add(&mut self, Outcome { row, result }: Outcome) -> anyhow::Result<()> {
+    pub(super) fn add(&mut self, EvaluatedRow { row, result }: EvaluatedRow) -> anyhow::Result<()> {
         match result {
             Ok((entry, change)) => self.add_entry(row, entry, change),
             Err(Refusal { reason, scope: Scope::Column(column) }) => {

@@ -5,7 +5,7 @@
 
 use super::head_loss::loss;
 use super::matrix::{Entry, Matrix};
-use super::model::{Link, LinkKind, Model, PumpCurve, Setting, Valve};
+use super::model::{PressureLink, LinkKind, Model, PumpCurve, Setting, Valve};
 
 const ITERATIONS_MAX: usize = 100;
 /// Later iterations take shorter steps, which ends most oscillations.
@@ -73,7 +73,7 @@ impl<'m> Balance<'m> {
     pub(super) fn new(model: &'m Model<'m>) -> Self {
         let is_inner = |ends: &[usize; 2]| ends.iter().all(|end| model.nodes[*end].is_junction());
         let matrix = Matrix::new(model.nodes.len(), model.links.iter().map(|link| link.ends).filter(is_inner));
-        let state = |link: &Link<'_>| LinkState {
+        let state = |link: &PressureLink<'_>| LinkState {
             setting: link.setting,
             status: first_status(link, link.setting),
             is_blocked: false,
@@ -149,7 +149,7 @@ impl<'m> Balance<'m> {
         change <= ACCURACY * sum + FLOW_TOLERANCE_M3_S
     }
 
-    fn line(&self, link: &Link<'_>, state: &LinkState) -> Line {
+    fn line(&self, link: &PressureLink<'_>, state: &LinkState) -> Line {
         match (state.status, &link.kind, state.setting) {
             _ if state.is_closed() => Line { base: 0.0, conductance: CLOSED },
             (Status::Regulating, LinkKind::Valve(Valve::FlowControl), Setting::Value(flow)) => {
@@ -257,7 +257,7 @@ impl<'m> Balance<'m> {
 }
 
 /// The node whose head a valve holds, and that head.
-fn held_head(model: &Model<'_>, link: &Link<'_>, state: &LinkState) -> Option<(usize, f64)> {
+fn held_head(model: &Model<'_>, link: &PressureLink<'_>, state: &LinkState) -> Option<(usize, f64)> {
     let (node, pressure_m) = match (&link.kind, state.setting) {
         (LinkKind::Valve(Valve::Reducing), Setting::Value(pressure_m)) => (link.ends[1], pressure_m),
         (LinkKind::Valve(Valve::Sustaining), Setting::Value(pressure_m)) => (link.ends[0], pressure_m),
@@ -280,7 +280,7 @@ fn pressure_status(state: &LinkState, before_m: f64, behind_m: f64, open_loss_m:
     }
 }
 
-fn first_status(link: &Link<'_>, setting: Setting) -> Status {
+fn first_status(link: &PressureLink<'_>, setting: Setting) -> Status {
     match (&link.kind, setting) {
         (LinkKind::Valve(Valve::Reducing | Valve::Sustaining | Valve::FlowControl), Setting::Value(_)) => {
             Status::Regulating
@@ -290,7 +290,7 @@ fn first_status(link: &Link<'_>, setting: Setting) -> Status {
 }
 
 /// Where the iterations begin.
-fn first_flow(link: &Link<'_>) -> f64 {
+fn first_flow(link: &PressureLink<'_>) -> f64 {
     match &link.kind {
         LinkKind::Pump { curve: PumpCurve::Points(points), .. } => points[points.len() / 2].0,
         LinkKind::Emitter { coefficient, .. } => *coefficient,

@@ -1,6 +1,6 @@
 //! The head that a pipe or valve loses at a flow, and that a pump adds, with the formulas of EPANET's manual.
 
-use super::model::{Link, LinkKind, PumpCurve, Setting, Valve};
+use super::model::{PressureLink, LinkKind, PumpCurve, Setting, Valve};
 use super::options::{Formula, Options};
 use crate::inp::interpolate;
 
@@ -32,7 +32,7 @@ impl Loss {
 }
 
 /// Of a link that is open, and that does not hold a pressure or a flow. That of a pump is negative.
-pub(super) fn loss(options: &Options<'_>, link: &Link<'_>, setting: Setting, flow: f64) -> Loss {
+pub(super) fn loss(options: &Options<'_>, link: &PressureLink<'_>, setting: Setting, flow: f64) -> Loss {
     let minor = |coefficient: f64| Loss::power(coefficient / (2.0 * GRAVITY_M_S2 * link.area_m2().powi(2)), 2.0, flow);
     match (&link.kind, setting) {
         (LinkKind::Pipe { length_m, roughness, .. }, _) => {
@@ -65,7 +65,7 @@ pub(super) fn loss(options: &Options<'_>, link: &Link<'_>, setting: Setting, flo
 }
 
 /// The Hazen-Williams coefficient with which a pipe has the same friction at this flow.
-pub(super) fn hazen_williams_coefficient(options: &Options<'_>, link: &Link<'_>, roughness: f64, flow: f64) -> f64 {
+pub(super) fn hazen_williams_coefficient(options: &Options<'_>, link: &PressureLink<'_>, roughness: f64, flow: f64) -> f64 {
     if options.formula == Formula::HazenWilliams {
         return roughness;
     }
@@ -75,11 +75,11 @@ pub(super) fn hazen_williams_coefficient(options: &Options<'_>, link: &Link<'_>,
     flow * (hazen_williams_resistance(link, length_m, 1.0) / head_m).powf(1.0 / HAZEN_WILLIAMS_EXPONENT)
 }
 
-fn hazen_williams_resistance(link: &Link<'_>, length_m: f64, coefficient: f64) -> f64 {
+fn hazen_williams_resistance(link: &PressureLink<'_>, length_m: f64, coefficient: f64) -> f64 {
     10.667 * length_m / coefficient.powf(HAZEN_WILLIAMS_EXPONENT) / link.diameter_m.powf(4.871)
 }
 
-fn friction(options: &Options<'_>, link: &Link<'_>, length_m: f64, roughness: f64, flow: f64) -> Loss {
+fn friction(options: &Options<'_>, link: &PressureLink<'_>, length_m: f64, roughness: f64, flow: f64) -> Loss {
     let diameter_m = link.diameter_m;
     match options.formula {
         Formula::HazenWilliams => {

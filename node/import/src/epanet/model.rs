@@ -7,7 +7,7 @@ use crate::inp::{Curve, interpolate};
 pub(super) struct Model<'t> {
     pub(super) options: Options<'t>,
     pub(super) nodes: Vec<Node<'t>>,
-    pub(super) links: Vec<Link<'t>>,
+    pub(super) links: Vec<PressureLink<'t>>,
     /// Factors for each step of the patterns' time; none is empty.
     pub(super) patterns: Vec<Vec<f64>>,
     /// Controls and rules. Of two that set the same link, the later one wins.
@@ -48,7 +48,7 @@ pub(super) struct Tank {
     pub(super) can_overflow: bool,
 }
 
-pub(super) struct Link<'t> {
+pub(super) struct PressureLink<'t> {
     pub(super) id: &'t str,
     pub(super) ends: [usize; 2],
     /// Pumps and emitters have a nominal one.
@@ -118,7 +118,7 @@ impl Model<'_> {
     /// By node: its links, each with the node at its other end.
     pub(super) fn adjacency(&self) -> Vec<Vec<(usize, usize)>> {
         let mut adjacency = vec![Vec::new(); self.nodes.len()];
-        for (index, Link { ends: [start, end], .. }) in self.links.iter().enumerate() {
+        for (index, PressureLink { ends: [start, end], .. }) in self.links.iter().enumerate() {
             adjacency[*start].push((index, *end));
             adjacency[*end].push((index, *start));
         }
@@ -136,7 +136,7 @@ impl Node<'_> {
     }
 }
 
-impl Link<'_> {
+impl PressureLink<'_> {
     pub(super) fn area_m2(&self) -> f64 {
         circle_area(self.diameter_m)
     }

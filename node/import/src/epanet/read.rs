@@ -5,7 +5,7 @@ use std::collections::{HashMap, HashSet};
 use anyhow::{bail, ensure};
 
 use super::head_loss::GRAVITY_M_S2;
-use super::model::{Demand, Link, LinkKind, Model, Node, NodeKind, PumpCurve, Setting, Tank, Valve, circle_area};
+use super::model::{Demand, PressureLink, LinkKind, Model, Node, NodeKind, PumpCurve, Setting, Tank, Valve, circle_area};
 use super::options::{Formula, Options, stem};
 use super::rules;
 use crate::inp::{Curve, Inp, Row};
@@ -57,8 +57,8 @@ pub(super) fn read<'t>(inp: &Inp<'t>) -> anyhow::Result<Model<'t>> {
     Ok(reader.model)
 }
 
-fn open_link(id: &str, ends: [usize; 2], kind: LinkKind) -> Link<'_> {
-    Link { id, ends, diameter_m: NOMINAL_DIAMETER_M, minor_loss: 0.0, setting: Setting::Open, kind }
+fn open_link(id: &str, ends: [usize; 2], kind: LinkKind) -> PressureLink<'_> {
+    PressureLink { id, ends, diameter_m: NOMINAL_DIAMETER_M, minor_loss: 0.0, setting: Setting::Open, kind }
 }
 
 fn head_curve(row: &Row<'_>, points: Curve) -> anyhow::Result<PumpCurve> {
@@ -98,7 +98,7 @@ impl<'t> Reader<'t> {
     }
 
     /// `OPEN`, `CLOSED`, `ACTIVE` or a number, for a link.
-    pub(super) fn setting(&self, link: &Link<'_>, row: &Row<'_>, index: usize) -> anyhow::Result<Setting> {
+    pub(super) fn setting(&self, link: &PressureLink<'_>, row: &Row<'_>, index: usize) -> anyhow::Result<Setting> {
         let value = match row.keyword(index).as_str() {
             "OPEN" => return Ok(Setting::Open),
             "CLOSED" => return Ok(Setting::Closed),
@@ -241,7 +241,7 @@ impl<'t> Reader<'t> {
         Ok(())
     }
 
-    fn add_link(&mut self, row: &Row<'t>, link: Link<'t>) -> anyhow::Result<()> {
+    fn add_link(&mut self, row: &Row<'t>, link: PressureLink<'t>) -> anyhow::Result<()> {
         ensure!(self.links.insert(row.id(), self.model.links.len()).is_none(), row.duplicate("link"));
         let is_loop = link.ends[0] == link.ends[1];
         ensure!(!is_loop, row.error(format!("`{}` starts and ends at the same node: correct one end", row.id())));
@@ -249,11 +249,11 @@ impl<'t> Reader<'t> {
         Ok(())
     }
 
-    fn open_link(&self, row: &Row<'t>, kind: LinkKind) -> anyhow::Result<Link<'t>> {
+    fn open_link(&self, row: &Row<'t>, kind: LinkKind) -> anyhow::Result<PressureLink<'t>> {
         Ok(open_link(row.id(), [self.node(row, 1)?, self.node(row, 2)?], kind))
     }
 
-    fn pipe(&self, row: &Row<'t>) -> anyhow::Result<Link<'t>> {
+    fn pipe(&self, row: &Row<'t>) -> anyhow::Result<PressureLink<'t>> {
         let Options { units, formula, .. } = &self.model.options;
         let length_m = row.positive(3, "length")? * units.length_m;
         let diameter_m = row.positive(4, "diameter")? * units.diameter_m;
@@ -268,10 +268,10 @@ impl<'t> Reader<'t> {
         let statuses = [("OPEN", Setting::Open), ("CLOSED", Setting::Closed), ("CV", Setting::Open)];
         let setting = if status < row.cells.len() { row.choice(status, "status", &statuses)? } else { Setting::Open };
         let kind = LinkKind::Pipe { length_m, roughness, has_check_valve: row.keyword(status) == "CV" };
-        Ok(Link { diameter_m, minor_loss, setting, ..self.open_link(row, kind)? })
+        Ok(PressureLink { diameter_m, minor_loss, setting, ..self.open_link(row, kind)? })
     }
 
-    fn pump(&self, row: &Row<'t>) -> anyhow::Result<Link<'t>> {
+    fn pump(&self, row: &Row<'t>) -> anyhow::Result<PressureLink<'t>> {
         let units = &self.model.options.units;
         if row.number(3, "curve").is_ok() {
             return self.open_link(row, LinkKind::Pump { curve: self.inline_curve(row)?, pattern: None });
@@ -293,7 +293,7 @@ impl<'t> Reader<'t> {
             }
         }
         let curve = curve.ok_or_else(|| row.error(format!("`{}` has no curve: add HEAD or POWER", row.id())))?;
-        Ok(Link { setting, ..self.open_link(row, LinkKind::Pump { curve, pattern })? })
+        Ok(PressureLink { setting, ..self.open_link(row, LinkKind::Pump { curve, pattern })? })
     }
 
     /// The numbers that a pump has in place of keywords in the format of EPANET 1, which EPANET 2 still reads.
@@ -313,7 +313,7 @@ impl<'t> Reader<'t> {
         head_curve(row, points.iter().map(|(flow, head)| (flow * units.flow_m3_s, head * units.length_m)).collect())
     }
 
-    fn valve(&self, row: &Row<'t>) -> anyhow::Result<Link<'t>> {
+    fn valve(&self, row: &Row<'t>) -> anyhow::Result<PressureLink<'t>> {
         let units = &self.model.options.units;
         let valve = match row.text(4, "type")?.to_ascii_uppercase().as_str() {
             "PRV" => Valve::Reducing,

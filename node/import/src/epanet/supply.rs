@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::model::{Link, LinkKind, Model, Setting, Valve};
+use super::model::{PressureLink, LinkKind, Model, Setting, Valve};
 use super::rules::{Action, Quantity, Relation};
 
 pub(super) struct Supply {
@@ -118,7 +118,7 @@ fn is_reservoir(model: &Model<'_>, node: usize) -> bool {
     !model.nodes[node].is_junction() && model.nodes[node].tank().is_none()
 }
 
-fn passable_length_m(link: &Link<'_>, from: usize) -> Option<f64> {
+fn passable_length_m(link: &PressureLink<'_>, from: usize) -> Option<f64> {
     let is_backwards = link.ends[1] == from;
     match link.kind {
         _ if link.setting == Setting::Closed => None,

@@ -7,7 +7,7 @@ use kvarter_records::kinds::{water_pipe, water_pump, water_tank};
 use kvarter_records::{Change, clear, set};
 
 use super::head_loss::hazen_williams_coefficient;
-use super::model::{Link, LinkKind, Model, PumpCurve, Valve};
+use super::model::{PressureLink, LinkKind, Model, PumpCurve, Valve};
 use super::simulation::{Simulation, LinkAverage};
 use super::supply::supplies;
 use crate::assets::{Asset, Assets, names, set_rounded};
@@ -70,7 +70,7 @@ fn add_pipes(model: &Model<'_>, simulation: &Simulation, assets: &mut Assets) ->
     let numbers = node_numbers(model);
     let links = model.links.iter().zip(&simulation.links);
     let links = links.filter(|(link, _)| !matches!(link.kind, LinkKind::Emitter { .. }));
-    let prefix = |link: &Link<'_>| if matches!(link.kind, LinkKind::Valve(_)) { "valve" } else { "pipe" };
+    let prefix = |link: &PressureLink<'_>| if matches!(link.kind, LinkKind::Valve(_)) { "valve" } else { "pipe" };
     for ((link, average), name) in links.clone().zip(names(links.map(|(link, _)| (prefix(link), link.id)))) {
         let [start, end] = link.ends;
         let mut properties = vec![
@@ -92,7 +92,7 @@ fn add_pipes(model: &Model<'_>, simulation: &Simulation, assets: &mut Assets) ->
 }
 
 /// The properties that depend on the type of a link.
-fn resistance(model: &Model<'_>, link: &Link<'_>, average: &LinkAverage) -> Vec<Change> {
+fn resistance(model: &Model<'_>, link: &PressureLink<'_>, average: &LinkAverage) -> Vec<Change> {
     let diameter = set_rounded(water_pipe::DIAMETER, link.diameter_m * 1e3);
     match &link.kind {
         // Models do not say which pipes have a shut-off valve, so `valve` is left to people.
@@ -132,6 +132,6 @@ fn node_numbers(model: &Model<'_>) -> Vec<i64> {
     numbers.collect()
 }
 
-fn middle(model: &Model<'_>, link: &Link<'_>) -> Option<(f64, f64)> {
+fn middle(model: &Model<'_>, link: &PressureLink<'_>) -> Option<(f64, f64)> {
     midpoint(link.ends.map(|end| model.nodes[end].coordinates))
 }

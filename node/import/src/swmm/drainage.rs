@@ -4,7 +4,7 @@
 
 use std::collections::VecDeque;
 
-use super::model::{Link, LinkKind, Model, NodeKind};
+use super::model::{DrainageLink, LinkKind, Model, NodeKind};
 
 pub(super) struct Drainage {
     /// By node: the nodes that its links lead to, that of the main outlet first.
@@ -18,8 +18,8 @@ pub(super) struct Drainage {
 impl Drainage {
     pub(super) fn new(model: &Model<'_>) -> Self {
         let count = model.nodes.len();
-        let mut links: Vec<&Link<'_>> = model.links.iter().collect();
-        let is_overflow = |link: &Link<'_>| matches!(link.kind, LinkKind::Overflow);
+        let mut links: Vec<&DrainageLink<'_>> = model.links.iter().collect();
+        let is_overflow = |link: &DrainageLink<'_>| matches!(link.kind, LinkKind::Overflow);
         links.sort_by(|one, other| is_overflow(one).cmp(&is_overflow(other)).then(one.offset.total_cmp(&other.offset)));
         let mut outlets = vec![Vec::new(); count];
         links.iter().for_each(|link| outlets[link.ends[0]].push(link.ends[1]));

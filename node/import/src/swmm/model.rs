@@ -24,7 +24,7 @@ const FLOW_UNITS: [(&str, (f64, bool)); 6] = [
 pub(super) struct Model<'t> {
     pub(super) flow_unit: String,
     pub(super) nodes: Vec<Node<'t>>,
-    pub(super) links: Vec<Link<'t>>,
+    pub(super) links: Vec<DrainageLink<'t>>,
 }
 
 pub(super) struct Node<'t> {
@@ -44,7 +44,7 @@ pub(super) enum NodeKind {
     Storage(Curve),
 }
 
-pub(super) struct Link<'t> {
+pub(super) struct DrainageLink<'t> {
     pub(super) id: &'t str,
     pub(super) ends: [usize; 2],
     /// Where water enters it, in the file's terms. Only those of the links of one node can be compared.
@@ -182,7 +182,7 @@ impl<'t> Reader<'t> {
                     _ => (LinkKind::Overflow, offset(&row, 4)?),
                 };
                 let ends = [self.node(&row, 1)?, self.node(&row, 2)?];
-                self.model.links.push(Link { id: row.id(), ends, offset, kind });
+                self.model.links.push(DrainageLink { id: row.id(), ends, offset, kind });
             }
         }
         Ok(())

@@ -1,4 +1,4 @@
-//! The calls of an import: reads what a district has, and carries out a [`Plan`].
+//! The calls of an import: reads what a district has, and carries out a [`TimetablePlan`].
 
 use std::collections::BTreeSet;
 
@@ -12,7 +12,7 @@ use kvarter_kit::or_empty;
 use kvarter_model::DISTRICT_DEVICES_DEFAULT;
 use kvarter_records::kinds::timetable::{self, Status};
 
-use super::plan::{District, Plan, Stored};
+use super::plan::{District, TimetablePlan, Stored};
 use super::record::{self, Content};
 use super::twins::{STOP, Twins};
 
@@ -77,11 +77,11 @@ fn stored(twin: Twin) -> Stored {
 
 /// New trips are written before old ones end, so an import that is interrupted leaves a timetable in force, and
 /// repeating it does the rest.
-pub(super) async fn apply(client: &Client, plan: &Plan, district: &District) -> anyhow::Result<()> {
+pub(super) async fn apply(client: &Client, plan: &TimetablePlan, district: &District) -> anyhow::Result<()> {
     apply_in_order(client, plan, district).await.context("the import is incomplete; repeat it when the cause is gone")
 }
 
-async fn apply_in_order(client: &Client, plan: &Plan, district: &District) -> anyhow::Result<()> {
+async fn apply_in_order(client: &Client, plan: &TimetablePlan, district: &District) -> anyhow::Result<()> {
     // Only those go first whose capacity is needed, beginning with the ones that are not in force.
     let mut retired: Vec<&String> = plan.retired.iter().collect();
     retired.sort_by_key(|name| plan.expired.contains(*name));

@@ -32,7 +32,7 @@ pub(super) struct Stored {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Plan {
+pub(super) struct TimetablePlan {
     pub(super) new_stops: Vec<Device>,
     pub(super) changed_stops: Vec<Device>,
     pub(super) new_timetables: BTreeMap<String, Content>,
@@ -73,7 +73,7 @@ pub(super) enum Refusal {
     OverCapacity { what: &'static str, needed: usize, most: usize },
 }
 
-impl Plan {
+impl TimetablePlan {
     pub(super) fn new(twins: &Twins, district: &District) -> Result<Self, Refusal> {
         let is_running = |stored: &Stored| stored.is_valid() && stored.content.runs_from(twins.today);
         let is_over = !twins.timetables.iter().any(|timetable| timetable.content.runs_from(twins.today));

@@ -6,14 +6,14 @@ use kvarter_kit::counted;
 use serde_json::{Value as Json, json};
 
 use super::calendar::days_after;
-use super::plan::{District, Plan};
+use super::plan::{District, TimetablePlan};
 use super::remarks::examples;
 use super::twins::Twins;
 
 pub(super) struct Report<'a> {
     pub(super) twins: &'a Twins,
     pub(super) district: &'a District,
-    pub(super) plan: &'a Plan,
+    pub(super) plan: &'a TimetablePlan,
 }
 
 impl Report<'_> {

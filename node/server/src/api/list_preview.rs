@@ -7,7 +7,7 @@ use std::io;
 use std::path::PathBuf;
 use std::process::{Output, Stdio};
 
-use kvarter_api::v1::list_row::Outcome;
+use kvarter_api::v1::list_row;
 use kvarter_api::v1::{BatchGetTwinsRequest, ListRow, PreviewListRequest, PreviewListResponse};
 use kvarter_records::list_preview::{ListJob, ListProgress};
 use kvarter_records::translation::shown;
@@ -136,13 +136,13 @@ async fn broken_off(child: Child, error: &io::Error) -> Status {
 }
 
 fn refuse_if_forbidden(caller: &Caller, row: &mut ListRow) {
-    if !matches!(row.outcome(), Outcome::New | Outcome::Changed) {
+    if !matches!(row.outcome(), list_row::Outcome::New | list_row::Outcome::Changed) {
         return;
     }
     let checked = twin::registration_from_public(row.device.clone().unwrap_or_default(), "device")
         .and_then(|(_, device)| caller.check_may_register(&device).map_err(|failure| status::of_failure(&failure)));
     if let Err(status) = checked {
-        row.set_outcome(Outcome::Refused);
+        row.set_outcome(list_row::Outcome::Refused);
         row.refusal = status.message().to_owned();
     }
 }

@@ -23,7 +23,7 @@ use crate::wording::Wording;
 /// An answer gets no further series beyond this size. One series has at most 12 MiB, and a message between nodes 16.
 const ANSWER_BYTES_ENOUGH: usize = 4 << 20;
 
-pub(super) enum Outcome {
+pub(super) enum LookupOutcome {
     /// For the first series, each with the gaps that may have rows of it.
     Found(Vec<(TwinHistory, Vec<Gap>)>),
     /// The span reaches a retired twin with this name, which the caller may not read.
@@ -85,7 +85,7 @@ impl<'a> Lookup<'a> {
         Self { replica, query, languages, is_cancelled, series, recent, store, gaps, catalog, policy, undone_imports }
     }
 
-    pub(super) fn run(&self) -> Result<Outcome, SearchError> {
+    pub(super) fn run(&self) -> Result<LookupOutcome, SearchError> {
         if self.query.excerpt_from_us.is_some() {
             return self.excerpts();
         }
@@ -94,7 +94,7 @@ impl<'a> Lookup<'a> {
         if self.query.is_only_for_current
             && let Some(index) = retired.iter().position(|kinds| !kinds.is_empty())
         {
-            return Ok(Outcome::Forbidden(self.series[index].device.to_owned()));
+            return Ok(LookupOutcome::Forbidden(self.series[index].device.to_owned()));
         }
         let subject = |(index, series): (usize, &Series<'a>)| self.subject(*series, registered[index], &retired[index]);
         let subjects: Vec<_> = self.series.iter().enumerate().map(subject).collect();
@@ -109,7 +109,7 @@ impl<'a> Lookup<'a> {
     }
 
     /// The rows of moved twins under one of their names: without their moves, and without the rows of other twins.
-    fn excerpts(&self) -> Result<Outcome, SearchError> {
+    fn excerpts(&self) -> Result<LookupOutcome, SearchError> {
         let wanted = &self.query.many;
         let subjects: Vec<_> = wanted.iter().map(|series| Subject::of(series, &self.catalog)).collect();
         let find = |index: usize, search: Search<'_>| self.find(&subjects[index], search);
@@ -133,7 +133,7 @@ impl<'a> Lookup<'a> {
         Ok(self.answers(&subjects, found))
     }
 
-    fn answers(&self, subjects: &[Subject<'_>], found: Vec<Found>) -> Outcome {
+    fn answers(&self, subjects: &[Subject<'_>], found: Vec<Found>) -> LookupOutcome {
         let extent = Extent::of(&self.store);
         let mut answers = Vec::new();
         let mut bytes = 0;
@@ -145,7 +145,7 @@ impl<'a> Lookup<'a> {
                 break;
             }
         }
-        Outcome::Found(answers)
+        LookupOutcome::Found(answers)
     }
 
     fn many<'b>(&'b self, series: &'b [Series<'b>], recent: &'b [Vec<Row>]) -> ManySeries<'b> {

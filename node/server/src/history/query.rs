@@ -11,7 +11,7 @@ use kvarter_history::SearchError;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
-use super::lookup::{Lookup, Outcome};
+use super::lookup::{Lookup, LookupOutcome};
 use super::replica::{Progress, Replica};
 use super::{History, Tenure, answer, in_background, peers, run_blocking};
 
@@ -105,14 +105,14 @@ impl History {
                 Err(failure) => return Some(Err(failure)),
             };
             match outcome {
-                Ok(Outcome::Found(found)) => {
+                Ok(LookupOutcome::Found(found)) => {
                     let complete = |(history, gaps): (TwinHistory, Vec<_>)| {
                         let retention_days = history.retention_days.max(self.0.settings.days);
                         answer::with_warnings(TwinHistory { retention_days, ..history }, &gaps, is_current, node)
                     };
                     return Some(found.into_iter().map(complete).collect());
                 }
-                Ok(Outcome::Forbidden(device)) => {
+                Ok(LookupOutcome::Forbidden(device)) => {
                     let text = format!(
                         "a retired twin had the name {device} in that span, and you may not read its history: begin later"
                     );
@@ -136,7 +136,7 @@ impl History {
         &self,
         replica: &Arc<Replica>,
         query: &HistoryQuery,
-    ) -> Option<Result<Result<Outcome, SearchError>, Failure>> {
+    ) -> Option<Result<Result<LookupOutcome, SearchError>, Failure>> {
         let is_long = query.many.len() > 1;
         let _turn = if is_long { self.0.long_searches.acquire().await.ok() } else { None };
         let Ok(permit) = timeout(QUEUE_TIMEOUT, Arc::clone(&self.0.searches).acquire_owned()).await else {

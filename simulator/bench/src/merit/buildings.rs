@@ -53,7 +53,7 @@ pub(super) enum Hours {
     Entered,
 }
 
-struct Outcome {
+struct VariantResult {
     metrics: UtilityMetrics,
     /// What the service itself has counted on the evaluated days.
     gain_kwh: f64,
@@ -82,7 +82,7 @@ impl BuildingsPlan {
         let (FixedHours { lead_h, setback_c, air_percent }, fixed) = FixedHours::tuned(play, allowed, log);
         let baseline_kwh = energy_kwh(play(BASELINE_OF_GAIN));
         let ways = [learnt.metrics, entered.metrics, fixed];
-        let [learnt, entered] = [learnt, entered].map(|Outcome { metrics, gain_kwh }| {
+        let [learnt, entered] = [learnt, entered].map(|VariantResult { metrics, gain_kwh }| {
             format!("{gain_kwh:.0} kWh of a true {:.0}", baseline_kwh - energy_kwh(metrics))
         });
         let played = format!(
@@ -113,7 +113,7 @@ impl BuildingsPlan {
         hours: Hours,
         evaluated: &Range<Timestamp>,
         log: &mut impl FnMut(&str),
-    ) -> anyhow::Result<Outcome> {
+    ) -> anyhow::Result<VariantResult> {
         let mut world = self.world(evaluated);
         if hours == Hours::Entered {
             for building in world.devices_of(SimulatedKind::Building) {
@@ -129,7 +129,7 @@ impl BuildingsPlan {
         let metrics = steps.play(evaluated.end, STEP, log).await?.take_utility_metrics();
         let gain_kwh = gain_kwh(&steps).await? - before_kwh;
         steps.end().await?;
-        Ok(Outcome { metrics, gain_kwh })
+        Ok(VariantResult { metrics, gain_kwh })
     }
 }
 

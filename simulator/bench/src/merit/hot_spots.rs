@@ -30,7 +30,7 @@ pub struct HotSpotsPlan {
 
 /// What one variant achieves.
 #[derive(Clone, Copy)]
-struct Outcome {
+struct VariantScores {
     episodes: Score,
     defects: Score,
 }
@@ -61,7 +61,7 @@ impl HotSpotsPlan {
         let sensors = town(self.seed);
         let Findings { episodes, suspects, widespread } = Box::pin(play(client, &sensors, log)).await?;
         let local = sensors.iter().zip(&episodes).map(|(sensor, it)| sensor.episodes.score(it, LEARNING_HOURS));
-        let own = Outcome {
+        let own = VariantScores {
             episodes: local.chain([Truth::default().score(&widespread, LEARNING_HOURS)]).sum(),
             defects: sensors.iter().zip(&suspects).map(|(sensor, it)| sensor.defect.score(it, 0)).sum(),
         };
@@ -72,8 +72,8 @@ impl HotSpotsPlan {
         let for_defects = best(distances, |threshold| threshold.find_defects(&tuning).net());
         let ways = [
             own,
-            Outcome { episodes: for_episodes.find_episodes(&sensors), defects: for_defects.find_defects(&sensors) },
-            Outcome { episodes: PLAIN_EPISODES.find_episodes(&sensors), defects: PLAIN_DEFECTS.find_defects(&sensors) },
+            VariantScores { episodes: for_episodes.find_episodes(&sensors), defects: for_defects.find_defects(&sensors) },
+            VariantScores { episodes: PLAIN_EPISODES.find_episodes(&sensors), defects: PLAIN_DEFECTS.find_defects(&sensors) },
         ];
         let played = format!(
             "Seed {}: {} sensors of noise or NO2, {} days, {} planted episodes, {} defective sensors.",

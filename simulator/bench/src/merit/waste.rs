@@ -10,7 +10,7 @@ use jiff::{SignedDuration, Timestamp};
 use kvarter_api::Client;
 use kvarter_conventions::time::DAY_MINUTES;
 use kvarter_conventions::time::as_f64::HOUR_S;
-use kvarter_routing::{Action, Body, Planning, Problem, Step, Stop, StopId, Task, Vehicle, Visit};
+use kvarter_routing::{Action, Body, Planning, Problem, TourStep, Stop, StopId, Task, Vehicle, Visit};
 use kvarter_simulator::{
     CityOptions, FleetMetrics, Preset, RecordedBins, SimulatedBin, SimulatedKind, World, midnight,
 };
@@ -208,9 +208,9 @@ fn tours(world: &World, due: &[(&SimulatedBin, f64)]) -> Vec<Vec<Stop>> {
         vehicles: vec![vehicle; world.vehicles().len()],
         tasks: due.iter().map(task).collect(),
     };
-    let stop = |step: &Step| match *step {
-        Step::Visit { task, .. } => Stop::new(StopId(0), Action::Empty, &due[task].0.name, due[task].0.place),
-        Step::Unload => Stop::new(StopId(0), Action::Unload, "", place),
+    let stop = |step: &TourStep| match *step {
+        TourStep::Visit { task, .. } => Stop::new(StopId(0), Action::Empty, &due[task].0.name, due[task].0.place),
+        TourStep::Unload => Stop::new(StopId(0), Action::Unload, "", place),
     };
     Planning::new(problem).finish().iter().map(|tour| tour.steps.iter().map(stop).collect()).collect()
 }

@@ -4,7 +4,7 @@
 //! turning phase may have to come first. The longest wait of pedestrians overrides that, and the longest red overrides all.
 
 use super::guarantee::{self, Movement};
-use super::model::{Model, Step};
+use super::model::{Model, PhaseChange};
 use super::{Crossing, HORIZON_S, Junction, Lane, Priority};
 
 /// For how long plans keep the present phase, seconds.
@@ -68,8 +68,8 @@ pub(in crate::signals) enum Cause {
 
 /// A first change, and the least that cars lose with it.
 #[derive(Clone, Copy)]
-struct Plan {
-    first: Step,
+struct PhasePlan {
+    first: PhaseChange,
     cost: f64,
 }
 
@@ -107,21 +107,21 @@ impl Junction {
     fn best_phase(&self, current: usize, lanes: &[Lane], crossings: &[Crossing]) -> usize {
         let model = Model::new(self, lanes, crossings, current);
         let others = |phase: usize| (0..self.phases.len()).filter(move |other| *other != phase);
-        let by_cost = |one: &Plan, other: &Plan| one.cost.total_cmp(&other.cost);
-        let steps = others(current).flat_map(|phase| KEEPS_S.map(|after_s| Step { after_s, phase }));
-        let mut plans: Vec<Plan> = steps.map(|first| Plan { first, cost: model.cost(current, &[first]) }).collect();
+        let by_cost = |one: &PhasePlan, other: &PhasePlan| one.cost.total_cmp(&other.cost);
+        let steps = others(current).flat_map(|phase| KEEPS_S.map(|after_s| PhaseChange { after_s, phase }));
+        let mut plans: Vec<PhasePlan> = steps.map(|first| PhasePlan { first, cost: model.cost(current, &[first]) }).collect();
         plans.sort_by(by_cost);
         plans.truncate(CONTINUED);
-        let continued = |plan: &Plan| {
-            let seconds = others(plan.first.phase).flat_map(|phase| GREENS_S.map(|after_s| Step { after_s, phase }));
+        let continued = |plan: &PhasePlan| {
+            let seconds = others(plan.first.phase).flat_map(|phase| GREENS_S.map(|after_s| PhaseChange { after_s, phase }));
             let costs = seconds.map(|second| model.cost(current, &[plan.first, second]));
-            Plan { cost: costs.fold(plan.cost, f64::min), ..*plan }
+            PhasePlan { cost: costs.fold(plan.cost, f64::min), ..*plan }
         };
         // Plans that change later all keep the phase now, so they are only continued until one of them wins.
-        let (now, later): (Vec<Plan>, Vec<Plan>) = plans.into_iter().partition(|plan| plan.first.after_s == 0);
+        let (now, later): (Vec<PhasePlan>, Vec<PhasePlan>) = plans.into_iter().partition(|plan| plan.first.after_s == 0);
         let Some(change) = now.iter().map(continued).min_by(by_cost) else { return current };
         let is_keeping_better = later.iter().any(|plan| plan.cost < change.cost)
-            || model.cost(current, &[Step { after_s: HORIZON_S, phase: current }]) <= change.cost
+            || model.cost(current, &[PhaseChange { after_s: HORIZON_S, phase: current }]) <= change.cost
             || later.iter().any(|plan| continued(plan).cost < change.cost);
         if is_keeping_better { current } else { change.first.phase }
     }

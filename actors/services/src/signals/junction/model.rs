@@ -20,7 +20,7 @@ const CALL_WEIGHT: f64 = 2.0;
 
 /// A change of a plan.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Step {
+pub(super) struct PhaseChange {
     /// The phase before stays this long, and not less than its shortest green.
     pub(super) after_s: u32,
     pub(super) phase: usize,
@@ -87,7 +87,7 @@ impl<'a> Model<'a> {
     }
 
     /// Seconds that all lose if `steps` follow `phase`, and then the phases with most cars.
-    pub(super) fn cost(&self, mut phase: usize, steps: &[Step]) -> f64 {
+    pub(super) fn cost(&self, mut phase: usize, steps: &[PhaseChange]) -> f64 {
         let streams = self.streams.as_slice();
         let queues = &mut *vec![0.0; streams.len()];
         let mut steps = steps.iter().peekable();

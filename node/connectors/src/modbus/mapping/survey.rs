@@ -38,7 +38,7 @@ struct Surveyor<'a> {
 }
 
 /// What one rule makes of a reply.
-struct Outcome {
+struct RuleOutcome {
     shown: String,
     /// It has a value, and not one from empty registers, which suit any encoding.
     is_conclusive: bool,
@@ -94,12 +94,12 @@ impl Surveyor<'_> {
 
     fn add_rule(&mut self, name: &str, rule: &Rule, attribute: Option<&Attribute>, is_last: bool) {
         let outcome = |slot: Slot| self.outcome(&rule.with_slot(slot), attribute, is_last);
-        let Outcome { shown, doubt, .. } = outcome(rule.slot);
+        let RuleOutcome { shown, doubt, .. } = outcome(rule.slot);
         let word_order = rule.slot.word_order.other();
         let reordered = (rule.slot.r#type.words() > 1).then(|| outcome(Slot { word_order, ..rule.slot }));
         let moved = self.map.neighbour(rule.slot).map(outcome);
         if let Some(doubt) = doubt {
-            let remedy = |key: String, other: Option<&Outcome>| {
+            let remedy = |key: String, other: Option<&RuleOutcome>| {
                 let plausible = other.filter(|other| other.is_conclusive && other.doubt.is_none());
                 plausible.map(|other| format!(". With `{key}`, it is {}", other.shown)).unwrap_or_default()
             };
@@ -112,8 +112,8 @@ impl Surveyor<'_> {
         self.survey.readings.push(row);
     }
 
-    fn outcome(&self, rule: &Rule, attribute: Option<&Attribute>, is_last: bool) -> Outcome {
-        let without_value = |shown: &str, doubt| Outcome { shown: shown.to_owned(), is_conclusive: false, doubt };
+    fn outcome(&self, rule: &Rule, attribute: Option<&Attribute>, is_last: bool) -> RuleOutcome {
+        let without_value = |shown: &str, doubt| RuleOutcome { shown: shown.to_owned(), is_conclusive: false, doubt };
         let words = match &self.replies[&rule.slot.block()] {
             Ok(words) => words,
             Err(error) => return without_value(failure(error), Some(self.unread(rule.slot, error))),
@@ -138,7 +138,7 @@ impl Surveyor<'_> {
         let number = rule.slot.decode(content);
         if rule.slot.r#type.is_float() && number != 0.0 && !FLOAT_SIZES.contains(&number.abs()) {
             let doubt = Some(format!("is the float {number:.1e}, which is no measurement"));
-            return Outcome { shown: format!("{number:.1e}"), is_conclusive: true, doubt };
+            return RuleOutcome { shown: format!("{number:.1e}"), is_conclusive: true, doubt };
         }
         let shown = with_unit(&value, unit);
         let has_empty_low_word = !rule.slot.r#type.is_float() && content != 0 && content.trailing_zeros() >= 16;
@@ -146,7 +146,7 @@ impl Surveyor<'_> {
             Some(bound) => Some(format!("is {shown}, which is {bound}: check `type`, `factor`, `unit` and `missing`")),
             None => has_empty_low_word.then(|| format!("is {shown}, and its low word is 0, which is rare")),
         };
-        Outcome { shown, is_conclusive: content != 0, doubt }
+        RuleOutcome { shown, is_conclusive: content != 0, doubt }
     }
 
     fn unread(&self, slot: Slot, error: &LineError) -> String {

@@ -25,7 +25,7 @@ fn empty(twins_max: usize) -> District {
 
 /// Changes the district as the plan says, checks that a second import would change nothing, and returns the report.
 fn import(twins: &Twins, district: &mut District) -> String {
-    let plan = Plan::new(twins, district).unwrap();
+    let plan = TimetablePlan::new(twins, district).unwrap();
     let report = Report { twins, district, plan: &plan }.text(false);
     district.devices.extend(plan.new_stops.into_iter().chain(plan.changed_stops).map(|it| (it.name.clone(), it)));
     for (name, content) in plan.new_timetables.into_iter().chain(plan.updated).chain(plan.shortened) {
@@ -36,7 +36,7 @@ fn import(twins: &Twins, district: &mut District) -> String {
     }
     district.timetables.retain(|name, _| !plan.retired.contains(name));
     assert_eq!((district.devices.len(), district.records()), (plan.devices, plan.records));
-    assert!(Plan::new(twins, district).unwrap().changes_nothing());
+    assert!(TimetablePlan::new(twins, district).unwrap().changes_nothing());
     report
 }
 
@@ -95,7 +95,7 @@ fn a_feed_that_is_over_replaces_no_running_timetable() {
     let mut district = empty(100);
     assert!(import(&past, &mut district).contains("the feed has expired"));
     import(&winter(10), &mut district);
-    assert!(matches!(Plan::new(&past, &district), Err(Refusal::FeedIsOver(_))));
+    assert!(matches!(TimetablePlan::new(&past, &district), Err(Refusal::FeedIsOver(_))));
 }
 
 #[test]
@@ -119,8 +119,8 @@ fn replaced_and_empty_records_free_capacity_and_a_full_district_is_refused() {
     import(&winter(10), &mut district);
     import(&winter(12), &mut district);
     let next = season(date(2027, 4, 1), date(2027, 9, 30), 10, TODAY);
-    assert!(matches!(Plan::new(&next, &district), Err(Refusal::OverCapacity { what: "records", needed: 3, most: 2 })));
-    assert!(matches!(Plan::new(&next, &empty(1)), Err(Refusal::OverCapacity { what: "devices", needed: 2, most: 1 })));
+    assert!(matches!(TimetablePlan::new(&next, &district), Err(Refusal::OverCapacity { what: "records", needed: 3, most: 2 })));
+    assert!(matches!(TimetablePlan::new(&next, &empty(1)), Err(Refusal::OverCapacity { what: "devices", needed: 2, most: 1 })));
 }
 
 #[test]
@@ -140,6 +140,6 @@ fn a_stop_does_not_take_the_name_of_another_device() {
     let mut district = empty(100);
     let lamp = Device { kind: "luminaire".to_owned(), ..Device::default() };
     district.devices.insert("districts/transit/devices/b".to_owned(), lamp);
-    let refused = Plan::new(&winter(10), &district).unwrap_err().to_string();
+    let refused = TimetablePlan::new(&winter(10), &district).unwrap_err().to_string();
     assert!(refused.starts_with("stop `b` would be transit/b, which is a luminaire"), "{refused}");
 }

@@ -14,7 +14,7 @@ use tokio::sync::mpsc;
 use tonic::Status;
 use xxhash_rust::xxh3::xxh3_128;
 
-use super::wave::{self, Outcome, Template};
+use super::wave::{self, WaveOutcome, Template};
 use crate::api::audit::Items;
 use crate::api::call_context::DEADLINE_BATCH;
 use crate::api::caller::Caller;
@@ -95,7 +95,7 @@ impl Bulk {
     }
 
     /// Issues the commands of a page and waits until they end. Also returns the token of the next page.
-    async fn wave(&self, page_token: &str) -> Result<(Vec<(DeviceName, Outcome)>, String), Status> {
+    async fn wave(&self, page_token: &str) -> Result<(Vec<(DeviceName, WaveOutcome)>, String), Status> {
         let caller = self.caller.with_deadline(DEADLINE_BATCH);
         let page = list::page(&caller, &self.selection, page_token, self.wave_size).await?;
         let Page { twins, next_page_token, .. } = page;
@@ -107,7 +107,7 @@ impl Bulk {
         // The wave is recorded when the last of its commands is issued, long before they end.
         let audited = Arc::new(self.caller.audit().items());
         let outcomes = devices.zip(std::iter::repeat(audited)).map(async |(device, audited)| {
-            let outcome = if self.is_dry_run { Outcome::Dry } else { self.command(&device, audited).await? };
+            let outcome = if self.is_dry_run { WaveOutcome::Dry } else { self.command(&device, audited).await? };
             Ok::<_, Status>((device, outcome))
         });
         let outcomes: Result<Vec<_>, _> = join_all(outcomes).await.into_iter().collect();
@@ -115,17 +115,17 @@ impl Bulk {
     }
 
     /// Issues the command for `device` and follows it to its end. Fails when this node cannot follow it.
-    async fn command(&self, device: &DeviceName, audited: Arc<Items>) -> Result<Outcome, Status> {
+    async fn command(&self, device: &DeviceName, audited: Arc<Items>) -> Result<WaveOutcome, Status> {
         let id = format!("{:032x}", xxh3_128(format!("{}/{}", self.key, device.short()).as_bytes()));
         let (Some(id), Ok(shard)) = (CommandId::parse(&id), self.caller.shard_of(device.district()).await) else {
-            return Ok(Outcome::Refused(format!("the district of `{}` is gone", device.short())));
+            return Ok(WaveOutcome::Refused(format!("the district of `{}` is gone", device.short())));
         };
         let issued = wave::issue(&self.caller, shard, device, &id, &self.order, &audited).await;
         drop(audited);
         match issued {
             Ok(watch) => wave::outcome(watch).await,
             Err(failure) if failure.reason() == FailureReason::Unknown => Err(status::of_failure(&failure)),
-            Err(failure) => Ok(Outcome::Refused(failure.message)),
+            Err(failure) => Ok(WaveOutcome::Refused(failure.message)),
         }
     }
 }
@@ -136,11 +136,11 @@ fn broken_off(status: &Status) -> Status {
     status::unknown(format!("some commands were issued before the call failed: {}", status.message()))
 }
 
-fn to_public(device: &DeviceName, outcome: Outcome) -> IssuedCommand {
+fn to_public(device: &DeviceName, outcome: WaveOutcome) -> IssuedCommand {
     let issued = IssuedCommand { device: device.to_string(), ..IssuedCommand::default() };
     match outcome {
-        Outcome::Dry => issued,
-        Outcome::Refused(error) => IssuedCommand { error, ..issued },
-        Outcome::Ended(ended) => IssuedCommand { command: Some(*ended), ..issued },
+        WaveOutcome::Dry => issued,
+        WaveOutcome::Refused(error) => IssuedCommand { error, ..issued },
+        WaveOutcome::Ended(ended) => IssuedCommand { command: Some(*ended), ..issued },
     }
 }

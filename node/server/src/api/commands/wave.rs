@@ -37,7 +37,7 @@ pub(crate) struct Template {
 }
 
 /// The result of a wave's command for one device.
-pub(crate) enum Outcome {
+pub(crate) enum WaveOutcome {
     Dry,
     Ended(Box<Command>),
     Refused(String),
@@ -139,23 +139,23 @@ async fn issue_repeatedly(
 }
 
 /// Follows a command to its end. Fails when this node cannot follow it.
-pub(crate) async fn outcome(mut watch: Watch) -> Result<Outcome, Status> {
+pub(crate) async fn outcome(mut watch: Watch) -> Result<WaveOutcome, Status> {
     while !watch.has_ended() {
         match watch.changed().await {
             Ok(()) => {}
-            Err(status) if status.code() == Code::NotFound => return Ok(Outcome::Refused(status.message().to_owned())),
+            Err(status) if status.code() == Code::NotFound => return Ok(WaveOutcome::Refused(status.message().to_owned())),
             Err(status) => return Err(status),
         }
     }
-    Ok(Outcome::Ended(Box::new(watch.to_public())))
+    Ok(WaveOutcome::Ended(Box::new(watch.to_public())))
 }
 
-pub(crate) fn count(totals: &mut IssueCommandsTotals, outcome: &Outcome) {
+pub(crate) fn count(totals: &mut IssueCommandsTotals, outcome: &WaveOutcome) {
     totals.devices += 1;
     match outcome {
-        Outcome::Dry => {}
-        Outcome::Refused(_) => totals.refused += 1,
-        Outcome::Ended(command) => match command.state() {
+        WaveOutcome::Dry => {}
+        WaveOutcome::Refused(_) => totals.refused += 1,
+        WaveOutcome::Ended(command) => match command.state() {
             CommandState::Succeeded => totals.succeeded += 1,
             CommandState::Failed => totals.failed += 1,
             CommandState::Expired => totals.expired += 1,
@@ -177,9 +177,9 @@ mod tests {
 
     #[test]
     fn every_device_is_counted_once() {
-        let ended = |state: i32| Outcome::Ended(Box::new(Command { state, ..Command::default() }));
+        let ended = |state: i32| WaveOutcome::Ended(Box::new(Command { state, ..Command::default() }));
         let mut totals = IssueCommandsTotals::default();
-        for outcome in (3..=6).map(ended).chain([Outcome::Dry, Outcome::Refused(String::new()), ended(3)]) {
+        for outcome in (3..=6).map(ended).chain([WaveOutcome::Dry, WaveOutcome::Refused(String::new()), ended(3)]) {
             count(&mut totals, &outcome);
         }
         let expected =

@@ -13,9 +13,9 @@ use super::attach::Attaching;
 use super::shard::Shard;
 use super::stream::{BATCH_READINGS_MAX, Ended, Stream};
 use super::stream_context::{CallId, Effect};
-use super::test_harness::{Chain, Fate, SHARDS, Step, TICKET, attaching, attachments, batch, id, identity};
+use super::test_harness::{Chain, Fate, SHARDS, StreamEvent, TICKET, attaching, attachments, batch, id, identity};
 
-fn steps() -> impl Strategy<Value = Vec<Step>> {
+fn steps() -> impl Strategy<Value = Vec<StreamEvent>> {
     let fate = prop_oneof![
         4 => Just(Fate::Answered),
         1 => Just(Fate::NotLeader),
@@ -24,14 +24,14 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
         1 => Just(Fate::DelayedUnknown),
     ];
     let step = prop_oneof![
-        4 => prop::collection::vec(0_u32..11, 1..6).prop_map(Step::Send),
-        8 => (any::<prop::sample::Index>(), fate).prop_map(|(call, fate)| Step::Answer(call, fate)),
-        1 => any::<prop::sample::Index>().prop_map(Step::Arrive),
-        1 => (0_u32..9).prop_map(Step::Retire),
-        1 => (0_u32..9).prop_map(Step::Register),
-        1 => Just(Step::Refresh),
-        3 => Just(Step::Tick),
-        2 => Just(Step::Reconnect),
+        4 => prop::collection::vec(0_u32..11, 1..6).prop_map(StreamEvent::Send),
+        8 => (any::<prop::sample::Index>(), fate).prop_map(|(call, fate)| StreamEvent::Answer(call, fate)),
+        1 => any::<prop::sample::Index>().prop_map(StreamEvent::Arrive),
+        1 => (0_u32..9).prop_map(StreamEvent::Retire),
+        1 => (0_u32..9).prop_map(StreamEvent::Register),
+        1 => Just(StreamEvent::Refresh),
+        3 => Just(StreamEvent::Tick),
+        2 => Just(StreamEvent::Reconnect),
     ];
     prop::collection::vec(step, 0..120)
 }
@@ -49,8 +49,8 @@ proptest! {
 
         // Whatever was retired and registered meanwhile, devices that are registered now can be reached and report.
         for alias in renewed {
-            test_harness.step(Step::Retire(alias));
-            test_harness.step(Step::Register(alias));
+            test_harness.step(StreamEvent::Retire(alias));
+            test_harness.step(StreamEvent::Register(alias));
         }
         test_harness.send((0..9).collect());
         test_harness.settle();
@@ -213,8 +213,8 @@ fn a_device_that_is_retired_and_registered_again_goes_on_under_its_alias() {
     let mut test_harness = Chain::settled();
     for (sequence, alias) in [(1, 3), (2, 6)] {
         // The second device was never registered before.
-        test_harness.step(Step::Retire(alias));
-        test_harness.step(Step::Register(alias));
+        test_harness.step(StreamEvent::Retire(alias));
+        test_harness.step(StreamEvent::Register(alias));
         test_harness.send(vec![0, alias]);
         test_harness.settle();
         let stored = &test_harness.shards[&ShardId(1)].stored;
@@ -227,8 +227,8 @@ fn a_device_that_is_retired_and_registered_again_goes_on_under_its_alias() {
 #[test]
 fn a_device_that_is_registered_again_is_told_what_waits_for_it_before_it_reports() {
     let mut test_harness = Chain::settled();
-    test_harness.step(Step::Retire(3));
-    test_harness.step(Step::Register(3));
+    test_harness.step(StreamEvent::Retire(3));
+    test_harness.step(StreamEvent::Register(3));
     let device = test_harness.device("d/3");
     assert!(test_harness.shards[&ShardId(1)].state.device_named("d/3").is_some_and(|twin| twin.connectivity().0));
     test_harness.deliver(device, 1);

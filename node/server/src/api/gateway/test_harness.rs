@@ -70,7 +70,7 @@ pub(super) enum Fate {
 }
 
 #[derive(Clone, Debug)]
-pub(super) enum Step {
+pub(super) enum StreamEvent {
     Send(Vec<u32>),
     Answer(Index, Fate),
     /// A request that was given up reaches its shard.
@@ -131,29 +131,29 @@ impl Chain {
         test_harness
     }
 
-    pub(super) fn step(&mut self, step: Step) {
+    pub(super) fn step(&mut self, step: StreamEvent) {
         match step {
-            Step::Send(aliases) => self.send(aliases),
-            Step::Answer(call, fate) if !self.calls.is_empty() => self.answer(call.index(self.calls.len()), fate),
-            Step::Arrive(call) if !self.past.is_empty() => {
+            StreamEvent::Send(aliases) => self.send(aliases),
+            StreamEvent::Answer(call, fate) if !self.calls.is_empty() => self.answer(call.index(self.calls.len()), fate),
+            StreamEvent::Arrive(call) if !self.past.is_empty() => {
                 if let Some((shard, request)) = self.past.remove(call.index(self.past.len())) {
                     drop(self.shard(shard).answer(request));
                 }
             }
-            Step::Retire(alias) => {
+            StreamEvent::Retire(alias) => {
                 let retire = message::RetireDevice { name: format!("d/{alias}") };
                 // The device may be retired already.
                 drop(self.shard(ShardId(1 + alias % SHARDS)).answer(Request::RetireDevice(retire)));
                 self.unsteady.insert(alias);
             }
-            Step::Register(alias) => self.shard(ShardId(1 + alias % SHARDS)).register([format!("d/{alias}")]),
-            Step::Refresh => self.stream.refresh(),
-            Step::Tick => {
+            StreamEvent::Register(alias) => self.shard(ShardId(1 + alias % SHARDS)).register([format!("d/{alias}")]),
+            StreamEvent::Refresh => self.stream.refresh(),
+            StreamEvent::Tick => {
                 self.stream.use_ticks();
                 self.stream.tick();
             }
-            Step::Reconnect => self.reconnect(),
-            Step::Answer(..) | Step::Arrive(_) => {}
+            StreamEvent::Reconnect => self.reconnect(),
+            StreamEvent::Answer(..) | StreamEvent::Arrive(_) => {}
         }
         self.run_effects();
     }
@@ -262,7 +262,7 @@ impl Chain {
     pub(super) fn settle(&mut self) {
         while !self.calls.is_empty() || self.stream.awaits_tick() {
             if self.calls.is_empty() {
-                self.step(Step::Tick);
+                self.step(StreamEvent::Tick);
             } else {
                 self.answer(0, Fate::Answered);
             }

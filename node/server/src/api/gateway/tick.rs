@@ -52,14 +52,14 @@ mod tests {
     use proptest::prelude::*;
     use prost::Message as _;
 
-    use super::super::test_harness::{Chain, Fate, Step, batch};
+    use super::super::test_harness::{Chain, Fate, StreamEvent, batch};
     use super::*;
 
     const PERIOD: Duration = Duration::from_millis(20);
 
     fn ticking_chain() -> Chain {
         let mut chain = Chain::settled();
-        chain.step(Step::Tick);
+        chain.step(StreamEvent::Tick);
         chain
     }
 
@@ -97,7 +97,7 @@ mod tests {
         let mut chain = waiting_chain();
         chain.send(vec![0, 1]);
         assert!(chain.calls.is_empty());
-        chain.step(Step::Tick);
+        chain.step(StreamEvent::Tick);
         assert_eq!(submitted(&chain), [(3, true); 2]);
         assert!(!chain.stream.awaits_tick());
     }
@@ -105,9 +105,9 @@ mod tests {
     #[test]
     fn readings_that_miss_their_tick_behind_a_slow_commit_follow_it_at_once() {
         let mut chain = waiting_chain();
-        chain.step(Step::Tick);
+        chain.step(StreamEvent::Tick);
         chain.send(vec![0]);
-        chain.step(Step::Tick);
+        chain.step(StreamEvent::Tick);
         chain.send(vec![0]);
         chain.answer(0, Fate::Answered);
         assert_eq!(submitted(&chain), [(4, true)]);

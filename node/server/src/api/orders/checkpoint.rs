@@ -8,7 +8,7 @@ use kvarter_access::Identity;
 use kvarter_api::v1::{CommandState, HaltCause, Order, OrderFailure, OrderPlan, OrderPreview, OrderState};
 use kvarter_conventions::DeviceName;
 
-use crate::api::commands::wave::{self, Outcome};
+use crate::api::commands::wave::{self, WaveOutcome};
 use crate::api::conversion::timestamp;
 
 /// Failures that an order names. It counts all.
@@ -55,7 +55,7 @@ pub(super) struct Queued {
 
 /// How a wave has ended.
 pub(super) enum WaveEnd {
-    Commanded(Vec<(DeviceName, Outcome)>),
+    Commanded(Vec<(DeviceName, WaveOutcome)>),
     /// Each device with the reason why it was not restored.
     Restored(Vec<(DeviceName, Option<String>)>),
     /// It cannot be repeated safely, and its results are not known.
@@ -214,14 +214,14 @@ impl Checkpoint {
         }
     }
 
-    fn count(&mut self, device: &DeviceName, outcome: &Outcome) {
+    fn count(&mut self, device: &DeviceName, outcome: &WaveOutcome) {
         wave::count(self.order.totals.get_or_insert_default(), outcome);
         match outcome {
-            Outcome::Refused(error) => self.name_failure(device, CommandState::Unspecified, error),
-            Outcome::Ended(command) if matches!(command.state(), CommandState::Failed | CommandState::Expired) => {
+            WaveOutcome::Refused(error) => self.name_failure(device, CommandState::Unspecified, error),
+            WaveOutcome::Ended(command) if matches!(command.state(), CommandState::Failed | CommandState::Expired) => {
                 self.name_failure(device, command.state(), &command.detail);
             }
-            Outcome::Ended(_) | Outcome::Dry => {}
+            WaveOutcome::Ended(_) | WaveOutcome::Dry => {}
         }
     }
 

@@ -31,7 +31,7 @@ use crate::api::authentication::refused;
 use crate::api::boundary::Boundary;
 use crate::api::caller::Caller;
 use crate::api::commands::Watch;
-use crate::api::commands::wave::{self, Outcome};
+use crate::api::commands::wave::{self, WaveOutcome};
 use crate::api::status;
 use crate::api::twins::list;
 
@@ -264,12 +264,12 @@ impl Wave<'_> {
     }
 }
 
-async fn outcome(issued: Result<Watch, String>, succeeded: &AtomicU64) -> Result<Outcome, Status> {
+async fn outcome(issued: Result<Watch, String>, succeeded: &AtomicU64) -> Result<WaveOutcome, Status> {
     let outcome = match issued {
         Ok(watch) => wave::outcome(watch).await?,
-        Err(error) => Outcome::Refused(error),
+        Err(error) => WaveOutcome::Refused(error),
     };
-    if matches!(&outcome, Outcome::Ended(command) if command.state() == CommandState::Succeeded) {
+    if matches!(&outcome, WaveOutcome::Ended(command) if command.state() == CommandState::Succeeded) {
         succeeded.fetch_add(1, Ordering::Relaxed);
     }
     Ok(outcome)

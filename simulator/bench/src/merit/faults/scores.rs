@@ -15,7 +15,7 @@ pub(super) struct Score {
     /// Smaller differences do not count: they come from the length of a step.
     pub(super) resolution: f64,
     /// What a step adds.
-    of_step: fn(&mut Step<'_>) -> f64,
+    of_step: fn(&mut StepEnd<'_>) -> f64,
 }
 
 pub(super) const TANK_LOW: Score = Score {
@@ -56,7 +56,7 @@ pub(super) const MISLED: Score =
     Score { name: "minutes in which a mean sign leads to a full garage", resolution: 30.0, of_step: misled_min };
 
 /// The end of a step.
-struct Step<'a> {
+struct StepEnd<'a> {
     world: &'a mut World,
     at: Timestamp,
     minutes: f64,
@@ -74,7 +74,7 @@ impl Samples {
     pub(super) fn take(&mut self, scores: &[Score], world: &mut World, at: Timestamp, step: SignedDuration) {
         world.drive(at);
         let utilities = world.take_utility_metrics();
-        let mut step = Step { world, at, minutes: step.as_secs_f64() / 60.0, utilities };
+        let mut step = StepEnd { world, at, minutes: step.as_secs_f64() / 60.0, utilities };
         self.steps.push((at, scores.iter().map(|score| (score.of_step)(&mut step)).collect()));
     }
 
@@ -87,7 +87,7 @@ impl Samples {
     }
 }
 
-impl Step<'_> {
+impl StepEnd<'_> {
     /// Of all devices that have the signal.
     fn numbers(&mut self, signal: Signal) -> Vec<f64> {
         let devices = self.world.devices_of(signal.kind()).into_iter();
@@ -114,39 +114,39 @@ impl Step<'_> {
     }
 }
 
-fn above_connection_kwh(step: &mut Step<'_>) -> f64 {
+fn above_connection_kwh(step: &mut StepEnd<'_>) -> f64 {
     let drawn_kw = step.sum(Signal::EvChargerPowerActiveImport) / 1_000.0 - step.sum(Signal::SolarActivePower);
     (drawn_kw - CONNECTION_KW).max(0.0) * step.minutes / 60.0
 }
 
-fn not_charged_kwh(step: &mut Step<'_>) -> f64 {
+fn not_charged_kwh(step: &mut StepEnd<'_>) -> f64 {
     let next_step_s = step.at.as_second() as f64 + 60.0 * step.minutes;
     let departures_s = step.numbers(Signal::EvChargerDepartureTime);
     let cars = step.numbers(Signal::EvChargerEnergyNeeded).into_iter().zip(departures_s);
     cars.filter(|(_, departure_s)| *departure_s < next_step_s).map(|(needed_kwh, _)| needed_kwh).sum()
 }
 
-fn too_dark_min(step: &mut Step<'_>) -> f64 {
+fn too_dark_min(step: &mut StepEnd<'_>) -> f64 {
     let lamps = step.light_above_minimum();
     step.minutes * lamps.iter().filter(|above| **above < 0.0).count() as f64 / lamps.len().max(1) as f64
 }
 
-fn dim_in_traffic_min(step: &mut Step<'_>) -> f64 {
+fn dim_in_traffic_min(step: &mut StepEnd<'_>) -> f64 {
     let lamps = step.light_above_minimum();
     let is_dim = !lamps.is_empty() && lamps.iter().all(|above| *above <= 0.0);
     let is_busy = step.numbers(Signal::TrafficFlowSensorIntensity).iter().any(|count| *count >= BUSY_VEHICLES);
     if is_dim && is_busy { step.minutes } else { 0.0 }
 }
 
-fn long_red_s(step: &mut Step<'_>) -> f64 {
+fn long_red_s(step: &mut StepEnd<'_>) -> f64 {
     60.0 * step.minutes * step.lanes().iter().filter(|lane| lane.red_s > RED_MAX_S).count() as f64
 }
 
-fn standing_min(step: &mut Step<'_>) -> f64 {
+fn standing_min(step: &mut StepEnd<'_>) -> f64 {
     step.minutes * step.lanes().iter().map(|lane| lane.standing).sum::<usize>() as f64
 }
 
-fn misled_min(step: &mut Step<'_>) -> f64 {
+fn misled_min(step: &mut StepEnd<'_>) -> f64 {
     let before = step.at - SignedDuration::from_secs_f64(60.0 * step.minutes);
     let mut full = Vec::new();
     for garage in step.world.devices_of(SimulatedKind::Garage) {

@@ -29,7 +29,7 @@ fn order(listed: Vec<Queued>) -> Checkpoint {
 
 fn ended(states: &[CommandState]) -> WaveEnd {
     let outcome = |state: &CommandState| {
-        (lamp(), Outcome::Ended(Box::new(Command { state: (*state).into(), ..Command::default() })))
+        (lamp(), WaveOutcome::Ended(Box::new(Command { state: (*state).into(), ..Command::default() })))
     };
     WaveEnd::Commanded(states.iter().map(outcome).collect())
 }
