@@ -29,7 +29,7 @@ use std::collections::HashSet;
 use fnv::FnvHashMap;
 use kvarter_cluster::{ShardId, Timestamp};
 use kvarter_control::kinds::alarm::text;
-use kvarter_conventions::is_in_drill_district;
+use kvarter_conventions::{InDistrict as _, without_drills};
 use prost::Message as _;
 
 use self::gateways::Gateways;
@@ -111,7 +111,7 @@ impl<'a> Scan<'a> {
     /// A condition that is added here needs a line in [`is_suspect`].
     fn check(&mut self, twin: TwinRef<'a>) {
         self.twins_read += 1;
-        if !may_have_alarms(twin) {
+        if !twin.counts_for_town() {
             return;
         }
         let Some(rules) = self.kinds.get(twin.kind()) else { return };
@@ -159,7 +159,7 @@ impl<'a> Scan<'a> {
     /// Adds devices whose actors keep failing on this node.
     pub(crate) fn add_quarantined(&mut self, devices: impl IntoIterator<Item = DeviceNumber>) {
         let twins = devices.into_iter().filter_map(|device| self.state.device(device));
-        let twins = twins.filter(|twin| may_have_alarms(*twin) && !twin.is_out_of_service());
+        let twins = without_drills(twins).filter(|twin| !twin.is_out_of_service());
         let text = text::NO_COMMANDS;
         self.conditions.extend(twins.map(|twin| Condition::of_twin("quarantined", "high", twin, text)));
     }
@@ -256,7 +256,7 @@ impl<'a> Scan<'a> {
     /// The device of an alarm; for that of a gateway or a group, its first member.
     fn twin_of(&self, alarm: &ActiveAlarm) -> Option<TwinRef<'a>> {
         let twin = self.state.device_named(&alarm.cause).or_else(|| self.state.device_named(&alarm.member));
-        twin.filter(|twin| may_have_alarms(*twin) && !twin.is_out_of_service())
+        twin.filter(|twin| twin.counts_for_town() && !twin.is_out_of_service())
     }
 
     fn rule_of(&self, alarm: &ActiveAlarm) -> Option<&AlarmRule> {
@@ -287,11 +287,6 @@ impl<'a> Scan<'a> {
             None => false,
         }
     }
-}
-
-/// A twin of a drill district has no conditions, and does not count for its gateway.
-fn may_have_alarms(twin: TwinRef<'_>) -> bool {
-    !is_in_drill_district(twin.name())
 }
 
 /// Whether [`Scan::check`] finds a condition of this twin, or may find one later although the twin stays as it is.

@@ -20,6 +20,7 @@ mod decide;
 mod description;
 mod device;
 mod discarded;
+mod drills;
 mod explainer;
 mod external_inputs;
 mod failure;

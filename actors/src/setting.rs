@@ -1,7 +1,7 @@
 //! The settings of a twin, with the safe state of its kind as the default.
 
 use kvarter_control::{Mode, Value, ValueRef};
-use kvarter_conventions::is_in_drill_district;
+use kvarter_conventions::InDistrict as _;
 
 use crate::TwinRef;
 use crate::kind::{Class, Kind, STATUS};
@@ -18,7 +18,7 @@ pub(crate) fn value<'a>(kind: &'a Kind, twin: Option<TwinRef<'a>>, name: &str) -
 pub(crate) fn default<'a>(kind: &'a Kind, twin_name: &str, name: &str) -> Option<&'a Value> {
     let value = kind.safe_state.get(name)?;
     let is_mode = kind.class == Class::Service && name == Mode::ATTRIBUTE;
-    if is_mode && is_in_drill_district(twin_name) && Mode::named(Some(value.as_ref())) == Mode::Automatic {
+    if is_mode && !twin_name.counts_for_town() && Mode::named(Some(value.as_ref())) == Mode::Automatic {
         return None;
     }
     Some(value)

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context, ensure};
 use kvarter_api::{Client, ClientConfig, Profile};
-use kvarter_conventions::is_drill_district;
+use kvarter_conventions::without_drills;
 use kvarter_local::{LocalCluster, NodeProcess, Signal, signal};
 
 use crate::journal::Undo;
@@ -97,8 +97,7 @@ impl Target {
     pub(crate) async fn layout(&self) -> anyhow::Result<Layout> {
         let status = self.client.cluster_status().await?;
         let id = |name: &str| name.trim_start_matches("districts/").to_owned();
-        let mut districts: BTreeMap<_, _> = status.districts.iter().map(|it| (id(&it.name), it.shard)).collect();
-        districts.retain(|district, _| !is_drill_district(district));
+        let districts = without_drills(&status.districts).map(|it| (id(&it.name), it.shard)).collect();
         let replicas = status.shards.into_iter().map(|it| (it.shard, it.replicas.into_iter().collect())).collect();
         Ok(Layout { nodes: self.nodes.clone(), districts, replicas, ..Layout::default() })
     }

@@ -199,6 +199,22 @@ fn only_the_development_cluster_knows_the_simulator() {
 }
 
 #[test]
+fn drill_districts_are_left_out_through_one_helper() {
+    // These files deal with drills themselves, instead of leaving them out.
+    let exceptions = ["actors/conventions/", "node/connectors/src/naming.rs", "node/server/src/audit/drills.rs"];
+    for file in sources() {
+        let name = file.strip_prefix(root()).unwrap().to_str().unwrap();
+        let is_product = (name.starts_with("actors/") || name.starts_with("node/")) && !name.contains("test");
+        if !is_product || exceptions.iter().any(|path| name.starts_with(path)) {
+            continue;
+        }
+        let text = std::fs::read_to_string(&file).unwrap().replace("pub fn is_in_drill_district(", "");
+        let has_own_check = text.contains("is_drill_district(") || text.contains("is_in_drill_district(");
+        assert!(!has_own_check, "{name}: use `without_drills` or `counts_for_town`");
+    }
+}
+
+#[test]
 fn the_portal_includes_no_file_of_the_page() {
     for file in sources().iter().filter(|file| file.starts_with(root().join("node/portal"))) {
         assert!(!std::fs::read_to_string(file).unwrap().contains("../page/"), "{}", file.display());

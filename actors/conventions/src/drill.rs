@@ -1,9 +1,47 @@
-//! The districts and the label of the devices that drills and load tests register. Such devices count in no town's
-//! services, gains, open data or notifications; `actors/docs/decisions/drill-districts.md` says where that is enforced.
+//! The districts and the label of the devices that drills and load tests register.
+//!
+//! Such devices must not count in a town's services, gains, open data or notifications. Code that reads twins or
+//! districts for one of these purposes passes them through [`without_drills`]. The client, the server and the shard each
+//! implement [`InDistrict`] for their own form of a twin. `actors/docs/decisions/drill-districts.md` has the reasons.
 use crate::name::{district_of, district_of_short};
 
 /// Every device that a drill registers has this label, with the value `true`.
 pub const DRILL_LABEL: &str = "drill";
+
+/// A twin, a district, or the name of either.
+pub trait InDistrict {
+    /// The name, either in full (`districts/drill-0/devices/lamp`) or short (`drill-0/lamp`).
+    fn resource_name(&self) -> &str;
+
+    /// Whether this belongs to the real town. For several items, use [`without_drills`].
+    fn counts_for_town(&self) -> bool {
+        !is_in_drill_district(self.resource_name())
+    }
+}
+
+impl InDistrict for str {
+    fn resource_name(&self) -> &str {
+        self
+    }
+}
+
+impl<T: InDistrict + ?Sized> InDistrict for &T {
+    fn resource_name(&self) -> &str {
+        T::resource_name(self)
+    }
+}
+
+/// An entry of a map whose keys are names.
+impl<V> InDistrict for (&String, V) {
+    fn resource_name(&self) -> &str {
+        self.0
+    }
+}
+
+/// Leaves out the items that are in drill districts, and keeps the order of the others.
+pub fn without_drills<T: InDistrict>(items: impl IntoIterator<Item = T>) -> impl Iterator<Item = T> {
+    items.into_iter().filter(T::counts_for_town)
+}
 
 /// Whether a district is reserved for drills: its `id`, without `districts/`, is `drill-` and digits.
 pub fn is_drill_district(id: &str) -> bool {
@@ -28,6 +66,8 @@ pub fn drill_district_warning(id: &str) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeMap;
+
     use super::*;
 
     #[test]
@@ -41,7 +81,15 @@ mod tests {
     }
 
     #[test]
-    fn only_the_district_part_of_a_name_makes_it_a_drill_name() {
+    fn names_and_entries_of_drill_districts_are_left_out() {
+        let names = ["quay/drill-0", "drill-0/lamp", "districts/drill-1", "districts/harbour"];
+        assert_eq!(without_drills(names).collect::<Vec<_>>(), ["quay/drill-0", "districts/harbour"]);
+        let shards = BTreeMap::from([("drill-0".to_owned(), 1), ("quay".to_owned(), 2)]);
+        assert_eq!(without_drills(&shards).map(|(_, shard)| *shard).collect::<Vec<_>>(), [2]);
+    }
+
+    #[test]
+    fn only_the_district_of_a_name_counts() {
         for name in ["drill-0", "drill-0/lamp", "districts/drill-0", "districts/drill-0/devices/lamp"] {
             assert!(is_in_drill_district(name), "{name}");
         }

@@ -5,7 +5,7 @@ use std::fmt::Display;
 use std::str::FromStr;
 
 use kvarter_control::{Identity, resolve};
-use kvarter_conventions::{DeviceName, Point, is_in_drill_district};
+use kvarter_conventions::{DeviceName, InDistrict as _, Point};
 use kvarter_model::{CITY, check_labels};
 use serde::{Deserialize, Serialize};
 
@@ -109,7 +109,7 @@ impl Document {
     pub fn selects(&self, district: &str, device: &Identity<'_>) -> bool {
         let own = device.name.split_once('/').filter(|(its, _)| *its == district).map(|(_, name)| name);
         let is_named = |name: &String| name == device.name || Some(name.as_str()) == own;
-        let is_open_to_city = !self.devices.is_empty() || !is_in_drill_district(device.name);
+        let is_open_to_city = !self.devices.is_empty() || device.name.counts_for_town();
         device.kind == self.kind
             && (own.is_some() || district == CITY && is_open_to_city)
             && (self.devices.is_empty() || self.devices.iter().any(is_named))

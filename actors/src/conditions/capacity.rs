@@ -6,7 +6,7 @@ use kvarter_control::Kind as _;
 use kvarter_control::kinds::alarm::text;
 use kvarter_control::kinds::{Idea, Report, ReportComment, ReportFollower};
 use kvarter_conventions::citizens::{IDEAS_MAX, NEW_IDEAS_MAX, REPORT_RECORDS_MAX};
-use kvarter_conventions::is_drill_district;
+use kvarter_conventions::without_drills;
 
 use crate::discarded::{discarded, with_status};
 use crate::message::Condition;
@@ -18,9 +18,9 @@ const NEARLY_FULL_PERCENT: usize = 90;
 pub(super) fn conditions(state: &ShardState, catalog: &Catalog, records_max: usize) -> Vec<Condition> {
     let Some(header) = state.header() else { return Vec::new() };
     let mut conditions = Vec::new();
-    for district in header.districts_with_records() {
+    for district in without_drills(header.districts_with_records()) {
         let count = header.count_of(Class::Record, district) as usize;
-        if is_nearly_full(count, records_max) && !is_drill_district(district) {
+        if is_nearly_full(count, records_max) {
             let count = count - discarded(state, catalog, district).len();
             let text = text::records_nearly_full(count, records_max);
             conditions.extend(condition("records_nearly_full", district, count, records_max, &text));

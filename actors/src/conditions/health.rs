@@ -9,7 +9,7 @@ use kvarter_cluster::Timestamp;
 use kvarter_control::kinds::{self, alarm, receiver};
 use kvarter_control::{AttributeKey, Kind as _, Mode, Value};
 use kvarter_conventions::alarm::is_shelved;
-use kvarter_conventions::is_drill_district;
+use kvarter_conventions::InDistrict as _;
 use kvarter_conventions::time::to_seconds;
 use kvarter_model::part::RECORD_PREFIX;
 
@@ -41,7 +41,7 @@ impl TownHealth {
 
     /// Adds a district of the shard with this `state`. Those of drills are left out.
     pub fn add(&mut self, state: &ShardState, district: &str, catalog: &Catalog, now: Timestamp) {
-        if is_drill_district(district) {
+        if !district.counts_for_town() {
             return;
         }
         for kind in catalog.kinds() {

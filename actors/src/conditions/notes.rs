@@ -11,7 +11,9 @@ use fnv::FnvHashMap;
 use kvarter_cluster::{LogIndex, Timestamp};
 use kvarter_model::interval::{Expectation, IntervalSource, LEARNING_SILENT_MIN_US};
 
-use super::{Expected, RulesByKind, Scan, gateways, is_suspect, may_have_alarms, references};
+use kvarter_conventions::InDistrict as _;
+
+use super::{Expected, RulesByKind, Scan, gateways, is_suspect, references};
 use crate::state::changes::devices_on;
 use crate::state::{ShardState, TwinRef};
 use crate::{Catalog, Class, DeviceNumber, Kind, StreamId};
@@ -134,7 +136,7 @@ impl Notes {
 
     /// A twin's group and [`Note::since_us`]. `None`: it can have no condition while it stays as it is.
     fn classify(&mut self, twin: TwinRef<'_>, kinds: &RulesByKind<'_>) -> Option<(Group, i64)> {
-        if !may_have_alarms(twin) {
+        if !twin.counts_for_town() {
             return None;
         }
         let rules = kinds.get(twin.kind())?;

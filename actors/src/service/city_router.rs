@@ -6,7 +6,7 @@ use std::sync::Arc;
 use fnv::FnvHashMap;
 use kvarter_cluster::LogIndex;
 use kvarter_control::{AttributeKey, Definition, Time, Value};
-use kvarter_conventions::is_in_drill_district;
+use kvarter_conventions::InDistrict as _;
 
 use crate::city::FeedEntry;
 use crate::message::{self, fact};
@@ -132,7 +132,7 @@ fn source(
     availability: Option<&message::Availability>,
     catalog: &Catalog,
 ) -> Option<(DeviceNumber, SourceTwin)> {
-    if is_in_drill_district(name) {
+    if !name.counts_for_town() {
         return None;
     }
     let kind = Arc::clone(catalog.kind(kind)?);

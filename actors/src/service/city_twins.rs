@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use kvarter_cluster::{ShardHandle, ShardId, View};
 use kvarter_control::Lookups;
-use kvarter_conventions::is_in_drill_district;
+use kvarter_conventions::without_drills;
 use tokio::time::timeout;
 
 use crate::city::Inner;
@@ -96,9 +96,8 @@ impl ShardTwins {
         let skips_closed = self.listing == Listing::Followed;
         let in_place = self.numbers.iter().filter_map(|number| state?.device(*number));
         let in_place = in_place.filter(|twin| is_listed_by_kind(*twin, skips_closed));
-        let mut twins: Vec<_> =
-            in_place.map(ListedTwin::InPlace).chain(self.copies.iter().map(ListedTwin::Copied)).collect();
-        twins.retain(|twin| !is_in_drill_district(twin.name()));
+        let in_place = without_drills(in_place).map(ListedTwin::InPlace);
+        let mut twins: Vec<_> = in_place.chain(without_drills(&self.copies).map(ListedTwin::Copied)).collect();
         if skips_closed {
             // Older programs have closed records without giving them an end.
             twins.retain(|twin| !twin.is_closed(catalog));
@@ -124,8 +123,7 @@ impl CityTwins {
         }
         if !self.lookups.names.is_empty() || !self.lookups.areas.is_empty() {
             twins.retain(|twin| !self.lookups.names.contains(twin.name()));
-            let looked_up = self.looked_up.iter().filter(|twin| !is_in_drill_district(&twin.name));
-            twins.extend(looked_up.map(ListedTwin::Copied));
+            twins.extend(without_drills(&self.looked_up).map(ListedTwin::Copied));
             let mut seen = BTreeSet::new();
             twins.retain(|twin| seen.insert(twin.name()));
         }

@@ -7,7 +7,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use kvarter_cluster::NodeId;
-use kvarter_conventions::{district_of_short, is_drill_district};
+use kvarter_conventions::InDistrict as _;
 use ractor::{ActorId, ActorRef, ActorRuntime};
 
 use crate::device::{
@@ -96,7 +96,7 @@ impl Devices {
         let receipt = twin.command(id)?;
         let state = CommandState::from_message(receipt.state)?;
         if let Some(observer) = self.ctx.city.command_observer.get()
-            && !is_drill_district(district_of_short(twin.name()))
+            && twin.counts_for_town()
         {
             let took = Duration::from_micros(receipt.state_us.abs_diff(receipt.issued_us));
             observer(CommandEnd { state: state.name(), took });

@@ -42,6 +42,7 @@ mod code;
 mod command_ledger;
 mod config;
 mod device_gateway;
+mod drills;
 mod endpoints;
 mod entropy;
 mod error;
@@ -70,7 +71,7 @@ pub use gateway::{
     AcknowledgedReading, BatchAcknowledgement, BatchSequence, GatewayEvent, GatewayEvents, GatewayOptions,
     GatewayStream, SendError, StreamTotals,
 };
-pub use kvarter_conventions::{CommandName, DeviceName, DistrictName, MalformedName, ServiceName};
+pub use kvarter_conventions::{CommandName, DeviceName, DistrictName, MalformedName, ServiceName, without_drills};
 pub use kvarter_trace::Span;
 pub use profile::{Profile, ProfileError};
 pub use reason::ERROR_DOMAIN;

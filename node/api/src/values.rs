@@ -32,11 +32,6 @@ impl Twin {
         former.chain(self.device.iter().map(|device| &device.name)).filter_map(|name| name.parse().ok())
     }
 
-    /// Whether it belongs to a drill or a load test, and must not count for the town.
-    pub fn is_in_drill_district(&self) -> bool {
-        self.device.as_ref().is_some_and(|device| kvarter_conventions::is_in_drill_district(&device.name))
-    }
-
     /// The value of an attribute: the property that a person has set, or else the reported value, or else the desired
     /// one, as records have.
     pub fn value(&self, attribute: &str) -> Option<&Value> {

@@ -15,7 +15,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use kvarter_access::{Permission, Role, Target};
 use kvarter_api::v1::{DesiredValue, FeedFilter, Kind, PatchDesiredRequest, Priority, SubscribeRequest};
-use kvarter_api::{Client, DeviceName, DistrictName};
+use kvarter_api::{Client, DeviceName, DistrictName, without_drills};
 use kvarter_control::Mode;
 use kvarter_conventions::{last_part, short};
 use kvarter_import::value::{self, kind_name, parse_kind_name};
@@ -145,7 +145,9 @@ impl Call for ServiceCommand {
                 if output.is_json() {
                     services.iter().try_for_each(|service| output.json(&json::twin(service)))?;
                 } else {
-                    services.retain(|service| district.is_some() || !service.is_in_drill_district());
+                    if district.is_none() {
+                        services = without_drills(services).collect();
+                    }
                     let text = list::text(&services, &Kinds::new(client.kinds().await?), districts);
                     output.line(match subjects::has_scope(client).await? {
                         true if services.is_empty() => NONE_VISIBLE.to_owned(),

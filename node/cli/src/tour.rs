@@ -13,7 +13,7 @@ use jiff::Zoned;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
 use kvarter_api::v1::{Attribute, Kind, Twin};
-use kvarter_api::{Client, DeviceName, TwinSelection};
+use kvarter_api::{Client, DeviceName, TwinSelection, without_drills};
 use kvarter_control::kinds::{FleetVehicle, Waste, WasteContainer, fleet_vehicle, waste, waste_container};
 use kvarter_control::{AttributeKey, Kind as _};
 use kvarter_import::sheet::Dialect;
@@ -201,12 +201,10 @@ impl ShowArguments {
     }
 }
 
-/// Without those of drill districts.
+/// The town's twins of one kind.
 pub(super) async fn twins_of(client: &Client, kind: &str) -> anyhow::Result<Vec<Twin>> {
     let selection = TwinSelection { kind: Some(kind.to_owned()), ..TwinSelection::default() };
-    let mut twins = client.twins(selection).collect().await?;
-    twins.retain(|twin| !twin.is_in_drill_district());
-    Ok(twins)
+    Ok(without_drills(client.twins(selection).collect().await?).collect())
 }
 
 fn attribute(kinds: &[Kind], key: AttributeKey) -> anyhow::Result<&Attribute> {

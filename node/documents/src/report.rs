@@ -24,7 +24,7 @@ use anyhow::bail;
 use jiff::civil::Date;
 use kvarter_api::v1::{Device, DistrictStatus, KindClass, ListGainsRequest};
 use kvarter_api::{Client, DeviceName, SERVICES_MAX};
-use kvarter_conventions::is_in_drill_district;
+use kvarter_conventions::without_drills;
 use kvarter_kit::progress::Progress;
 use kvarter_kit::time;
 
@@ -90,8 +90,7 @@ async fn add_services(client: &Client, report: &mut Report) -> anyhow::Result<BT
         }
     }
     let running = counting.len();
-    let mut districts = client.cluster_status().await?.districts;
-    districts.retain(|district| !is_in_drill_district(&district.name));
+    let districts: Vec<_> = without_drills(client.cluster_status().await?.districts).collect();
     let retired = absent(report, &districts, &counting);
     counting.extend(retired);
     let request = ListGainsRequest {

@@ -2,12 +2,12 @@
 
 use kvarter_api::TwinSelection;
 use kvarter_api::v1::Twin;
-use kvarter_conventions::{DRILL_LABEL, is_in_drill_district};
+use kvarter_conventions::{DRILL_LABEL, InDistrict as _};
 
 /// Whether an export has `twin`, which matches `selection`.
 pub(crate) fn is_exported(twin: &Twin, selection: &TwinSelection) -> bool {
     let is_named = selection.district.is_some() || selection.filter.labels.contains_key(DRILL_LABEL);
-    is_named || !twin.device.as_ref().is_some_and(|device| is_in_drill_district(&device.name))
+    is_named || twin.counts_for_town()
 }
 
 #[cfg(test)]

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use kvarter_api::v1::{Caller, ClusterStatus, Device, ErrorReason, Kind, PatchDesiredRequest, Twin, Value};
-use kvarter_api::{ApiError, Client, DeviceName, TwinSelection};
+use kvarter_api::{ApiError, Client, DeviceName, TwinSelection, without_drills};
 use kvarter_kit::guard::RateLimit;
 use kvarter_kit::time;
 use kvarter_records::catalog::Kinds;
@@ -255,7 +255,7 @@ impl Calls {
         self.observe(async {
             match self.client.twin(name, Duration::ZERO).await {
                 Err(error) if error.is_not_found() => Ok(None),
-                answer => Ok(answer?.twin.filter(|twin| !twin.is_in_drill_district())),
+                answer => Ok(without_drills(answer?.twin).next()),
             }
         })
         .await
@@ -279,12 +279,10 @@ impl Calls {
                 continue;
             }
             let kinds = self.kinds().await?;
-            for twin in &page {
-                if !twin.is_in_drill_district() {
-                    value.extend(T::of(twin).and_then(|one| one.with_rows(twin, kinds.named(T::KIND))));
-                }
-                pause += LIST_PAUSE_PER_TWIN;
+            for twin in without_drills(&page) {
+                value.extend(T::of(twin).and_then(|one| one.with_rows(twin, kinds.named(T::KIND))));
             }
+            pause += LIST_PAUSE_PER_TWIN * u32::try_from(page.len()).unwrap_or(u32::MAX);
             if value.len() > LISTED_MAX {
                 self.log.warn(format_args!("only the first {LISTED_MAX} twins of the kind {} are shown", T::KIND));
                 value.truncate(LISTED_MAX);

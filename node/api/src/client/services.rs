@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use kvarter_conventions::{DistrictName, ServiceName, unit_symbol};
+use kvarter_conventions::{DistrictName, ServiceName, unit_symbol, without_drills};
 
 use super::{Client, TwinSelection};
 use crate::DeviceName;
@@ -65,9 +65,7 @@ impl Client {
 
     /// As [`Client::services`] of all districts but those of drills. The read is linearizable.
     pub async fn town_services(&self) -> Result<Vec<Twin>, ApiError> {
-        let mut services = self.services(None, Duration::ZERO).await?;
-        services.retain(|service| !service.is_in_drill_district());
-        Ok(services)
+        Ok(without_drills(self.services(None, Duration::ZERO).await?).collect())
     }
 
     /// Where an external service continues, and which of its copies holds it.

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
 use kvarter_api::v1::{CheckInputsRequest, CheckedService, KindClass, Twin};
-use kvarter_api::{ApiError, Client, DeviceName, DistrictName, SERVICES_MAX, TwinSelection};
+use kvarter_api::{ApiError, Client, DeviceName, DistrictName, SERVICES_MAX, TwinSelection, without_drills};
 use kvarter_control::{Mode, Reach};
 use kvarter_conventions::{district_of_short, last_part};
 use kvarter_import::value::kind_name;
@@ -126,7 +126,7 @@ impl Overview {
     }
 
     fn town_instances(&self) -> impl Iterator<Item = Instance<'_>> {
-        self.twins.iter().filter(|twin| !twin.is_in_drill_district()).map(Instance)
+        without_drills(&self.twins).map(Instance)
     }
 
     fn service(&self, kind: &str) -> Option<Service> {
@@ -161,9 +161,8 @@ impl Overview {
             // Its twin appears a moment after its first device.
             for kind in service.runs_with.iter().filter(|kind| self.kinds.named(kind).is_some()) {
                 let selection = TwinSelection { kind: Some((*kind).to_owned()), ..TwinSelection::default() };
-                let mut devices = client.twins(selection).collect().await?;
-                devices.retain(|device| !device.is_in_drill_district());
-                names.extend(devices.iter().map(|device| twin_name(&service, &Instance(device).name())));
+                let devices = client.twins(selection).collect().await?;
+                names.extend(without_drills(&devices).map(|device| twin_name(&service, &Instance(device).name())));
             }
         }
         Ok((service, names.into_iter().collect()))

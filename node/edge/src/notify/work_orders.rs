@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kvarter_api::v1::Twin;
-use kvarter_api::{Client, TwinSelection};
+use kvarter_api::{Client, TwinSelection, without_drills};
 use kvarter_conventions::short;
 use kvarter_records::Record;
 use kvarter_records::kinds::work_order;
@@ -35,7 +35,7 @@ pub(super) async fn follow(
         let selection = TwinSelection { kind: Some(KIND.to_owned()), ..TwinSelection::default() };
         let twins = client.twins(selection).collect().await;
         match &twins {
-            Ok(twins) => drop(orders.send_replace(Some(twins.iter().filter_map(read).collect()))),
+            Ok(twins) => drop(orders.send_replace(Some(without_drills(twins).filter_map(read).collect()))),
             Err(_) if is_failing => {}
             Err(error) => log.error(&format!("cannot read the work orders: {error}"))?,
         }
@@ -44,11 +44,8 @@ pub(super) async fn follow(
     }
 }
 
-/// The description has everything whose change needs a message. Work orders of drill districts get none.
+/// The description has everything whose change needs a message.
 pub(super) fn read(twin: &Twin) -> Option<Alarm> {
-    if twin.is_in_drill_district() {
-        return None;
-    }
     let record = twin.device.as_ref()?;
     let content = Record::of(twin);
     let name = short(&record.name);

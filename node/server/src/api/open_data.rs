@@ -11,7 +11,7 @@ use kvarter_api::v1::{
     GetPublishedHistoryRequest, GetTwinHistoryRequest, GetTwinRequest, HistoryPoint, ListPublishedTwinsRequest,
     ListTwinsRequest, ListTwinsResponse, PublishedHistory, Quality, ReportedAttribute, Twin, TwinHistory, Value,
 };
-use kvarter_conventions::is_in_drill_district;
+use kvarter_conventions::InDistrict as _;
 use tonic::{Request, Response, Status};
 
 use crate::api::caller::Caller;
@@ -113,7 +113,7 @@ impl Publication {
         if let Some(closed) = attributes.iter().find(|attribute| !self.attributes.contains(attribute)) {
             return Err(status::not_found(format!("`{closed}` is not published")));
         }
-        if names.iter().any(|name| is_in_drill_district(name)) {
+        if !names.iter().all(|name| name.counts_for_town()) {
             return Err(status::not_found("devices of drill districts are not published"));
         }
         if border_count == 0 {

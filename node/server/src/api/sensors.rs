@@ -5,7 +5,7 @@ use kvarter_actors::message;
 use kvarter_actors::version::SENSORS_VERSION;
 use kvarter_api::v1::sensor_service_server::SensorService;
 use kvarter_api::v1::{ExchangeSensorRequest, ExchangeSensorResponse};
-use kvarter_conventions::{DeviceName, SENSOR_CHECK_PERIOD, eui, is_in_drill_district, sensor_key};
+use kvarter_conventions::{DeviceName, SENSOR_CHECK_PERIOD, eui, sensor_key, without_drills};
 use tonic::{Request, Response, Status};
 
 use crate::api::caller::Caller;
@@ -54,12 +54,12 @@ async fn other_device(caller: &Caller, device: &DeviceName, id: &str) -> Result<
     let district = if eui(id).is_some() { "" } else { device.district() };
     let list =
         message::ListTwins { district: district.to_owned(), filter: Some(Box::new(filter)), ..Default::default() };
-    let is_other = |twin: &&message::Twin| twin.name != device.short() && !is_in_drill_district(&twin.name);
+    let is_other = |twin: &&message::Twin| twin.name != device.short();
     let reader = caller.as_reader_of(Scope::default());
     let shards = if district.is_empty() { caller.shards() } else { vec![caller.shard_of(district).await?] };
     for shard in shards {
         let twins = reader.all_twins(shard, list.clone()).await?;
-        if let Some(message::Twin { name, kind, labels, .. }) = twins.iter().find(is_other) {
+        if let Some(message::Twin { name, kind, labels, .. }) = without_drills(&twins).find(is_other) {
             let may_read = caller.rights().allows(Permission::Read, Target { name, kind, labels });
             return if may_read { Ok(Some(name.clone())) } else { Err(in_use("a device outside your role")) };
         }

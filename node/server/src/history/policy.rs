@@ -6,7 +6,7 @@ use kvarter_actors::message::DeviceMove;
 use kvarter_actors::version::SUMMARIES_VERSION;
 use kvarter_actors::{Attribute, Class, Kind, SUMMARY_POLICY, Summary, ValueType};
 use kvarter_cluster::MetaView;
-use kvarter_conventions::{district_of_short, is_drill_district};
+use kvarter_conventions::InDistrict as _;
 use prost::Message;
 
 /// A new town begins with an empty document. An upgraded one has none, and keeps no summaries until an admin says so.
@@ -34,7 +34,7 @@ impl SummaryPolicy {
 
     /// Whether a device of this kind keeps summaries, if any does.
     pub(super) fn includes(&self, kind: &Kind, device: &str) -> bool {
-        let is_real_device = kind.class == Class::Device && !is_drill_district(district_of_short(device));
+        let is_real_device = kind.class == Class::Device && device.counts_for_town();
         is_real_device && !self.excludes(device) && (!kind.is_about_people() || has(&self.devices, device))
     }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use kvarter_actors::{Attribute, Catalog, Summary, message};
 use kvarter_api::v1::{self, GetTwinHistoryRequest, HistoryGrouping, HistoryOutline, KindClass, ReadHistoryRequest};
 use kvarter_cluster::ShardId;
-use kvarter_conventions::{DRILL_LABEL, DeviceName, district_of_short, is_in_drill_district};
+use kvarter_conventions::{DRILL_LABEL, DeviceName, InDistrict as _, district_of_short};
 use kvarter_languages::Languages;
 use kvarter_records::conversion::kind_from_public;
 use kvarter_records::translation::translated;
@@ -93,7 +93,7 @@ impl Selected {
         loop {
             let page = list::page(caller, &selection, &page_token, list::PAGE_SIZE_MAX).await?;
             for twin in page.twins {
-                if !names_drills && is_in_drill_district(&twin.name) {
+                if !names_drills && !twin.counts_for_town() {
                     self.drill_device_count += 1;
                     continue;
                 }

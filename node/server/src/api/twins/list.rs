@@ -5,7 +5,7 @@ use kvarter_actors::{Catalog, DeviceNumber};
 use kvarter_api::ANSWER_BYTES_MAX;
 use kvarter_api::v1::{KindClass, ListTwinsRequest, ListTwinsResponse, ReadConsistency, Twin, TwinFilter};
 use kvarter_cluster::ShardId;
-use kvarter_conventions::{DistrictName, is_in_drill_district};
+use kvarter_conventions::{DistrictName, InDistrict as _};
 use prost::Message as _;
 use tokio::time::Instant;
 use tonic::Status;
@@ -130,7 +130,7 @@ pub(crate) async fn page(caller: &Caller, selection: &Selection, page_token: &st
 /// Keeps the first `room` twins outside of drill districts. Returns whether there was one inside.
 fn skip_drills(listed: &mut message::TwinsListed, free_slots: usize) -> bool {
     let count = listed.twins.len();
-    listed.twins.retain(|twin| !is_in_drill_district(&twin.name));
+    listed.twins.retain(message::Twin::counts_for_town);
     let has_skipped = listed.twins.len() < count;
     if let Some(surplus) = listed.twins.get(free_slots) {
         listed.next_device = Some(surplus.device);
