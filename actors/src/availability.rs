@@ -1,7 +1,7 @@
 //! Reads whether a device is out of service, or exempt from a service. `decide/availability.rs` changes that.
 
 use kvarter_control::Exclusion;
-use kvarter_conventions::{REPAIR_HOLDER, last_part};
+use kvarter_conventions::{HolderKind, last_part};
 
 use crate::message::{Availability, Failure, FailureCause, FailureReason, OutOfService, RepeatRepair};
 use crate::{Priority, TwinRef, DesiredValue};
@@ -72,7 +72,7 @@ impl<'a> TwinRef<'a> {
 
 impl DesiredValue {
     pub(crate) fn is_kept(&self) -> bool {
-        self.priority == Priority::Emergency && *self.holder == *REPAIR_HOLDER
+        self.priority == Priority::Emergency && self.holder.kind() == HolderKind::Repair
     }
 
     /// The hold of an emergency whose place this kept value has taken.

@@ -105,7 +105,7 @@ impl Explainer {
 /// The desired values in force that steer a twin, in the order of their attributes.
 fn holdings<'a>(twin: &message::Twin, kind: &'a Kind, service: &str, catalog: &Catalog) -> Vec<Holding<'a>> {
     let is_own = |desired: &DesiredValue| {
-        let holder = last_part(&desired.holder).replace('-', "_");
+        let holder = last_part(desired.holder.as_str()).replace('-', "_");
         // The twin of a town's own service may have any name.
         let may_be_renamed = !catalog.runs_inside(service) && !catalog.runs_inside(&holder);
         desired.priority == Priority::Service && (holder == service || may_be_renamed)

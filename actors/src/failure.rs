@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use kvarter_conventions::{HolderKind};
+
 use crate::DesiredValue;
 use crate::message::{self, FailureCause, FailureReason};
 
@@ -49,7 +51,7 @@ impl message::Failure {
 
     /// `wish` is in force for an attribute of a device, and the caller's priority is lower.
     pub(crate) fn held(device: &str, attribute: &str, desired: &DesiredValue) -> Self {
-        let holder = if desired.holder.is_empty() { "an unknown holder" } else { &desired.holder };
+        let holder = if desired.holder.kind() == HolderKind::Unknown { "an unknown holder" } else { desired.holder.as_str() };
         let text = format!("`{attribute}` of device `{device}` is held by {holder}, with priority {:?}", desired.priority);
         Self { held: Some(Box::new(desired.to_message())), ..Self::new(FailureReason::Held, text) }
     }

@@ -13,6 +13,7 @@ mod drill;
 mod duration;
 mod foreign_id;
 pub mod health;
+mod holder;
 mod holidays;
 mod name;
 mod place;
@@ -30,6 +31,7 @@ pub use foreign_id::{
     DEV_EUI_LABEL, ID_LABEL, KNOWN_AS_LABEL, NAME_PART_BYTES_MAX, SENSOR_CHECK_PERIOD, ascii_letters, eui, name_part,
     sensor_key,
 };
+pub use holder::{Holder, HolderKind, SCHEDULE_PREFIX};
 pub use holidays::Country;
 pub use name::{
     CommandId, CommandName, DeviceName, DistrictName, FORMER_NAMES_MAX, HOPS_MAX, MalformedName, ServiceName,
@@ -44,9 +46,6 @@ pub const STREAMS_PER_CONNECTION: u32 = 10;
 /// HTTP/2 flow control: bytes that each side can send on a stream before the other confirms them. With the default of
 /// 64 KiB, feeds would wait for round trips.
 pub const STREAM_WINDOW_BYTES: u32 = 1 << 20;
-
-/// The holder of the values that a device keeps while it is out of service.
-pub const REPAIR_HOLDER: &str = "repair";
 
 /// The label of a follower or a comment that says whether it is from the author of its report: `true` or `false`.
 pub const AUTHOR_LABEL: &str = "author";

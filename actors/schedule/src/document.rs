@@ -5,7 +5,7 @@ use std::fmt::Display;
 use std::str::FromStr;
 
 use kvarter_control::{Identity, resolve};
-use kvarter_conventions::{DeviceName, InDistrict as _, Point};
+use kvarter_conventions::{DeviceName, InDistrict as _, Point, SCHEDULE_PREFIX};
 use kvarter_model::{CITY, check_labels};
 use serde::{Deserialize, Serialize};
 
@@ -20,8 +20,6 @@ pub const DOCUMENT_BYTES_MAX: usize = 13_000;
 pub const DEVICES_MAX: usize = 100;
 /// After `schedule-`, it is the longest name of a twin.
 pub const NAME_BYTES_MAX: usize = 54;
-
-const RECORD_PREFIX: &str = "schedule-";
 
 /// `Schedule` in the API's `schedule.proto` describes the fields.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -70,7 +68,7 @@ impl Place {
 
 /// The record of the schedule `{district}/{name}`.
 pub fn record_name(district: &str, name: &str) -> String {
-    format!("{district}/{RECORD_PREFIX}{name}")
+    format!("{district}/{SCHEDULE_PREFIX}{name}")
 }
 
 /// The same for a name that a caller has sent.
@@ -92,7 +90,7 @@ pub fn record_of(name: &str) -> Result<DeviceName, ScheduleError> {
 /// The schedule `{district}/{name}` of a record. `None`: no schedule has such a record.
 pub fn schedule_name(record: &str) -> Option<String> {
     let (district, device) = record.split_once('/')?;
-    Some(format!("{district}/{}", device.strip_prefix(RECORD_PREFIX)?))
+    Some(format!("{district}/{}", device.strip_prefix(SCHEDULE_PREFIX)?))
 }
 
 impl Document {

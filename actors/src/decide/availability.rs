@@ -6,14 +6,14 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use kvarter_access::Rights;
-use kvarter_conventions::{REPAIR_HOLDER, last_part};
+use kvarter_conventions::{Holder, HolderKind, last_part};
 
 use crate::authorization::forbidden;
 use crate::conditions::KindRules;
 use crate::decide::Decider;
 use crate::message::{self, Availability, Failure, FailureReason, HoldChoice, fact, shard_reply::Reply};
 use crate::state::CommandState;
-use crate::state::desired_values::{Bound, Place, SAFE_STATE, DesiredValue};
+use crate::state::desired_values::{Bound, Place, DesiredValue};
 use crate::{Class, DeviceNumber, Kind, Priority, TwinRef, station};
 
 /// Twins are stored in pages of bounded size.
@@ -34,7 +34,7 @@ impl HoldChanges {
     fn hand_back(&mut self, twin: TwinRef<'_>, kind: &Kind, held: &DesiredValue) {
         let exact = twin.twin.desired_values.of(held.attribute).iter().filter(|desired| desired.bound == Bound::Exact);
         let (staying, ending): (Vec<&DesiredValue>, Vec<&DesiredValue>) =
-            exact.partition(|desired| desired.is_property || *desired.holder == *SAFE_STATE);
+            exact.partition(|desired| desired.is_property || desired.holder.kind() == HolderKind::SafeState);
         self.ended.extend(ending.into_iter().map(DesiredValue::place));
         if staying.is_empty() {
             self.set.extend(held.safe_value(kind));
@@ -138,7 +138,7 @@ impl Decider<'_> {
         let held: Vec<DesiredValue> = twin
             .desired_values()
             .iter()
-            .filter(|desired| desired.priority >= Priority::Service && last_part(&desired.holder) == service)
+            .filter(|desired| desired.priority >= Priority::Service && last_part(desired.holder.as_str()) == service)
             .cloned()
             .collect();
         self.change_availability(device, |availability| availability.exempt_from = services);
@@ -158,7 +158,7 @@ impl Decider<'_> {
         let Some((twin, kind)) = self.device_with_kind(device) else { return };
         let is_set =
             |desired: &DesiredValue| kind.attribute(desired.attribute).is_some_and(|it| service.sets_attribute(&kind.name, &it.name));
-        let stored = twin.desired_values().iter().filter(|desired| *desired.holder == *SAFE_STATE && is_set(desired));
+        let stored = twin.desired_values().iter().filter(|desired| desired.holder.kind() == HolderKind::SafeState && is_set(desired));
         let of_kind: Vec<DesiredValue> = stored.filter_map(|desired| desired.safe_value(kind).filter(|safe| safe != desired)).collect();
         if !of_kind.is_empty() {
             self.change_desired(device, &of_kind, &[]);
@@ -303,7 +303,7 @@ impl Decider<'_> {
 
 /// The values in force, except safe states.
 fn holds(twin: TwinRef<'_>) -> impl Iterator<Item = &DesiredValue> {
-    twin.desired().filter(|desired| *desired.holder != *SAFE_STATE)
+    twin.desired().filter(|desired| desired.holder.kind() != HolderKind::SafeState)
 }
 
 fn check_note_and_end(request: &message::TakeOutOfService) -> Result<(), Failure> {
@@ -367,7 +367,7 @@ fn kept(twin: TwinRef<'_>, held: &DesiredValue) -> DesiredValue {
     let replaced = twin.twin.desired_values.at(&Place::exact(held.attribute, Priority::Emergency));
     let earlier = replaced.map(|desired| message::Earlier { replaced: Some(Box::new(desired.to_message())), reported: None });
     DesiredValue {
-        holder: REPAIR_HOLDER.into(),
+        holder: Holder::repair(),
         tolerance: held.tolerance,
         earlier: earlier.map(Arc::new),
         ..DesiredValue::new(held.attribute, Priority::Emergency, held.value.clone())

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use kvarter_access::Rights;
 use kvarter_cluster::Timestamp;
-use kvarter_conventions::CommandId;
+use kvarter_conventions::{Holder, CommandId};
 use kvarter_conventions::time::as_u32::HOUR_S;
 
 use crate::decide::services::STEP_PARTS_MAX;
@@ -204,12 +204,12 @@ impl Decider<'_> {
             return self.release_unanswered(number, command);
         }
         let Some(priority) = Priority::from_message(command.priority) else { return };
-        let holder = if command.service.is_empty() { holder_of(&command.id) } else { command.service.clone() };
+        let holder = if command.service.is_empty() { Holder::command(&command.id) } else { command.service.as_str().into() };
         let caller: Option<Arc<str>> = (!command.caller.is_empty()).then(|| command.caller.as_str().into());
         let hold_us = i64::try_from(command.hold_ms.saturating_mul(1_000)).unwrap_or(i64::MAX);
         let until_us = (hold_us > 0).then(|| self.now.0.saturating_add(hold_us));
         let desired_values = sets(kind, &command.action).filter_map(|(argument, attribute)| {
-            let (holder, caller) = (holder.as_str().into(), caller.clone());
+            let (holder, caller) = (holder.clone(), caller.clone());
             let desired = DesiredValue { holder, caller, until_us, ..commanded(command, argument, attribute, priority)? };
             let earlier = command.undoable.as_ref().map(|undoable| Arc::new(self.earlier(number, &desired, undoable)));
             Some(DesiredValue { earlier, ..desired })
@@ -303,11 +303,6 @@ fn commanded(
 pub(super) fn priority_of(priority: u32) -> Result<Priority, Failure> {
     let unknown = || Failure::invalid("priority", format!("priority {priority} is not known"));
     Priority::from_message(priority).filter(|priority| *priority != Priority::Limit).ok_or_else(unknown)
-}
-
-/// The holder of the values that a caller's command has set.
-pub(super) fn holder_of(id: &str) -> String {
-    format!("command {id}")
 }
 
 /// The arguments that set attributes, with these.

@@ -3,13 +3,12 @@
 //! A departure retires the twin without a hand-back, and keeps a copy. [`super::arrivals`] makes a twin of that.
 
 use kvarter_access::{Permission, Rights};
-use kvarter_conventions::FORMER_NAMES_MAX;
+use kvarter_conventions::{HolderKind, FORMER_NAMES_MAX};
 
 use crate::decide::Decider;
 use crate::message::{self, Arrival, Departure, DeviceMove, Failure, FailureReason, MoveOutcome};
 use crate::message::{fact::Fact, shard_reply::Reply};
 use crate::state::CommandState;
-use crate::state::desired_values::SAFE_STATE;
 use crate::{DeviceNumber, Priority, StreamId, TwinRef, DesiredValue};
 
 impl Decider<'_> {
@@ -150,7 +149,7 @@ impl MoveOutcome {
 /// The desired values that people and their programs have set, in force or not.
 fn holds(twin: TwinRef<'_>) -> impl Iterator<Item = &DesiredValue> {
     twin.desired_values().iter().filter(|desired| {
-        let is_of_shard = desired.priority == Priority::Limit || *desired.holder == *SAFE_STATE;
+        let is_of_shard = desired.priority == Priority::Limit || desired.holder.kind() == HolderKind::SafeState;
         !(is_of_shard || desired.is_property || desired.is_of_service() || desired.is_of_schedule())
     })
 }

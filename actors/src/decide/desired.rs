@@ -1,5 +1,7 @@
 //! Changes the desired values of devices.
 
+use kvarter_conventions::{HolderKind};
+
 use crate::decide::commands::priority_of;
 use crate::decide::record_change::RecordChange;
 use crate::decide::{Decider, Effect, links};
@@ -86,19 +88,20 @@ impl Decider<'_> {
             device.check_in_service()?;
             let is_own = |desired: &&DesiredValue| {
                 desired.bound != Bound::Exact
-                    && (desired.attribute, desired.priority, &*desired.holder) == (attribute.number, priority, &request.holder)
+                    && (desired.attribute, desired.priority) == (attribute.number, priority)
+                    && desired.holder.is_named(&request.holder)
             };
             let bounds: Vec<Place> = device.desired_values().iter().filter(is_own).map(DesiredValue::place).collect();
             let exact = device.twin.desired_values.at(&Place::exact(attribute.number, priority));
             // The holder of a bound releases it, and not the value of another holder.
-            let exact = exact.filter(|desired| bounds.is_empty() || *desired.holder == *request.holder);
+            let exact = exact.filter(|desired| bounds.is_empty() || desired.holder.is_named(&request.holder));
             ended.extend(bounds);
             if let Some(desired) = exact {
                 check_is_not_scheduled(&request.name, name, desired)?;
                 ended.push(desired.place());
                 // Clearing the default priority leaves no desired value, except after a vendor's hold, which may have
                 // replaced the safe state.
-                let has_successor = priority != Priority::Default || desired.until_us.is_some() && !desired.holder.is_empty();
+                let has_successor = priority != Priority::Default || desired.until_us.is_some() && desired.holder.kind() != HolderKind::Unknown;
                 set.extend(has_successor.then(|| self.successor(number, kind, desired)).flatten());
             }
         }
@@ -283,7 +286,7 @@ fn check_is_not_scheduled(device: &str, attribute: &str, desired: &DesiredValue)
 /// Whether `held` stays in its place, where `wish` would replace any other value.
 fn stands_against(held: &DesiredValue, desired: &DesiredValue, kind: &Kind) -> bool {
     // Other services would replace the value of a playbook in their next step.
-    let is_of_playbook = *held.holder == *playbook::SERVICE && held.holder != desired.holder;
+    let is_of_playbook = held.holder.is_named(playbook::SERVICE) && held.holder != desired.holder;
     held.is_of_schedule() || is_of_playbook && kind.class == Class::Device
 }
 

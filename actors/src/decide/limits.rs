@@ -7,7 +7,8 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
-use std::sync::Arc;
+
+use kvarter_conventions::{Holder, HolderKind};
 
 use crate::decide::Decider;
 use crate::kind::{Attribute, Interlock, Kind};
@@ -17,8 +18,7 @@ use crate::{AttributeNumber, DeviceNumber, Priority, TwinRef};
 use kvarter_control::{Value, ValueRef};
 use kvarter_conventions::time::{DAY_US, MINUTE_US, SECOND_US};
 
-const HOLDER: &str = "limit";
-const INTERLOCK: &str = "interlock";
+
 
 /// A device whose last reading is older than this is played back from a recording or a simulator: that reading is its
 /// time.
@@ -108,10 +108,10 @@ fn limit(
     for Interlock { bound, .. } in tripped.iter().filter(|it| it.bound.attribute == number) {
         let sent = bounded.as_ref().map(|(value, _)| value).or(wanted.map(|desired| &desired.value));
         if sent.and_then(|value| value.as_ref().number()).is_some_and(|number| !bound.is_met_by(number)) {
-            bounded = Some((Value::Number(bound.limit), INTERLOCK.into()));
+            bounded = Some((Value::Number(bound.limit), Holder::interlock()));
         }
     }
-    let (goal, holder) = bounded.as_ref().map_or((goal, None), |(value, holder)| (value, Some(Arc::clone(holder))));
+    let (goal, holder) = bounded.as_ref().map_or((goal, None), |(value, holder)| (value, Some(holder.clone())));
     let step =
         before.filter(|_| wanted.is_some() || holder.is_some()).and_then(|before| limited(attribute, before, goal));
     let (value, until_us) = match step {
@@ -119,7 +119,7 @@ fn limit(
         None => (goal.clone(), None),
     };
     (until_us.is_some() || holder.is_some()).then(|| DesiredValue {
-        holder: holder.unwrap_or_else(|| HOLDER.into()),
+        holder: holder.unwrap_or_else(Holder::rate_limit),
         until_us,
         tolerance: attribute.tolerance,
         ..DesiredValue::new(number, Priority::Limit, value)
@@ -129,7 +129,7 @@ fn limit(
 impl DesiredValue {
     /// Whether only an interlock has put it in force, so that another value may follow at once.
     pub(super) fn is_interlock(&self) -> bool {
-        self.priority == Priority::Limit && *self.holder == *INTERLOCK && self.until_us.is_none()
+        self.priority == Priority::Limit && self.holder.kind() == HolderKind::Interlock && self.until_us.is_none()
     }
 }
 
@@ -139,7 +139,7 @@ pub(crate) fn bounded(
     value: &Value,
     desired_values: &DesiredValues,
     priority: Priority,
-) -> Option<(Value, Arc<str>)> {
+) -> Option<(Value, Holder)> {
     let is_bound = |desired: &&DesiredValue| desired.attribute == attribute.number && desired.bound != Bound::Exact;
     let mut bounds: Vec<_> = desired_values.all().iter().filter(is_bound).filter(|desired| desired.priority <= priority).collect();
     // The most important one comes last, so it decides where they contradict each other.
@@ -149,7 +149,7 @@ pub(crate) fn bounded(
         let limit = bound.value.as_ref().number()?;
         let is_met = if bound.bound == Bound::AtMost { number <= limit } else { number >= limit };
         if !is_met {
-            (number, holder) = (limit, Some(Arc::clone(&bound.holder)));
+            (number, holder) = (limit, Some(bound.holder.clone()));
         }
     }
     let value = attribute.check(ValueRef::Number(number)).ok()?.value.to_value();

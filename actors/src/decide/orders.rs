@@ -4,12 +4,13 @@
 
 use std::sync::Arc;
 
+use kvarter_conventions::{Holder};
 use kvarter_access::ORDER_KIND;
 use kvarter_conventions::time::{MINUTE_US, SECOND_US};
 
 use crate::authorization::forbidden;
 use crate::decide::Decider;
-use crate::decide::commands::{holder_of, sets};
+use crate::decide::commands::sets;
 use crate::kind::Kind;
 use crate::message::{self, Failure, shard_reply::Reply};
 use crate::state::desired_values::DesiredValue;
@@ -56,10 +57,10 @@ impl Decider<'_> {
     pub(super) fn undo_command(&mut self, request: &message::UndoCommand) -> Result<Reply, Failure> {
         let twin = self.scratch.required(&request.name)?;
         let number = twin.number();
-        let holder = holder_of(&request.id);
-        let held: Vec<DesiredValue> = twin.desired_values().iter().filter(|desired| *desired.holder == *holder).cloned().collect();
+        let holder = Holder::command(&request.id);
+        let held: Vec<DesiredValue> = twin.desired_values().iter().filter(|desired| desired.holder == holder).cloned().collect();
         let mut replaced = twin.desired_values().iter().filter_map(DesiredValue::replaced_by_kept);
-        if !held.is_empty() || replaced.any(|desired| *desired.holder == *holder) {
+        if !held.is_empty() || replaced.any(|desired| desired.holder == holder) {
             twin.check_in_service()?;
         }
         let kind = self.kind_of(twin)?;

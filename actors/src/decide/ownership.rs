@@ -48,7 +48,7 @@ impl Decider<'_> {
 
     fn check_owner(&self, change: &RecordChange<'_>) -> Result<(), String> {
         // The holder of a step's value is the service's twin.
-        let is_of_service = |desired: &DesiredValue| desired.priority == Priority::Service && *desired.holder != *self.caller;
+        let is_of_service = |desired: &DesiredValue| desired.priority == Priority::Service && !desired.holder.is_named(&self.caller);
         let has_service = change.known.is_some_and(|known| known.desired_values().iter().any(is_of_service));
         if self.caller.is_empty() || HAND_MADE.contains(&change.kind.name.as_str()) && !has_service {
             return Ok(());

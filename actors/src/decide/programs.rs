@@ -55,7 +55,7 @@ impl Decider<'_> {
         let is_held = |named: &message::NamedValue| {
             let Ok((attribute, value)) = accept_desired(kind, named, &patch.name) else { return false };
             twin.twin.desired_values.at(&Place::exact(attribute.number, Priority::Service)).is_some_and(|held| {
-                *held.holder == *service
+                held.holder.is_named(service)
                     && held.value == value
                     && held.until_us.is_some_and(|it| close_us.contains(&it))
             })

@@ -2,10 +2,9 @@
 //! request, with their mode or their retirement, and when they are gone.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
 use kvarter_cluster::LogIndex;
-use kvarter_conventions::district_of_short;
+use kvarter_conventions::{Holder, HolderKind, district_of_short};
 use kvarter_conventions::time::SECOND_US;
 
 use crate::decide::desired::accept_desired;
@@ -16,7 +15,7 @@ use crate::kind::Class;
 use crate::message::{self, Failure, FailureReason};
 use crate::state::ServiceRecord;
 use crate::state::changes::devices_on;
-use crate::state::desired_values::{Bound, Place, SAFE_STATE, DesiredValue};
+use crate::state::desired_values::{Bound, Place, DesiredValue};
 use crate::{CITY, DeviceNumber, Priority, TwinRef};
 
 /// Desired values that end with the retirement of their service. Bounds the entry.
@@ -75,7 +74,7 @@ impl Decider<'_> {
         let Some(kind) = self.catalog.kind(twin.kind()) else { return };
         let attributes = patch.clear.iter().filter_map(|name| kind.attribute_named(name));
         let desired_values = attributes.filter_map(|it| twin.twin.desired_values.at(&Place::exact(it.number, Priority::Service)));
-        let own: Vec<DesiredValue> = desired_values.filter(|desired| *desired.holder == *service).cloned().collect();
+        let own: Vec<DesiredValue> = desired_values.filter(|desired| desired.holder.is_named(service)).cloned().collect();
         let device = twin.number();
         for desired in own {
             self.release_now(device, &desired);
@@ -96,7 +95,7 @@ impl Decider<'_> {
         let mut desired_values = Vec::new();
         for (attribute, value) in patch.set.iter().filter_map(|named| accept_desired(kind, named, &patch.name).ok()) {
             let desired = DesiredValue {
-                holder: SAFE_STATE.into(),
+                holder: Holder::safe_state(),
                 tolerance: attribute.tolerance,
                 ..DesiredValue::new(attribute.number, Priority::Default, value)
             };
@@ -154,7 +153,7 @@ pub(crate) struct Holders {
     seen: Option<LogIndex>,
     documents_version: u64,
     /// For each, the shortest inactivity that one of its values allows, seconds. Some may have no such value any more.
-    allowed_s: BTreeMap<Arc<str>, u32>,
+    allowed_s: BTreeMap<Holder, u32>,
 }
 
 impl Holders {
@@ -186,7 +185,7 @@ impl Holders {
         let pages = state.twin_pages().filter(|page| changes.as_ref().is_none_or(|it| it.has_changed_twins(*page)));
         let twins = pages.flat_map(devices_on).filter_map(|device| state.device(device));
         for (desired, allowed_s) in twins.flat_map(|twin| abandonable(twin, catalog)) {
-            let least_s = self.allowed_s.entry(Arc::clone(&desired.holder)).or_insert(allowed_s);
+            let least_s = self.allowed_s.entry(desired.holder.clone()).or_insert(allowed_s);
             *least_s = allowed_s.min(*least_s);
         }
         self.seen = state.last_applied();
@@ -200,7 +199,7 @@ pub(super) fn held_by<'a>(
 ) -> impl Iterator<Item = (TwinRef<'a>, &'a DesiredValue)> {
     let twins = twins.filter(|twin| twin.twin.identity.class != Class::Record);
     let desired_values = twins.flat_map(|twin| twin.desired_values().iter().map(move |desired| (twin, desired)));
-    desired_values.filter(move |(_, desired)| *desired.holder == *service)
+    desired_values.filter(move |(_, desired)| desired.holder.is_named(service))
 }
 
 /// The twins that a service may steer. A built-in service of a district sees no other district. People set its mode in
@@ -242,12 +241,12 @@ fn abandoned<'a>(
 
 /// The desired values of a twin that end when their service is inactive, each with the seconds that it allows.
 fn abandonable<'a>(twin: TwinRef<'a>, catalog: &'a crate::Catalog) -> impl Iterator<Item = (&'a DesiredValue, u32)> {
-    let desired_values = twin.desired_values().iter().filter(|desired| desired.priority >= Priority::Service && !desired.holder.is_empty());
+    let desired_values = twin.desired_values().iter().filter(|desired| desired.priority >= Priority::Service && desired.holder.kind() != HolderKind::Unknown);
     desired_values.filter_map(move |desired| Some((desired, desired.abandoned_after_s(catalog.kind(twin.kind())?)?)))
 }
 
 /// Whether `holder` is a service that has not steered for `allowed_s`, counted from `since_us` at the earliest.
-fn is_inactive(state: &crate::ShardState, holder: &str, allowed_s: u32, now_us: i64, since_us: i64) -> bool {
-    let steered_us = state.service(holder).map(|service| service.steered_us.max(since_us));
+fn is_inactive(state: &crate::ShardState, holder: &Holder, allowed_s: u32, now_us: i64, since_us: i64) -> bool {
+    let steered_us = state.service(holder.as_str()).map(|service| service.steered_us.max(since_us));
     steered_us.is_some_and(|steered_us| now_us.saturating_sub(steered_us) >= i64::from(allowed_s) * SECOND_US)
 }

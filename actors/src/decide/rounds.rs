@@ -63,7 +63,7 @@ impl Decider<'_> {
             self.check_box(change)?;
         }
         if self.has_rules(change.kind, IDEA)
-            && change.setting(idea::STATUS.key, "funded").is_some_and(|status| *status.holder != *SERVICE)
+            && change.setting(idea::STATUS.key, "funded").is_some_and(|status| !status.holder.is_named(SERVICE))
         {
             return Err(forbidden(format!("only the count of a round funds `{}`", change.name)));
         }

@@ -6,15 +6,15 @@
 use std::time::Duration;
 
 use kvarter_access::{Permission, Rights, Target};
-use kvarter_conventions::duration_text;
+use kvarter_conventions::{Holder, HolderKind, duration_text};
 
 use crate::authorization::{forbidden, permission_to_patch};
-use crate::decide::commands::{holder_of, priority_of, sets};
+use crate::decide::commands::{priority_of, sets};
 use crate::decide::{Decider, check_hold};
 use crate::kind::{Attribute, Kind};
 use crate::message::{self, Failure, FailureReason, shard_request::Request};
 use crate::state::CommandState;
-use crate::state::desired_values::{Place, SAFE_STATE, DesiredValue};
+use crate::state::desired_values::{Place, DesiredValue};
 use crate::version::VENDORS_VERSION;
 use crate::{DeviceNumber, Priority, TwinRef};
 
@@ -120,8 +120,8 @@ impl Steering<'_> {
     }
 
     fn check_undo(&self, id: &str) -> Result<(), Failure> {
-        let holder = holder_of(id);
-        let foreign = self.twin.desired_values().iter().find(|desired| *desired.holder == *holder && !is_own(self.caller, desired));
+        let holder = Holder::command(id);
+        let foreign = self.twin.desired_values().iter().find(|desired| desired.holder == holder && !is_own(self.caller, desired));
         self.refuse_if_any(foreign)
     }
 
@@ -183,11 +183,11 @@ fn check_hold_time(hold_ms: u64, hold_max: Duration) -> Result<(), Failure> {
 }
 
 fn is_own(caller: &str, desired: &DesiredValue) -> bool {
-    !caller.is_empty() && (*desired.holder == *caller || desired.caller.as_deref() == Some(caller))
+    !caller.is_empty() && (desired.holder.is_named(caller) || desired.caller.as_deref() == Some(caller))
 }
 
 /// Nobody has set the safe state, or the last value that precedes it. Both return when the vendor's value ends.
 fn may_replace(caller: &str, desired: &DesiredValue) -> bool {
-    let precedes_safe_state = desired.priority == Priority::Default && desired.holder.is_empty() && desired.until_us.is_some();
-    is_own(caller, desired) || *desired.holder == *SAFE_STATE || precedes_safe_state
+    let precedes_safe_state = desired.priority == Priority::Default && desired.holder.kind() == HolderKind::Unknown && desired.until_us.is_some();
+    is_own(caller, desired) || desired.holder.kind() == HolderKind::SafeState || precedes_safe_state
 }

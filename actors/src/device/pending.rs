@@ -89,7 +89,7 @@ fn following(twin: TwinRef<'_>, kind: &Kind, wanted: &DesiredValue) -> Vec<Desir
 fn held(twin: TwinRef<'_>, kind: &Kind, desired: &DesiredValue) -> DeliveredValue {
     let attribute = kind.attribute(desired.attribute);
     let bounded = attribute.and_then(|attribute| bounded(attribute, &desired.value, &twin.twin.desired_values, desired.priority));
-    let is_endless_of_service = desired.until_us.is_none() && twin.state.service(&desired.holder).is_some();
+    let is_endless_of_service = desired.until_us.is_none() && twin.state.service(desired.holder.as_str()).is_some();
     let outage_max_s = if is_endless_of_service { desired.abandoned_after_s(kind) } else { None };
     DeliveredValue {
         attribute: desired.attribute.to_message(),

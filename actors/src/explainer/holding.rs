@@ -1,12 +1,12 @@
 //! A desired value in force, and where it comes from.
 
 use kvarter_control::Value;
-use kvarter_conventions::last_part;
+use kvarter_conventions::{HolderKind, last_part};
 use kvarter_schedule::schedule_name;
 
 use crate::Priority;
 use crate::kind::Attribute;
-use crate::state::desired_values::{SAFE_STATE, DesiredValue};
+use crate::state::desired_values::{DesiredValue};
 
 pub struct Holding<'a> {
     pub attribute: &'a Attribute,
@@ -47,23 +47,23 @@ pub enum Origin {
 impl Origin {
     /// For a value that is not the service's own.
     pub(super) fn of(desired: &DesiredValue) -> Self {
-        let holder = &*desired.holder;
+        let holder = &desired.holder;
         match desired.priority {
-            Priority::Limit if holder == "interlock" => Self::Interlock,
-            Priority::Limit if holder == "limit" => Self::Pace,
+            Priority::Limit if holder.kind() == HolderKind::Interlock => Self::Interlock,
+            Priority::Limit if holder.kind() == HolderKind::RateLimit => Self::Pace,
             Priority::Limit => Self::Bound,
             Priority::Emergency if desired.is_kept() => Self::Operator,
             Priority::Emergency => Self::Emergency,
             Priority::Operator => Self::Operator,
-            Priority::Schedule => match schedule_name(holder) {
+            Priority::Schedule => match schedule_name(holder.as_str()) {
                 Some(name) if desired.is_of_schedule() => Self::NamedSchedule(name),
                 _ => Self::Schedule,
             },
-            Priority::Service if holder.contains('/') && !holder.contains([':', ' ']) => {
-                Self::Service(last_part(holder).replace('-', "_"))
+            Priority::Service if holder.is_twin() => {
+                Self::Service(last_part(holder.as_str()).replace('-', "_"))
             }
-            Priority::Default if holder == SAFE_STATE => Self::SafeState,
-            Priority::Default if holder.is_empty() && desired.until_us.is_some() => Self::Leftover,
+            Priority::Default if holder.kind() == HolderKind::SafeState => Self::SafeState,
+            Priority::Default if holder.kind() == HolderKind::Unknown && desired.until_us.is_some() => Self::Leftover,
             Priority::Service | Priority::Default => Self::Client,
         }
     }

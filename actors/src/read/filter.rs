@@ -76,7 +76,7 @@ fn is_so(desired: &DesiredValue, held: &message::HoldFilter) -> bool {
     let is_rest_of_holder = |rest: &str| held.holder.is_empty() || rest.is_empty() || rest.starts_with(' ');
     !desired.is_property
         && (held.priorities.is_empty() || held.priorities.contains(&desired.priority.to_message()))
-        && desired.holder.strip_prefix(&*held.holder).is_some_and(is_rest_of_holder)
+        && desired.holder.as_str().strip_prefix(&*held.holder).is_some_and(is_rest_of_holder)
 }
 
 /// An unknown comparison never holds.

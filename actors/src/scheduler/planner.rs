@@ -272,7 +272,7 @@ impl Planner {
         let mut set = self.ordered(device, ctx);
         let mut released = Vec::new();
         for held in device.desired_values().iter().filter(|desired| desired.is_of_schedule()) {
-            if self.is_undecided(&held.holder, device, ctx) || set.contains(held) {
+            if self.is_undecided(held.holder.as_str(), device, ctx) || set.contains(held) {
                 set.retain(|desired| desired.attribute != held.attribute);
             } else if set.iter().all(|desired| desired.attribute != held.attribute) {
                 released.push(held.attribute.to_message());
@@ -302,7 +302,7 @@ impl Planner {
                 let Some(attribute) = kind.attribute_named(attribute) else { continue };
                 if desired_values.iter().all(|desired| desired.attribute != attribute.number) {
                     desired_values.push(DesiredValue {
-                        holder: Arc::clone(name),
+                        holder: Arc::clone(name).into(),
                         until_us: Some(until.0),
                         tolerance: attribute.tolerance,
                         ..DesiredValue::new(attribute.number, Priority::Schedule, value.clone())
@@ -314,11 +314,11 @@ impl Planner {
     }
 
     /// Whether it is not known what the schedule `holder` orders for the device.
-    fn is_undecided(&self, holder: &Arc<str>, device: TwinRef<'_>, ctx: &PlanContext<'_>) -> bool {
+    fn is_undecided(&self, holder: &str, device: TwinRef<'_>, ctx: &PlanContext<'_>) -> bool {
         let Some(tracker) = self.trackers.get(holder) else {
             return district_of_short(holder) == CITY && !ctx.has_city && !self.copies.has_records();
         };
-        tracker.directive == Directive::Undecided && self.selection.schedules_of(device.number()).contains(holder)
+        tracker.directive == Directive::Undecided && self.selection.schedules_of(device.number()).iter().any(|name| **name == *holder)
     }
 
     fn step(&mut self, ctx: &PlanContext<'_>) -> message::StepSchedules {

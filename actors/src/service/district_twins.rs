@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use kvarter_control::{Desired, Exclusion, Identity, Reported, Role, Time, TwinId, Twins, Value, ValueRef};
-use kvarter_conventions::district_of_short;
+use kvarter_conventions::{HolderKind, district_of_short};
 
 use crate::service::{quality, role};
-use crate::state::desired_values::{Bound, SAFE_STATE, DesiredValue};
+use crate::state::desired_values::{Bound, DesiredValue};
 use crate::{Attribute, Catalog, DeviceNumber, Priority, ShardState, TwinRef, setting};
 
 /// The devices of a district by kind. Some may be retired by now.
@@ -31,7 +31,7 @@ impl<'a> DistrictTwins<'a> {
     }
 
     fn is_own(&self, desired: &DesiredValue) -> bool {
-        desired.priority == Priority::Service && desired.bound == Bound::Exact && *desired.holder == *self.service
+        desired.priority == Priority::Service && desired.bound == Bound::Exact && desired.holder.is_named(self.service)
     }
 }
 
@@ -90,7 +90,7 @@ impl Twins for DistrictTwins<'_> {
             if self.is_own(exact) {
                 desired.own = Some(exact.value.as_ref());
                 desired.own_until = exact.until_us.map(Time);
-            } else if *exact.holder == *SAFE_STATE {
+            } else if exact.holder.kind() == HolderKind::SafeState {
                 desired.own_safe_state = Some(exact.value.as_ref());
             }
         }

@@ -104,7 +104,7 @@ impl<'a> ListedTwin<'a> {
         let in_place = in_place.map(|desired| ExactValue {
             value: Some(desired.value.as_ref()),
             priority: Some(desired.priority),
-            holder: &desired.holder,
+            holder: desired.holder.as_str(),
             until: desired.until_us.map(Time),
         });
         let copied = copied.iter().filter(move |desired| desired.attribute == number.to_message() && desired.bound == 0);

@@ -191,14 +191,14 @@ impl TestShard {
     pub(super) fn ordered(&self, name: &str, attribute: &str) -> Option<f64> {
         let twin = self.state.device_named(&format!("a/{name}"))?;
         let number = self.catalog.kind(twin.kind())?.attribute_named(attribute)?.number;
-        let desired = twin.desired_values().iter().find(|desired| desired.attribute == number && *desired.holder == *SERVICE)?;
+        let desired = twin.desired_values().iter().find(|desired| desired.attribute == number && desired.holder.is_named(SERVICE))?;
         desired.value.as_ref().number()
     }
 
     /// A device's first desired number in force, and its holder.
     pub(super) fn in_force(&self, name: &str) -> Option<(f64, &str)> {
         let desired = self.state.device_named(&format!("a/{name}"))?.desired().next()?;
-        Some((desired.value.as_ref().number()?, &desired.holder))
+        Some((desired.value.as_ref().number()?, desired.holder.as_str()))
     }
 
     /// What the service reports about itself.

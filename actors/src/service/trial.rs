@@ -148,7 +148,7 @@ fn marks(period: DecidedPeriod<'_>, previous_begin: Time, ctx: ServiceContext<'_
         }
         let devices = twins.filter(|twin| twin.twin.identity.class == Class::Device);
         for desired in devices.filter(|twin| twin.exclusion(period.service).is_none()).flat_map(TwinRef::desired) {
-            if desired.priority == Priority::Emergency || *desired.holder == *playbook::SERVICE {
+            if desired.priority == Priority::Emergency || desired.holder.is_named(playbook::SERVICE) {
                 marks.add(Mark::Incident);
             } else if desired.priority == Priority::Operator {
                 marks.add(Mark::Operator);

@@ -6,13 +6,11 @@
 
 use std::sync::Arc;
 
+use kvarter_conventions::{Holder, HolderKind};
 use prost::Message as _;
 
 use crate::{AttributeNumber, Priority, message};
 use kvarter_control::{Value, ValueRef};
-
-/// Holder of the safe states of devices without a controller.
-pub(crate) const SAFE_STATE: &str = "safe state";
 
 /// Whether a desired value is the wanted one, or a bound for it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -36,8 +34,7 @@ pub struct DesiredValue {
     pub attribute: AttributeNumber,
     pub priority: Priority,
     pub value: Value,
-    /// `{district}/{service}`, `client:{name}` or `command {id}`; empty if unknown.
-    pub holder: Arc<str>,
+    pub holder: Holder,
     /// `client:{name}` that issued the command, if a command holds the value.
     pub caller: Option<Arc<str>>,
     /// When it ends, microseconds since 1970. `None`: when it is released.
@@ -60,7 +57,7 @@ impl DesiredValue {
             attribute,
             priority,
             value,
-            holder: Arc::default(),
+            holder: Holder::default(),
             caller: None,
             until_us: None,
             set_us: 0,
@@ -130,13 +127,12 @@ impl DesiredValue {
     /// Whether the scheduler has set it. A client may use the same priority, but not a schedule's record as the holder.
     pub(crate) fn is_of_schedule(&self) -> bool {
         let is_held = self.priority == Priority::Schedule && self.bound == Bound::Exact && self.until_us.is_some();
-        is_held && !self.holder.contains([':', ' ']) && kvarter_schedule::schedule_name(&self.holder).is_some()
+        is_held && self.holder.kind() == HolderKind::Schedule
     }
 
     /// Whether a service holds it. Only the holders of services and schedules are names of twins.
     pub(crate) fn is_of_service(&self) -> bool {
-        let is_of_twin = self.holder.contains('/') && !self.holder.contains([':', ' ']);
-        is_of_twin && !self.is_order() && self.priority != Priority::Limit && !self.is_of_schedule()
+        self.holder.is_twin() && !self.is_order() && self.priority != Priority::Limit && !self.is_of_schedule()
     }
 
     /// Among all values of a twin: each of a schedule that is overridden, with the one that overrides it.
@@ -150,14 +146,14 @@ impl DesiredValue {
     /// Whether it stays until a person changes it, which a value of a service or the safe state does not.
     pub fn is_stated(&self) -> bool {
         let is_of_person =
-            matches!(self.priority, Priority::Operator | Priority::Default) && *self.holder != *SAFE_STATE;
+            matches!(self.priority, Priority::Operator | Priority::Default) && self.holder.kind() != HolderKind::SafeState;
         is_of_person && self.bound == Bound::Exact && self.until_us.is_none()
     }
 
     /// Its place among the device's desired values.
     pub(crate) fn place(&self) -> Place {
         let (attribute, bound, priority) = (self.attribute, self.bound, self.priority);
-        Place { attribute, bound, priority, holder: (bound != Bound::Exact).then(|| Arc::clone(&self.holder)) }
+        Place { attribute, bound, priority, holder: (bound != Bound::Exact).then(|| self.holder.clone()) }
     }
 
     /// Whether a device that reports a value with this [`ValueRef::fingerprint`] has the desired value.
@@ -177,7 +173,7 @@ pub(crate) struct Place {
     bound: Bound,
     pub(crate) priority: Priority,
     /// Of a bound.
-    holder: Option<Arc<str>>,
+    holder: Option<Holder>,
 }
 
 impl Place {
@@ -201,7 +197,7 @@ impl Place {
             attribute: self.attribute.to_message(),
             bound: self.bound as u32,
             priority: if self.priority == Priority::Default { 0 } else { self.priority.to_message() },
-            holder: self.holder.as_deref().unwrap_or_default().to_owned(),
+            holder: self.holder.as_ref().map(Holder::to_string).unwrap_or_default(),
             ..Default::default()
         }
     }

@@ -1,11 +1,12 @@
 //! What a kind says about the time after a hold: a safe state, or else the device's local control.
 
+use kvarter_conventions::Holder;
 use kvarter_conventions::time::SECOND_US;
 
 use crate::Priority;
 use crate::decide::SERVICE_GONE_US;
 use crate::kind::{Class, Kind};
-use crate::state::desired_values::{SAFE_STATE, DesiredValue};
+use crate::state::desired_values::{DesiredValue};
 
 /// How long a service's value without an end outlasts its service, where the kind has no `safe_after_s`.
 const ABANDONED_AFTER_S: u32 = 600;
@@ -23,7 +24,7 @@ impl DesiredValue {
         Some(DesiredValue {
             value,
             priority: Priority::Default,
-            holder: SAFE_STATE.into(),
+            holder: Holder::safe_state(),
             caller: None,
             until_us: None,
             set_us: 0,
@@ -40,7 +41,7 @@ impl DesiredValue {
             return Some(safe);
         }
         let until_us = Some(end_us.saturating_add(i64::from(kind.safe_after_s) * SECOND_US));
-        Some(DesiredValue { value: self.value.clone(), holder: "".into(), until_us, ..safe })
+        Some(DesiredValue { value: self.value.clone(), holder: Holder::default(), until_us, ..safe })
     }
 
     /// For how many seconds a service's value stays after the service's last step. `None`: until its own end, if any.

@@ -369,7 +369,7 @@ fn bounds_and_limits_have_the_bytes_that_they_always_had() {
     ];
     let state = check_entry(&entry(facts), "bounds");
     let desired_values = state.device_named("old-town/lamp-1").unwrap().desired_values().to_vec();
-    let holders: Vec<_> = desired_values.iter().map(|desired| (&*desired.holder, desired.caller.as_deref())).collect();
+    let holders: Vec<_> = desired_values.iter().map(|desired| (desired.holder.as_str(), desired.caller.as_deref())).collect();
     assert_eq!(holders, [("old-town/grid", None), ("command c-1", Some("client:anna")), ("old-town/grid", None)]);
 }
 

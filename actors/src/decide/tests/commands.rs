@@ -203,7 +203,7 @@ fn what_a_service_has_ordered_and_wished_ends_with_it() {
     shard.ask(retire("a/lighting"));
     assert_eq!(state(&shard, "lighting-8"), CommandState::Cancelled.to_message());
     let lamp = shard.state.device_named("a/lamp-1").unwrap();
-    assert!(lamp.desired_values().iter().all(|desired| &*desired.holder != "a/lighting"), "{:?}", lamp.desired_values());
+    assert!(lamp.desired_values().iter().all(|desired| !desired.holder.is_named("a/lighting")), "{:?}", lamp.desired_values());
 }
 
 #[test]

@@ -46,7 +46,7 @@ fn take_step(shard: &mut Shard, rest: message::StepService) -> Vec<bool> {
 }
 
 fn is_steered(shard: &Shard) -> bool {
-    shard.state.device_named("a/pump").unwrap().desired_values().iter().any(|desired| *desired.holder == *"a/draining")
+    shard.state.device_named("a/pump").unwrap().desired_values().iter().any(|desired| desired.holder.is_named("a/draining"))
 }
 
 fn text<'a>(shard: &'a Shard, attribute: &str) -> &'a str {

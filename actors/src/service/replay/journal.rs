@@ -115,7 +115,7 @@ impl Journal {
             open.end = end;
             open.last_text = description;
         } else if end.is_none() {
-            let service = record.desired().find_map(|desired| record.state.device_named(&desired.holder));
+            let service = record.desired().find_map(|desired| record.state.device_named(desired.holder.as_str()));
             self.last_of_record.insert(record.number(), self.orders.len());
             self.orders.push(Episode {
                 begin: now,

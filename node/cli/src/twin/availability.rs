@@ -9,7 +9,7 @@ use kvarter_api::v1::{
     AffectedDevice, DesiredValue, HoldChoice, PutBackInServiceRequest, TakeOutOfServiceRequest, Twin,
 };
 use kvarter_api::{Client, DeviceName};
-use kvarter_conventions::{REPAIR_HOLDER, last_part, short};
+use kvarter_conventions::{HolderKind, last_part, short};
 use kvarter_kit::output::Output;
 use kvarter_kit::time;
 use serde_json::{Value as Json, json};
@@ -133,7 +133,7 @@ impl TakeOut {
         let is_given = |name: &String| self.keep.contains(name) || self.hand_back.contains(name);
         match names_of(device, hold).into_iter().find(is_given) {
             Some(name) if self.hand_back.contains(&name) => Some(Choice::HandBack(true)),
-            None if hold.holder != REPAIR_HOLDER => None,
+            None if HolderKind::of(&hold.holder) != HolderKind::Repair => None,
             _ => hold.value.clone().map(Choice::Keep),
         }
     }

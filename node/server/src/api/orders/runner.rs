@@ -18,7 +18,7 @@ use kvarter_api::v1::{
 };
 use kvarter_cluster::ShardId;
 use kvarter_conventions::time::MINUTE_US;
-use kvarter_conventions::{CommandId, DeviceName, last_part};
+use kvarter_conventions::{Holder, CommandId, DeviceName, last_part};
 use prost::Message as _;
 use tokio::time::sleep;
 use tonic::{Code, Status};
@@ -188,7 +188,7 @@ async fn select_wave(caller: &Caller, record: &mut Record) -> Result<(), Status>
     let Some(token) = record.checkpoint.page_to_list() else { return Ok(()) };
     let mut plan = record.checkpoint.plan();
     if record.checkpoint.is_restoring {
-        let holder = format!("command {}", command_id(&record.name));
+        let holder = Holder::command(&command_id(&record.name).to_string()).to_string();
         let filter = TwinFilter { held: Some(HoldFilter { holder, ..HoldFilter::default() }), ..TwinFilter::default() };
         plan = OrderPlan { parent: "districts/-".to_owned(), filter: Some(filter), ..plan };
     }

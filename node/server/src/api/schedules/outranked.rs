@@ -56,9 +56,9 @@ fn overrides(twins: &[message::Twin]) -> BTreeMap<String, Overrides<'_>> {
     for twin in twins {
         let desired_values: Vec<DesiredValue> = twin.desired.iter().filter_map(DesiredValue::from_message).collect();
         for (scheduled, above) in DesiredValue::outranked_schedules(&desired_values) {
-            let overrides = by_record.entry(DeviceName::in_full(&scheduled.holder)).or_default();
+            let overrides = by_record.entry(DeviceName::in_full(scheduled.holder.as_str())).or_default();
             overrides.devices.insert(&twin.name);
-            overrides.holders.insert(above.caller.as_ref().unwrap_or(&above.holder).to_string());
+            overrides.holders.insert(above.caller.as_deref().unwrap_or(above.holder.as_str()).to_owned());
         }
     }
     by_record
