@@ -1,5 +1,5 @@
-//! Rounds per second of the node's log: 16 groups, an entry of 6.4 kB each, one sync per round. See
-//! `docs/decisions/log-store.md`.
+//! Measures how many rounds per second the node's log can write. A round is one entry of 6.4 kB for each of 16 Raft
+//! groups, followed by one sync. See `docs/decisions/log-store.md`.
 //!
 //! The variants take turns, so that other load on the machine affects all of them equally:
 //!
@@ -33,19 +33,20 @@ const GROUPS: u64 = 16;
 const ENTRY_BYTES: usize = 6_400;
 const ROUND_BYTES: u64 = GROUPS * ENTRY_BYTES as u64;
 const ROUNDS_PER_TURN: u64 = 200;
-/// Measured turns of each variant. The first ones do not count: the engine's first file is always new.
+/// Number of measured turns of each variant. Warm-up turns come before them, since the engine's first file is never a
+/// reused one.
 const TURNS: usize = 15;
 const TURNS_BEFORE: usize = 4;
 const FILE_BYTES: u64 = 64 << 20;
-/// Files created in advance: enough for all rounds.
+/// Number of log files created in advance, which is enough for all rounds.
 const SPARES: usize = 6;
-/// Values that a group keeps when they are written under keys. The engine keeps them in memory.
+/// Number of values that a group keeps in the key-value variant. The engine holds them in memory.
 const KEYS: u64 = 64;
 
-/// A variant that makes a round durable.
+/// A log implementation that the benchmark measures.
 trait Log {
     fn name(&self) -> &'static str;
-    /// Durable on return.
+    /// Writes one entry for each group. The entries are durable on return.
     fn write_round(&mut self, round: u64, payload: &Bytes) -> anyhow::Result<()>;
 }
 
@@ -59,7 +60,8 @@ struct PlainFile {
 impl PlainFile {
     fn open(directory: &Path) -> anyhow::Result<Self> {
         let file = File::create(directory.join("preallocated"))?;
-        // One page at a time, because the system counts written bytes in units of the page cache's pieces.
+        // Write one page at a time, because the kernel counts written bytes in the units in which the page cache holds
+        // the file.
         let zeros = vec![0; 4 << 10];
         for offset in (0..FILE_BYTES).step_by(zeros.len()) {
             file.write_all_at(&zeros, offset)?;
@@ -96,7 +98,7 @@ impl Log for PlainFile {
     }
 }
 
-/// The engine, used as by the flusher.
+/// `raft-engine`, used in the same way as the log's flusher uses it.
 struct Entries {
     name: &'static str,
     engine: LogEngine,
@@ -145,8 +147,9 @@ impl Log for Values {
     }
 }
 
-/// Bytes that this process has sent to the disk so far, if the system reports them. It counts whole pieces of memory:
-/// for a file once written in large pieces, as the engine's reused ones, far more than the disk gets.
+/// Returns the bytes that this process has sent to the disk so far, if the kernel reports them. The kernel counts whole
+/// units of the page cache, so it reports far too much for files that were first written in large chunks, such as the
+/// engine's reused files.
 fn written_bytes() -> Option<u64> {
     let io = std::fs::read_to_string("/proc/self/io").ok()?;
     io.lines().find_map(|line| line.strip_prefix("write_bytes: ")?.parse().ok())
@@ -180,7 +183,7 @@ fn take_turn(log: &mut dyn Log, first: u64, payload: &Bytes, samples: Option<&mu
     Ok(())
 }
 
-/// With `spares` files that were written before.
+/// Opens an engine that has `spares` already written files available for reuse.
 fn open(directory: &Path, name: &str, spares: usize) -> anyhow::Result<LogEngine> {
     let directory = directory.join(name);
     let config = engine::config(&directory, &Sizes::of_retention(1 << 30)).context("the path is not UTF-8")?;
@@ -199,7 +202,7 @@ fn open(directory: &Path, name: &str, spares: usize) -> anyhow::Result<LogEngine
 }
 
 fn main() -> anyhow::Result<()> {
-    // Not the system's temporary directory, which may be in memory.
+    // Avoid the system's temporary directory, which may be in memory.
     let directory = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR"))?;
     let directory = directory.path();
     let mut file = PlainFile::open(directory)?;

@@ -1,9 +1,9 @@
 //! Backups: exporting the state of a replica, and starting a new cluster from it.
 //!
 //! The backup of a shard is a sequence of [`wire::SnapshotPart`]s, each preceded by its length: the header and the
-//! pages of a state, then the entries that were applied after it. The keeper of a backup need not parse it, and appends
-//! later parts to earlier ones. A new cluster starts from a directory with one file for each shard:
-//! `ClusterConfig::restore_from`, `node/docs/decisions/backup.md`.
+//! pages of a state, then the entries that were applied after it. The code that stores a backup need not parse it, and
+//! can append later parts to earlier ones. A new cluster starts from a directory with one file for each shard. See
+//! `ClusterConfig::restore_from` and `node/docs/decisions/backup.md`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -26,24 +26,25 @@ use crate::replica::Replica;
 use crate::wire::snapshot_part::Part;
 use crate::{DamagedBytes, LogIndex, NodeId, PageId, ShardHandle, ShardId, StateMachine, Storage, wire};
 
-/// A restored shard skips this many log indexes. A reader that was further ahead before then finds a gap, and cannot
-/// mistake a new entry for one that it has already read.
+/// A restored shard skips this many log indexes. A reader that had read beyond the end of the backup therefore finds a
+/// gap, and cannot mistake a new entry for one that it has already read.
 pub const LEFT_OUT: u64 = 1 << 32;
 
-/// An id that no node has.
+/// A node id that is never assigned.
 const NOBODY: u64 = 0;
 
 /// The backup of one shard.
 pub struct Backup {
-    /// The last entry that it includes.
+    /// Index of the last log entry that the backup includes.
     pub last: LogIndex,
-    /// The backup's bytes, in chunks of any length. An error: the log was truncated meanwhile, or cannot be read.
+    /// The backup's bytes, in chunks of any length. The stream fails if the log is truncated meanwhile, or cannot be
+    /// read.
     pub parts: BoxStream<'static, io::Result<Bytes>>,
 }
 
 impl ShardHandle {
-    /// The state, or with `after` the entries that were applied after that one. `None`: the local log lacks some of
-    /// them, or the replica is gone.
+    /// Returns a full backup of the state or, if `after` is given, only the entries applied after that index. Returns
+    /// `None` if the local log lacks some of those entries, or if the replica is gone.
     pub(crate) async fn back_up(&self, after: Option<LogIndex>) -> Option<Backup> {
         let Some(after) = after else {
             let snapshot = snapshot::current(&self.raft).await.ok()?;
@@ -64,7 +65,7 @@ impl ShardHandle {
     }
 }
 
-/// Encoded entries from `start` on, and the next `start`.
+/// Reads and encodes one chunk of entries from `start` on. Also returns the index at which the next chunk starts.
 async fn entries(log: &GroupLog, start: u64, end: u64) -> io::Result<(Bytes, u64)> {
     let entries = log.read(start, end).await?;
     let (Some(first), Some(last)) = (entries.first(), entries.last()) else { return Err(shortened()) };
@@ -92,8 +93,8 @@ pub fn backup_file(shard: ShardId) -> String {
     format!("{shard}.backup")
 }
 
-/// The length of the prefix of a shard's `backup` that has its state and the entries after it that `keep` accepts.
-/// `keep` gets one payload after the other; the first that it rejects ends the prefix.
+/// Returns the length at which to cut a shard's `backup`, so that it has the state and only the leading entries that
+/// `keep` accepts. `keep` is called with each payload in order, until it rejects one.
 pub fn cut_backup(backup: &Bytes, mut keep: impl FnMut(&Bytes) -> bool) -> Result<usize, DamagedBytes> {
     let mut rest = backup.clone();
     while rest.has_remaining() {
@@ -108,7 +109,8 @@ pub fn cut_backup(backup: &Bytes, mut keep: impl FnMut(&Bytes) -> bool) -> Resul
     Ok(backup.len())
 }
 
-/// Checks the whole backup of a shard, and returns its last entry. A restored log continues [`LEFT_OUT`] after it.
+/// Validates the whole backup of a shard, and returns the index of its last entry. A restored log continues
+/// [`LEFT_OUT`] indexes after that.
 pub fn backup_end(backup: &Bytes, shard: ShardId) -> Result<LogIndex, DamagedBytes> {
     let Contents { header, entries, .. } = Contents::decode(backup.clone(), shard)?;
     let last = entries.last().map(|entry| entry.log_id.index());
@@ -165,7 +167,8 @@ impl MetaBackup {
     }
 }
 
-/// Tells the backups in two nodes' directories apart; 0 if there is none. Blocks.
+/// Returns a hash that shows whether two nodes were given the same backup, or 0 if `directory` has none. Blocks the
+/// thread.
 pub(crate) fn digest(storage: &dyn Storage, directory: &Path) -> u64 {
     let meta = storage.open(&directory.join(backup_file(ShardId::META))).and_then(|file| read_to_end(&*file));
     meta.map_or(0, |meta| xxh3_64(&meta))
@@ -194,7 +197,8 @@ impl Contents {
         Self::decode(bytes, shard).map_err(|error| named(error.reason))
     }
 
-    /// Nothing may be missing: a backup of the wrong parts would yield a state that never existed.
+    /// Decodes a backup, and fails if any part is missing or out of order. Restoring such a backup would yield a state
+    /// that never existed.
     fn decode(mut rest: Bytes, shard: ShardId) -> Result<Self, DamagedBytes> {
         let damaged = |reason: &str| DamagedBytes { reason: reason.to_owned() };
         let Part::Header(header) = next_part(&mut rest)? else { return Err(damaged("it does not begin with a state")) };
@@ -222,7 +226,7 @@ impl Contents {
     }
 }
 
-/// The page of the meta group from the backup in `directory`.
+/// Reads the meta group's state, which is a single page, from the backup in `directory`.
 pub(crate) async fn read_meta(storage: &Arc<dyn Storage>, directory: &Path) -> io::Result<Bytes> {
     let (reads, directory) = (Arc::clone(storage), directory.to_owned());
     let contents = off_threads(&**storage, move || Contents::read(&*reads, &directory, ShardId::META)).await??;
@@ -232,8 +236,8 @@ pub(crate) async fn read_meta(storage: &Arc<dyn Storage>, directory: &Path) -> i
     }
 }
 
-/// Gives a new replica the state of the backup in `directory`. Durable on return. Each of the shard's first `replicas`
-/// does so, with the same result.
+/// Loads the backup in `directory` into a new replica, durably. Each of the shard's initial `replicas` does this, with
+/// the same result.
 pub(crate) async fn restore(
     replica: &Arc<Replica>,
     log: &mut GroupLog,

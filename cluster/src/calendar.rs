@@ -1,7 +1,42 @@
-//! The cluster's time, and the one answer to "may this be destroyed now?". Start at [`Calendar`].
+//! The time on which the nodes agree, and the time up to which data may be destroyed. Start at [`Calendar`].
 //!
-//! `calendar/clocks.rs` finds the clock that counts, `calendar/state.rs` follows it, and `calendar/record.rs` holds a
-//! large jump back. `cluster/timekeeping.rs` keeps the record in the meta group. See `docs/decisions/calendar.md`.
+//! # The problem
+//!
+//! A server can boot with any time, and its clock can be set while it runs. Expiry and erasure cannot be undone, so one
+//! clock that is a year ahead must not trigger them. A Raft quorum does not solve this: two of three nodes can commit,
+//! but if their clocks disagree, neither is a majority. And when all clocks are ahead, the cluster cannot tell that
+//! from having been switched off for a long time.
+//!
+//! # The approach
+//!
+//! The calendar provides two times. The *cluster time* is what the node's clock port returns, and it may jump in either
+//! direction. The *confirmed time* is the one to use for anything irreversible. It stands still while the cluster time
+//! is in doubt.
+//!
+//! Each node reads the clocks of its peers with its probes, twice a second, and takes the time on which a majority of
+//! the known clocks agree to within 500 ms (`calendar/clocks.rs`). Without a majority it takes the earliest plausible
+//! clock, since deleting late is the lesser harm. A running node follows a jump of that result only after 10 seconds,
+//! because the clocks of a cluster are not all set at the same moment. Until then it counts on with its monotonic clock
+//! (`calendar/state.rs`).
+//!
+//! To notice a jump of all clocks, the meta group stores a *time record*: the last confirmed time, and that time plus
+//! the *running time* since, which monotonic clocks measure. The sum is a lower bound of the true time that no wall
+//! clock can move. If the clocks are more than a day ahead of it, the cluster time follows them, but the confirmed time
+//! waits for three days of running time or for an operator. If they are more than a day behind it, the cluster time
+//! does not follow until an operator confirms, because data stamped with such a time would look expired once the clocks
+//! were corrected (`calendar/record.rs`). From cluster version 11 on, the meta group's leader stores the record about
+//! once a minute (`cluster/timekeeping.rs`).
+//!
+//! # Invariants
+//!
+//! - The confirmed time is never later than the cluster time.
+//! - The confirmed time is zero until the node has read the meta group's current state, since the record in its own
+//!   replica may be months old.
+//! - The confirmed time advances only to a time that two clocks have reached, unless the cluster has only one node.
+//! - A node does not begin to lead a group with several voters before it knows a second clock (`peer/known.rs`).
+//!
+//! One error goes undetected: if all clocks are ahead by less than a day, data is deleted that much too early.
+//! `docs/decisions/calendar.md` has the decision.
 
 mod clocks;
 mod record;
@@ -20,7 +55,7 @@ use self::state::{State, Trust};
 use crate::wire::TimeRecord;
 use crate::{Clock, Timestamp};
 
-/// The time on which the clocks of the nodes agree. It jumps, also back, when they are set.
+/// The time on which the clocks of the nodes agree. It jumps forward or back when those clocks are set.
 pub struct Calendar {
     wall: Arc<dyn Clock>,
     state: Mutex<State>,
@@ -38,13 +73,13 @@ impl Calendar {
         Self { wall, state }
     }
 
-    /// What was due by this time may be deleted, erased or counted. It is never after the cluster's time, and is zero
-    /// for the first moments of a process.
+    /// Returns the confirmed time: data that was due by then may be deleted, erased or counted. It is never later than
+    /// the cluster's time, and is zero just after a start, until the node has the meta group's time record.
     pub fn confirmed(&self) -> Timestamp {
         self.now_and_confirmed().1
     }
 
-    /// The cluster's time and [`Self::confirmed`], from one reading of the clock.
+    /// Returns the cluster's time and [`Self::confirmed`], both from a single reading of the clock.
     pub fn now_and_confirmed(&self) -> (Timestamp, Timestamp) {
         let state = self.state.lock();
         let at = Instant::now();
@@ -52,7 +87,8 @@ impl Calendar {
         (Timestamp(now_us), Timestamp(state.confirmed_us(now_us, at)))
     }
 
-    /// The cluster's time, if stored times after it are known to be wrong. `None` at a start, and just after a jump.
+    /// Returns the cluster's time if it is reliable enough to conclude that later stored timestamps are wrong. Returns
+    /// `None` just after a start, and just after the clocks have jumped.
     pub fn settled(&self) -> Option<Timestamp> {
         let state = self.state.lock();
         let is_settled = matches!(state.trust, Trust::Followed | Trust::Confirmed);
@@ -68,7 +104,8 @@ impl Calendar {
         self.state.lock().vote.is_split
     }
 
-    /// What the clocks showed at their last comparison. The cluster's time does not follow a [`Jump::Back`].
+    /// Returns the time that the nodes' clocks showed at their last comparison. It differs from the cluster's time
+    /// during a [`Jump::Back`], which the cluster does not follow.
     pub(crate) fn shown(&self) -> Timestamp {
         Timestamp(self.state.lock().vote.time_us)
     }
@@ -78,7 +115,7 @@ impl Calendar {
         self.wall.now()
     }
 
-    /// The true time is not before this one.
+    /// Returns a lower bound of the true time: from the time record, or else the time at which this node last ran.
     pub(crate) fn earliest(&self) -> Option<Timestamp> {
         let state = self.state.lock();
         state.record.map(|record| record.earliest_us).or(state.last_run_us).map(Timestamp)
@@ -88,7 +125,7 @@ impl Calendar {
         self.state.lock().record
     }
 
-    /// Continues from a record of the meta group.
+    /// Replaces this node's copy of the time record with the one that the meta group has stored.
     pub(crate) fn adopt(&self, record: TimeRecord) {
         self.state.lock().record = Some(record);
     }
@@ -97,12 +134,13 @@ impl Calendar {
         self.state.lock().witnesses_min = members.min(2);
     }
 
-    /// For a cluster without a record. `stored` is the time of its data, which a restored node has without having run.
+    /// Creates the first time record of a cluster that has none, if enough clocks agree. `stored` is the latest
+    /// timestamp in the node's data, which a node restored from a backup has although it never ran.
     pub(crate) fn begin_record(&self, clocks_us: &[i64], stored: Option<Timestamp>) {
         self.state.lock().begin_record(clocks_us, stored.map(|time| time.0));
     }
 
-    /// Follows what the clocks show now, this node's own first.
+    /// Updates the cluster's time from the current readings of all known clocks. This node's own clock comes first.
     pub(crate) fn compare(&self, clocks_us: &[i64]) {
         self.state.lock().compare(clocks_us, Instant::now());
     }

@@ -1,7 +1,8 @@
 //! Checkpoints: the pages of every replica's state in one database (`sled`), with the last index that they include.
 //!
-//! `checkpoint/parts.rs` has the keys and values. Changes go to a journal first (`checkpoint/journal.rs`), which every
-//! other change of the database merges before it begins. Reading merges nothing, so it needs no room on the disk.
+//! `checkpoint/parts.rs` defines the keys and values. A checkpoint is first written to a journal
+//! (`checkpoint/journal.rs`), which is merged into the database before any other change. Reading does not merge, so it
+//! needs no free disk space.
 
 mod directories;
 mod journal;
@@ -46,14 +47,15 @@ pub(crate) struct CheckpointStore {
 
 struct Opened {
     database: Arc<dyn Database>,
-    /// The parts of the checkpoints that this process has read or written.
+    /// For each shard, the page parts in its stored checkpoint, once this process has read or written that checkpoint.
     parts: BTreeMap<ShardId, Parts>,
 }
 
-/// Collects changes of a tree that count together or not at all.
+/// Collects changes to one database tree, which take effect atomically.
 enum Transaction<'a> {
     Journal(Journal<'a>),
-    /// Before [`JOURNAL_VERSION`]. The database needs several times its size in memory.
+    /// A single database batch, as used before [`JOURNAL_VERSION`]. The database needs several times the batch's size
+    /// in memory.
     Batch(Batch),
 }
 
@@ -67,7 +69,7 @@ impl Transaction<'_> {
     }
 }
 
-/// A stored state.
+/// The state of a replica, as read from its checkpoint.
 pub(crate) struct Checkpoint {
     pub(crate) last: Option<LogId>,
     pub(crate) membership: StoredMembership,
@@ -85,12 +87,14 @@ pub(crate) struct Written {
 }
 
 impl CheckpointStore {
-    /// Frees the room of a checkpoint that the last process has not finished. The node's directory must be locked.
+    /// Deletes a checkpoint that the previous process did not finish, to free its disk space. The node's directory must
+    /// be locked.
     pub(crate) fn drop_unfinished(storage: &dyn Storage, directory: &Path) -> io::Result<()> {
         journal::drop_unfinished(storage, directory)
     }
 
-    /// Opens or creates the database that belongs to `directory`. A damaged one is renamed, and the replicas are rebuilt.
+    /// Opens or creates the database that belongs to `directory`. A damaged database is renamed and replaced by an
+    /// empty one, so the replicas are rebuilt.
     pub(crate) fn open(storage: Arc<dyn Storage>, directory: &Path) -> Result<Self, CheckpointError> {
         let database = journal::recover(&*storage, directory).and_then(|()| directories::open(&*storage, directory));
         let database = database.map_err(|error| CheckpointError::Storage {
@@ -106,20 +110,21 @@ impl CheckpointStore {
         self.is_journal_allowed.store(version >= JOURNAL_VERSION, Ordering::Relaxed);
     }
 
-    /// Moves the last checkpoint from the journal into the database, if it is not there yet. Blocks.
+    /// Moves the last checkpoint from the journal into the database, if it is not there yet. Blocks the thread.
     pub(crate) fn merge(&self) -> Result<(), CheckpointError> {
         self.lock_merged().map(drop).map_err(|error| self.failed(&error))
     }
 
-    /// Copies the checkpoints to new files, and deletes the old ones with all earlier versions of pages. Checkpoints wait
-    /// meanwhile. Blocks.
+    /// Copies the checkpoints to new files and deletes the old files, which still contain earlier versions of pages. No
+    /// checkpoint can be written meanwhile. Blocks the thread.
     pub(crate) fn rewrite(&self) -> Result<(), CheckpointError> {
         let mut opened = self.lock_merged().map_err(|error| self.failed(&error))?;
         directories::rewrite(&*self.storage, &self.directory, &mut opened.database).map_err(|error| self.failed(&error))
     }
 
-    /// Stores the pages that changed after `since`, and deletes those that are not among `pages`, which are in the order
-    /// of their ids. With `None`, replaces the checkpoint with all pages. Durable on return. Blocks.
+    /// Writes a checkpoint: stores the pages that changed after `since`, and deletes stored pages that are not in
+    /// `pages`. With `since` set to `None`, it stores all pages. `pages` must be sorted by id. Blocks the thread until
+    /// the checkpoint is durable.
     ///
     /// The slower half of the work is left to [`CheckpointStore::merge`], which does not need the pages.
     pub(crate) fn write(
@@ -154,7 +159,8 @@ impl CheckpointStore {
     ) -> Result<Written, DatabaseError> {
         let mut opened = self.lock_merged()?;
         let mut transaction = self.begin(shard)?;
-        // A merge that ends at a damaged batch then leaves no checkpoint.
+        // Remove the header first and write it last. A merge that stops at a damaged batch then leaves no checkpoint,
+        // instead of a mix of two.
         transaction.append(vec![(HEADER_KEY.to_vec(), None)])?;
         let mut parts = Parts::default();
         if let Some(known) = opened.parts.remove(&shard) {
@@ -186,9 +192,10 @@ impl CheckpointStore {
         Ok(Written { bytes, checkpoint_bytes })
     }
 
-    /// Deletes the stored state of `shard`, if there is one. Durable on return. Blocks.
+    /// Deletes the checkpoint of `shard`, if there is one. Blocks the thread until the deletion is durable.
     pub(crate) fn forget(&self, shard: ShardId) -> Result<(), CheckpointError> {
-        // A start calls this for the shards of other nodes, and may have no room for a merge.
+        // Return early without merging: at startup this is called for all shards of other nodes, and the disk may be
+        // too full for a merge.
         if self.is_absent(shard).map_err(|error| self.failed(&error))? {
             return Ok(());
         }
@@ -218,7 +225,7 @@ impl CheckpointStore {
         commit(&*opened.database, shard, transaction)
     }
 
-    /// The stored state of `shard`, if there is one. Blocks.
+    /// Reads the checkpoint of `shard`, if there is one. Blocks the thread.
     pub(crate) fn read(&self, shard: ShardId) -> Result<Option<Checkpoint>, CheckpointError> {
         let damaged = |reason: String| CheckpointError::Damaged { shard, reason };
         let failed = |error: DatabaseError| match error {
@@ -266,7 +273,7 @@ impl CheckpointStore {
         }))
     }
 
-    /// The database, with all changes of the journal.
+    /// Locks the database, and merges any pending journal into it.
     fn lock_merged(&self) -> Result<MutexGuard<'_, Opened>, DatabaseError> {
         let opened = self.opened.lock();
         journal::merge(&*self.storage, &self.directory, &*opened.database)?;
@@ -286,7 +293,7 @@ impl CheckpointStore {
     }
 }
 
-/// Durable on return.
+/// Commits `transaction`. Its changes are durable on return.
 fn commit(database: &dyn Database, shard: ShardId, transaction: Transaction<'_>) -> Result<(), DatabaseError> {
     match transaction {
         Transaction::Journal(journal) => Ok(journal.commit()?),

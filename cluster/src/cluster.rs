@@ -1,10 +1,10 @@
 //! Start here: [`Cluster::start`] opens the stores and joins or forms the cluster.
 //!
-//! Raft cores, their transport and the upkeep run on a runtime of their own, so that a busy application does not cost a
-//! leader its leadership.
+//! The Raft cores, their transport and the background tasks run on a separate runtime, so that a busy application
+//! cannot make a leader miss its heartbeats.
 //!
 //! - `cluster/config.rs`: the node's settings
-//! - `cluster/core.rs`: what these tasks share, and the order in which it is opened
+//! - `cluster/core.rs`: the state that these tasks share, and the order in which it is opened
 //! - `cluster/formation.rs`, `cluster/joining.rs`, `cluster/naming.rs`: forming and joining a cluster, ids of named
 //!   nodes
 //! - `cluster/local_replicas.rs`, `cluster/opening.rs`: which groups are open here, and how one is opened
@@ -82,8 +82,8 @@ pub enum StartError {
     Listen { address: SocketAddr, reason: String },
     #[error("the TLS material cannot be used: {0}")]
     Tls(#[from] TlsRefused),
-    /// Its disk is not the one it had, another process uses that disk, its certificate belongs to another node, or it
-    /// belongs to another cluster.
+    /// The node's disk is not the one it had before, another process uses that disk, its certificate belongs to another
+    /// node, or it belongs to another cluster.
     #[error("the cluster refuses this node: {reason}")]
     Refused { reason: String },
     #[error("{node} was removed from its cluster, and its id is never used again")]
@@ -108,10 +108,10 @@ impl StartError {
 /// Why a peer did not answer.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CallError {
-    /// Certainly not delivered.
+    /// The request was certainly not delivered.
     #[error("{node} cannot be reached: {reason}")]
     Unreachable { node: NodeId, reason: String },
-    /// Perhaps delivered.
+    /// The request may or may not have been delivered.
     #[error("no answer from {node} in time")]
     Unknown { node: NodeId },
 }
@@ -162,7 +162,7 @@ impl Cluster {
                 };
                 runtime.end().await;
                 match failed {
-                    // Its replicas had moved before: nothing on this disk is needed.
+                    // The node's replicas moved away before it was removed, so nothing on this disk is still needed.
                     StartError::Removed { node } if matches!(config.who, Who::Name(_)) => {
                         tracing::warn!(who = %config.who, %node, "removed from the cluster: joining it as a new node");
                         identity::leave(&config.data_dir, &config.who, &ports)?;
@@ -177,17 +177,19 @@ impl Cluster {
         self.core.node()
     }
 
-    /// Their clock is the [`Calendar`].
+    /// Returns the node's ports. Their clock is the [`Calendar`], not the machine's wall clock.
     pub fn ports(&self) -> &Ports {
         &self.core.ports
     }
 
-    /// What an entry removes from a state is in no file of this node when the entry has been applied for this long.
+    /// Returns how long deleted data can stay on disk. Once an entry has been applied for this long, the data that it
+    /// removed from the state is in no file of this node.
     pub fn scrubbed_within(&self) -> Duration {
         self.core.config.retention_age.saturating_mul(scrubbing::RETENTIONS_MAX)
     }
 
-    /// Whether a scrub is due but has failed or lacks room. [`Self::scrubbed_within`] does not hold meanwhile.
+    /// Whether a scrub (the periodic rewrite that removes deleted data from the files) is due, but has failed or lacks
+    /// disk space. The bound of [`Self::scrubbed_within`] does not hold meanwhile.
     pub fn is_scrub_put_off(&self) -> bool {
         self.core.is_scrub_put_off.load(Ordering::Relaxed)
     }
@@ -202,22 +204,24 @@ impl Cluster {
         Box::pin(self.core.meta_client.read())
     }
 
-    /// Whether the version is about to rise: it is not held, and all members answer and support a higher one.
+    /// Whether the cluster version is about to rise: no operator holds it, and all members answer and support a higher
+    /// one.
     pub fn is_version_rising(&self, meta: &MetaView) -> bool {
         meta.next_version(|node| self.core.peers.version(node)).is_some()
     }
 
-    /// The release number of the program of `node`, as last reported. Empty: it has not answered, or is older than 0.2.0.
+    /// Returns the release number that `node` last reported. It is empty if the node has not answered, or is older than
+    /// 0.2.0.
     pub fn release(&self, node: NodeId) -> String {
         self.core.peers.release(node)
     }
 
-    /// Follows the meta group's state.
+    /// Returns a receiver that is notified of each change of the meta group's state.
     pub fn meta_changes(&self) -> watch::Receiver<Arc<MetaView>> {
         self.core.meta_view.subscribe()
     }
 
-    /// The shard of `district`; on first use, the one with the fewest districts.
+    /// Returns the shard of `district`. A new district is assigned to the shard with the fewest districts.
     pub fn assign_district<'a>(&'a self, district: &'a str) -> BoxFuture<'a, Result<ShardId, MetaError>> {
         Box::pin(async move {
             if let Some(shard) = self.meta().districts.get(district) {
@@ -242,10 +246,11 @@ impl Cluster {
         })
     }
 
-    /// Removes `node`: its replicas move to other nodes, then it loses its membership for ever. Returns once that is
-    /// decided; [`Cluster::meta`] shows the progress. Idempotent.
+    /// Removes `node`: its replicas move to other nodes, then it loses its membership for ever. Returns once the
+    /// removal is decided; [`Cluster::meta`] shows the progress. Idempotent.
     ///
-    /// `NotFound`: there never was such a node. `Refused`: too few nodes would be left for the replicas.
+    /// Fails with `NotFound` if there never was such a node, and with `Refused` if too few nodes would be left for the
+    /// replicas.
     pub fn remove_node(&self, node: NodeId) -> BoxFuture<'_, Result<(), MetaError>> {
         Box::pin(async move {
             let leaving = wire::NodeLeaving { node: node.0 };
@@ -253,13 +258,14 @@ impl Cluster {
         })
     }
 
-    /// A backup of the local replica of `shard`, or with `after` of later entries; `None`: some are not here.
+    /// Returns a full backup of the local replica of `shard` or, if `after` is given, only the later entries. Returns
+    /// `None` if this node lacks the replica or some of those entries.
     pub fn back_up(&self, shard: ShardId, after: Option<LogIndex>) -> BoxFuture<'_, Option<Backup>> {
         Box::pin(async move { self.core.group(shard)?.back_up(after).await })
     }
 
-    /// Declares the disk of `node`, which must have a name, lost: the next node with that name replaces it at once.
-    /// Idempotent. If the node returns with its disk, that revokes the declaration.
+    /// Declares that the disk of `node` is lost, so that the next node with the same name replaces it at once. The node
+    /// must have a name. Idempotent. If the node returns with its disk, the declaration is revoked.
     pub fn declare_lost(&self, node: NodeId) -> BoxFuture<'_, Result<(), MetaError>> {
         Box::pin(async move {
             if self.is_reachable(node) {
@@ -270,7 +276,8 @@ impl Cluster {
         })
     }
 
-    /// Waits until this node no longer belongs to its cluster, and returns why: then stop it.
+    /// Waits until this node no longer belongs to its cluster, and returns the reason. The caller should then stop the
+    /// node.
     pub async fn expelled(&self) -> StartError {
         StartError::of_expulsion(self.node(), self.core.peers.standing.expelled().await)
     }
@@ -310,7 +317,8 @@ impl Cluster {
         self.core.peers.is_reachable(node)
     }
 
-    /// The other nodes that answer now, or if they are slow, did so within the last 2 s.
+    /// Probes all other nodes, and returns those that answer. A node that is slow to answer is included if it answered
+    /// within the last 2 s.
     pub async fn answering(&self) -> BTreeSet<NodeId> {
         let answers = self.core.peers.nodes().into_iter().map(async |node| {
             let answer = tokio::time::timeout(ANSWER_WAIT, self.core.peers.identify(node)).await;
@@ -320,18 +328,20 @@ impl Cluster {
         futures::future::join_all(answers).await.into_iter().flatten().collect()
     }
 
-    /// Time since `node` answered; if it never did, since this process started.
+    /// Time since `node` last answered, or since this process started if it never did.
     pub fn silence(&self, node: NodeId) -> Duration {
         self.core.peers.silence(node)
     }
 
-    /// For how long too few replicas of `shard`, or of the meta group, have answered this node to commit anything, even
-    /// if a node still believes that it leads; `None`: enough do.
+    /// Returns for how long `shard`, or the meta group, has been unable to commit because too few of its replicas
+    /// answer this node. That holds even if some node still believes that it leads. Returns `None` if enough replicas
+    /// answer.
     pub fn stopped_for(&self, shard: ShardId) -> Option<Duration> {
         quorum::silence(&self.core, shard)
     }
 
-    /// Uses this identity for all new connections, incoming and outgoing. An error changes nothing.
+    /// Uses this TLS identity for all new connections, incoming and outgoing. On an error, the old identity stays in
+    /// use.
     pub fn renew_identity(&self, identity: TlsIdentity) -> Result<(), TlsRefused> {
         let _on_raft_runtime = self.core.raft_runtime.enter();
         let fresh = PortTls::for_nodes(&identity, self.calendar())?;
@@ -371,7 +381,7 @@ impl Cluster {
         self.core.peers.set_drained(is_drained || self.core.draining.is_cancelled());
     }
 
-    /// What was due by this time may be deleted, erased or counted.
+    /// Returns the confirmed time: data that was due by then may be deleted, erased or counted.
     pub fn confirmed_time(&self) -> Timestamp {
         self.calendar().confirmed()
     }
@@ -380,7 +390,8 @@ impl Cluster {
         &self.core.peers.calendar
     }
 
-    /// Ends the wait after a jump of all clocks. `Refused`: they do not show about `time`.
+    /// Confirms the new time after a jump of all clocks, on behalf of an operator. Fails with `Refused` if the nodes'
+    /// clocks are not close to `time`.
     pub fn confirm_time(&self, time: Timestamp) -> BoxFuture<'_, Result<(), MetaError>> {
         Box::pin(timekeeping::confirm(&self.core, time))
     }
@@ -412,19 +423,20 @@ impl Cluster {
         self.core.peers.complaints(node)
     }
 
-    /// Tells the programs of all other nodes something, instead of what was told before.
+    /// Publishes `notice`, opaque bytes of the application, to all other nodes. It replaces the previous notice.
     pub fn set_notice(&self, notice: Bytes) {
         self.core.peers.set_notice(notice);
     }
 
-    /// What the program of `node` told last, also while it does not answer. Empty: nothing.
+    /// Returns the last notice that `node` published, even if the node no longer answers. It is empty if there was
+    /// none.
     pub fn notice(&self, node: NodeId) -> Bytes {
         self.core.peers.notice(node)
     }
 
-    /// Writes a checkpoint of the local replica of `shard`, or of the meta group, now, then purges its log up to
-    /// `upto`, or to the checkpoint if that is lower. Retention does the same when it is due. `false`: there is no
-    /// replica here.
+    /// Writes a checkpoint of the local replica of `shard`, or of the meta group, now. Then purges its log up to
+    /// `upto`, or up to the checkpoint if that is lower. Retention does the same when it is due. Returns `false` if
+    /// this node has no such replica.
     pub fn compact(&self, shard: ShardId, upto: LogIndex) -> BoxFuture<'_, bool> {
         Box::pin(async move {
             let Some(group) = self.core.group(shard) else { return false };
@@ -433,8 +445,8 @@ impl Cluster {
         })
     }
 
-    /// Hands all leaderships to other replicas, and accepts none again. Returns when done, and known to the others, or
-    /// after `deadline`.
+    /// Hands all leaderships to other replicas, and never accepts one again. Returns when that is done and the other
+    /// nodes know it, or after `deadline`.
     pub fn transfer_leaders(&self, deadline: Duration) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             self.core.draining.cancel();
@@ -455,8 +467,8 @@ impl Cluster {
                 tracing::error!(%error, "the cluster did not stop cleanly");
             }
             runtime.end().await;
-            // A removed node gets no more entries, so its log may lack its removal, and its next start would use the
-            // old identity.
+            // Record the removal now. A removed node gets no more entries, so its log may lack its own removal, and its
+            // next start would use the old identity.
             let Core { config, ports, peers, .. } = &**self.core;
             if let (Who::Name(_), Some(Expulsion::Removed)) = (&config.who, peers.standing.expulsion())
                 && let Err(error) = identity::leave(&config.data_dir, &config.who, ports)

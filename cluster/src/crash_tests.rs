@@ -1,8 +1,8 @@
 //! Tests the stores with a power cut after every operation: exactly the data reported as durable must be there.
 //!
-//! A workload of random steps runs once, on a recording disk. Then the operations are repeated one by one. After each,
-//! the power is cut, and the stores opened on the remaining data must equal those after one of the steps that may have
-//! ended by then.
+//! A workload of random steps runs once, on a disk that records its operations. Then the operations are replayed one by
+//! one. After each, the power is cut and the stores are opened on the remaining data. Their content must match the last
+//! acknowledged step, or a later step that had begun by then.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -30,7 +30,7 @@ const GROUPS: usize = 2;
 const STEPS: usize = 60;
 /// The stores are scrubbed after this many steps.
 const SCRUB_STEPS: usize = 19;
-/// Power cuts after every operation, each with a different outcome.
+/// Number of power cuts after every operation. Each keeps a different part of the unsynced data.
 const OUTCOMES: u64 = 2;
 /// Small enough that the workload fills several files, and old ones are deleted and reused.
 const SIZES: Sizes = Sizes { file: 8 << 10, all: 24 << 10 };
@@ -40,15 +40,15 @@ const SIZES: Sizes = Sizes { file: 8 << 10, all: 24 << 10 };
 struct Stored {
     vote: Option<Vote>,
     purged: Option<LogId>,
-    /// Term by index.
+    /// The term of each log entry, by index.
     entries: BTreeMap<u64, u64>,
     committed: Option<LogId>,
     samples: Vec<u8>,
 }
 
 impl Stored {
-    /// Whether the log is the same. Ignores values that may be lost: they are written with the next synced round,
-    /// whichever that is.
+    /// Whether both logs have the same vote and entries. Ignores the commit index and the samples, which are not synced
+    /// by themselves and may be lost.
     fn is_like(&self, other: &Self) -> bool {
         (self.vote, self.purged, &self.entries) == (other.vote, other.purged, &other.entries)
     }
@@ -69,13 +69,13 @@ struct Group {
 /// The expected content of a store for all groups after this number of operations.
 struct Expected<T> {
     operations: usize,
-    /// It was reported as durable, and so was everything before it.
+    /// Whether this content was acknowledged as durable, together with everything before it.
     is_acknowledged: bool,
     stored: Vec<T>,
 }
 
-/// The possible contents of a store after this number of operations: the last durable one, and all that were begun
-/// since.
+/// Returns the contents that a store may have after this number of operations: the last acknowledged one, and those of
+/// all steps begun since.
 fn possible<T>(moments: &[Expected<T>], operations: usize) -> &[Expected<T>] {
     let may = moments.iter().rposition(|moment| moment.operations <= operations).unwrap();
     let must = moments[..=may].iter().rposition(|moment| moment.is_acknowledged).unwrap();
@@ -104,13 +104,13 @@ fn state(truth: &[u64], index: u64) -> Payloads {
     state
 }
 
-/// The recorded operations, and reports of durability.
+/// The recorded disk operations, and the point at which the current step was acknowledged.
 #[derive(Default)]
 struct Record {
     operations: Vec<StorageOperation>,
-    /// The current step; ready once it is reported as durable.
+    /// The running step. The future completes when the step is acknowledged as durable.
     pending: Option<Shared<BoxFuture<'static, ()>>>,
-    /// The number of operations at that time.
+    /// Number of disk operations that had run when the current step was acknowledged.
     acknowledged: Option<usize>,
 }
 
@@ -139,14 +139,15 @@ impl Workload {
         let record = Arc::new(Mutex::new(Record::default()));
         let recording = Arc::clone(&record);
         storage.set_hook(move |operation| {
-            // A step that was reported before this operation must not depend on it.
+            // Check for an acknowledgement first: a step that was acknowledged before this operation must be durable
+            // without it.
             let mut record = recording.lock();
             record.poll_pending();
             record.operations.push(operation.clone());
             Ok(())
         });
         let (log, checkpoints) = open(&storage).unwrap();
-        // Even seeds write checkpoints as the oldest clusters do.
+        // Even seeds write checkpoints without a journal, as the oldest cluster version does.
         checkpoints.set_version(if seed.is_multiple_of(2) { 1 } else { VERSION_MAX });
         let groups = (1..).map(ShardId).take(GROUPS).map(|shard| Group {
             shard,
@@ -171,7 +172,8 @@ impl Workload {
         self.logs.push(Expected { operations, is_acknowledged, stored });
     }
 
-    /// Runs a step, after which the groups have their current content.
+    /// Runs `step`, and records that the logs may have their new content from its start, and must have it once it is
+    /// acknowledged.
     async fn take(&mut self, step: impl Future<Output = ()> + Send + 'static) {
         self.remember(false);
         let step = step.boxed().shared();
@@ -191,7 +193,8 @@ impl Workload {
         self.states.push(Expected { operations, is_acknowledged, stored });
     }
 
-    /// Runs one step. Its result may be found from its start on, and must be from its end on.
+    /// Runs one random step. After a power cut its result may be present once the step has begun, and must be present
+    /// once it has ended.
     async fn step(&mut self) {
         let number = self.random.random_range(0..GROUPS);
         let group = &mut self.groups[number];
@@ -216,7 +219,7 @@ impl Workload {
             }
             55..63 if last > committed => {
                 let kept = self.random.random_range(committed..last);
-                // Overwriting needs a newer term.
+                // Entries that replace truncated ones must have a newer term.
                 group.term += 1;
                 let term = group.stored.entries.get(&kept).copied().unwrap_or(group.truth.last().copied().unwrap());
                 group.stored.entries.retain(|index, _| *index <= kept);
@@ -248,7 +251,7 @@ impl Workload {
                 self.purge(number, purged).await;
             }
             90..93 => {
-                // A state from a peer, ahead of the log.
+                // Simulate installing a peer's snapshot that is ahead of the local log.
                 let upto = last + self.random.random_range(1..5);
                 group.term += 1;
                 let term = group.term;
@@ -355,7 +358,7 @@ async fn crash_at_every_operation(seed: u64) -> usize {
             closed = workload.log.scrub(closed).unwrap();
         }
     }
-    // Makes values durable that may be lost.
+    // A final synced write also makes the commit indexes and samples durable, which are not synced by themselves.
     workload.groups[0].stored.vote = Some(Vote::new(1_000, 1));
     let mut log = workload.groups[0].log.clone();
     workload.take(async move { log.save_vote(&Vote::new(1_000, 1)).await.unwrap() }).await;
@@ -367,7 +370,7 @@ async fn crash_at_every_operation(seed: u64) -> usize {
     for (number, operation) in (1..).zip(&operations) {
         disk.make(operation.clone()).unwrap();
         if number < opened {
-            // While the stores are created, nothing is guaranteed, but the rest must open.
+            // A power cut while the stores are created guarantees no content, but the stores must still open.
             open(&disk.crash(seed ^ number as u64)).unwrap();
             continue;
         }

@@ -37,7 +37,7 @@ pub struct FeedReader<S: StateMachine> {
     position: LogIndex,
 }
 
-/// First index that can be read.
+/// Returns the first log index that the feed can read on this replica.
 pub(crate) fn first_index(replica: &Replica, log: &GroupLog) -> LogIndex {
     LogIndex(log.first_index()).max(replica.installed_end())
 }
@@ -48,7 +48,8 @@ impl<S: StateMachine> FeedReader<S> {
         Self { shard, replica, content, log, applied, position: after }
     }
 
-    /// Index up to which everything was returned; also advances over entries without facts.
+    /// Returns the index up to which the log has been read. It also advances over Raft's own entries, which the reader
+    /// never returns.
     pub fn position(&self) -> LogIndex {
         self.position
     }

@@ -18,7 +18,7 @@ macro_rules! number_id {
 }
 
 number_id!(
-    /// A node of the cluster. Never used again once its disk is lost.
+    /// The id of a node. It is never used again once the node's disk is lost.
     NodeId,
     "node-"
 );

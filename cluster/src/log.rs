@@ -1,8 +1,9 @@
 //! The log store of a node: the logs and votes of all its Raft groups in one `raft-engine`, with one sync for all.
 //!
 //! Start at [`LogStore::open`]; [`GroupLog`] is one group's log and implements the Raft library's traits in
-//! `log/group.rs`. One flusher thread (`log/flusher.rs`) takes waiting operations, writes one batch, syncs once and
-//! completes them. An error or a panic there aborts the process, since the content of the disk is then unknown.
+//! `log/group.rs`. One flusher thread (`log/flusher.rs`) works in rounds: it takes the waiting operations, writes them
+//! as one batch, syncs once and completes them. An error or a panic there aborts the process, since the content of the
+//! disk is then unknown.
 
 mod engine;
 mod files;
@@ -42,13 +43,15 @@ pub(crate) use {fuzz::record as fuzz_record, mark::fuzz as fuzz_mark};
 pub enum LogError {
     #[error("the log in {path} cannot be opened: {reason}")]
     Open { path: String, reason: String },
-    /// Starting anyway would break what this node acknowledged to its peers.
+    /// The log ends before its last synced write. If the node started anyway, it would lack entries that it has
+    /// acknowledged to its peers.
     #[error(
         "the log in {path} ends with round {round}, but round {acknowledged} was acknowledged: the disk lost entries; \
          give the node an empty data directory and a new id"
     )]
     Lost { path: String, round: u64, acknowledged: u64 },
-    /// The node's identity still exists: starting with an empty log would break what it acknowledged.
+    /// The log is missing, but the node's identity still exists. With an empty log, the node would lack entries that it
+    /// has acknowledged.
     #[error(
         "the log in {path} is missing, but the node already belongs to a cluster: give it an empty data \
          directory and a new id"
@@ -69,8 +72,8 @@ pub(crate) struct LogStore {
 }
 
 impl LogStore {
-    /// Opens or creates the log in `directory`, with its round mark beside it. All groups together retain
-    /// `retention_bytes`.
+    /// Opens or creates the log in `directory`, and checks with the round mark (`log/mark.rs`) that no synced write is
+    /// missing. All groups together retain `retention_bytes`.
     pub(crate) fn open(storage: Arc<dyn Storage>, directory: &Path, retention_bytes: u64) -> Result<Self, LogError> {
         Self::open_sized(storage, directory, Sizes::of_retention(retention_bytes))
     }
@@ -106,7 +109,7 @@ impl LogStore {
         self.engine.get(u64::from(shard.0), flusher::VOTE_KEY).is_some()
     }
 
-    /// The stored samples of the age of a group's entries.
+    /// Returns the stored samples of the group's applied index over time, which give the age of its entries.
     pub(crate) fn samples(&self, shard: ShardId) -> Option<Vec<u8>> {
         self.engine.get(u64::from(shard.0), flusher::SAMPLES_KEY)
     }
@@ -117,18 +120,18 @@ impl LogStore {
         groups.filter(|shard| self.has_vote(*shard)).collect()
     }
 
-    /// The log of one group. Open it only once.
+    /// Opens the log of one group. Call this only once per group, and clone the result.
     pub(crate) fn group(&self, shard: ShardId) -> Result<GroupLog, LogError> {
         GroupLog::open(shard, Arc::clone(&self.storage), Arc::clone(&self.engine), self.flusher.sender())
     }
 
-    /// Calls `observer` with the time from the start of each round until it was synced. It is called before the round
-    /// is acknowledged, and must not block. Only the first observer is used; returns whether it is this one.
+    /// Calls `observer` with the duration of each write and sync of the log. It is called before the write is
+    /// acknowledged, and must not block. Only one observer can be set: returns `false` if there already is one.
     pub(crate) fn observe_syncs(&self, observer: impl Fn(Duration) + Send + Sync + 'static) -> bool {
         self.flusher.observe(Box::new(observer))
     }
 
-    /// How long the current round has been unsynced; zero when none is being written.
+    /// Returns how long the current write has been waiting for its sync, or zero if nothing is being written.
     pub(crate) fn sync_pending(&self) -> Duration {
         self.flusher.pending()
     }
@@ -149,13 +152,13 @@ impl LogStore {
     fn try_purge(&self, is_disk_full: bool) -> raft_engine::Result<Vec<u64>> {
         let (first, last) = self.engine.file_span(LogQueue::Append);
         let bytes = (last - first + 1) * self.sizes.file;
-        // As many files as are written until files are deleted again.
+        // Keep a quarter of the files for reuse, which is as many as the log writes between two deletions.
         let spares_max = if is_disk_full { 0 } else { (self.sizes.all / self.sizes.file).div_ceil(4) };
         self.files.keep_spares(usize::try_from(spares_max).unwrap_or(usize::MAX))?;
         if is_disk_full || bytes > self.sizes.all { self.engine.purge_expired_files() } else { Ok(Vec::new()) }
     }
 
-    /// Writes and syncs the rest, then ends the flusher.
+    /// Writes and syncs all pending operations, then stops the flusher.
     pub(crate) async fn close(&self) {
         self.flusher.stop().await;
     }

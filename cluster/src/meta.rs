@@ -30,64 +30,65 @@ pub(crate) use encoding::{node_from_wire, node_to_wire};
 /// write such data only if [`MetaView::version`] allows it: the cluster's version rises once every member supports the
 /// new one.
 pub const VERSION_MAX: u32 = 11;
-/// From this version on nodes may have names, and their records may change.
+/// From this cluster version on, nodes may have names, and their records may change.
 pub(crate) const VERSION_NAMES: u32 = 7;
-/// From this version on nodes scrub their files.
+/// From this cluster version on, nodes periodically rewrite their files to remove deleted data.
 pub(crate) const SCRUB_VERSION: u32 = 9;
-/// From this version on checkpoints are written through a journal.
+/// From this cluster version on, checkpoints are written through a journal.
 pub(crate) const JOURNAL_VERSION: u32 = 10;
-/// From this version on the meta group has a record of the time.
+/// From this cluster version on, the meta group stores a time record.
 pub(crate) const TIME_VERSION: u32 = 11;
-/// From this version on the records of nodes have their machines.
+/// From this cluster version on, a node's record includes the name of its machine.
 pub(crate) const MACHINE_VERSION: u32 = 11;
 
-/// The version does not rise while this document exists. Programs that know no hold can store it under this key:
-/// `node/docs/decisions/upgrade-hold.md`.
+/// The cluster version does not rise while a document with this key exists. It is an ordinary document, so programs
+/// that predate upgrade holds can store it too. See `node/docs/decisions/upgrade-hold.md`.
 const HOLD_DOCUMENT: &str = "kinds/upgrade_hold";
 
-/// For fields that `apply` decodes.
+/// The `expect` message for fields that `apply` decodes, and that were validated when their entry was decoded.
 const CHECKED: &str = "it was checked when it was decoded";
 
 /// The meta group's record of a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeRecord {
     pub id: NodeId,
-    /// Its configured name; empty if it has a configured id instead. The next node with this name replaces it.
+    /// The node's configured name, or empty if it has a configured id instead. A new node with the same name replaces
+    /// this one.
     pub name: String,
     pub disk: DiskId,
     pub zone: String,
-    /// Empty: unknown.
+    /// Name of the machine on which the node runs, or empty if it is unknown.
     pub machine: String,
-    /// `host:port` for peers.
+    /// `host:port` at which the other nodes reach this node.
     pub peer_address: String,
     /// `host:port` of the public API.
     pub api_address: String,
-    /// It is to be removed: its replicas move to other nodes, and it gets none.
+    /// Whether the node is being removed. Its replicas then move to other nodes, and it gets no new ones.
     pub is_leaving: bool,
-    /// Its disk was declared lost: the next node with its name replaces it at once.
+    /// Whether the node's disk was declared lost. The next node with the same name then replaces it at once.
     pub is_lost: bool,
 }
 
 /// The state of a shard's move to its placement.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Phase {
-    /// The group has yet to get its first replicas.
+    /// The shard is new, and its group has not started on its initial replicas yet.
     Founding,
-    /// The group is moving from other replicas to these.
+    /// The group is moving from its previous nodes to the planned ones.
     Moving,
-    /// The group has exactly these replicas.
+    /// The group has exactly the planned replicas.
     Settled,
 }
 
 /// The placement of a shard.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ShardRecord {
-    /// The first is the preferred leader.
+    /// The nodes that should have a replica. The first is the preferred leader.
     pub replicas: Vec<NodeId>,
     /// Nodes that may still have a replica, and are to lose it.
     pub leaving: Vec<NodeId>,
     pub phase: Phase,
-    /// Increases with every placement.
+    /// Increases whenever the shard gets a new placement.
     pub version: u64,
 }
 
@@ -114,7 +115,7 @@ impl ShardRecord {
 /// The state of the meta group.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct MetaView {
-    /// Absent until the cluster is formed.
+    /// The cluster's id. Absent until the cluster is formed.
     pub cluster: Option<ClusterId>,
     pub nodes: BTreeMap<NodeId, NodeRecord>,
     /// Removed nodes with their disks. Neither is ever used again.
@@ -125,11 +126,11 @@ pub struct MetaView {
     pub documents: BTreeMap<String, Bytes>,
     /// Increases with every change of `documents`.
     pub documents_version: u64,
-    /// As set when the cluster was formed; zero: unknown.
+    /// The replication factor with which the cluster was formed, or zero if it was not recorded.
     replication_factor: u32,
-    /// Zero: never raised.
+    /// The cluster version, or zero if it was never raised.
     version: u32,
-    /// The first replicas of each shard start from a backup.
+    /// Whether the cluster was restored, so that the initial replicas of each shard start from a backup.
     pub(crate) is_restored: bool,
     pub(crate) time: Option<wire::TimeRecord>,
 }
@@ -137,19 +138,19 @@ pub struct MetaView {
 /// Why the meta group was not changed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum MetaError {
-    /// Certainly not applied.
+    /// No leader answered. The change was certainly not applied.
     #[error("the meta group has no leader that answers: {reason}")]
     Unavailable { reason: String },
-    /// Perhaps applied.
+    /// The change may or may not have been applied.
     #[error("whether the change of the meta group commits is unknown")]
     Unknown,
-    /// Certainly not applied.
+    /// The documents no longer have the expected version. The change was certainly not applied.
     #[error("the documents changed meanwhile")]
     Conflict,
-    /// Certainly not applied: the named item does not exist.
+    /// The named item does not exist. The change was certainly not applied.
     #[error("{reason}")]
     NotFound { reason: String },
-    /// Certainly not applied; repeating it will not help.
+    /// The change was certainly not applied, and repeating it will not help.
     #[error("{reason}")]
     Refused { reason: String },
 }
@@ -157,12 +158,13 @@ pub enum MetaError {
 impl MetaView {
     /// Number of replicas that each shard gets, if there are enough nodes.
     pub fn replication_factor(&self) -> usize {
-        // Clusters of the first versions did not store it; their shards have always had that many.
+        // The earliest versions did not store the factor. In such clusters it is the number of replicas that the shards
+        // have.
         let most = || self.shards.values().map(|shard| shard.replicas.len()).max().unwrap_or(1);
         if self.replication_factor > 0 { self.replication_factor as usize } else { most() }
     }
 
-    /// The version of data that may be written: every member can read it.
+    /// Returns the cluster version. Data in the formats of this version may be written, since every member can read it.
     pub fn version(&self) -> u32 {
         self.version.max(1)
     }
@@ -172,13 +174,13 @@ impl MetaView {
         self.documents.contains_key(HOLD_DOCUMENT)
     }
 
-    /// False only between the first two entries of a cluster, which form it and give it its founders' version.
+    /// Whether the cluster version has been set. In a new cluster, the entry after the one that forms it does that.
     pub(crate) fn has_version(&self) -> bool {
         self.version > 0
     }
 
-    /// The version to which the cluster can be raised, given what each member supports; `None` if it is held, or a member
-    /// has not reported that, or supports no higher one.
+    /// Returns the version to which the cluster can be raised, given the highest one that each member supports. Returns
+    /// `None` if an operator holds the version, or if some member's version is unknown or not higher.
     pub(crate) fn next_version(&self, known: impl Fn(NodeId) -> Option<u32>) -> Option<u32> {
         let lowest = self.nodes.keys().map(|node| known(*node).unwrap_or(0)).min()?;
         (lowest > self.version() && !self.is_version_held()).then_some(lowest)
@@ -288,7 +290,7 @@ impl MetaView {
         self.is_restored = !formed.restored.is_empty();
     }
 
-    /// The shard with the fewest districts, the lowest of those.
+    /// Returns the shard with the fewest districts. The lowest id wins a tie.
     fn least_loaded(&self) -> Option<ShardId> {
         let load = |shard: ShardId| self.districts.values().filter(|assigned| **assigned == shard).count();
         self.shards.keys().copied().min_by_key(|shard| (load(*shard), *shard))
@@ -316,7 +318,7 @@ impl StateMachine for MetaState {
         let change = wire::MetaChange::decode(payload.clone()).map_err(|error| damaged(error.to_string()))?;
         match &change.change {
             Some(known) => encoding::check(known)?,
-            // A new leader commits an empty entry first.
+            // An empty entry is valid: the leader commits one to settle the outcome of an earlier change.
             None if payload.is_empty() => {}
             None => return Err(damaged("a change of an unknown type".to_owned())),
         }

@@ -6,7 +6,8 @@ use std::sync::Arc;
 
 /// Like `Arc<T>`, for the large types that every request can reach.
 ///
-/// The compiler repeats that proof for each type with async trait methods. Without this, that is half of the time to check the server.
+/// For each type with async trait methods, the compiler proves again that all reachable fields are `Send`. This wrapper
+/// hides the fields. Without it, those proofs take half of the time to type-check the server.
 pub struct Opaque<T>(Arc<dyn Borrow<T> + Send + Sync>);
 
 impl<T: Send + Sync + 'static> Opaque<T> {

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use crate::LogIndex;
 
-/// Pages in one block; clones of a table share blocks.
+/// Number of pages in one block. Clones of a table share their blocks.
 const BLOCK_PAGES: u32 = 64;
 
 /// Identifies a page of a state machine by its table and its number there.
@@ -24,11 +24,11 @@ pub trait PageContent: Clone + Default + Send + Sync + 'static {
     fn encode(&self, buffer: &mut Vec<u8>);
 }
 
-/// A page for checkpoints, snapshots and the state hash.
+/// A page of any table, in the form that checkpoints, snapshots and the state hash use.
 #[derive(Clone)]
 pub struct Page {
     pub id: PageId,
-    /// Index of the last entry that changed it.
+    /// Index of the last log entry that changed this page.
     pub changed: LogIndex,
     content: Arc<dyn EncodePage>,
 }
@@ -67,10 +67,11 @@ impl<P> Default for Block<P> {
     }
 }
 
-/// A table of pages, cheap to clone. Gaps between the numbers of its pages cost nothing beyond their blocks.
+/// A table of pages that is cheap to clone. Page numbers may be sparse, since only blocks that contain a page use
+/// memory.
 #[derive(Clone)]
 pub struct PageTable<P> {
-    /// The blocks that have a page, each after the number of its first slot, in ascending order.
+    /// The non-empty blocks, each paired with the page number of its first slot, in ascending order.
     blocks: Arc<Vec<(u32, Arc<Block<P>>)>>,
 }
 
@@ -87,7 +88,8 @@ impl<P: PageContent> PageTable<P> {
         block.slots[slot_of(number)].as_ref().map(|slot| &slot.content)
     }
 
-    /// The last entry that changed the page `number`; zero for a page that was restored since.
+    /// Returns the index of the last entry that changed the page `number`. It is zero if the page has not changed since
+    /// it was restored.
     pub fn changed(&self, number: u32) -> Option<LogIndex> {
         let (_, block) = &self.blocks[self.find_block(number).ok()?];
         block.slots[slot_of(number)].as_ref().map(|slot| slot.changed)
@@ -127,8 +129,8 @@ impl<P: PageContent> PageTable<P> {
         self.slots(first).map(|(number, slot)| (number, &slot.content))
     }
 
-    /// The pages that entries after `index` have changed. `index` must not be older than this table's last restore.
-    /// `None`: all pages.
+    /// Returns the pages that entries after `index` have changed, or all pages if `index` is `None`. `index` must not
+    /// be older than this table's last restore.
     pub fn changed_after(&self, index: Option<LogIndex>) -> impl Iterator<Item = (u32, &P)> {
         self.slots(0).filter(move |(_, slot)| Some(slot.changed) > index).map(|(number, slot)| (number, &slot.content))
     }
@@ -150,9 +152,10 @@ impl<P: PageContent> PageTable<P> {
         slots.skip_while(move |(number, _)| *number < first)
     }
 
-    /// The position of the block for the page `number`, or else where it belongs.
+    /// Returns the position of the block for the page `number`, or as the error, the position at which to insert that
+    /// block.
     fn find_block(&self, number: u32) -> Result<usize, usize> {
-        // Blocks before the first gap need no search.
+        // Fast path: up to the first missing block, a block's position follows directly from the page number.
         let position = (number / BLOCK_PAGES) as usize;
         match self.blocks.get(position) {
             Some((start, _)) if *start == block_start(number) => Ok(position),

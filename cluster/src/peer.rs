@@ -53,10 +53,10 @@ use crate::{Calendar, ClusterId, DiskId, NodeId, Ports, wire};
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 const PING_INTERVAL: Duration = Duration::from_secs(1);
 const PING_TIMEOUT: Duration = Duration::from_secs(2);
-/// Longer than the meta group may take to admit a node.
+/// Timeout of a request to join. It is longer than the meta group may take to admit a node.
 const JOIN_TIMEOUT: Duration = Duration::from_secs(7);
-/// How long a connection remembers a cancelled call, so that its late answer disturbs no other call. In effect as long
-/// as the connection lasts, since HTTP/2 uses the machine's clock, which no simulation controls.
+/// How long a connection remembers a cancelled call, so that its late answer disturbs no other call. In effect it never
+/// forgets, because HTTP/2 measures this with the machine's clock, which a simulation cannot control.
 const GIVEN_UP_KEPT: Duration = Duration::from_hours(24);
 const GIVEN_UP_CALLS_MAX: usize = 50;
 /// A node that answered within this time counts as reachable.
@@ -81,9 +81,9 @@ impl TlsIdentity {
 
 /// The identity of this node.
 pub(crate) struct Own {
-    /// For a node with a name, set once the cluster has assigned it.
+    /// The node's id. For a node with a name, it is set once the cluster has assigned it.
     pub(crate) id: OnceLock<NodeId>,
-    /// Empty for a node with a configured id.
+    /// The node's name, or empty for a node with a configured id.
     pub(crate) name: String,
     pub(crate) version_max: u32,
     pub(crate) disk: DiskId,
@@ -91,12 +91,12 @@ pub(crate) struct Own {
     pub(crate) zone: String,
     pub(crate) peer_address: String,
     pub(crate) api_address: String,
-    /// As in [`wire::Identity`].
+    /// Hash of the backup from which this node is restored, or 0. It is sent in [`wire::Identity`].
     pub(crate) restored: u64,
 }
 
 impl Own {
-    /// Zero, which no node has, while this one has no id.
+    /// Returns this node's id. Until one is assigned it returns zero, which is not a valid id.
     pub(crate) fn node(&self) -> NodeId {
         self.id.get().copied().unwrap_or_default()
     }
@@ -111,19 +111,20 @@ pub(crate) struct Peers {
     cluster: RwLock<Option<ClusterId>>,
     known: RwLock<BTreeMap<NodeId, Known>>,
     incarnations: Incarnations,
-    /// The changing part of what this node reports: its complaints and its notice, whether it is drained and so leads no
-    /// group, and whether it is unfit, since its disk is full or hangs, or it is drained.
+    /// The part of this node's answer to probes that changes at run time: its problems, the application's notice, and
+    /// whether it is drained, stalled or unfit to lead.
     own_report: RwLock<wire::Identity>,
     /// Nodes that are no longer members, and never will be again.
     removed: RwLock<BTreeSet<NodeId>>,
     pub(crate) standing: Standing,
-    /// Nodes whose stream to a local replica broke; `is_any_suspected` announces them.
+    /// Leaders whose append stream to a local replica broke, and whose process may have died. `is_any_suspected`
+    /// signals new ones.
     suspects: Mutex<BTreeSet<NodeId>>,
     is_any_suspected: Notify,
     begun: Instant,
 }
 
-/// The answer to a node that was removed from the cluster.
+/// Returns the error with which calls from a removed node are refused.
 pub(crate) fn removed_status(node: NodeId) -> Status {
     Refusal::Removed.status(format!("{node} was removed from the cluster: its id is never used again"))
 }
@@ -242,18 +243,18 @@ impl Peers {
         self.own_report.write().notice = notice;
     }
 
-    /// Reports from now on whether this node is fit to lead.
+    /// Sets whether this node reports itself to its peers as fit to lead.
     pub(crate) fn set_fit(&self, is_fit: bool) {
         self.own_report.write().unfit = !is_fit;
     }
 
-    /// Notes that a stream of `node`, which leads a group, broke.
+    /// Records that an append stream from the leader `node` broke, which suggests that its process has died.
     pub(crate) fn suspect(&self, node: NodeId) {
         self.suspects.lock().insert(node);
         self.is_any_suspected.notify_one();
     }
 
-    /// Waits for broken streams, and returns their nodes.
+    /// Waits until a leader's append stream breaks, and returns all nodes to which that happened since the last call.
     pub(crate) async fn suspected(&self) -> BTreeSet<NodeId> {
         self.is_any_suspected.notified().await;
         std::mem::take(&mut *self.suspects.lock())
@@ -279,7 +280,8 @@ impl Peers {
             .max_encoding_message_size(MESSAGE_BYTES_MAX))
     }
 
-    /// The stream of calls to `node`, or one for a single call if it supports no more.
+    /// Returns the shared stream for application calls to `node`. If the node's program does not support shared
+    /// streams, returns a new stream for a single call.
     pub(crate) fn line(&self, node: NodeId) -> Result<Arc<Line>, Status> {
         let line = self.with_peer(node, |peer| peer.line.lock().clone())?;
         if let Some(line) = line.filter(|line| line.is_open()) {
@@ -294,7 +296,7 @@ impl Peers {
         Ok(line)
     }
 
-    /// This node's identity and the groups `led`, as the answer to `node`.
+    /// Returns this node's answer to a probe from `node`: its identity, and the groups that it leads.
     pub(crate) fn identity_for(&self, node: NodeId, led: Vec<wire::LedShard>) -> wire::Identity {
         let identity = wire::Identity { led, ..self.identity() };
         if let Some(peer) = self.known.read().get(&node) {
@@ -320,8 +322,8 @@ impl Peers {
         }
     }
 
-    /// Asks the node at `address` to admit this one. `replaces_silent`: this node has waited long enough for the
-    /// unreachable one with the same name.
+    /// Asks the node at `address` to admit this node. `replaces_silent` states that this node has waited long enough to
+    /// replace an unreachable node of the same name.
     pub(crate) async fn ask_to_join(&self, address: &str, replaces_silent: bool) -> Result<wire::Admitted, Status> {
         let channel =
             self.channel(address, &self.tls.read()).map_err(|error| Status::unavailable(error.to_string()))?;

@@ -6,7 +6,8 @@
 //! - [`next_step`] (`placement/step.rs`): the next change of a group's membership by its leader
 //! - [`MetaView::concentration`] (`placement/concentration.rs`): the machine or zone whose loss would stop a group
 //!
-//! None keeps any state, so a new leader can continue. `docs/decisions/placement.md` has the rules and reasons.
+//! None of these functions keeps any state, so a new leader can continue. `docs/decisions/placement.md` has the rules
+//! and reasons.
 
 mod concentration;
 mod plan;
@@ -25,21 +26,24 @@ pub(crate) use plan::next_placement;
 pub(crate) use step::{Goal, Group, Step, next_step};
 pub(crate) use voters::meta_voters;
 
-/// A shard weighs one more for so much state: that of some 80,000 devices. Smaller differences are not worth a move.
+/// A shard's weight rises by one for each this many bytes of state, which is about 80,000 devices. Smaller differences
+/// are not worth a move.
 const WEIGHT_BYTES: u64 = 64 << 20;
 
 /// A node as a possible place for replicas.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Site {
     pub(crate) zone: String,
-    /// Empty: unknown, which counts as a machine of its own.
+    /// Name of the node's machine. If it is empty, the machine is unknown and the node counts as having one to itself.
     pub(crate) machine: String,
     pub(crate) is_leaving: bool,
-    /// An unreachable or full node keeps its replicas and gets no more.
+    /// Whether the node may get more replicas. A node that is unreachable or has a full disk only keeps those that it
+    /// has.
     pub(crate) may_receive: bool,
 }
 
-/// The other replicas of a shard that fail together with one. Less is better, and the zone counts first.
+/// How many other replicas of a shard share a zone or a machine with a given replica, and would fail with it. Less is
+/// better, and the zone counts first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Crowding {
     in_zone: usize,
@@ -51,13 +55,13 @@ struct Crowding {
 pub(crate) struct Layout {
     pub(crate) sites: BTreeMap<NodeId, Site>,
     pub(crate) shards: BTreeMap<ShardId, ShardRecord>,
-    /// What a replica of each shard costs a node; 1 for missing ones.
+    /// The load that one replica of each shard puts on a node. A shard without an entry has weight 1.
     pub(crate) weights: BTreeMap<ShardId, u64>,
     pub(crate) replication_factor: usize,
 }
 
 impl Layout {
-    /// `bytes`: size of a shard's state.
+    /// Builds the layout from the meta group's state. `bytes` returns the size of a shard's state.
     pub(crate) fn of(view: &MetaView, may_receive: impl Fn(NodeId) -> bool, bytes: impl Fn(ShardId) -> u64) -> Self {
         let site = |node: &crate::NodeRecord| Site {
             zone: node.zone.clone(),
@@ -143,7 +147,7 @@ fn set(nodes: &[NodeId]) -> BTreeSet<NodeId> {
 }
 
 impl Goal {
-    /// Exactly these replicas, all of them voters.
+    /// Returns the goal of having exactly these replicas, all of them as voters.
     pub(crate) fn replicas(replicas: &[NodeId]) -> Self {
         Self { voters: set(replicas), learners: BTreeSet::new() }
     }

@@ -35,7 +35,7 @@ impl fmt::Display for Applied {
     }
 }
 
-/// tokio, with random numbers derived from the seed of [`seeded`].
+/// The runtime of the Raft library: tokio, with random numbers derived from the seed that is passed to [`seeded`].
 type Runtime = DeterministicRng<AlignedTicks>;
 
 openraft::declare_raft_types!(
@@ -48,7 +48,7 @@ openraft::declare_raft_types!(
 );
 
 /// Runs `task` so that all random numbers of the Raft library in it, and in tasks that it spawns, follow from `seed`.
-/// Elsewhere the library would panic when it spawns.
+/// Outside of such a scope, the library panics when it spawns a task.
 pub(crate) fn seeded<F: Future>(seed: u64, task: F) -> impl Future<Output = F::Output> + use<F> {
     Runtime::scope(seed, task)
 }

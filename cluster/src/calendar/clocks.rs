@@ -1,16 +1,18 @@
-//! Compares the clocks of the nodes: which ones are wrong, and which one counts. Pure.
+//! Compares the clocks of the nodes, to find the wrong ones and the one to follow. Pure.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::NodeId;
 use crate::clock::MINUTE_US;
 
-/// Clocks further from the median are wrong, microseconds. Receivers of commands tolerate the same difference.
+/// A clock that differs from the median by more than this many microseconds is wrong. Receivers of commands tolerate
+/// the same difference.
 pub(super) const FAR_US: u64 = 500_000;
-/// Synchronisation may set a good clock back by this much.
+/// Time synchronisation may set a correct clock back by up to this much.
 const STEP_BACK_MAX_US: i64 = MINUTE_US;
 
-/// The nodes whose clocks are far from the median, given how far each is ahead of one of them, microseconds.
+/// Returns the nodes whose clocks are far from the median. `ahead_us` has each clock's offset from a common reference,
+/// in microseconds.
 ///
 /// With fewer than three clocks nothing shows which one is wrong.
 pub(crate) fn far_clocks(ahead_us: &BTreeMap<NodeId, i64>) -> BTreeSet<NodeId> {
@@ -19,24 +21,24 @@ pub(crate) fn far_clocks(ahead_us: &BTreeMap<NodeId, i64>) -> BTreeSet<NodeId> {
     if sorted.len() < 3 {
         return BTreeSet::new();
     }
-    // With an even number, either middle clock may be right.
+    // With an even number of clocks, either of the two middle ones may be right.
     let middles = [sorted[(sorted.len() - 1) / 2], sorted[sorted.len() / 2]];
     let is_far = |ahead_us: i64| middles.iter().all(|middle| ahead_us.abs_diff(*middle) > FAR_US);
     ahead_us.iter().filter(|(_, ahead_us)| is_far(**ahead_us)).map(|(node, _)| *node).collect()
 }
 
-/// What the clocks say together.
+/// The result of comparing the clocks of all nodes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Vote {
     pub(super) time_us: i64,
-    /// No time has a majority.
+    /// Whether the clocks disagree so much that no time has a majority.
     pub(super) is_split: bool,
-    /// The clocks that show this time or a later one.
+    /// Number of clocks that show `time_us` or a later time.
     pub(super) witnesses: usize,
 }
 
-/// The first clock with which a majority agrees. Without one, the earliest that is not before `earliest_us`, or else the
-/// latest.
+/// Chooses the time to follow: the first clock with which a majority agrees. Without a majority, it chooses the
+/// earliest clock that is not clearly before `earliest_us`, or the latest clock if all of them are.
 pub(super) fn vote(clocks_us: &[i64], earliest_us: i64) -> Vote {
     let all = || clocks_us.iter().copied();
     let not_before = |time_us: i64| all().filter(move |clock_us| clock_us.saturating_add_unsigned(FAR_US) >= time_us);

@@ -4,17 +4,19 @@ use std::time::Duration;
 
 use crate::wire::TimeRecord;
 
-/// A larger jump of all clocks needs a confirmation. A pause of the whole cluster looks the same.
+/// If all clocks jump by more than this, the new time needs a confirmation. A long outage of the whole cluster looks
+/// the same as such a jump.
 const JUMP_MAX: Duration = Duration::from_hours(24);
-/// A jump forward counts as confirmed after this much running time.
+/// A jump forward is confirmed automatically once the cluster has run for this long since the jump.
 const JUMP_WAIT: Duration = Duration::from_hours(72);
 
-/// A jump of all clocks that is not confirmed.
+/// A jump of all clocks by more than a day that has not been confirmed yet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Jump {
-    /// The cluster follows the clocks, but destroys nothing for this much more running time.
+    /// The clocks jumped forward. The cluster follows them, but destroys no data until it has run for `wait` longer.
     Forward { wait: Duration },
-    /// The cluster does not follow the clocks. What it stored by them would look old once they are corrected.
+    /// The clocks jumped back. The cluster does not follow them, because data stamped with their time would look old
+    /// once they are corrected.
     Back,
 }
 
@@ -23,13 +25,13 @@ impl TimeRecord {
         Self { confirmed_us: time_us, earliest_us: time_us, jump_us: 0, waited_us: 0 }
     }
 
-    /// Counts running time.
+    /// Advances the record by `time_us` of running time, as measured by the monotonic clock.
     pub(super) fn run(&mut self, time_us: i64) {
         self.earliest_us += time_us;
         self.waited_us += time_us;
     }
 
-    /// Enough clocks show `time_us`. Returns whether that time is confirmed.
+    /// Records that enough clocks show `time_us`, and returns whether that time is now confirmed.
     pub(super) fn witness(&mut self, time_us: i64) -> bool {
         let jump_us = time_us.saturating_sub(self.earliest_us);
         if is_jump(self.jump_us, jump_us) {

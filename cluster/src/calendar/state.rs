@@ -8,36 +8,38 @@ use super::clocks::{FAR_US, Vote, vote};
 use crate::clock::{MINUTE_US, to_micros};
 use crate::wire::TimeRecord;
 
-/// How long a jump is ignored. The clocks of a cluster are not set at the same moment.
+/// How long a jump of the clocks is ignored, because the clocks of a cluster are not all set at the same moment.
 const DOUBT: Duration = Duration::from_secs(10);
-/// A longer time between two comparisons was a pause of the process, and is no running time.
+/// At most this much of the time between two clock comparisons counts as running time. A longer gap means that the
+/// process was suspended.
 const STEP_MAX_US: i64 = MINUTE_US;
 
-/// How much is known about the time.
+/// How far this node can rely on its value of the cluster's time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Trust {
-    /// The node lacks the cluster's record, or any other clock. It follows each new result at once.
+    /// The node has no time record yet, or knows no clock but its own. It follows the result of each clock comparison
+    /// at once.
     Provisional,
-    /// The clocks have just jumped, and the time goes on without them.
+    /// The clocks have just jumped. For now the cluster's time ignores them and advances with the monotonic clock.
     Doubting {
         since: Instant,
     },
-    /// The time holds, but nothing may be destroyed by it.
+    /// The cluster's time is in use but not confirmed, so no data may be destroyed because of it.
     Followed,
     Confirmed,
 }
 
 pub(super) struct State {
-    /// The cluster's time at `at`.
+    /// The cluster's time at the instant `at`.
     time_us: i64,
     at: Instant,
     pub(super) trust: Trust,
     pub(super) vote: Vote,
-    /// The meta group's record, continued until `at`. `None`: it was not read yet.
+    /// The meta group's time record, advanced to the instant `at`. `None` until the node has read it.
     pub(super) record: Option<TimeRecord>,
-    /// About when this node last ran, if it did. It stands in for the record.
+    /// Approximately when this node last ran, if it ever did. Used in place of the time record until that is read.
     pub(super) last_run_us: Option<i64>,
-    /// The clocks that must show a time: two, or one in a cluster of one node.
+    /// Number of clocks that must have reached a time to confirm it: two, or one in a single-node cluster.
     pub(super) witnesses_min: usize,
 }
 
@@ -54,13 +56,14 @@ impl State {
         }
     }
 
-    /// The node's own clock, unless that is far from the cluster's time.
+    /// Returns the cluster's time. That is the node's own clock, unless it is far from the time that the last
+    /// comparison predicts.
     pub(super) fn now_us(&self, wall_us: i64, at: Instant) -> i64 {
         let expected_us = self.time_us.saturating_add(self.passed_us(at));
         if wall_us.abs_diff(expected_us) <= FAR_US { wall_us } else { expected_us }
     }
 
-    /// Zero until the node has the cluster's record.
+    /// Returns the confirmed time, which is zero until the node has the cluster's time record.
     pub(super) fn confirmed_us(&self, now_us: i64, at: Instant) -> i64 {
         match self.record {
             None => 0,
@@ -69,8 +72,8 @@ impl State {
         }
     }
 
-    /// Begins a record once enough clocks agree. What the node has stored counts only if it is earlier, since programs
-    /// without a record believed any clock.
+    /// Creates the first time record once enough clocks agree. The time of the node's stored data is used only if it is
+    /// earlier than the clocks, because older programs stored whatever their clock showed.
     pub(super) fn begin_record(&mut self, clocks_us: &[i64], stored_us: Option<i64>) {
         let Vote { time_us, is_split, witnesses } = vote(clocks_us, i64::MIN);
         if self.record.is_none() && !is_split && witnesses >= self.witnesses_min {
@@ -79,7 +82,8 @@ impl State {
         }
     }
 
-    /// `clocks_us` has the node's own clock first.
+    /// Updates the cluster's time and the trust in it from one reading of all clocks. `clocks_us` has the node's own
+    /// clock first.
     pub(super) fn compare(&mut self, clocks_us: &[i64], at: Instant) {
         let passed_us = self.passed_us(at);
         self.time_us = self.time_us.saturating_add(passed_us);

@@ -1,4 +1,4 @@
-//! The time of one node, given the errors of the clocks that it knows.
+//! Tests the time that one node derives from clocks with given errors.
 
 use std::time::Duration;
 
@@ -23,7 +23,8 @@ impl Node {
         Self { state, at, true_s: BEGIN_S + off_s }
     }
 
-    /// Returns the errors of the cluster's time and of the confirmed time at the end, seconds.
+    /// Runs for `seconds` with clocks that are off by `errors_s`. Returns the final errors of the cluster's time and of
+    /// the confirmed time, in seconds.
     fn run(&mut self, seconds: i64, errors_s: &[i64]) -> (i64, i64) {
         let step_s = if seconds >= HOUR_S { 60 } else { 1 };
         (0..seconds / step_s).for_each(|_| self.step(step_s, errors_s));

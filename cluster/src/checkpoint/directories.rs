@@ -1,8 +1,9 @@
-//! The directories of the checkpoints' database, and how it moves from one to the other.
+//! The two directories of the checkpoint database, and how the database moves from one to the other.
 //!
-//! The database keeps overwritten pages in its files, so only a copy is rid of them. It cannot be renamed while it is
-//! open, and does not release its lock at once when it is closed. So it alternates between `state` and `state.second`.
-//! The empty file `state.use-second` decides which of them counts, and changes only when the copy is durable.
+//! The database keeps overwritten pages in its files, so the only way to remove them is to copy the database. It cannot
+//! be renamed while it is open, and does not release its lock at once when it is closed. So it alternates between
+//! `state` and `state.second`. The presence of the empty file `state.use-second` selects the current directory, and
+//! changes only when the copy is durable.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -18,7 +19,8 @@ const USE_SECOND: &str = "use-second";
 pub(super) fn open(storage: &dyn Storage, first: &Path) -> Result<Arc<dyn Database>, DatabaseError> {
     let (current, other) = current_and_other(storage, first)?;
     if storage.exists(&other)? {
-        // After the process died, the choice may not be durable yet.
+        // If the last process died during a switch, the choice of directory may not be durable yet. Sync it before
+        // deleting the other copy.
         sync_names(storage, first)?;
         storage.remove(&other)?;
     }
@@ -33,7 +35,8 @@ pub(super) fn open(storage: &dyn Storage, first: &Path) -> Result<Arc<dyn Databa
     }
 }
 
-/// Replaces `database` with a copy in the other directory, and deletes all others, including damaged ones.
+/// Replaces `database` with a copy in the other directory. Deletes the old database, and any that were set aside as
+/// damaged.
 pub(super) fn rewrite(
     storage: &dyn Storage,
     first: &Path,
@@ -60,7 +63,7 @@ pub(super) fn rewrite(
     Ok(sync_names(storage, first)?)
 }
 
-/// Durable on return.
+/// Copies `database` to a new database in `directory`. The copy is durable on return.
 fn copy(database: &dyn Database, storage: &dyn Storage, directory: &Path) -> Result<Arc<dyn Database>, DatabaseError> {
     let copy = storage.open_database(directory)?;
     for name in database.tree_names() {

@@ -1,7 +1,34 @@
-//! The journal: a file that makes any number of changes of a tree atomic, while the database gets them in small batches.
+//! The checkpoint journal: a file that makes any number of changes to a database tree atomic.
 //!
-//! The changes count once the file has its name. [`merge`] then applies them, and starts again after a crash. The file is
-//! a sequence of batches, each after its length and its checksum. `docs/decisions/journal.md` has the reasons.
+//! # The problem
+//!
+//! A checkpoint may change every page of a shard, and after a crash there must be either the old checkpoint or the new
+//! one. `sled` has atomic batches, but a batch needs several times its own size in memory. Small batches need little
+//! memory, but a crash between two of them would leave a mix of two checkpoints.
+//!
+//! # The approach
+//!
+//! The journal is a redo log. A checkpoint writes its changes to `state.journal-new`, syncs the file, and renames it to
+//! `state.journal`. The rename is the commit point: once it is durable, the Raft log may be purged up to the
+//! checkpoint. Later, [`merge`] applies the journal to the database in batches of 128 changes, and then deletes it.
+//! Each change sets or removes one key, so a merge that a crash interrupted can simply start again from the beginning.
+//! The database is synced after each batch, because `sled` reuses disk space as soon as it believes the replacement to
+//! be durable, and its own flush does not make it so.
+//!
+//! The file is a sequence of `JournalBatch` messages. Each is preceded by its length and its XXH3 checksum, both of 8
+//! bytes, little-endian. Before cluster version 10 no journal is written, since older programs would ignore it.
+//!
+//! # Invariants
+//!
+//! - A node has at most one journal, for one shard, and merges it before any other change to the database.
+//! - The stored state is the database with the journal applied on top. Reading combines the two in memory, and writes
+//!   nothing. So a node whose disk is too full for a merge can still start and purge its log.
+//! - The first change of a checkpoint removes the checkpoint's header, and the last one writes it. A half-merged tree
+//!   therefore has no header, and is never taken for a checkpoint.
+//! - A damaged journal makes every merge fail, and the running node exits. The next start deletes the journal, and
+//!   finds a complete checkpoint or none. The replica then recovers from its log or from a peer.
+//!
+//! `docs/decisions/journal.md` has the alternatives and the measurements.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -14,17 +41,18 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::directories::{remove, sync_names};
 use crate::{Batch, Database, DatabaseError, Storage, StoredFile, wire};
 
-/// Changes in one batch: at most 1 MiB. The database holds a leaf for each, and a longer sync would delay the log.
+/// Maximum number of changes in one batch, which makes at most 1 MiB. The database holds a leaf in memory for each
+/// change, and a longer sync would delay the log.
 pub(super) const BATCH_CHANGES_MAX: usize = 128;
 const FINISHED: &str = "journal";
 const UNFINISHED: &str = "journal-new";
-/// Length and checksum of a batch.
+/// Size of the length and checksum that precede each batch.
 const HEAD_BYTES: u64 = 16;
 
 /// A journal that is being written.
 pub(super) struct Journal<'a> {
     storage: &'a dyn Storage,
-    /// The first directory of the database.
+    /// The first of the database's two directories. The journal's file names are derived from it.
     directory: PathBuf,
     file: Box<dyn StoredFile>,
     length: u64,
@@ -32,7 +60,7 @@ pub(super) struct Journal<'a> {
 }
 
 impl<'a> Journal<'a> {
-    /// The previous journal must be merged.
+    /// Begins a journal for changes to `tree`. The previous journal must already have been merged.
     pub(super) fn create(storage: &'a dyn Storage, directory: &Path, tree: String) -> io::Result<Self> {
         let file = storage.create(&directory.with_extension(UNFINISHED))?;
         let batch = wire::JournalBatch { tree, changes: Vec::new() };
@@ -49,7 +77,7 @@ impl<'a> Journal<'a> {
         Ok(())
     }
 
-    /// Makes all changes count. Durable on return.
+    /// Commits all appended changes atomically. They are durable on return.
     pub(super) fn commit(mut self) -> io::Result<()> {
         self.write_batch()?;
         self.storage.rename(&self.directory.with_extension(UNFINISHED), &self.directory.with_extension(FINISHED))?;
@@ -76,7 +104,8 @@ pub(super) fn drop_unfinished(storage: &dyn Storage, directory: &Path) -> io::Re
     remove(storage, &directory.with_extension(UNFINISHED))
 }
 
-/// For a start: deletes a damaged journal, and makes a whole one durable, since the log is purged in reliance on it.
+/// Checks the journal at startup. Deletes a damaged journal, and makes an intact one durable, since the log will be
+/// purged in reliance on it.
 pub(super) fn recover(storage: &dyn Storage, directory: &Path) -> Result<(), DatabaseError> {
     let finished = directory.with_extension(FINISHED);
     if !storage.exists(&finished)? {
@@ -92,8 +121,8 @@ pub(super) fn recover(storage: &dyn Storage, directory: &Path) -> Result<(), Dat
     Ok(sync_names(storage, directory)?)
 }
 
-/// Applies the journal to `database`, and deletes it, and also an unfinished one. Durable on return. A damaged journal
-/// stays, so every merge fails until the next start.
+/// Applies the committed journal to `database`, then deletes it and any unfinished journal. The result is durable on
+/// return. A damaged journal is not deleted, so every merge fails until the next start.
 pub(super) fn merge(storage: &dyn Storage, directory: &Path, database: &dyn Database) -> Result<(), DatabaseError> {
     let finished = directory.with_extension(FINISHED);
     if storage.exists(&finished)? {
@@ -110,7 +139,7 @@ pub(super) fn merge(storage: &dyn Storage, directory: &Path, database: &dyn Data
     Ok(sync_names(storage, directory)?)
 }
 
-/// Whether there is a journal, and it is not known to belong to another tree.
+/// Whether a merge might change `tree`: a journal exists, and it either belongs to that tree or cannot be read.
 pub(super) fn may_change(storage: &dyn Storage, directory: &Path, tree: &str) -> io::Result<bool> {
     let finished = directory.with_extension(FINISHED);
     if !storage.exists(&finished)? {
@@ -120,7 +149,7 @@ pub(super) fn may_change(storage: &dyn Storage, directory: &Path, tree: &str) ->
     Ok(read_batch(&*file, 0, file.length()?)?.is_none_or(|(batch, _)| batch.tree == tree))
 }
 
-/// What a merge would change in `tree`.
+/// Returns the journal's changes to `tree`, without applying them.
 pub(super) fn changes(storage: &dyn Storage, directory: &Path, tree: &str) -> Result<Changes, DatabaseError> {
     let mut changes = Changes::new();
     if may_change(storage, directory, tree)? {
@@ -152,7 +181,7 @@ pub(super) fn overlay(stored: impl Iterator<Item = Item>, changes: Changes) -> i
     })
 }
 
-/// Passes the batches of the journal at `path` to `take`, and fails at a damaged one.
+/// Passes each batch of the journal at `path` to `take`, and fails at the first damaged batch.
 fn visit(
     storage: &dyn Storage,
     path: &Path,
@@ -171,7 +200,7 @@ fn visit(
     Ok(())
 }
 
-/// The batch at `offset` and the offset of the next one, unless it is damaged.
+/// Returns the batch at `offset` and the offset of the next batch, or `None` if the batch is damaged.
 fn read_batch(file: &dyn StoredFile, offset: u64, end: u64) -> io::Result<Option<(wire::JournalBatch, u64)>> {
     let mut head = [[0; 8]; 2];
     file.read_at(head.as_flattened_mut(), offset)?;

@@ -1,7 +1,7 @@
-//! Pages as keys and values of a tree, and what the store remembers of them.
+//! How pages are stored as keys and values of a database tree, and the store's in-memory index of them.
 //!
-//! A page is stored in parts, each with a checksum. The header has a sum over all parts: from a damaged file the
-//! database may return older versions of some parts without an error.
+//! A page is split into parts, each with a checksum. The checkpoint's header also has a sum over all parts, because a
+//! database with a damaged file may return older versions of some parts without an error.
 
 use std::collections::BTreeMap;
 
@@ -9,23 +9,24 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 use crate::{Batch, PageId};
 
-/// Small, since the database's cache holds some thousand values whatever their size. Earlier programs wrote up to 90 KiB.
+/// Maximum size of one part of a page. It is small because the database caches a few thousand values regardless of
+/// their size. Earlier programs wrote parts of up to 90 KiB.
 const PART_BYTES_MAX: usize = 8 << 10;
 /// Keys of parts start with this byte, followed by table, page and part number.
 pub(super) const PART_PREFIX: u8 = b'p';
 
-/// The parts in a tree, by page and number, so that the next checkpoint need not read the tree.
+/// An index of the parts stored in a tree, by page and part number, so that the next checkpoint need not read the tree.
 #[derive(Default)]
 pub(super) struct Parts(BTreeMap<(PageId, u16), Part>);
 
 struct Part {
-    /// Its contribution to the header's sum.
+    /// This part's contribution to the sum in the checkpoint's header.
     sum: u64,
     bytes: u64,
 }
 
 impl Parts {
-    /// Notes a stored part. Returns its page and number, unless the key is malformed.
+    /// Adds a stored part to the index. Returns its page and part number, or `None` if the key is malformed.
     pub(super) fn note(&mut self, key: &[u8], value: &[u8]) -> Option<(PageId, u16)> {
         let place = parse_key(key)?;
         let checksum = value.first_chunk::<8>().map_or(0, |bytes| u64::from_le_bytes(*bytes));
@@ -33,7 +34,7 @@ impl Parts {
         Some(place)
     }
 
-    /// The changes that give the page `id` this `content`.
+    /// Returns the database changes that replace the page `id` with `content`, and updates the index.
     pub(super) fn replace(&mut self, id: PageId, content: &[u8]) -> Batch {
         let mut changes = Batch::new();
         let mut count = 0;
@@ -49,7 +50,7 @@ impl Parts {
         changes
     }
 
-    /// The changes that delete all other pages.
+    /// Returns the database changes that delete all pages for which `is_kept` is false, and updates the index.
     pub(super) fn retain(&mut self, is_kept: impl Fn(PageId) -> bool) -> Batch {
         let removed = self.0.extract_if(.., |(id, _), _| !is_kept(*id));
         removed.map(|((id, number), _)| (key(id, number), None)).collect()

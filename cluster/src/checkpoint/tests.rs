@@ -32,7 +32,8 @@ fn open(storage: &MemoryStorage) -> CheckpointStore {
     store
 }
 
-/// The entry at `index` has changed all pages, which fill two batches of a journal.
+/// Returns the table after the entry at `index` has changed all pages. There are enough pages for two batches of a
+/// journal.
 fn table(index: u8) -> Table {
     let mut table = Table::default();
     for number in 0..150 {
@@ -41,7 +42,7 @@ fn table(index: u8) -> Table {
     table
 }
 
-/// Writes what the entry at `index` has changed.
+/// Writes a checkpoint with the pages that the entry at `index` has changed.
 fn write(store: &CheckpointStore, index: u64, table: &Table) -> Written {
     let pages: Vec<_> = table.pages(0).collect();
     store.write(SHARD, Some(log_id(1, index)), &StoredMembership::default(), &pages, Some(LogIndex(index - 1))).unwrap()
@@ -209,7 +210,7 @@ fn a_page_in_the_large_parts_of_earlier_programs_is_read_and_replaced() {
     let store = open(&storage);
     let part = vec![7; 90 << 10];
     let value = [&xxhash_rust::xxh3::xxh3_64(&part).to_le_bytes(), &part[..]].concat();
-    // Format 1, entry 1, no members, one page, and no sum.
+    // An encoded header with format 1, last entry 1, no members, one page, and no sum over the parts.
     let header = b"\x08\x01\x12\x02\x18\x01\x1a\x02\x12\x00\x20\x01".to_vec();
     let stored = [(&b"header"[..], header), (b"p\0\0\0\0\x05\0\0", value.clone()), (b"p\0\0\0\0\x05\0\x01", value)];
     let tree = storage.open_database(Path::new(DIRECTORY)).unwrap().tree("shard-1").unwrap();

@@ -11,7 +11,7 @@ use crate::peer::TlsIdentity;
 #[derive(Clone, Debug)]
 pub struct InitialNode {
     pub id: NodeId,
-    /// `host:port`
+    /// `host:port` at which the other nodes reach this node.
     pub peer_address: String,
 }
 
@@ -32,7 +32,7 @@ pub struct ClusterConfig {
     /// [`crate::VERSION_MAX`].
     pub version_max: u32,
     pub zone: String,
-    /// Empty: unknown.
+    /// Name of the machine on which the node runs, or empty if it is unknown.
     pub machine: String,
     pub data_dir: PathBuf,
     pub peer_listen: SocketAddr,
@@ -42,13 +42,13 @@ pub struct ClusterConfig {
     pub api_address: String,
     /// The nodes that form the cluster, the same list on each. Empty for a node with a name.
     pub initial: Vec<InitialNode>,
-    /// `host:port` of members that admit this node when it is not one of `initial`. For a node with a name, those of
-    /// all nodes including its own: if none is in a cluster, the first three form one.
+    /// Addresses (`host:port`) of members that can admit this node if it is not one of `initial`. A node with a name
+    /// lists all nodes here, including itself. If none of them is in a cluster yet, the first three form one.
     pub join: Vec<String>,
     /// Directory of the backup from which the cluster starts when it is formed.
     pub restore_from: Option<PathBuf>,
-    /// After this time a node with a name replaces an unreachable one with the same name; `None`: only on an operator's
-    /// command.
+    /// A new node with a name replaces an unreachable node of the same name after waiting this long. With `None`, it
+    /// does so only on an operator's command.
     pub replace_silent_after: Option<Duration>,
     /// Number of shards when the cluster is formed without a backup.
     pub shards: u32,
@@ -56,17 +56,17 @@ pub struct ClusterConfig {
     pub tls: TlsIdentity,
     pub heartbeat: Duration,
     pub election_timeout_min: Duration,
-    /// Also the leader's lease.
+    /// Upper bound of the election timeout, and also the duration of a leader's lease.
     pub election_timeout_max: Duration,
     /// Bytes of log kept per node for the feed.
     pub retention_bytes: u64,
     /// Entries of log kept per node for the feed.
     pub retention_entries: u64,
     pub retention_age: Duration,
-    /// Minimum of free disk space; a node with less leads no shard and accepts no data. 0: no minimum.
+    /// Minimum of free disk space. A node with less leads no shard and accepts no data. 0 disables the check.
     pub disk_free_min_percent: u8,
-    /// Bytes reserved on the disk, for a start when it is full. 0: none.
+    /// Size of the ballast, a file that is deleted to let the node start on a full disk. 0 disables it.
     pub ballast_bytes: u64,
-    /// The process exits if a sync of the log takes longer.
+    /// The process exits if a sync of the log takes longer than this.
     pub sync_timeout: Duration,
 }

@@ -35,7 +35,7 @@ use crate::shard::Raft;
 use crate::wire::peer_server::PeerServer;
 use crate::{Calendar, NodeId, Ports, ShardHandle, ShardId};
 
-/// Shared by the cluster's own tasks.
+/// The state of a running node, shared by the cluster's background tasks.
 pub(crate) struct Core {
     pub(crate) config: ClusterConfig,
     pub(super) opening: Opening,
@@ -56,7 +56,7 @@ pub(crate) struct Core {
     pub(super) pulses: Pulses,
     pub(crate) tasks: TaskTracker,
     pub(crate) stop: CancellationToken,
-    /// Set once the node hands over its leaderships for good.
+    /// Cancelled once the node begins to hand over its leaderships permanently.
     pub(crate) draining: CancellationToken,
     pub(super) raft_runtime: Handle,
 }
@@ -83,8 +83,8 @@ impl Core {
         if identity.cluster.is_some() && !log.has_vote(ShardId::META) {
             return Err(LogError::Gone { path: log_directory.display().to_string() }.into());
         }
-        // Durable before this process contacts a peer. The log is locked by now, and all space that can be freed on the
-        // disk is free.
+        // The new count of starts must be durable before this process contacts a peer. It is written only now, because
+        // the log is locked and all disk space that can be freed has been freed.
         identity.starts += 1;
         identity::write(&*ports.storage, &config.data_dir, &identity)?;
         let checkpoints = open_checkpoints(&ports, &state_directory, disk.is_full)?;
@@ -218,7 +218,7 @@ async fn serve_peers(
         .max_decoding_message_size(MESSAGE_BYTES_MAX)
         .max_encoding_message_size(MESSAGE_BYTES_MAX);
     let serving = Server::builder()
-        // Each frame costs the sender a system call.
+        // Use large frames, since each frame costs the sender a system call.
         .max_frame_size(256 << 10)
         .initial_stream_window_size(4 << 20)
         .initial_connection_window_size(16 << 20)
@@ -245,13 +245,14 @@ fn raft_config(config: &ClusterConfig) -> Result<openraft::Config, StartError> {
     let milliseconds = |duration: Duration| u64::try_from(duration.as_millis()).unwrap_or(u64::MAX);
     openraft::Config {
         cluster_name: "kvarter".to_owned(),
-        // Groups tick once per heartbeat, and the heartbeat must be due by then.
+        // Groups check their timers once per heartbeat. The interval is a little shorter, so that a heartbeat is due at
+        // every check.
         heartbeat_interval: milliseconds(config.heartbeat * 9 / 10),
         election_timeout_min: milliseconds(config.election_timeout_min),
         election_timeout_max: milliseconds(config.election_timeout_max),
         enable_pre_vote: Some(true),
         enable_leader_restore: Some(false),
-        // Only the upkeep decides on checkpoints and purges.
+        // The Raft library must not start checkpoints or purges by itself: `cluster/upkeep.rs` decides on them.
         snapshot_policy: SnapshotPolicy::Never,
         max_in_snapshot_log_to_keep: u64::MAX,
         install_snapshot_timeout: 10_000,
@@ -262,7 +263,8 @@ fn raft_config(config: &ClusterConfig) -> Result<openraft::Config, StartError> {
     .map_err(|error| StartError::Raft { reason: error.to_string() })
 }
 
-/// A merge may need more room than the ballast has freed. So it waits on a full disk, until the log is purged.
+/// Opens the checkpoint store and merges its journal. On a full disk the merge waits until the log is purged, since it
+/// may need more space than deleting the ballast file has freed.
 fn open_checkpoints(ports: &Ports, directory: &Path, is_disk_full: bool) -> Result<CheckpointStore, StartError> {
     let checkpoints = in_place(&*ports.storage, || CheckpointStore::open(Arc::clone(&ports.storage), directory))?;
     if !is_disk_full {

@@ -1,4 +1,4 @@
-//! Whether the node may lead with its disk: that must have free space, and sync in time.
+//! Watches the node's disk. A node may lead only while its disk has free space and syncs in time.
 //!
 //! A node whose disk is nearly full or hangs hands over its leaderships and gets none, as long as another replica can
 //! lead. If a sync hangs too long, the process exits. `docs/decisions/disk.md` and
@@ -15,13 +15,14 @@ use crate::{Space, Storage};
 const WATCH_INTERVAL: Duration = Duration::from_millis(250);
 /// Time between two checks of the free space.
 const FREE_SPACE_INTERVAL: Duration = Duration::from_secs(1);
-/// A longer sync makes the node unfit to lead: as a leader it would delay the others with every entry.
+/// A sync that takes longer than this makes the node unfit to lead, since it would delay the other replicas with every
+/// entry.
 const SYNC_SLOW: Duration = Duration::from_secs(1);
 const GIVE_UP_TIMEOUT: Duration = Duration::from_secs(1);
-/// Percent of the disk that must be free above the minimum before the disk is no longer full. Prevents rapid changes of
-/// the state.
+/// A full disk counts as full until its free space is this many percentage points above the minimum. This keeps the
+/// state from flapping.
 const HYSTERESIS_PERCENT: u64 = 1;
-/// Bytes of the ballast that are written at a time, if the file system cannot allocate them directly.
+/// Size of each write that fills the ballast file, if the file system cannot allocate the space directly.
 const PIECE_BYTES: usize = 1 << 20;
 
 /// The node's disk at the last check.
@@ -41,7 +42,7 @@ impl DiskState {
         !self.is_full && !self.is_hanging
     }
 
-    /// Bytes that can be written for a while without coming near a full disk.
+    /// Returns how many bytes may be used temporarily without the disk coming close to full.
     pub(super) fn spare_bytes(self, free_min_percent: u8) -> u64 {
         let percent = if free_min_percent > 0 { u64::from(free_min_percent) + HYSTERESIS_PERCENT } else { 0 };
         if self.is_full { 0 } else { self.free_bytes.saturating_sub(self.total_bytes / 100 * percent) }
@@ -55,8 +56,8 @@ impl DiskState {
     }
 }
 
-/// Runs before the stores are opened. Deletes the ballast if the disk is full, so that they can start and purge;
-/// otherwise creates it. Returns the disk's state.
+/// Prepares the disk before the stores are opened, and returns its state. If the disk is full, this deletes the ballast
+/// (a file that reserves space), so that the stores can open and purge. Otherwise it creates the ballast.
 pub(super) fn prepare(storage: &dyn Storage, config: &ClusterConfig) -> io::Result<DiskState> {
     let directory = &config.data_dir;
     let measure =
@@ -67,7 +68,8 @@ pub(super) fn prepare(storage: &dyn Storage, config: &ClusterConfig) -> io::Resu
         storage.remove(&ballast)?;
         storage.sync_directory(directory)?;
         tracing::error!(?state, "the disk is full: the ballast is deleted, so that the log can be purged");
-        // Still full for `with`: the space of the ballast is reserved for the purge.
+        // Report the disk as full even if the new measurement disagrees: the freed space is reserved for purging the
+        // log.
         let state = measure()?;
         return Ok(DiskState { is_full: true, ..state });
     }
@@ -75,7 +77,7 @@ pub(super) fn prepare(storage: &dyn Storage, config: &ClusterConfig) -> io::Resu
     measure()
 }
 
-/// Creates the ballast if it is missing and there is room for it.
+/// Creates the ballast file if it is missing and the disk has enough free space.
 fn lay_ballast(storage: &dyn Storage, config: &ClusterConfig, state: DiskState) -> io::Result<()> {
     let (bytes, path) = (config.ballast_bytes, config.data_dir.join("ballast"));
     let least = state.total_bytes / 100 * (u64::from(config.disk_free_min_percent) + HYSTERESIS_PERCENT);
@@ -98,8 +100,8 @@ fn lay_ballast(storage: &dyn Storage, config: &ClusterConfig, state: DiskState) 
     storage.sync_directory(&config.data_dir)
 }
 
-/// Keeps the free space in [`Core::disk`] up to date. A check may hang with the disk, so syncs are watched in a
-/// separate task.
+/// Keeps the free space in [`Core::disk`] up to date. This check can hang when the disk does, so a separate task
+/// watches the syncs.
 pub(super) async fn watch_free_space(core: Arc<Core>) {
     loop {
         measure_free_space(&core).await;
@@ -107,8 +109,8 @@ pub(super) async fn watch_free_space(core: Arc<Core>) {
     }
 }
 
-/// Watches the syncs, for [`Core::disk`]: hands over leaderships while the disk is unfit or the node is drained or
-/// has stalled, and ends the process when a sync hangs.
+/// Watches the log's syncs, and updates [`Core::disk`]. Hands over leaderships while the disk is full or slow, or the
+/// node is drained or has stalled. Ends the process when a sync hangs.
 pub(super) async fn watch_syncs(core: Arc<Core>) {
     let mut pending_before = Duration::ZERO;
     loop {
@@ -129,7 +131,7 @@ pub(super) async fn watch_syncs(core: Arc<Core>) {
         let is_fit = is_disk_fit && !core.peers.is_drained(core.node()) && !core.pulses.has_stalled_recently();
         core.peers.set_fit(is_fit);
         if !is_fit {
-            // A Raft core that waits for the disk handles no requests.
+            // The handover needs a timeout, because a Raft core that waits for the disk handles no requests.
             let given_up = tokio::time::timeout(GIVE_UP_TIMEOUT, super::upkeep::give_up_leaders_once(&core)).await;
             tracing::debug!(?given_up, "leaderships are handed over");
         }
@@ -137,12 +139,13 @@ pub(super) async fn watch_syncs(core: Arc<Core>) {
     }
 }
 
-/// The check before must have seen the sync hang too. Otherwise the process was suspended, and the sync is about to return.
+/// Whether a sync has hung for too long. The previous check must have seen it hang too. If it did not, the whole
+/// process was suspended, and the sync is about to return.
 fn has_timed_out(pending_before: Duration, pending: Duration, timeout: Duration) -> bool {
     pending > timeout && pending_before > timeout / 2
 }
 
-/// Measures now.
+/// Measures the free disk space now, and publishes the result.
 pub(super) async fn measure_free_space(core: &Arc<Core>) {
     let storage = Arc::clone(&core.ports.storage);
     let (config, known) = (core.config.clone(), *core.disk.borrow());

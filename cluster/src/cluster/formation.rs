@@ -19,7 +19,7 @@ use crate::wire::meta_change::Change;
 use crate::{ClusterId, NodeId, ShardHandle, ShardId, backup, wire};
 
 const RETRY_INTERVAL: Duration = Duration::from_millis(200);
-/// Delay per rank before a replica initializes a group that the replicas before it have not initialized.
+/// The replicas of a new group try to initialize it one after the other, with this delay between them.
 const INITIALIZE_STAGGER: Duration = Duration::from_secs(5);
 const RESTORE_PAUSE: Duration = Duration::from_secs(5);
 
@@ -37,7 +37,7 @@ pub(super) async fn join_or_form(core: &Arc<Core>) -> Result<(), StartError> {
     local_replicas::settle(core, &view).await
 }
 
-/// The first state of the meta group that `is_awaited`. Fails if this node cannot be a member.
+/// Waits for the first state of the meta group that satisfies `is_awaited`. Fails if this node cannot be a member.
 async fn wait_for(core: &Core, is_awaited: fn(&MetaView) -> bool) -> Result<Arc<MetaView>, StartError> {
     let mut views = core.meta_view.subscribe();
     let view = tokio::select! {
@@ -71,7 +71,8 @@ async fn refusal(core: &Core) -> String {
     }
 }
 
-/// Keeps `meta_view`, and the peers' addresses and disks, at what this node has applied.
+/// Updates `meta_view`, and the known addresses and disk ids of the peers, whenever this node applies an entry of the
+/// meta group.
 async fn publish_meta(core: Arc<Core>) {
     let mut applied = core.meta.replica.applied();
     loop {
@@ -96,7 +97,7 @@ async fn publish_meta(core: Arc<Core>) {
     }
 }
 
-/// Makes this node a member of the cluster that the meta group names.
+/// Stores the cluster id from the meta group in this node's identity, which makes the node a member.
 fn adopt(core: &Core, view: &MetaView) -> Result<(), StartError> {
     let Some(cluster) = view.cluster else { return Ok(()) };
     if core.peers.cluster() != Some(cluster) {
@@ -127,7 +128,7 @@ pub(super) async fn initialize(raft: Raft, shard: ShardId, members: Vec<NodeId>,
     }
 }
 
-/// Initializes the meta group and names the cluster, unless that is done.
+/// Initializes the meta group and gives the cluster its id, unless that has already been done.
 async fn form(core: Arc<Core>) {
     let mut members: Vec<NodeId> = core.config.initial.iter().map(|node| node.id).collect();
     members.sort_unstable();
@@ -142,8 +143,8 @@ async fn form(core: Arc<Core>) {
     name_cluster(&core, core.meta.clone()).await;
 }
 
-/// Commits the record that forms the cluster, and then its version, once this node leads the meta group. These are two
-/// entries, since an older program would ignore a version in the first.
+/// Commits the record that forms the cluster, and then the cluster's version, once this node leads the meta group.
+/// These are two entries, since an older program would ignore a version inside the first one.
 async fn name_cluster(core: &Core, meta: ShardHandle) {
     let mut leadership = meta.leadership();
     while !meta.meta().has_version() {
@@ -165,7 +166,8 @@ async fn name_cluster(core: &Core, meta: ShardHandle) {
             }
         }
         if is_leader {
-            // A founder may have died since, and the others must not wait for it.
+            // Fall back on the versions recorded when the cluster was formed. A founding node may have died since, and
+            // the others must not wait for it.
             let founders = founders(&meta).await;
             let recorded = |node: NodeId| Some(founders.iter().find(|founder| founder.node == node.0)?.version);
             moves::raise_version(core, &meta.meta(), |node| core.peers.version(node).or(recorded(node))).await;
@@ -192,7 +194,7 @@ async fn founders(meta: &ShardHandle) -> Vec<wire::Identity> {
 
 /// The meta group's page in the backup from which the cluster starts; empty without a backup.
 async fn restored(core: &Core, nodes: &[wire::Identity]) -> Result<Bytes, io::Error> {
-    // Their replicas would begin with different states.
+    // All nodes must restore the same backup, or their replicas would begin with different states.
     if let Some(other) = nodes.iter().find(|node| node.restored != core.peers.own.restored) {
         let (own, other) = (core.node(), NodeId(other.node));
         let text = format!("{own} and {other} were not given the same backup and time: restore all nodes alike");
@@ -236,7 +238,8 @@ async fn identities(core: &Core) -> Vec<wire::Identity> {
     answers
 }
 
-/// Distributes the shards so that every node is the preferred leader of equally many.
+/// Builds the record that forms the cluster. The shards are distributed so that every node is the preferred leader of
+/// equally many.
 fn formed(
     config: &super::ClusterConfig,
     cluster: ClusterId,
@@ -246,7 +249,8 @@ fn formed(
     let mut ids: Vec<u64> = nodes.iter().map(|node| node.node).collect();
     ids.sort_unstable();
     let replicas = config.replication_factor.clamp(1, ids.len());
-    // Not damaged: `read_meta` checked it. A restored cluster has as many shards as its backup.
+    // A restored cluster has as many shards as its backup. Decoding cannot fail here, since `read_meta` has checked the
+    // backup.
     let before = MetaView::decode(restored.clone()).map_or(0, |view| view.shards.len());
     let shards = if before == 0 { config.shards } else { u32::try_from(before).unwrap_or(u32::MAX) };
     let shards = (1..=shards)

@@ -1,4 +1,4 @@
-//! The owner of a data directory: written once, checked at every start.
+//! The identity file, which records the node that owns a data directory. It is checked at every start.
 
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -23,17 +23,18 @@ pub enum IdentityError {
     OtherNode { path: PathBuf, owner: Who, node: Who },
 }
 
-/// The owner of a directory.
+/// The node that owns a data directory, and the cluster to which it belongs.
 #[derive(Clone, Debug)]
 pub(super) struct DirectoryIdentity {
     pub(super) who: Who,
-    /// Absent while a node with a name has no id yet.
+    /// The node's id. Absent while a node with a name has not been assigned one yet.
     pub(super) node: Option<NodeId>,
     pub(super) disk: DiskId,
     pub(super) cluster: Option<ClusterId>,
     /// How often the node was started from this directory.
     pub(super) starts: u64,
-    /// The directory has data of a node that was removed. It must be deleted before anything else is done.
+    /// Whether the directory still has the data of a removed node. That data must be deleted before anything else is
+    /// done.
     pub(super) is_left: bool,
 }
 
@@ -44,7 +45,7 @@ struct Stored {
     name: Option<String>,
     disk: String,
     cluster: Option<String>,
-    /// Absent in files of earlier versions.
+    /// Number of starts from this directory. Absent in files of earlier versions.
     #[serde(default)]
     starts: u64,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -61,7 +62,7 @@ impl DirectoryIdentity {
         Self { who: who.clone(), node, disk, cluster: None, starts: 0, is_left: false }
     }
 
-    /// What this node reports of itself and of this start to its peers.
+    /// Returns the identity that this process presents to its peers, with a new incarnation for this start.
     pub(super) fn own(&self, config: &ClusterConfig, ports: &Ports) -> Own {
         Own {
             id: self.node.map(OnceLock::from).unwrap_or_default(),
@@ -86,7 +87,7 @@ impl fmt::Display for Who {
     }
 }
 
-/// The identity of `directory`; a new directory gets a new one.
+/// Reads the identity of `directory`, or creates one if the directory is new. Fails if it belongs to another node.
 pub(super) fn open(directory: &Path, who: &Who, ports: &Ports) -> Result<DirectoryIdentity, IdentityError> {
     let path = directory.join(FILE);
     let io = |source| IdentityError::Io { path: path.clone(), source };

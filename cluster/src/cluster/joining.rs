@@ -33,16 +33,16 @@ impl LoggedReason {
     }
 }
 
-/// Whether this node has to ask: it is no initial node, and has no stored state with the members.
+/// Whether this node must ask to be admitted: it is not an initial node, and has no usable state of the meta group.
 ///
-/// A member with any entry of the meta group never asks: the others might need its vote before they can answer.
+/// A member with a usable state never asks, because the others might need its vote before they can answer.
 pub(super) fn is_due(config: &ClusterConfig, own: NodeId, stored: &Stored) -> bool {
     let is_first = config.initial.iter().any(|node| node.id == own);
     !is_first && !config.join.is_empty() && (stored.is_new() || !stored.is_whole())
 }
 
-/// Asks the members at `addresses`, one after the other, until one admits this node, without limit, since the cluster
-/// may still be starting. A refusal is final.
+/// Asks the members at `addresses` in turn until one admits this node. Retries without limit, since the cluster may
+/// still be starting. An explicit refusal is final.
 pub(super) async fn join(peers: &Peers, addresses: &[String], ports: &Ports) -> Result<(), StartError> {
     let mut logged = LoggedReason::default();
     loop {
@@ -71,7 +71,7 @@ pub(super) async fn join(peers: &Peers, addresses: &[String], ports: &Ports) -> 
     }
 }
 
-/// Registers the members, so that their calls are checked and their states can be fetched.
+/// Registers the members as peers, so that this node can authenticate their calls and fetch snapshots from them.
 pub(super) fn learn(peers: &Peers, nodes: Vec<wire::Identity>) -> Result<(), StartError> {
     for node in nodes {
         let node = node_from_wire(node).map_err(|error| StartError::Refused { reason: error.to_string() })?;

@@ -1,7 +1,7 @@
 //! Keeps on this node exactly those replicas that the meta group places here.
 //!
-//! A replica that is placed here is opened; its group's leader fills it as a learner. One that has left is closed and
-//! its data deleted: its group has committed a membership without it (`cluster/moves.rs`).
+//! A replica that is placed here is opened, and its group's leader fills it as a learner. A replica that has left is
+//! closed and its data is deleted. By then its group has committed a membership without it (`cluster/moves.rs`).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -17,14 +17,14 @@ use crate::meta::{MetaView, Phase, ShardRecord};
 use crate::ports::storage::off_threads;
 use crate::{NodeId, ShardId};
 
-/// Delay before a failed opening or deletion is retried. Needs no jitter, since the work is local.
+/// Delay before a failed attempt to open or delete a replica is retried. It needs no jitter, since the work is local.
 const RETRY_PAUSE: Duration = Duration::from_secs(5);
 
-/// Replicas that first need their state from a peer.
+/// Replicas that cannot start until they have fetched their state from a peer, each with the task that fetches it.
 type Incomplete = BTreeMap<ShardId, (CancellationToken, JoinHandle<()>)>;
 
-/// Opens the replicas that `view` places here, and follows the placement from then on. Returns when all those are open
-/// that need no state from peers.
+/// Opens the replicas that `view` places on this node, and follows the placement from then on. Returns when all
+/// replicas are open, except those that must first fetch their state from a peer.
 pub(super) async fn settle(core: &Arc<Core>, view: &MetaView) -> Result<(), StartError> {
     let mut incomplete = Incomplete::new();
     for (shard, record) in &view.shards {
@@ -55,7 +55,7 @@ async fn follow(core: Arc<Core>, mut incomplete: Incomplete) {
                     forget(&core, *shard).await
                 }
                 (false, false) if forgotten.contains(shard) => continue,
-                // Left by a crash while a replica was leaving.
+                // A crash while the replica was leaving this node may have left its data behind.
                 (false, false) => {
                     let done = forget(&core, *shard).await;
                     if done.is_ok() {
@@ -93,7 +93,7 @@ async fn open(
     if stored.is_whole() {
         return start(core, stored, shard, record).await;
     }
-    // The other shards do not wait for this one's state.
+    // Fetch the missing state in the background, so that the other shards need not wait for it.
     let (given_up, record) = (CancellationToken::new(), record.clone());
     let (core_of_shard, token) = (Arc::clone(core), given_up.clone());
     let task = core.spawn(async move {
@@ -111,8 +111,8 @@ async fn open(
 
 async fn start(core: &Arc<Core>, stored: Stored, shard: ShardId, record: &ShardRecord) -> Result<(), StartError> {
     let handle = core.opening.start(stored).await?;
-    // Only the first replicas may initialize the group. A later one also has an empty log, but must wait for the leader
-    // to fill it.
+    // Only a shard's initial replicas may initialize the group. A replica that is added later also has an empty log,
+    // but must wait for the leader to fill it.
     if record.phase == Phase::Founding
         && let Some(rank) = record.replicas.iter().position(|node| *node == core.node())
     {
@@ -145,7 +145,8 @@ async fn close(core: &Core, shard: ShardId, incomplete: &mut Incomplete) {
     }
 }
 
-/// Deletes the shard's data on this disk, if there is any. The log goes first, since a state without a log is valid.
+/// Deletes the shard's data on this disk, if there is any. The log is deleted first, since a checkpoint without a log
+/// is still valid after a crash.
 async fn forget(core: &Core, shard: ShardId) -> Result<(), StartError> {
     let log = core.log.group(shard)?;
     if log.last().is_some() {

@@ -1,12 +1,13 @@
 //! Changes the groups' members: the leaders execute the plans of `placement.rs`, one step at a time.
 //!
-//! This module keeps no state. The meta group has the target of each replica, and each group's membership has its
-//! current place, so a new leader can continue at any point. Three rules prevent two leaders from undoing each other's
+//! This module keeps no state. The meta group stores where each replica should be, and each group's membership shows
+//! where it is, so a new leader can continue at any point. Three rules prevent two leaders from undoing each other's
 //! work, and a replica from being deleted while its group needs it:
 //!
-//! - A step is based on a state of the meta group that was read for it and includes everything committed before the
-//!   read. So a leader of a later term never follows an older placement than a leader before it.
-//! - It is taken only while membership and leadership are those on which it was decided (openraft's preconditions).
+//! - Before each step, the leader reads the meta group's state, including everything committed before the read. So a
+//!   leader of a later term never follows an older placement than a leader before it.
+//! - A step is taken only if the membership and the leadership are still those on which it was decided (openraft's
+//!   preconditions).
 //! - A placement is reported as reached only for a committed membership, after the leadership was confirmed.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -26,12 +27,13 @@ use crate::{NodeId, ShardHandle, ShardId, wire};
 
 /// Time between two checks of the groups.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
-/// A step that takes longer is no longer awaited. It may still be committed, and the next check shows that.
+/// A membership change that takes longer than this is no longer awaited. It may still be committed, which the next
+/// check will show.
 const STEP_TIMEOUT: Duration = Duration::from_secs(10);
 /// A member that lacks no more entries than this counts as caught up.
 const LAG_MAX: u64 = 128;
 
-/// Takes the steps of the groups that this node leads, as long as the node runs.
+/// Moves the groups that this node leads towards their planned membership, as long as the node runs.
 pub(super) async fn drive(core: Arc<Core>) {
     loop {
         tokio::time::sleep(POLL_INTERVAL).await;
@@ -48,7 +50,7 @@ pub(super) async fn drive(core: Arc<Core>) {
 struct Seen {
     group: Group,
     membership: Option<LogId>,
-    /// The membership is committed; until then no other is proposed.
+    /// Whether the membership is committed. No further change is proposed until it is.
     is_committed: bool,
     leader: LeaderId,
 }
@@ -122,19 +124,19 @@ async fn move_shard(core: &Core, handle: &ShardHandle) {
     }
 }
 
-/// Whether `leaver` may be the last replica with entries that readers of the feed have not processed. That ends within
-/// a minute.
+/// Whether `leaver` must stay for now, because it may be the last replica with log entries that readers of the feed
+/// have not processed yet. This delays its removal by at most a minute.
 fn is_needed_by_readers(core: &Core, handle: &ShardHandle, leaver: NodeId, goal: &Goal) -> bool {
     core.peers.is_reachable(leaver)
         && !handle.replica.has_recent_entries()
         && !goal.voters.iter().any(|node| core.peers.has_recent_entries(*node, handle.id()))
 }
 
-/// Takes the next step for the meta group's own members, then plans the next one for the shards and for nodes that
-/// leave.
+/// Takes the next step for the meta group's own membership. Then raises the cluster version if possible, removes a
+/// leaving node that is empty, and plans the next move of a shard.
 async fn move_meta(core: &Core) {
     let Some(seen) = observe(core, &core.meta).await else { return };
-    // On a leader that is ready this is at least as new as what earlier leaders used.
+    // The local state is enough: a ready leader has applied at least everything that earlier leaders acted on.
     let view = core.meta.meta();
     if view.cluster.is_none() {
         return;
@@ -172,7 +174,7 @@ pub(super) async fn raise_version(core: &Core, view: &MetaView, supported: impl 
     }
 }
 
-/// A leaving node that has lost its replicas and its vote.
+/// Returns a leaving node that has no replicas and no vote in the meta group any more, and so can be removed.
 fn empty_leaver(view: &MetaView, voters: &BTreeSet<NodeId>, seen: &Seen) -> Option<NodeId> {
     let votes = |node: NodeId| voters.contains(&node) || seen.group.voters.iter().any(|voters| voters.contains(&node));
     let mut leavers = view.nodes.values().filter(|node| node.is_leaving).map(|node| node.id);
@@ -185,13 +187,14 @@ async fn report_change(core: &Core, change: Change) {
     }
 }
 
-/// Takes one step, and waits until it is committed or overtaken.
+/// Takes one step of a membership change, and waits until it is committed, fails or times out.
 async fn take(handle: &ShardHandle, seen: Seen, step: Step) {
     let shard: ShardId = handle.id();
     let ids = |nodes: BTreeSet<NodeId>| nodes.into_iter().map(|node| node.0).collect::<BTreeSet<u64>>();
     let change = match &step {
         Step::Settled | Step::Wait => return,
-        // The leader that began the pending change also ends it, unless that leader is gone.
+        // Start nothing while a membership change is uncommitted. The leader that began it also completes it, unless
+        // that leader is gone.
         _ if !seen.is_committed => return,
         Step::HandOver(to) => return upkeep::hand_over(handle, *to).await,
         Step::FinishChange => ChangeMembers::AddVoterIds(BTreeSet::new()),

@@ -20,10 +20,10 @@ use crate::ports::storage::off_threads;
 use crate::wire::meta_change::Change;
 use crate::{NodeId, Ports, wire};
 
-/// Nodes that form a cluster. With more, forming would only take longer.
+/// Number of named nodes that form a new cluster. With more, forming would only take longer.
 pub const FOUNDERS: usize = 3;
 const RETRY_INTERVAL: Duration = Duration::from_millis(500);
-/// Nodes are started one after another, so a shorter wait for a founder is no fault.
+/// Nodes are started one after another, so a missing founding node causes a warning only after this time.
 const FOUNDER_GRACE: Duration = Duration::from_secs(10);
 
 impl Who {
@@ -36,8 +36,8 @@ impl Who {
     }
 }
 
-/// Gives a node that is in no cluster its id, and sets in `config` the nodes with which it forms one, if there is none
-/// yet. Waits without limit for a cluster that admits it.
+/// Obtains the id of a named node that is in no cluster yet. If no cluster exists, this also stores in `config` the
+/// nodes that will form one. Waits without limit for a cluster that admits the node.
 pub(super) async fn find_place(
     peers: &Peers,
     config: &mut ClusterConfig,
@@ -65,7 +65,8 @@ pub(super) async fn find_place(
     Ok(())
 }
 
-/// The node's id, and the nodes with which it forms a cluster.
+/// Asks the other nodes until this node can join or form a cluster. Returns its id, and the founding nodes if it forms
+/// one.
 async fn seek(peers: &Peers, config: &ClusterConfig, ports: &Ports) -> Result<(NodeId, Vec<InitialNode>), StartError> {
     let founders = &config.join[..config.join.len().min(FOUNDERS)];
     let own = founders.iter().position(|address| *address == config.peer_address);
@@ -116,16 +117,17 @@ async fn seek(peers: &Peers, config: &ClusterConfig, ports: &Ports) -> Result<(N
     }
 }
 
-/// Whether there is no cluster yet: every founder says so, and no other node contradicts.
+/// Whether a new cluster may be formed: every founding node answers that it is in none, and no other node contradicts.
 ///
 /// A founder that does not answer may be in a cluster. A node that is in a cluster but cannot admit others now proves
 /// that there is one.
 fn may_found(founders: &[String], refusals: &[(&String, Status)]) -> bool {
-    // A node that is no founder need not be up.
+    // Only the founding nodes have to be running.
     refusals.iter().all(|(address, status)| is_alone(status) || is_away(status) && !founders.contains(address))
 }
 
-/// The founders that do not answer. Empty if some node is in a cluster, since none has to be formed then.
+/// Returns the founding nodes that do not answer. Empty if some node is in a cluster, since no cluster has to be formed
+/// then.
 fn absent_founders<'a>(founders: &[String], refusals: &[(&'a String, Status)]) -> Vec<&'a str> {
     if refusals.iter().any(|(_, status)| !is_alone(status) && !is_away(status)) {
         return Vec::new();
@@ -138,12 +140,13 @@ fn is_alone(refusal: &Status) -> bool {
     refusal.code() == Code::FailedPrecondition
 }
 
-/// Errors of the transport have a source.
+/// Whether the node could not be reached. Only a status that comes from a transport error has a source.
 fn is_away(refusal: &Status) -> bool {
     std::error::Error::source(refusal).is_some() || refusal.code() == Code::DeadlineExceeded
 }
 
-/// Deletes all data that a directory has of a removed node, including votes, since the next node has another id.
+/// Deletes all data that a removed node left in this directory. That includes its votes, since the directory's next
+/// node has another id.
 pub(super) async fn drop_what_is_left(log: &LogStore, checkpoints: &CheckpointStore) -> Result<(), StartError> {
     for shard in log.groups() {
         let group = log.group(shard)?;
@@ -156,11 +159,13 @@ pub(super) async fn drop_what_is_left(log: &LogStore, checkpoints: &CheckpointSt
     Ok(())
 }
 
-/// Reports this node's zone, machine and addresses when they changed, or that it is not lost, as long as it runs.
+/// Keeps this node's record in the meta group up to date, as long as the node runs. Reports a changed zone, machine or
+/// address, and revokes a declaration that the node is lost.
 pub(super) async fn report_location(core: Arc<Core>) {
     let mut views = core.meta_view.subscribe();
     loop {
-        // The leader checks the cluster's version: this node's view does not advance while its address is wrong.
+        // Leave the check of the cluster version to the leader: this node receives no entries while its recorded
+        // address is wrong.
         let is_wrong = is_outdated(&views.borrow_and_update(), core.node(), &core.config);
         if is_wrong {
             let node = wire::Identity { machine: core.config.machine.clone(), ..core.peers.identity() };

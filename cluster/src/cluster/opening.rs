@@ -26,10 +26,11 @@ use crate::shard::{Leadership, failure, follow_leadership};
 use crate::{LogIndex, NodeId, Opaque, Ports, ShardHandle, ShardId, backup};
 
 const FETCH_PAUSE: Duration = Duration::from_secs(1);
-/// A leader stops waiting for the others after this many leases. They elect another leader within two.
+/// A leader stops waiting for the outcome of a proposal after this many lease periods. The other replicas elect a new
+/// leader within two.
 const OUTCOME_LEASES: u32 = 5;
 
-/// What opening a group needs.
+/// The resources that are needed to open a Raft group.
 pub(super) struct Opening {
     pub(super) node: NodeId,
     pub(super) log: Arc<LogStore>,
@@ -57,7 +58,7 @@ impl Stored {
         self.log.last().is_none() && self.replica.last().is_none()
     }
 
-    /// Loads the state of the backup in `directory`, as all of the group's first `replicas` do.
+    /// Loads the state from the backup in `directory`. All of the group's initial `replicas` do the same.
     pub(super) async fn restore(&mut self, directory: &Path, replicas: &[NodeId]) -> io::Result<()> {
         backup::restore(&self.replica, &mut self.log, directory, replicas).await
     }
@@ -81,8 +82,8 @@ impl Opening {
         Ok(Stored { shard, log, replica })
     }
 
-    /// Completes `stored` with the state of another of its `replicas`. Asks them without limit until one sends it,
-    /// since the replica cannot reconstruct it. Log and vote stay.
+    /// Fetches the state that `stored` lacks from another of its `replicas`. Asks them without limit until one sends
+    /// it, since the replica cannot reconstruct the state alone. The local log and vote are kept.
     pub(super) async fn complete(&self, stored: &Stored, replicas: &[NodeId]) {
         let shard = stored.shard;
         let applied_min = LogIndex(stored.log.purged().map_or(0, |purged| purged.index()));
@@ -104,7 +105,7 @@ impl Opening {
         }
     }
 
-    /// Starts the Raft core on `stored`, which must be whole.
+    /// Starts the Raft core on `stored`, whose log must continue from its state without a gap.
     pub(super) async fn start(&self, stored: Stored) -> Result<ShardHandle, StartError> {
         let Stored { shard, mut log, replica } = stored;
         let raft_error = |reason: String| StartError::Raft { reason };
@@ -138,7 +139,8 @@ impl Opening {
             match failure(&core).filter(|_| !stop.is_cancelled()) {
                 None => {}
                 Some(Fatal::Panicked) => storage.fail(&format!("the Raft core of {shard} panicked")),
-                // An entry that stops this replica stops all others too, at each start. The other shards continue.
+                // Do not end the process: an entry that stops this replica also stops all others, at every start. This
+                // way the other shards keep running.
                 Some(fatal) => tracing::error!(%shard, %fatal, "the replica has stopped: restart the node"),
             }
         });

@@ -1,7 +1,8 @@
-//! Whether this node makes progress. Each path that does its work feeds a [`Pulse`], and Raft's runtime checks them.
+//! Detects work on this node that has stalled. Each watched task regularly signals a [`Pulse`], and a task on the Raft
+//! runtime checks the pulses.
 //!
-//! Checks are counted, not time, so a process that was suspended as a whole has not stalled. `cluster/disk.rs` hands
-//! over the leaderships, and `docs/decisions/hangs.md` has the reasons.
+//! Missed checks are counted instead of elapsed time, so a process that was suspended as a whole does not count as
+//! stalled. After a stall, `cluster/disk.rs` hands over the leaderships. `docs/decisions/hangs.md` has the reasons.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -17,19 +18,21 @@ use super::{Cluster, Core, upkeep};
 use crate::{LogIndex, NodeId, ShardHandle, ShardId};
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
-/// Work that has missed so many checks has stalled.
+/// Work counts as stalled once it has missed this many checks in a row.
 const STALL_CHECKS: u32 = 15;
-/// A node leads again this long after a stall, so that one that stalls often does not take leaderships back each time.
+/// After a stall, a node waits this long before it leads again. Otherwise a node that stalls often would take its
+/// leaderships back each time.
 const RECOVERY: Duration = Duration::from_secs(30);
 
-/// Shows that some work goes on. The work is watched until all clones are dropped.
+/// A watchdog handle with which a task shows that it makes progress. The task is watched until all clones are dropped.
 #[derive(Clone)]
 pub struct Pulse {
     missed_checks: Arc<AtomicU32>,
 }
 
 impl Pulse {
-    /// Call it at least every few seconds, from the task that does the work, also while that is idle or waits for peers.
+    /// Signals progress. Call this at least every few seconds from the task that does the work, also while that task is
+    /// idle or waits for peers.
     pub fn beat(&self) {
         self.missed_checks.store(0, Ordering::Relaxed);
     }
@@ -37,10 +40,10 @@ impl Pulse {
 
 #[derive(Default)]
 pub(super) struct Pulses {
-    /// Each with the name of its work.
+    /// The watched tasks, each with its name and its count of missed checks.
     watched: Mutex<Vec<(String, Weak<AtomicU32>)>>,
     checked_at: Mutex<Option<Instant>>,
-    /// The last check that found a stall.
+    /// Time of the last check that found a stall.
     stalled_at: Mutex<Option<Instant>>,
 }
 
@@ -55,7 +58,7 @@ impl Pulses {
         Pulse { missed_checks }
     }
 
-    /// Returns the work that has stalled.
+    /// Counts one check for all watched tasks, and returns the names of those that have stalled.
     fn check(&self) -> Vec<String> {
         let mut stalled = Vec::new();
         self.watched.lock().retain(|(work, missed_checks)| {
@@ -72,14 +75,15 @@ impl Pulses {
         stalled
     }
 
-    /// Whether Raft's runtime itself hangs.
+    /// Whether the checks have stopped running, which means that the Raft runtime itself hangs.
     fn is_check_overdue(&self) -> bool {
         self.checked_at.lock().is_some_and(|at| at.elapsed() > CHECK_INTERVAL * STALL_CHECKS)
     }
 }
 
 impl Cluster {
-    /// Watches work of the application, which the log calls `work`. If it stalls, the node hands over its leaderships.
+    /// Starts to watch a task of the application, which is called `work` in log messages. If the task stalls, the node
+    /// hands over its leaderships.
     pub fn pulse(&self, work: String) -> Pulse {
         self.core.pulses.add(work)
     }
@@ -109,13 +113,14 @@ async fn beat_while_scheduled(pulse: Pulse) {
     }
 }
 
-/// Asks the Raft cores in turn. On several threads, one may hang while the others run.
+/// Signals progress as long as the Raft cores answer. Each core is asked in turn, since with several threads one may
+/// hang while the others run.
 async fn beat_while_raft_answers(core: Arc<Core>) {
     let pulse = core.pulses.add("a Raft core".to_owned());
     for turn in 0_usize.. {
         sleep(CHECK_INTERVAL).await;
         let groups = groups(&core);
-        // A core that has ended does not hang.
+        // Ignore an error: it means that the core has ended, which is not a hang.
         drop(groups[turn % groups.len()].raft.with_raft_state(|_| ()).await);
         pulse.beat();
     }
@@ -138,7 +143,8 @@ async fn check(core: Arc<Core>) {
     }
 }
 
-/// The groups that have entries to apply, each with its applied index. A pulse is dropped when that index rises.
+/// A pulse for each group that has entries to apply, keyed by the group and its applied index. The pulse is dropped
+/// when that index rises, so it stalls only if the index does not.
 type Backlogs = BTreeMap<(ShardId, LogIndex), Pulse>;
 
 fn next_backlogs(core: &Core, mut before: Backlogs) -> Backlogs {
@@ -151,7 +157,8 @@ fn next_backlogs(core: &Core, mut before: Backlogs) -> Backlogs {
     backlogs
 }
 
-/// Not a replica that an entry has stopped, since it would stop again after a restart. Nor one that may be installing a
+/// Whether the replica has committed entries that it is expected to apply now. This excludes a replica that a bad entry
+/// has stopped, since it would stop again after a restart. It also excludes a replica that may be installing a
 /// snapshot, which takes long.
 fn should_apply(group: &ShardHandle) -> bool {
     let metrics = group.raft.metrics();

@@ -1,5 +1,5 @@
-//! Whether a shard can commit, as far as this node knows. Its leader cannot tell: when cut off, it still believes that
-//! it leads.
+//! Estimates whether a shard has a quorum, from which of its replicas answer this node. Asking the leader is not
+//! enough: a leader that is cut off still believes that it leads.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -10,7 +10,7 @@ use super::Core;
 use crate::peer::REACHABLE_WITHIN;
 use crate::{NodeId, ShardId};
 
-/// For how long too few replicas of `shard` have answered; `None`: enough do.
+/// Returns for how long too few replicas of `shard` have answered to form a quorum, or `None` if enough answer.
 pub(super) fn silence(core: &Core, shard: ShardId) -> Option<Duration> {
     let voters: Vec<BTreeSet<NodeId>> = match core.group(shard) {
         Some(group) => {
@@ -27,7 +27,7 @@ pub(super) fn silence(core: &Core, shard: ShardId) -> Option<Duration> {
     silences.max().filter(|silence| *silence >= REACHABLE_WITHIN)
 }
 
-/// Time since a majority last answered.
+/// Returns the time since a majority last answered, given the time since each voter did.
 fn of_majority(silences: impl Iterator<Item = Duration>) -> Option<Duration> {
     let mut silences: Vec<_> = silences.collect();
     silences.sort_unstable();

@@ -9,8 +9,8 @@ use crate::clock::to_micros;
 use crate::log::LogStore;
 use crate::{LogIndex, ShardId, Timestamp, wire};
 
-/// Samples of a group, spread over the longest retention. Entries are removed with the next sample, so up to a sixtieth
-/// of the retention too late.
+/// Maximum number of samples per group, spread over the longest retention period. An entry expires together with the
+/// next sample after it, so up to a sixtieth of that period too late.
 const SAMPLES_MAX: u32 = 64;
 
 /// A group's applied index over time, oldest first.
@@ -34,7 +34,8 @@ impl Samples {
         wire::AppliedSamples { samples: samples.collect() }.encode_to_vec()
     }
 
-    /// Forgets the samples of a time that was ahead. Their entries then count as new.
+    /// Drops samples that are in the future, because they were taken while the clock was ahead. Their entries then
+    /// count as new.
     pub(super) fn forget_after(&mut self, now: Timestamp) {
         self.0.retain(|sample| sample.at <= now);
     }
@@ -46,7 +47,7 @@ impl Samples {
         if self.0.last().is_some_and(|last| now < later(last.at, distance)) {
             return false;
         }
-        // The newest of the old samples is sufficient.
+        // Of the samples that are older than `age`, only the newest is still needed.
         let old = self.old(now, age).count();
         self.0.drain(..old.saturating_sub(1));
         self.0.push(Sample { at: now, applied });
@@ -63,7 +64,7 @@ impl Samples {
     }
 }
 
-/// About when this node last ran, by its samples of the meta group.
+/// Returns approximately when this node last ran: the time of its newest sample of the meta group.
 pub(super) fn last_run(log: &LogStore) -> Option<Timestamp> {
     Some(Samples::decode(&log.samples(ShardId::META)?).ok()?.0.last()?.at)
 }

@@ -1,6 +1,7 @@
-//! Rewrites the files of log and checkpoints once in each retention period, so that they lose what the state has lost.
+//! Scrubbing: rewrites the log and checkpoint files once in each retention period, so that data deleted from the state
+//! also disappears from the disk.
 //!
-//! `docs/decisions/scrubbing.md` derives the bound.
+//! `docs/decisions/scrubbing.md` derives how long that can take.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -14,18 +15,20 @@ use crate::meta::SCRUB_VERSION;
 use crate::ports::storage::{in_no_hurry, off_threads};
 use crate::{NodeId, Timestamp};
 
-/// Retention periods until no file has a removed value: two for slow readers of the log, one until the next scrub, and
-/// one for the delays of both.
+/// Number of retention periods after which a deleted value is in no file any more: two for slow readers of the log, one
+/// until the next scrub, and one for the delays of both.
 pub(super) const RETENTIONS_MAX: u32 = 4;
 
-/// Free space that a scrub needs, in sizes of the checkpoints: the database's files are larger than their content.
+/// Free space that copying the checkpoints needs, as a multiple of their size. The database's files are larger than
+/// their content.
 const SPACE_FACTOR: u64 = 3;
 /// A scrub that failed is repeated this many times in each retention period.
 const ATTEMPTS: u32 = 16;
-/// Nodes scrub at this many different times of the retention period, by their ids.
+/// Nodes are spread by their ids over this many start times in the retention period, so that they do not all scrub at
+/// once.
 const PHASES: u32 = 8;
 
-/// Does what is due. Returns the time before which it must not be called again.
+/// Scrubs the log and the checkpoints, if they are due. Returns the earliest time at which to call this again.
 pub(super) async fn scrub_if_due(core: &Arc<Core>, now: Timestamp) -> Timestamp {
     if core.meta_view.borrow().version() < SCRUB_VERSION {
         return now;
@@ -62,7 +65,8 @@ pub(super) async fn scrub_if_due(core: &Arc<Core>, now: Timestamp) -> Timestamp 
     later(now, pause)
 }
 
-/// Stands for the last scrub of a node that had none. It is in the past, so the first one only comes earlier.
+/// Returns a made-up previous scrub for a node that has never scrubbed. Its time depends on the node's id and is never
+/// in the future, so the first scrub can come early but not late.
 fn before_first(node: NodeId, now: Timestamp, age: Duration) -> Scrub {
     let phase = u32::try_from(node.0 % u64::from(PHASES)).expect("it is below PHASES");
     let early_us = to_micros(age / PHASES * phase);
@@ -70,7 +74,7 @@ fn before_first(node: NodeId, now: Timestamp, age: Duration) -> Scrub {
     Scrub { at, closed: 0, copied_at: at }
 }
 
-/// Returns the file that it has closed.
+/// Scrubs the log. Returns the number of the log file that this closed, which the next scrub deletes.
 async fn scrub_log(core: &Arc<Core>, closed_before: u64) -> Result<u64, String> {
     require_free_space(core, core.log.scrub_bytes_needed(), "the log").await?;
     core.log.scrub(closed_before).map_err(|error| error.to_string())

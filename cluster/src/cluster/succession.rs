@@ -1,10 +1,10 @@
 //! Replaces a leader whose process has ended, without waiting for the election time-out.
 //!
-//! The system closes the connections of a dead process at once, and refuses new ones. So when a leader's stream breaks,
-//! its follower checks whether the process still runs. If not, it stands for election, with a vote that the others
-//! grant although they heard from that leader recently. Raft's safety does not depend on the time-out: a leader that is
-//! wrongly taken for dead is replaced, and nothing is lost. A machine that vanishes refuses no connections, and is
-//! replaced after the time-out.
+//! The operating system closes the connections of a dead process at once, and refuses new ones. So when a leader's
+//! stream breaks, its follower checks whether the process still runs. If not, the follower stands for election, with a
+//! request that the others grant even though they had contact with that leader recently. Raft's safety does not depend
+//! on the time-out: a leader that is wrongly taken for dead is replaced, and nothing is lost. A machine that vanishes
+//! refuses no connections, so its leaders are replaced only after the time-out.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,7 +20,7 @@ use crate::{NodeId, ShardHandle};
 /// after the other.
 const CLOSING: Duration = Duration::from_millis(20);
 const CHECKS: u32 = 5;
-/// Delay per rank before a follower stands for election, so that votes are not split.
+/// Followers stand for election one after the other, with this delay between them, so that votes are not split.
 const STAGGER: Duration = Duration::from_millis(200);
 
 /// Replaces leaders whose process has ended, as long as the node runs.
@@ -44,7 +44,7 @@ async fn replace_if_gone(core: &Core, node: NodeId) {
     }
 }
 
-/// Makes this replica stand for election if `gone` leads its group and no other replica stood before.
+/// Makes this replica stand for election if `gone` leads its group and no other replica has started an election first.
 async fn stand(group: &ShardHandle, gone: NodeId) {
     if vote_for(group, gone).is_none() {
         return;
@@ -56,7 +56,7 @@ async fn stand(group: &ShardHandle, gone: NodeId) {
         (metrics.id, others.collect::<Vec<_>>())
     };
     let Some(place) = successors.iter().position(|successor| *successor == own) else { return };
-    // Another replica is first for the next shard, so that no node gets all.
+    // Rotate the order by shard id, so that no single node gets all the leaderships.
     let rank = (place + group.id().0 as usize) % successors.len();
     tokio::time::sleep(STAGGER * u32::try_from(rank).unwrap_or(u32::MAX)).await;
     let Some(vote) = vote_for(group, gone) else { return };

@@ -13,16 +13,19 @@ use crate::wire::{TimeRecord, TimeRecorded};
 use crate::{MetaError, Timestamp};
 
 const INTERVAL: Duration = Duration::from_millis(500);
-/// The stored record is renewed when it is this old. A crash loses as much running time.
+/// The stored time record is renewed when it is this old. A crash therefore loses up to this much of the counted
+/// running time.
 const RECORD_AGE_US: u64 = MINUTE_US.unsigned_abs();
-/// Fewer failed renewals in a row may be a change of leader. A warning follows each run of this many.
+/// A warning is logged after each run of this many failed renewals. Fewer failures in a row may be just a change of
+/// leader.
 const FAILURES_PER_WARNING: u64 = 20;
-/// A person confirms the time that the clocks show, to within this.
+/// An operator's confirmation is accepted only if the operator's time is this close to the nodes' clocks.
 const CONFIRMATION_TOLERANCE: Duration = Duration::from_mins(10);
 
-/// `stored_time` is the latest time in the shards with which the node has started.
+/// Synchronises the calendar with the meta group's time record, as long as the node runs. `stored_time` is the latest
+/// timestamp in the shards with which the node started.
 pub(super) async fn keep_record(core: Arc<Core>, stored_time: Option<Timestamp>) {
-    // The local replica may be months old.
+    // Wait for an up-to-date read of the meta group, since the record in the local replica may be months old.
     while core.meta_client.read().await.is_err() {
         tokio::time::sleep(INTERVAL).await;
     }
@@ -54,7 +57,8 @@ pub(super) async fn keep_record(core: Arc<Core>, stored_time: Option<Timestamp>)
         } else {
             failures = 0;
         }
-        // A record that is adopted late loses running time.
+        // Wake up as soon as a new record is applied. Adopting it late would lose the running time that has passed
+        // since it was written.
         let deadline = Instant::now() + INTERVAL;
         while core.meta.meta().time == adopted {
             match tokio::time::timeout_at(deadline, applied.changed()).await {

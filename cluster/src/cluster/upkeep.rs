@@ -18,13 +18,14 @@ const CHECKPOINT_TIMEOUT: Duration = Duration::from_secs(60);
 const RETENTION_INTERVAL: Duration = Duration::from_secs(10);
 /// A very short retention is checked this many times in each period.
 const RETENTION_CHECKS_MIN: u32 = 8;
-/// Interval while the disk is full.
+/// Interval between retention checks while the disk is full.
 const RETENTION_INTERVAL_FULL: Duration = Duration::from_secs(2);
 const SPREAD_INTERVAL: Duration = Duration::from_secs(2);
-/// Entries that a reader of the state still needs are retained up to this many times as long.
+/// Entries that a slow reader still needs are retained for up to this multiple of the normal retention.
 const READERS_WAIT: u32 = 2;
 const CLOCK_INTERVAL: Duration = Duration::from_millis(500);
-/// Peers probe twice a second, so all reachable ones know after this time.
+/// Longest wait for the peers to learn that this node no longer leads. They probe twice a second, so all reachable ones
+/// know by then.
 const UNFIT_KNOWN_MAX: Duration = Duration::from_secs(1);
 /// A preferred leader takes over only if it lacks no more entries than this.
 const TRANSFER_LAG_MAX: u64 = 16;
@@ -45,7 +46,8 @@ pub(super) fn handles(core: &Core) -> Vec<ShardHandle> {
     core.shards.borrow().values().cloned().collect()
 }
 
-/// Writes checkpoints, one shard at a time. On a full disk, [`retain`] writes those of the shards.
+/// Writes the checkpoints that are due, one shard at a time. On a full disk this writes only the meta group's, and
+/// leaves the shards to [`retain`].
 async fn checkpoint(core: Arc<Core>) {
     loop {
         tokio::time::sleep(CHECKPOINT_INTERVAL).await;
@@ -88,7 +90,7 @@ pub(super) async fn compact(group: &ShardHandle, upto: LogIndex) {
     purge(group, upto).await;
 }
 
-/// Never purges past the checkpoint.
+/// Purges the group's log up to `upto`, but never past its checkpoint.
 async fn purge(group: &ShardHandle, upto: LogIndex) {
     let upto = upto.min(group.replica.checkpoint());
     if upto >= group.first_index() && upto.0 > 0 && group.raft.trigger().purge_log(upto.0).await.is_err() {
@@ -107,7 +109,8 @@ async fn retain(core: Arc<Core>) {
     let mut scrub_from = limits.now;
     loop {
         tokio::time::sleep(if is_full() { RETENTION_INTERVAL_FULL } else { interval }).await;
-        // Running time always counts, so that erased values leave the files also while a jump waits.
+        // Retention goes by running time instead of the confirmed time, so that erased values leave the files even
+        // while a clock jump awaits confirmation.
         let elapsed = seen.elapsed();
         seen += elapsed;
         let recorded = core.peers.calendar.record().map(|record| Timestamp(record.earliest_us));
@@ -123,7 +126,7 @@ async fn retain(core: Arc<Core>) {
             Vec::new()
         });
         if is_full() {
-            // The purge may have freed enough.
+            // Measure again, since deleting log files may have freed enough space.
             disk::measure_free_space(&core).await;
         }
         limits.is_disk_full = is_full();
@@ -142,7 +145,7 @@ struct Limits {
     now: Timestamp,
     age: Duration,
     entries_max: u64,
-    /// Groups whose old entries use more bytes than the retention allows, or than the disk has room for.
+    /// Groups whose old entries use more bytes than the retention allows, or than the disk can spare.
     over: Vec<ShardId>,
     is_disk_full: bool,
 }
@@ -159,13 +162,14 @@ async fn retain_group(group: &ShardHandle, limits: &Limits) {
     }
     let checkpoint = group.replica.checkpoint();
     if limits.is_disk_full {
-        // A checkpoint needs room for its journal. So it waits until the log has freed all that it can without one.
+        // A checkpoint needs disk space for its journal, so write one only after the log is purged up to the previous
+        // checkpoint.
         let is_purged = checkpoint.0 == 0 || group.first_index() > checkpoint;
         if is_purged {
             checkpoint_group(group).await;
         }
     } else if samples.older_than(limits.now, limits.age) > checkpoint {
-        // A quiet group gets no checkpoint otherwise, and would keep its entries and its old state for ever.
+        // An idle group would never get a checkpoint by itself, and would keep its old entries and old state for ever.
         write_checkpoint(group).await;
     }
     let old = |times: u32| {
@@ -184,7 +188,7 @@ async fn retain_group(group: &ShardHandle, limits: &Limits) {
     purge(group, upto).await;
 }
 
-/// Lag of each other voter, as the leader knows it. Learners cannot lead.
+/// Returns how many entries each other voter lags behind this leader. Learners are left out, since they cannot lead.
 fn lags(raft: &Raft) -> Vec<(NodeId, u64)> {
     let metrics = raft.metrics();
     let metrics = metrics.borrow_watched();
@@ -205,8 +209,9 @@ pub(super) async fn hand_over(group: &ShardHandle, to: NodeId) {
     }
 }
 
-/// Whether a node may get a leadership now: it answers, is fit to lead, and its clock is close to the others'. If this
-/// node's own clock is wrong or it has stalled, an unfit node may get it too, as the better choice.
+/// Returns a test for whether a node may be handed a leadership now: it answers, is fit to lead, and its clock is close
+/// to the others'. If this node has a wrong clock or has stalled, an unfit node that has not stalled also qualifies, as
+/// the lesser evil.
 pub(super) fn may_lead(core: &Core) -> impl Fn(NodeId) -> bool {
     let far = far_clocks(&core.peers.clocks_ahead());
     let own_is_far = far.contains(&core.node());
@@ -217,7 +222,7 @@ pub(super) fn may_lead(core: &Core) -> impl Fn(NodeId) -> bool {
     }
 }
 
-/// Returns leaderships to the preferred leaders, one per round.
+/// Moves leaderships back to the shards' preferred leaders, one at a time.
 async fn spread_leaders(core: Arc<Core>) {
     loop {
         tokio::time::sleep(SPREAD_INTERVAL).await;
@@ -271,7 +276,7 @@ pub(super) async fn give_up_leaders(core: &Core) {
     }
 }
 
-/// Whether this node led a group that another node could lead.
+/// Tries once to hand over each leadership of this node. Returns whether any handover was started.
 pub(super) async fn give_up_leaders_once(core: &Core) -> bool {
     let mut left = give_up_leader(core, &core.meta).await;
     for group in handles(core) {
@@ -280,7 +285,7 @@ pub(super) async fn give_up_leaders_once(core: &Core) -> bool {
     left
 }
 
-/// Whether this node led the group and another node could lead it.
+/// Starts to hand over the leadership of `group`. Returns `false` if this node does not lead it, or no other node may.
 async fn give_up_leader(core: &Core, group: &ShardHandle) -> bool {
     if group.leadership().borrow().leader != Some(core.node()) {
         return false;

@@ -13,14 +13,15 @@ pub(super) const FILE_BYTES: u64 = 64 << 20;
 
 /// Limits for the size of files, bytes.
 pub(crate) struct Sizes {
-    /// One file, about.
+    /// Approximate size of one log file.
     pub(crate) file: u64,
-    /// All files together, about, before the oldest are deleted.
+    /// Approximate total size of all log files at which the oldest are deleted.
     pub(crate) all: u64,
 }
 
 impl Sizes {
-    /// Above the retention, so that the engine requests compaction only of idle groups.
+    /// Returns limits for a log that retains `bytes`. The total is above the retention, so that the engine requests
+    /// compaction only of idle groups.
     pub(crate) fn of_retention(bytes: u64) -> Self {
         Self { file: FILE_BYTES, all: bytes.max(2 * FILE_BYTES) * 5 / 4 }
     }
@@ -30,7 +31,7 @@ impl Sizes {
 pub(super) fn config(directory: &Path, sizes: &Sizes) -> Option<Config> {
     Some(Config {
         dir: directory.to_str()?.to_owned(),
-        // Facts are already compact, so compression would cost more than it saves.
+        // The entries are already compact, so compression would cost more than it saves.
         batch_compression_threshold: ReadableSize(0),
         target_file_size: ReadableSize(sizes.file),
         // The engine fixes its threshold when it is opened, and never frees files that it keeps for reuse. So

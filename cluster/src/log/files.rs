@@ -1,12 +1,14 @@
 //! The storage port as `raft-engine`'s file system. The benchmark includes this file.
 //!
-//! The engine lists, creates, locks and syncs its directory in the real file system. So it gets a real directory with
-//! the same names, and new names are also synced here, with the next file that is synced.
+//! The engine lists, creates, locks and syncs its directory in the real file system, bypassing this adapter. So it is
+//! given a real directory with the same file names. New names in the storage port are synced here, together with the
+//! next file that is synced.
 //!
-//! A file that the engine deletes is kept for the next one: a sync is faster if the blocks are already allocated.
+//! A file that the engine deletes is kept and reused as its next new file, since a sync is faster if the blocks are
+//! already allocated.
 //!
 //! The engine deletes a file as soon as its content is replaced, even by a write that is not synced. A power cut would
-//! then lose both, so the file for new entries is synced before each deletion.
+//! then lose both versions, so the file for new entries is synced before each deletion.
 
 use std::ffi::OsStr;
 use std::io::{self, Read, Seek, SeekFrom, Write};
@@ -45,7 +47,7 @@ struct Directory {
     storage: Arc<dyn Storage>,
     path: PathBuf,
     has_new_names: AtomicBool,
-    /// The file for new entries. The engine syncs it before it goes on to another.
+    /// The file to which new entries are appended. The engine syncs it before it switches to another file.
     active: Mutex<Weak<LogFile>>,
 }
 
@@ -95,7 +97,8 @@ impl Directory {
         Ok(self.path.join(name))
     }
 
-    /// Makes durable what the engine has written. An error ends the process: the next sync would not report it again.
+    /// Syncs the file to which the engine appends. An error ends the process, because the next sync would not report
+    /// the error again.
     fn sync_active(&self) -> io::Result<()> {
         let Some(active) = self.active.lock().upgrade() else { return Ok(()) };
         let _alone = active.syncing.lock();
@@ -153,7 +156,8 @@ impl FileSystem for Files {
     }
 
     fn new_writer(&self, file: Arc<LogFile>) -> io::Result<Cursor> {
-        // A process that was killed may have left writes that are not synced.
+        // Mark the file as active now, so that it is synced before any deletion: a killed process may have left
+        // unsynced writes in it.
         file.activate();
         Ok(Cursor { file, offset: 0 })
     }

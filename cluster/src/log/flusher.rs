@@ -1,6 +1,7 @@
-//! The flusher: writes for all groups, with one sync per round. Synced rounds are numbered (`log/mark.rs`).
+//! The flusher writes the logs of all groups in rounds. A round is one batch of waiting operations, with one sync.
+//! Synced rounds are numbered (`log/mark.rs`).
 //!
-//! It is a thread, or a task if the storage does not block.
+//! The flusher is a thread, or an async task if the storage does not block.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -21,7 +22,7 @@ use super::record::{Indexed, Record};
 use super::shared_sync::{SharedSync, TickEntry};
 use crate::Storage;
 
-/// Bytes after which a round is written although more waits.
+/// A batch is written once it has this many bytes, even if more operations are waiting.
 const ROUND_BYTES_MAX: usize = 8 << 20;
 
 pub(super) const VOTE_KEY: &[u8] = b"vote";
@@ -32,7 +33,7 @@ pub(super) const SAMPLES_KEY: &[u8] = b"samples";
 /// Index from which entries were truncated and not yet overwritten.
 pub(super) const TRUNCATED_KEY: &[u8] = b"truncated";
 
-/// No shard uses this group. It stores the number of the last synced round, and the last scrub.
+/// A group id that no shard uses. The log stores the number of the last synced round and the last scrub under it.
 pub(super) const ROUND_GROUP: u64 = u64::MAX;
 const ROUND_KEY: &[u8] = b"round";
 
@@ -43,16 +44,17 @@ pub(super) trait Flushed: Send {
 
 /// An operation of a group. Operations are written in order.
 pub(super) enum Operation {
-    /// Entries that follow the group's last one, or its truncation.
+    /// Appends entries after the group's last entry, or after the point at which its log was truncated.
     Append {
         group: u64,
         records: Vec<Record>,
         overwrites: bool,
-        /// The period of the tick on which they were proposed; zero: on none.
+        /// The period of the application's tick, if the entries were proposed on one, and otherwise zero. See
+        /// `log/shared_sync.rs`.
         tick: Duration,
         done: Box<dyn Flushed>,
     },
-    /// A key that must be durable when `done` fires.
+    /// Stores a value, and signals `done` once it is durable.
     Put {
         group: u64,
         key: &'static [u8],
@@ -73,7 +75,8 @@ pub(super) enum Operation {
     Stop,
 }
 
-/// Values that may be lost, by group and key. They are written with the next synced round and cause none themselves.
+/// Values that a crash may lose, by group and key. They are written with the next synced batch, and never cause a sync
+/// themselves.
 type Notes = BTreeMap<(u64, &'static [u8]), Vec<u8>>;
 
 /// Sends operations to the flusher. The queue has no bound of its own: a group has at most one proposal, one append of
@@ -88,7 +91,7 @@ pub(super) struct FlusherSender {
 impl FlusherSender {
     pub(super) fn send(&self, operation: Operation) {
         if let Operation::Reset { group, .. } = operation {
-            // The keys of the reset are newer.
+            // Drop the group's unwritten values, which would overwrite the newer keys of the reset.
             self.notes.lock().retain(|(noted, _), _| *noted != group);
         }
         let entry = match operation {
@@ -103,7 +106,7 @@ impl FlusherSender {
         }
     }
 
-    /// Stores a value that may be lost.
+    /// Stores a value with the next synced batch. A crash may lose it.
     pub(super) fn note(&self, group: u64, key: &'static [u8], value: Vec<u8>) {
         self.notes.lock().insert((group, key), value);
     }
@@ -115,7 +118,7 @@ pub(super) fn last_round(engine: &LogEngine) -> u64 {
     bytes.and_then(|bytes| bytes.try_into().ok()).map_or(0, u64::from_le_bytes)
 }
 
-/// Called with the time from the start of each round until it was synced.
+/// A callback that receives the duration of each write and sync of the log.
 pub(super) type SyncObserver = Box<dyn Fn(Duration) + Send + Sync>;
 
 /// The running flusher; stops when dropped.
@@ -133,7 +136,7 @@ enum Running {
 }
 
 impl Flusher {
-    /// Continues after `round`, the last one in `engine`.
+    /// Starts the flusher. `round` is the number of the last synced round in `engine`.
     pub(super) fn start(
         storage: Arc<dyn Storage>,
         engine: Arc<LogEngine>,
@@ -192,23 +195,23 @@ impl Flusher {
         self.sender.clone()
     }
 
-    /// Runs `change` while no round is written. Blocks, and delays the next round.
+    /// Runs `change` while the flusher is not writing. Blocks the thread, and delays the next write.
     pub(super) fn between_rounds(&self, change: impl FnOnce()) {
         let _alone = self.writing.lock();
         change();
     }
 
-    /// Calls `observer` for each synced round. Only the first is used; returns whether it is this one.
+    /// Calls `observer` after each sync. Only one observer can be set: returns `false` if there already is one.
     pub(super) fn observe(&self, observer: SyncObserver) -> bool {
         self.observer.set(observer).is_ok()
     }
 
-    /// How long the current round has been unsynced; zero when none is being written.
+    /// Returns how long the current write has been waiting for its sync, or zero if nothing is being written.
     pub(super) fn pending(&self) -> Duration {
         self.begun.lock().map_or(Duration::ZERO, |begun| begun.elapsed())
     }
 
-    /// Writes and syncs the rest, and ends.
+    /// Writes and syncs all pending operations, then stops the flusher.
     pub(super) async fn stop(&self) {
         self.sender.send(Operation::Stop);
         let ended = match self.running.lock().take() {
@@ -241,16 +244,16 @@ enum Done {
     Put(oneshot::Sender<()>),
 }
 
-/// Writes the rounds.
+/// The state of the flusher's thread or task, which writes one batch after the other.
 struct Rounds {
     storage: Arc<dyn Storage>,
     engine: Arc<LogEngine>,
     mark: RoundMark,
-    /// The last synced round.
+    /// Number of the last synced round.
     round: u64,
     notes: Arc<Mutex<Notes>>,
     done: Vec<Done>,
-    /// Start of the round that is not synced yet.
+    /// When the current write began. `None` once it is synced.
     begun: Arc<Mutex<Option<Instant>>>,
     observer: Arc<OnceLock<SyncObserver>>,
     /// Held while a round is written.
@@ -262,8 +265,9 @@ impl Rounds {
         *self.begun.lock() = Some(Instant::now());
     }
 
-    /// Writes `first` and the operations after it, syncs, and notifies; returns whether to continue. After an error or
-    /// a panic the process ends without notifying: the content of the disk is unknown.
+    /// Writes `first` and the operations that wait behind it, syncs, and notifies their senders. Returns whether the
+    /// flusher should continue. After an error or a panic the process ends without notifying anyone, since the content
+    /// of the disk is unknown.
     fn write(&mut self, first: Operation, waiting: &mut UnboundedReceiver<Operation>) -> bool {
         let round_before = self.round;
         let written = catch_unwind(AssertUnwindSafe(|| self.try_write(first, waiting)));
@@ -290,7 +294,8 @@ impl Rounds {
         !stopped
     }
 
-    /// Notifies the waiters that the round is written, and the observer of its duration if it was synced.
+    /// Notifies the senders that their operations are written. If there was a sync, also passes its duration to the
+    /// observer.
     fn notify_waiters(&mut self, took: Option<Duration>) {
         if let (Some(took), Some(observer)) = (took, self.observer.get()) {
             observer(took);
@@ -304,7 +309,7 @@ impl Rounds {
         }
     }
 
-    /// Returns whether there was a `Stop`.
+    /// Writes one batch, and syncs it if any of its operations must be durable. Returns whether one of them was `Stop`.
     fn try_write(&mut self, first: Operation, waiting: &mut UnboundedReceiver<Operation>) -> raft_engine::Result<bool> {
         let _alone = self.writing.lock();
         let engine = &self.engine;
@@ -341,7 +346,7 @@ impl Rounds {
                     engine.write(&mut batch, true)?;
                 }
                 Operation::Stop => {
-                    // Write the values that may be lost as well.
+                    // Force a final sync, which also writes the values that were waiting for one.
                     (sync, stopped) = (true, true);
                     break;
                 }

@@ -46,12 +46,13 @@ struct State {
     last: Option<LogId>,
     /// The engine still has entries after `last`; the next append overwrites them.
     truncated: bool,
-    /// The newest entries, without gaps up to `last`; at least all unsynced ones.
+    /// A cache of the newest entries, without gaps up to `last`. It contains at least all entries that are not synced
+    /// yet.
     tail: VecDeque<Entry>,
     tail_bytes: usize,
-    /// Entries below are durable. The others are never removed from the tail.
+    /// All entries below this index are durable. Entries from here on are never evicted from `tail`.
     synced_end: u64,
-    /// See [`GroupLog::set_tick`].
+    /// The period that was last set with [`GroupLog::set_tick`].
     tick: Duration,
 }
 
@@ -91,7 +92,8 @@ impl GroupLog {
             state.last = Some(entry.ok_or_else(|| damaged(format!("entry {} is missing", end - 1)))?.log_id);
         }
         state.synced_end = end;
-        // The stored value may be ahead of the last entry. The next leader reports the current commit.
+        // The stored commit index may be ahead of the last stored entry, so cap it. The next leader reports the current
+        // one.
         state.committed = log_id(COMMITTED_KEY)?.min(state.last);
         Ok(Self { shard, storage, engine, flusher, state: Arc::new(Mutex::new(state)) })
     }
@@ -100,7 +102,7 @@ impl GroupLog {
         u64::from(self.shard.0)
     }
 
-    /// Index of the first retained entry, or of the next one.
+    /// Index of the first retained entry, or of the next entry if the log is empty.
     pub(crate) fn first_index(&self) -> u64 {
         self.state.lock().purged.map_or(0, |purged| purged.index() + 1)
     }
@@ -124,8 +126,8 @@ impl GroupLog {
         self.state.lock().tick
     }
 
-    /// Sets the period of the tick on which the next entries are proposed; zero: on none. It affects only when they are
-    /// synced (`log/shared_sync.rs`).
+    /// Declares that the next entries are proposed on a periodic tick of the application, or on none if `period` is
+    /// zero. This affects only when they are synced (`log/shared_sync.rs`).
     pub(crate) fn set_tick(&self, period: Duration) {
         self.state.lock().tick = period;
     }
@@ -141,7 +143,8 @@ impl GroupLog {
         self.flusher.note(self.group(), SAMPLES_KEY, samples);
     }
 
-    /// Retained entries of `start..end`, from the first, about 1 MiB at most. Reads files only for what left memory.
+    /// Returns the first retained entries of `start..end`, up to about 1 MiB. Reads from disk only if they are no
+    /// longer in memory.
     pub(crate) async fn read(&self, start: u64, end: u64) -> io::Result<Vec<Entry>> {
         let (mut entries, on_disk) = {
             let state = self.state.lock();
@@ -165,7 +168,7 @@ impl GroupLog {
             let (engine, shard) = (Arc::clone(&self.engine), self.shard);
             let read = off_threads(&*self.storage, move || read_engine(&engine, shard, start, end)).await?;
             entries = match read {
-                // Purged meanwhile.
+                // The entries were purged during the read, which is no error.
                 Err(_gone) if self.first_index() > start => Vec::new(),
                 read => read.map_err(io::Error::other)?,
             };
@@ -227,8 +230,9 @@ pub(super) fn read_engine(engine: &LogEngine, shard: ShardId, start: u64, end: u
         let fetched = catch_unwind(AssertUnwindSafe(|| {
             engine.fetch_entries_to::<Indexed>(u64::from(shard.0), start, end, Some(READ_BYTES_MAX), &mut records)
         }));
-        // The engine looks up the positions of entries, and may then move the entries and give up the file. If that is
-        // written again at once, other entries are at these positions: the engine notices most of them, and panics.
+        // Retry if a file was deleted during the read. The engine looks up the positions of entries, and may then move
+        // them and delete their file. If that file is reused at once, other entries are at these positions. The engine
+        // notices this in most cases, and panics.
         if first_files() != before {
             tracing::debug!(%shard, "the log is read again");
             continue;
@@ -291,8 +295,8 @@ impl RaftLogReader<Types> for GroupLog {
         Ok(self.state.lock().vote)
     }
 
-    /// For a follower, which needs the entry at `start`: later ones would leave a gap in its log, so the result is
-    /// empty if `start` is purged.
+    /// Reads entries to replicate to a follower. Returns none if `start` is purged, since later entries would leave a
+    /// gap in the follower's log.
     async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> io::Result<Vec<Entry>> {
         let mut entries = self.read_for_core(start, end).await?;
         if entries.first().is_some_and(|first| first.log_id.index() > start) {
@@ -387,10 +391,11 @@ impl RaftLogStorage<Types> for GroupLog {
             state.tail_bytes -= raft::entry_bytes(&entry);
         }
         let purged = Self::log_id_bytes(&upto);
-        // Compares terms first: uncommitted entries of an older leader after `upto` go too.
+        // Log ids compare by term first, so this also discards uncommitted entries of an older leader that come after
+        // `upto`.
         if state.last.is_none_or(|last| last <= upto) {
-            // A snapshot was installed beyond the log. The next entry leaves a gap, which the engine accepts only when
-            // empty.
+            // A snapshot was installed beyond the end of the log. The next entry will leave a gap in the indexes, which
+            // the engine accepts only if the group's log is empty.
             state.tail.clear();
             state.tail_bytes = 0;
             state.last = Some(upto);

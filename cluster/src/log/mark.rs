@@ -1,4 +1,4 @@
-//! The round mark: the number of the last synced round, stored beside the log.
+//! The round mark: a file beside the log with the number of the last synced round (batch of writes).
 //!
 //! `raft-engine` treats damage in its last file as a torn tail and drops everything after it, without an error. Every
 //! synced round has its number in the log, so a log that ends before its mark has lost acknowledged entries.
@@ -10,7 +10,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use crate::{Storage, StoredFile};
 
-/// The number and its checksum, little-endian.
+/// Size of the mark: the round's number and its checksum, both little-endian.
 const MARK_BYTES: usize = 16;
 
 pub(super) struct RoundMark(Box<dyn StoredFile>);
@@ -23,8 +23,8 @@ impl RoundMark {
         let round = if file.read_at(&mut bytes, 0)? == MARK_BYTES { decode(bytes) } else { None };
         let mark = Self(file);
         if round.is_none() {
-            // Allocates the blocks, so that no later write changes the file's size. The log's last round is not written
-            // yet: after a crash it may be only in memory.
+            // Write the mark now to allocate its blocks, so that no later write changes the file's size. Write zero
+            // instead of the log's last round, which after a crash may be only in the page cache.
             mark.write(0)?;
             mark.0.sync()?;
             if let Some(directory) = path.parent() {
@@ -36,8 +36,8 @@ impl RoundMark {
 
     /// Stores the number of a synced round.
     ///
-    /// It is not synced itself. Written after the round's sync, it may be behind the log after a power cut, but never
-    /// ahead of it. If only the process dies, it is exact.
+    /// The mark itself is not synced. It is written after the round's sync, so after a power cut it may be behind the
+    /// log, but never ahead of it. If only the process dies, it is exact.
     pub(super) fn write(&self, round: u64) -> io::Result<()> {
         let round = round.to_le_bytes();
         let mut bytes = [0; MARK_BYTES];

@@ -90,14 +90,15 @@ impl protobuf::Message for Record {
     }
 }
 
-/// Tells the engine how records are indexed.
+/// Gives the engine the log index of a record.
 pub(super) struct Indexed;
 
 impl MessageExt for Indexed {
     type Entry = Record;
 
     fn index(record: &Record) -> u64 {
-        // A record without its index is damaged. No entry has this index, so the engine notices.
+        // A record that is too short for an index is damaged. Return an index that no entry has, so that the engine
+        // notices.
         record.bytes.first_chunk().map_or(u64::MAX, |index| u64::from_le_bytes(*index))
     }
 }

@@ -1,4 +1,4 @@
-//! Removes purged entries from the files of the log, which the engine would keep until it needs the room.
+//! Scrubbing removes purged entries from the log's files. The engine would keep them until it needs the disk space.
 //!
 //! A scrub closes the current file, and deletes the files that the previous scrub closed. Most of their entries are
 //! purged by then. The engine copies the others to its rewrite queue, which every scrub writes anew.
@@ -15,15 +15,16 @@ use crate::Timestamp;
 use crate::ports::storage::in_place;
 
 const SCRUB_KEY: &[u8] = b"scrub";
-/// With this, the engine's rewrite of its append queue only begins a new file and stores which groups were reset.
+/// Passing this makes the engine's rewrite of its append queue stop early. It then only begins a new file, and stores
+/// which groups were reset.
 const ONLY_ROTATE: Option<u64> = Some(1);
 
-/// What the next scrub needs to know of the last one. Stored as three numbers, little-endian.
+/// The record of the last scrub, which the next scrub needs. It is stored as three little-endian numbers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Scrub {
     /// When the log was scrubbed.
     pub(crate) at: Timestamp,
-    /// Number of the file that it closed; 0: none.
+    /// Number of the log file that the scrub closed, or 0 if there is none.
     pub(crate) closed: u64,
     /// When the checkpoints were copied.
     pub(crate) copied_at: Timestamp,
@@ -38,7 +39,7 @@ impl LogStore {
         Some(Scrub { at: time(at), closed: u64::from_le_bytes(*closed), copied_at: time(rest.first_chunk()?) })
     }
 
-    /// Durable on return.
+    /// Stores the record of a scrub. It is durable on return.
     pub(crate) async fn store_scrub(&self, scrub: Scrub) -> io::Result<()> {
         let value = [scrub.at.0.to_le_bytes(), scrub.closed.to_le_bytes(), scrub.copied_at.0.to_le_bytes()].concat();
         let (done, durable) = oneshot::channel();
@@ -46,15 +47,17 @@ impl LogStore {
         durable.await.map_err(|_closed| io::Error::other("the log is closed"))
     }
 
-    /// Free bytes that a scrub needs: for a copy of the rewrite queue, and of one other file. The engine panics without them.
+    /// Returns the free disk space that a scrub needs, for a copy of the engine's rewrite queue and of one other file.
+    /// The engine panics if it runs out of space.
     pub(crate) fn scrub_bytes_needed(&self) -> u64 {
         let (first, last) = self.engine.file_span(LogQueue::Rewrite);
         let rewritten = last - first + 1;
         (rewritten + 1) * self.sizes.file
     }
 
-    /// Deletes the files up to `closed_before` and those kept for reuse, and returns the file that it has closed. Must not
-    /// run together with [`LogStore::purge_files`]. A panic of the engine, as after a failed sync, ends the process.
+    /// Closes the current log file and returns its number. Deletes the files up to number `closed_before`, and those
+    /// kept for reuse. Must not run together with [`LogStore::purge_files`]. A panic of the engine, as after a failed
+    /// sync, ends the process.
     pub(crate) fn scrub(&self, closed_before: u64) -> io::Result<u64> {
         let scrub = || catch_unwind(AssertUnwindSafe(|| self.try_scrub(closed_before)));
         in_place(&*self.storage, scrub).unwrap_or_else(|_panic| {
@@ -66,13 +69,15 @@ impl LogStore {
     fn try_scrub(&self, closed_before: u64) -> io::Result<u64> {
         let engine = self.engine.purge_manager();
         self.files.keep_spares(0)?;
-        // During a round, the closed file could have entries that the engine has not indexed yet, and so would delete.
+        // Close the file only while the flusher is not writing. Otherwise it could contain entries that the engine has
+        // not indexed yet, and would therefore delete.
         self.flusher.between_rounds(|| engine.must_rewrite_append_queue(None, ONLY_ROTATE));
         let closed = self.engine.file_span(LogQueue::Append).1 - 1;
-        // This comes first. It drops keys whose deletion is only in the files that go next.
+        // The rewrite queue must be rewritten first. That drops keys whose deletion is recorded only in the files that
+        // are deleted below.
         engine.must_rewrite_rewrite_queue();
         let (first, last) = (self.engine.file_span(LogQueue::Append).0, closed_before.min(closed));
-        // Each file is deleted before the next is copied, so that the room for one is enough.
+        // Copy and delete one file at a time, so that free space for a single file is enough.
         for file in first.min(last)..=last {
             engine.must_rewrite_append_queue(Some(file), None);
         }

@@ -1,7 +1,8 @@
-//! Delays a round briefly, so that the entries which several groups propose on one tick share a sync.
+//! Delays a write of the log briefly, so that the entries which several groups propose on the same tick share a sync.
 //!
-//! Only entries of a tick wait, and only for groups that also had one a tick earlier. Any other operation starts the
-//! round at once. Deliberately not here: when ticks happen, which the application decides.
+//! A tick is a periodic timer on which the application proposes entries. Only such entries wait, and only for groups
+//! that also had an entry one tick earlier. Any other operation starts the write at once. Deliberately not here: when
+//! ticks happen, which the application decides.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,10 +11,11 @@ use parking_lot::{Condvar, Mutex};
 use tokio::sync::Notify;
 use tokio::time::{Instant, timeout};
 
-/// A round waits for at most this part of a tick. The timers of the leaders differ by a millisecond or two.
+/// A write waits for at most the tick's period divided by this. The timers of different leaders differ by a millisecond
+/// or two.
 const WAIT_PART: u32 = 8;
 
-/// An entry that was proposed on a tick.
+/// An entry that was proposed on the application's periodic tick.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct TickEntry {
     pub(super) group: u64,
@@ -21,12 +23,12 @@ pub(super) struct TickEntry {
     pub(super) period: Duration,
 }
 
-/// The state of the flusher's next round.
+/// Whether the flusher's next batch is ready to be written.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum Round {
     #[default]
     Empty,
-    /// Waits at most this long for the entries of further groups.
+    /// The batch waits at most this long for the entries of further groups.
     Incomplete(Duration),
     Ready,
 }
@@ -34,12 +36,13 @@ enum Round {
 #[derive(Default)]
 struct Arrivals {
     round: Round,
-    /// When each group last had an entry of a tick.
+    /// When each group last appended an entry that was proposed on a tick.
     last: BTreeMap<u64, Instant>,
 }
 
 impl Arrivals {
-    /// `None`: an operation that must not wait.
+    /// Records an operation, and decides whether the batch keeps waiting. `entry` is `None` for an operation that must
+    /// not wait.
     fn add(&mut self, entry: Option<TickEntry>, now: Instant) {
         let Some(TickEntry { group, period }) = entry else {
             self.round = Round::Ready;
@@ -53,7 +56,7 @@ impl Arrivals {
     }
 }
 
-/// Shared by the flusher and its senders.
+/// Decides when the flusher writes its next batch. The flusher and its senders share it.
 #[derive(Default)]
 pub(super) struct SharedSync {
     arrivals: Mutex<Arrivals>,
@@ -62,11 +65,12 @@ pub(super) struct SharedSync {
 }
 
 impl SharedSync {
-    /// Records an operation, which `enqueue` passes to the flusher. `None`: it must not wait.
+    /// Records an operation, which `enqueue` passes to the flusher. `entry` is `None` for an operation that must not
+    /// wait.
     pub(super) fn add(&self, entry: Option<TickEntry>, enqueue: impl FnOnce()) {
         let mut arrivals = self.arrivals.lock();
         arrivals.add(entry, Instant::now());
-        // Under the lock, so that a round that is ready has all its operations.
+        // Enqueue under the lock, so that all operations are in the queue when the flusher sees the batch as ready.
         enqueue();
         let is_ready = arrivals.round == Round::Ready;
         drop(arrivals);
@@ -76,7 +80,7 @@ impl SharedSync {
         }
     }
 
-    /// Blocks until the round is ready, or has waited long enough.
+    /// Blocks until the next batch is ready, or has waited long enough.
     pub(super) fn wait_blocking(&self) {
         let mut arrivals = self.arrivals.lock();
         if let Round::Incomplete(wait) = arrivals.round {
@@ -93,7 +97,7 @@ impl SharedSync {
         }
     }
 
-    /// A round is written. Operations that are still queued keep its state.
+    /// Resets the state after a batch was written. If operations are still queued, the state is kept for them.
     pub(super) fn end_round(&self, is_queue_empty: impl FnOnce() -> bool) {
         let mut arrivals = self.arrivals.lock();
         if is_queue_empty() {
@@ -109,7 +113,8 @@ mod tests {
     const PERIOD: Duration = Duration::from_millis(20);
     const WAITING: Round = Round::Incomplete(Duration::from_micros(2_500));
 
-    /// The state after each operation of a round, `after` a tick on which groups 1 to 3 had entries.
+    /// Returns the batch's state after each operation. The operations arrive `after` a tick on which groups 1 to 3 had
+    /// entries.
     fn states(after: Duration, groups: &[Option<u64>]) -> Vec<Round> {
         let start = Instant::now();
         let mut arrivals = Arrivals { round: Round::Empty, last: (1..=3).map(|group| (group, start)).collect() };

@@ -39,7 +39,7 @@ async fn a_log_that_was_killed_between_two_rounds_has_nothing_committed_that_it_
         }
         Ok(())
     });
-    // More than one round waits after the first.
+    // While the first sync is blocked, queue more entries than fit into one batch.
     let mut completions = Vec::new();
     for (index, payload) in (0..).zip([SMALL, LARGE, LARGE, LARGE, LARGE, LARGE]) {
         let (done, durable) = Types::oneshot();
@@ -134,7 +134,8 @@ async fn a_scrub_leaves_no_purged_entry_in_any_file_and_keeps_the_others() {
     for index in 0..60 {
         append(&mut log, vec![entry(1, index, if index % 2 == 0 { SECRET } else { SMALL })]).await;
     }
-    // The oldest files are kept for reuse, and entries that a slow reader needs are copied.
+    // Purge part of the log, so that old data is also in files kept for reuse, and in the engine's copies of retained
+    // entries.
     log.purge(entry(1, 40, b"").log_id).await.unwrap();
     append(&mut log, vec![entry(1, 60, b"kept")]).await;
     store.purge_files(false).unwrap();
@@ -163,7 +164,8 @@ async fn a_scrub_deletes_no_value_whose_successor_is_not_synced() {
         };
         put(b"old", true);
         let closed = (0..scrubs).fold(0, |closed, _| store.scrub(closed).unwrap());
-        // The first sync of the rewrite queue follows the closing of the file.
+        // Overwrite the value, without a sync, after the scrub has closed the current file. The first sync of the
+        // rewrite queue marks that moment.
         let is_written = AtomicBool::new(false);
         storage.set_hook(move |operation| {
             let is_rewrite = |path: &Path| path.extension().is_some_and(|kind| kind == "rewrite");

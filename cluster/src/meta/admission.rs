@@ -9,7 +9,7 @@ use super::{MACHINE_VERSION, MetaView, NodeRecord, VERSION_NAMES, encoding};
 use crate::peer::removed_status;
 use crate::{DiskId, NodeId, wire};
 
-/// Nodes in a cluster.
+/// Maximum number of nodes in a cluster.
 const NODES_MAX: usize = 256;
 /// Longest name, zone, machine or address, bytes.
 const TEXT_BYTES_MAX: usize = 255;
@@ -20,7 +20,8 @@ pub(super) enum Admission {
     New(Box<wire::NodeAdmitted>),
 }
 
-/// Refuses an id or a disk that any node ever had in another pairing.
+/// Decides whether to admit a node, and under which id. Refuses an id that ever belonged to another disk, and a disk
+/// that ever belonged to another id.
 pub(super) fn admit(view: &MetaView, asked: wire::NodeAdmitted) -> Result<Admission, Status> {
     let identity = asked.node.ok_or_else(|| Status::invalid_argument("a node without identity"))?;
     let (known, replaces_silent) = (identity.version.max(1), identity.replaces_silent);
@@ -73,7 +74,8 @@ fn is_member(view: &MetaView, node: &NodeRecord) -> Result<bool, Status> {
     }
 }
 
-/// The node that a new one with this `name` replaces, if there is one; refused while its disk may still exist.
+/// Returns the node that a new one with this `name` replaces, if there is one. Fails while the old node has replicas
+/// and its disk may still exist.
 fn predecessor(view: &MetaView, name: &str, is_silent: bool) -> Result<Option<NodeId>, Status> {
     if view.version() < VERSION_NAMES {
         return Err(Status::failed_precondition("some node's program does not support names yet"));
@@ -107,7 +109,8 @@ fn check_texts(node: &NodeRecord) -> Result<(), Status> {
     Ok(())
 }
 
-/// A member's record with its reported zone, machine and addresses; `None` if unchanged.
+/// Returns a member's record, updated with the zone, machine and addresses that it reported, or `None` if nothing
+/// changed.
 pub(super) fn describe(view: &MetaView, described: wire::NodeDescribed) -> Result<Option<wire::NodeDescribed>, Status> {
     let identity = described.node.ok_or_else(|| Status::invalid_argument("a node without identity"))?;
     let reported = encoding::node_from_wire(identity).map_err(|error| Status::invalid_argument(error.to_string()))?;

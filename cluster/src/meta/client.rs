@@ -21,10 +21,10 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 /// Reads and changes the meta group.
 pub(crate) struct MetaClient {
     peers: Arc<Peers>,
-    /// Set once the group is open.
+    /// The local replica of the meta group. It is set once the group is open.
     group: OnceLock<ShardHandle>,
-    /// Changes are decided one at a time, on a state that includes the previous one. True while the outcome of that one
-    /// is unknown.
+    /// This lock ensures that changes are decided one at a time, each on a state that includes the previous change. The
+    /// value is true while the outcome of the previous change is unknown.
     in_doubt: tokio::sync::Mutex<bool>,
 }
 
@@ -44,7 +44,7 @@ impl MetaClient {
         self.group.get().map(|group| group.meta()).unwrap_or_default()
     }
 
-    /// The group, if this node leads it.
+    /// Returns the meta group and the current term, if this node leads it.
     fn led_here(&self) -> Result<(&ShardHandle, Term), Status> {
         let not_leader = || Status::unavailable("this node does not lead the meta group");
         let group = self.group.get().ok_or_else(not_leader)?;
@@ -58,7 +58,8 @@ impl MetaClient {
         let mut in_doubt = self.in_doubt.lock().await;
         let (group, term) = self.led_here()?;
         if *in_doubt {
-            // The unknown change is in the log before this empty one, or nowhere.
+            // Commit an empty entry to settle the previous change: afterwards that change is either applied or never
+            // will be.
             commit(group, term, &wire::MetaChange::default()).await?;
             *in_doubt = false;
         }
@@ -66,7 +67,7 @@ impl MetaClient {
             Decision::Commit(change) => wire::MetaChange { change: Some(change) },
             Decision::Answer(answer) => return Ok(answer),
         };
-        // Before the wait: the caller may give up meanwhile.
+        // Set the flag before awaiting the commit, since the caller may cancel this future meanwhile.
         *in_doubt = true;
         commit(group, term, &decided).await?;
         *in_doubt = false;
@@ -146,7 +147,8 @@ impl MetaClient {
         tokio::time::timeout(CHANGE_TIMEOUT, read).await.unwrap_or_else(|_late| Err(unavailable("no answer in time")))
     }
 
-    /// The answer of the meta group's leader; asks again while it is `Unavailable`. `None`: not in time.
+    /// Calls `ask` with the meta group's leader, and retries while the result is `Unavailable`. Returns `None` on a
+    /// timeout.
     async fn ask_leader<T, Answer: Future<Output = Result<T, Status>>>(
         &self,
         ask: impl Fn(NodeId) -> Answer,
@@ -154,7 +156,8 @@ impl MetaClient {
         let attempts = async {
             loop {
                 let group = self.group.get().and_then(|group| group.leadership().borrow().leader);
-                // No leader contacts a node with a new address, but the node can ask others for the leader.
+                // Fall back on what the peers report. A node whose address has changed gets no calls from the leader,
+                // so its replica knows none.
                 let leader = group.or_else(|| Some(self.peers.leader(ShardId::META)?.0));
                 let answer = match leader {
                     None => Err(Status::unavailable("no leader is known")),
@@ -173,8 +176,8 @@ impl MetaClient {
     }
 }
 
-/// Commits `change` in the leadership of `term`: `Unavailable` if it is certainly not committed, `Aborted` if that is
-/// unknown.
+/// Commits `change` as the leader of `term`. Fails with `Unavailable` if it is certainly not committed, and with
+/// `Aborted` if that is unknown.
 async fn commit(group: &ShardHandle, term: Term, change: &wire::MetaChange) -> Result<(), Status> {
     match group.propose(term, change.encode_to_vec().into()).await {
         Ok(_index) => Ok(()),

@@ -10,11 +10,12 @@ use crate::{NodeId, ShardId, wire};
 #[expect(clippy::large_enum_variant, reason = "there is one at a time, for a moment")]
 pub(super) enum Decision {
     Commit(Change),
-    /// There is nothing to change, or no longer.
+    /// Nothing needs to be committed, and the caller gets this answer at once.
     Answer(wire::MetaChanged),
 }
 
-/// `InvalidArgument`, `FailedPrecondition`, `NotFound` and `PermissionDenied` refuse for good, `Unavailable` for now.
+/// Decides whether to commit `change`. The errors `InvalidArgument`, `FailedPrecondition`, `NotFound` and
+/// `PermissionDenied` are permanent, while `Unavailable` may be retried.
 pub(super) fn decide(view: &MetaView, change: Change) -> Result<Decision, Status> {
     let answer = wire::MetaChanged { documents_version: Some(view.documents_version), ..wire::MetaChanged::default() };
     let unchanged = Decision::Answer(answer);
@@ -80,7 +81,7 @@ pub(super) fn decide(view: &MetaView, change: Change) -> Result<Decision, Status
         Change::TimeRecorded(recorded) if recorded.is_confirmation || recorded.replaces == view.time => {
             Decision::Commit(Change::TimeRecorded(recorded))
         }
-        // These were decided on a state that has changed since.
+        // Ignore these changes: they were planned on a state that has changed since.
         Change::Removed(_)
         | Change::Placed(_)
         | Change::Settled(_)
@@ -120,7 +121,7 @@ fn may_leave(view: &MetaView, node: NodeId) -> Result<bool, Status> {
     Ok(true)
 }
 
-/// Whether to mark `node` as lost; `false` when it is already, or gone.
+/// Whether to mark `node` as lost. Returns `false` if it is already lost, leaving or removed.
 fn is_replaceable(view: &MetaView, node: NodeId) -> Result<bool, Status> {
     if view.removed.contains_key(&node) {
         return Ok(false);

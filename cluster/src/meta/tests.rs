@@ -38,7 +38,7 @@ fn settled(shard: u32, version: u64) -> Change {
     Change::Settled(wire::ReplicasSettled { shard, version })
 }
 
-/// Three nodes and one shard, settled.
+/// Returns a cluster with three nodes and one shard that is not moving.
 fn formed() -> MetaView {
     let mut view = MetaView::default();
     let shard = wire::ShardPlaced { shard: 1, replicas: vec![1, 2, 3], ..wire::ShardPlaced::default() };
@@ -53,7 +53,7 @@ fn formed() -> MetaView {
     view
 }
 
-/// Whether the change was made, or the reason for its refusal.
+/// Requests `change`, and returns whether it was applied, or the reason for its refusal.
 fn change(view: &mut MetaView, change: Change) -> Result<bool, String> {
     match decide(view, change).map_err(|status| status.message().to_owned())? {
         Decision::Answer(_) => Ok(false),

@@ -1,5 +1,5 @@
-//! The index up to which each follower has acknowledged entries to this leader. A follower that later lacks one is
-//! refused.
+//! Tracks the index up to which each follower has acknowledged entries to this leader, and refuses a follower that
+//! later lacks one of them.
 //!
 //! The Raft library assumes that a follower keeps what it acknowledged. Otherwise it panics, or counts on missing
 //! entries. That happens when a disk returns to an older state with its identity intact, for example from a copy. Such
@@ -16,7 +16,7 @@ use parking_lot::Mutex;
 use crate::raft::Types;
 use crate::{LogIndex, NodeId, ShardId};
 
-/// For the followers of one group.
+/// The acknowledged index of each follower of one group.
 pub(crate) type Promises = Arc<Mutex<BTreeMap<NodeId, Promise>>>;
 
 /// The acknowledgements of one follower to the leader of `term`.
@@ -25,7 +25,7 @@ pub(crate) struct Promise {
     term: u64,
     /// Index after the last acknowledged entry.
     end: u64,
-    /// The loss was already logged.
+    /// Whether the loss of acknowledged entries has already been logged.
     is_logged: bool,
 }
 
@@ -73,7 +73,7 @@ pub(super) fn keep(
 impl Promise {
     fn extend(&mut self, term: u64, end: u64) {
         if term != self.term {
-            // Under another leader, other entries may have had the same indexes.
+            // Start again in a new term: under another leader, the same indexes may have held other entries.
             *self = Self { term, ..Self::default() };
         }
         if end >= self.end {
@@ -81,7 +81,8 @@ impl Promise {
         }
     }
 
-    /// The acknowledged end, if a follower without entry `at` has lost data.
+    /// Checks a follower that lacks entry `at`. If it had acknowledged that entry in `term`, returns the index after
+    /// its last acknowledged entry.
     fn broken_at(&self, term: u64, at: u64) -> Option<u64> {
         (term == self.term && at < self.end).then_some(self.end)
     }

@@ -10,8 +10,8 @@ use super::{Peers, removed_status};
 use crate::{NodeId, ShardId, wire};
 
 impl Peers {
-    /// `message` with the metadata that the receiver checks: sender, receiver, and the known disk and incarnation of
-    /// both.
+    /// Wraps `message` in a request with the metadata that the receiver checks: the ids of sender and receiver, and the
+    /// known disk and incarnation of both.
     pub(crate) fn request<M>(&self, to: NodeId, shard: Option<ShardId>, message: M) -> Request<M> {
         let mut request = Request::new(message);
         let metadata = request.metadata_mut();
@@ -80,7 +80,8 @@ impl Peers {
         {
             let reason = incarnation::superseded(to);
             self.standing.expel(Expulsion::Refused { reason: reason.clone() });
-            // This is no evidence against the caller.
+            // Send a plain refusal: this node is the superseded one, so the caller must not conclude anything about
+            // itself.
             return Err(refused(reason));
         }
         if let Some(incarnation) = incarnation("kvarter-life")? {
@@ -102,7 +103,8 @@ impl Peers {
     }
 }
 
-/// A certificate with this subject is valid for any node: for nodes that could read each other's anyway.
+/// A certificate with this subject is valid for any node. It is meant for nodes that could read each other's keys
+/// anyway.
 const ANY_NODE: &str = "node:*";
 
 /// Whether a certificate with the subject `name` is valid for `node`.

@@ -26,7 +26,7 @@ use crate::{NodeId, wire};
 /// Longest request or answer. A message beyond the transport's limit would end the stream, and all other calls on it.
 const CALL_BYTES_MAX: usize = MESSAGE_BYTES_MAX - 64;
 
-/// Calls of one stream that are handled concurrently.
+/// Maximum number of calls of one stream that are handled concurrently.
 const UNDER_WAY_MAX: usize = 1_000;
 
 /// The stream of requests for the transport.
@@ -37,19 +37,20 @@ pub(crate) type Answers = BoxStream<'static, Result<wire::CallResponse, Status>>
 /// A stream of calls to one node. Open until it is dropped or the connection ends.
 pub(crate) struct Line {
     calls: mpsc::Sender<wire::CallRequest>,
-    /// Number of the next call. The first is 0, as in the single answer of older programs.
+    /// Number of the next call. The first is 0, because older programs send one answer per stream, which decodes with
+    /// that number.
     next: AtomicU64,
     callers: Arc<Callers>,
-    /// Delivers the answers.
+    /// Owns the task that delivers the answers to the callers.
     _listening: JoinSet<()>,
 }
 
 type Answer = Result<Bytes, Status>;
 
-/// Waiting callers by number of the call; `None` after the last answer.
+/// The waiting callers, by the number of their call. `None` once the stream has ended.
 struct Callers(Mutex<Option<BTreeMap<u64, oneshot::Sender<Answer>>>>);
 
-/// A pending call. Dropping it withdraws the caller.
+/// A pending call. Dropping it removes the call from the waiting callers.
 struct Call<'a> {
     number: u64,
     callers: &'a Callers,
@@ -96,7 +97,7 @@ impl Line {
         calls_max: usize,
         request: impl FnOnce(Written) -> Request<Written>,
     ) -> Self {
-        // The channel also has one slot per sender.
+        // A capacity of zero is enough, since the channel also has one slot per sender.
         let (calls, written) = mpsc::channel(0);
         let request = request(written.take(calls_max));
         let callers = Arc::new(Callers(Mutex::new(Some(BTreeMap::new()))));
@@ -118,13 +119,13 @@ impl Line {
         let call = Call { number: self.next.fetch_add(1, Ordering::Relaxed), callers: &self.callers };
         let (answer, answered) = oneshot::channel();
         self.callers.0.lock().as_mut().ok_or_else(ended)?.insert(call.number, answer);
-        // If this fails, all callers get the reason.
+        // A send error can be ignored: the stream has ended then, and all waiting callers get the reason.
         self.calls.clone().send(wire::CallRequest { request, call: call.number }).await.ok();
         answered.await.unwrap_or_else(|_gone| Err(ended()))
     }
 }
 
-/// Leaves open whether a call was delivered.
+/// Returns the error for a call whose stream ended. The call may or may not have been delivered.
 fn ended() -> Status {
     Status::unknown("the stream of calls ended")
 }
@@ -139,7 +140,7 @@ pub(super) fn answer(
 ) -> impl Stream<Item = wire::CallResponse> {
     let under_way = calls.scan((), |(), call| ready(call.ok())).map(move |wire::CallRequest { request, call }| {
         let handler = Arc::clone(&handler);
-        // Ends with the connection: the caller can get no answer.
+        // The `JoinSet` aborts the handler when the connection ends, since the caller can no longer get an answer.
         let mut work = JoinSet::new();
         work.spawn_on(async move { handler.handle(from, request).await }, &application);
         async move {
@@ -164,7 +165,7 @@ mod tests {
 
     use super::*;
 
-    /// Answers "wait" only after another request.
+    /// A handler that echoes requests, but answers the request "wait" only after another request has arrived.
     struct WaitingEcho(Notify);
 
     #[tonic::async_trait]

@@ -1,5 +1,5 @@
-//! Sends commits together with the entries that follow them. When no entry waits, the Raft library sends followers a
-//! separate message for each commit: with an entry every few milliseconds, that is every second message.
+//! Piggybacks commit notifications on the entries that follow them. When no entry is waiting, the Raft library sends
+//! followers a separate message for each commit. With an entry every few milliseconds, that is every second message.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::raft::{LogId, Types};
 
-/// How long a commit is delayed to be sent with following entries.
+/// How long a commit notification is held back, in case new entries can carry it.
 const WAIT: Duration = Duration::from_millis(25);
 
 type Append = AppendEntriesRequest<Types>;
@@ -18,11 +18,12 @@ struct Riding<S> {
     requests: S,
     /// The last entry that was sent on this stream.
     sent: Option<LogId>,
-    /// The newest delayed commit, and when to send it alone.
+    /// The newest commit notification that is held back, and the time at which to send it without entries.
     waiting: Option<(Append, Instant)>,
 }
 
-/// `requests`, without those that only report a commit which the next one also reports.
+/// Forwards `requests`, but briefly holds back those that only announce a commit, and drops them if another request
+/// follows in time.
 pub(super) fn riding(requests: impl Stream<Item = Append> + Send + Unpin) -> impl Stream<Item = Append> + Send {
     let riding = Riding { requests: requests.fuse(), sent: None, waiting: None };
     futures::stream::unfold(riding, |mut riding| async move { Some((riding.next().await?, riding)) })

@@ -7,9 +7,10 @@
 //!                                            a quorum confirmed it at q; by then all committed was at or below c
 //!     as of s - (r - q) ◄─── next append ─── (c, s, r - q)
 //! ```
-//! Each side uses only its own steady clock. The stamp was taken before it was received, so everything committed at
-//! `s - (r - q)` was committed at `q`: a follower that has applied `c` has all of it. Every delay is counted in full:
-//! the follower's because it compares with its own stamp, the leader's because `q` does not advance.
+//! Each side uses only its own monotonic clock. The follower took its timestamp before the leader received it, so the
+//! moment `s - (r - q)` is not later than `q`. A follower that has applied `c` therefore has everything that was
+//! committed by that moment. Every delay is counted in full: the follower's because it compares with its own timestamp,
+//! and the leader's because `q` does not advance.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
@@ -26,7 +27,8 @@ use crate::{LogIndex, NodeId, wire};
 
 type MetricsReceiver = openraft::alias::WatchReceiverOf<Types, RaftMetrics<Types>>;
 
-/// At `at` this node certainly led; everything that was committed by then is at or below `committed`.
+/// A moment `at` when the leader certainly led. Every entry that was committed by then has an index of at most
+/// `committed`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Confirmed {
     pub(crate) at: Instant,
@@ -34,8 +36,9 @@ pub(crate) struct Confirmed {
 }
 
 impl Confirmed {
-    /// The last confirmation, by the Raft core's metrics. `None`: it does not lead, no quorum has answered yet, or it
-    /// has committed nothing in its term, and so does not know its predecessor's commits.
+    /// Returns the last time that a quorum confirmed this leader, from the Raft core's metrics. Returns `None` if the
+    /// replica does not lead, if no quorum has answered yet, or if it has committed nothing in its term and so does not
+    /// know its predecessor's commits.
     pub(crate) fn of(metrics: &RaftMetrics<Types>) -> Option<Self> {
         let committed = metrics.cluster_committed.as_ref()?;
         if !metrics.state.is_leader() || committed.committed_leader_id().term != metrics.vote.leader_id().term {
@@ -47,16 +50,17 @@ impl Confirmed {
     }
 }
 
-/// The leader's side, for one group: what it reports to its followers. Clones share their state.
+/// The leader's side of the staleness protocol for one group. It builds the reports for the followers. Clones share
+/// their state.
 #[derive(Clone, Default)]
 pub(crate) struct FreshnessReporter {
     metrics: Arc<OnceLock<MetricsReceiver>>,
-    /// The last stamp of each follower, and when it was received.
+    /// The last timestamp that each follower sent, and when it was received.
     stamps: Arc<Mutex<BTreeMap<NodeId, (wire::Stamp, Instant)>>>,
 }
 
 impl FreshnessReporter {
-    /// Reports from now on what the group's Raft core publishes, and nothing before.
+    /// Connects to the metrics of the group's Raft core. Until this is called, the reports to followers are empty.
     pub(crate) fn follow(&self, metrics: MetricsReceiver) {
         drop(self.metrics.set(metrics));
     }
@@ -68,14 +72,15 @@ impl FreshnessReporter {
     }
 
     pub(super) fn word(&self, to: NodeId) -> wire::QuorumWord {
-        // First the stamp: the confirmation may be later.
+        // Read the follower's timestamp first, so that the quorum's confirmation is as recent as possible in relation
+        // to it.
         let stamped = self.stamps.lock().get(&to).copied();
         let confirmed = self.metrics.get().and_then(|metrics| Confirmed::of(&metrics.borrow_watched()));
         word(stamped, confirmed)
     }
 }
 
-/// The report for a follower, given its last stamp and when that was received.
+/// Builds the staleness report for a follower, from its last timestamp and the time at which that was received.
 fn word(stamped: Option<(wire::Stamp, Instant)>, confirmed: Option<Confirmed>) -> wire::QuorumWord {
     let (Some((stamp, received)), Some(confirmed)) = (stamped, confirmed) else { return wire::QuorumWord::default() };
     let age = received.saturating_duration_since(confirmed.at);
@@ -83,10 +88,11 @@ fn word(stamped: Option<(wire::Stamp, Instant)>, confirmed: Option<Confirmed>) -
     wire::QuorumWord { committed: confirmed.committed.0, stamp: Some(stamp), age_us }
 }
 
-/// The follower's side, for one replica: creates stamps, and interprets the reports that return them.
+/// The follower's side of the staleness protocol for one replica. It creates timestamps, and interprets the leader's
+/// reports that echo them.
 #[derive(Clone, Copy)]
 pub(crate) struct Stamper {
-    /// Random, so that a replica does not accept stamps from before a restart.
+    /// A random id of this replica, so that it does not accept its own timestamps from before a restart.
     replica: u64,
     begun: Instant,
 }
@@ -101,7 +107,8 @@ impl Stamper {
         wire::Stamp { replica: self.replica, elapsed_us: u64::try_from(elapsed.as_micros()).unwrap_or(u64::MAX) }
     }
 
-    /// What a report means here. `None`: nothing, for example if its stamp is another replica's.
+    /// Converts the leader's report into a moment on this node's clock. Returns `None` if the report is unusable, for
+    /// example because its timestamp belongs to another replica.
     pub(super) fn read(&self, word: &wire::QuorumWord, now: Instant) -> Option<Confirmed> {
         let stamp = word.stamp.filter(|stamp| stamp.replica == self.replica)?;
         let taken = self.begun.checked_add(Duration::from_micros(stamp.elapsed_us)).filter(|taken| *taken <= now)?;

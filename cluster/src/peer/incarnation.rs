@@ -1,7 +1,7 @@
-//! Decides which process is a node: two may run by mistake, from one disk and a copy of it.
+//! Decides which process represents a node. Two may run by mistake, from one disk and a copy of it.
 //!
-//! While one is heard from, the other is refused: the first may have voted and acknowledged entries that the other does
-//! not know. `docs/decisions/restored-disk.md` says what this does not detect.
+//! While one process keeps calling, the other is refused, because the first may have voted and acknowledged entries
+//! that the other lacks. `docs/decisions/restored-disk.md` describes what this does not detect.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -15,10 +15,11 @@ use tonic::Status;
 use super::refusal::Refusal;
 use crate::{DamagedBytes, NodeId};
 
-/// A process that was silent for longer has ended or is suspended: a running one probes each peer twice a second.
+/// A process that has not called for this long has ended or is suspended, since a running one probes each peer twice a
+/// second.
 const SILENCE_MAX: Duration = Duration::from_secs(2);
 
-/// One process of a node: how often the node was started from its disk, and a random number.
+/// Identifies one process of a node, by the number of starts from the node's disk and a random number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Incarnation {
     pub(crate) start: u64,
@@ -26,8 +27,8 @@ pub(crate) struct Incarnation {
 }
 
 impl Incarnation {
-    /// Whether `other` was started from a later state of the disk. Only copies have equal numbers of starts; then the
-    /// first that was heard from is the node.
+    /// Whether `other` was started from a later state of the disk. Equal numbers of starts occur only with copies of a
+    /// disk. In that case `other` wins, as the process that was seen first.
     pub(super) fn is_superseded_by(self, other: Self) -> bool {
         self != other && self.start <= other.start
     }
@@ -50,7 +51,7 @@ impl FromStr for Incarnation {
     }
 }
 
-/// The latest process of each other node, and when it was last heard from.
+/// The latest process of each other node, and when it last called.
 #[derive(Default)]
 pub(super) struct Incarnations(Mutex<BTreeMap<NodeId, (Incarnation, Instant)>>);
 
@@ -59,7 +60,7 @@ impl Incarnations {
         self.0.lock().get(&node).map(|(incarnation, _)| *incarnation)
     }
 
-    /// Records that `incarnation` acts as `node`, unless another process does.
+    /// Records a call from `incarnation` of `node`, or refuses it if another process represents that node.
     pub(super) fn observe(&self, node: NodeId, incarnation: Incarnation, now: Instant) -> Result<(), Status> {
         let mut incarnations = self.0.lock();
         match incarnations.get(&node) {
@@ -79,7 +80,7 @@ impl Incarnations {
     }
 }
 
-/// The message for the earlier of two processes of `node`.
+/// Returns the error message for a process of `node` that a later one has superseded.
 pub(super) fn superseded(node: NodeId) -> String {
     format!("another process was started as {node} later, from the same disk or a copy of it: stop one of them")
 }

@@ -16,25 +16,26 @@ use crate::calendar::far_clocks;
 use crate::clock::to_micros;
 use crate::{DiskId, NodeId, ShardId, Term, Timestamp, wire};
 
-/// Within this time two clocks with slightly different speeds do not drift apart by as much as counts as wrong.
+/// How long a reading of a peer's clock stays usable. Within this time, two clocks with slightly different speeds do
+/// not drift far enough apart to count as wrong.
 const CLOCK_KNOWN_FOR: Duration = Duration::from_hours(1);
 
-/// Another node.
+/// What this node knows about one peer.
 pub(super) struct Known {
     pub(super) address: String,
-    /// Known once the meta group has the node.
+    /// The peer's disk id, once the meta group has a record of the peer.
     pub(super) disk: Option<DiskId>,
     pub(super) channel: Channel,
-    /// The stream of calls to it, once one was opened.
+    /// The shared stream for application calls to the peer, once it was opened.
     pub(super) line: Mutex<Option<Arc<Line>>>,
     answered: Mutex<Option<Instant>>,
-    /// Its last report; of version 0 before.
+    /// The peer's last answer to a probe. Its version is 0 until the first answer.
     identity: RwLock<wire::Identity>,
     /// Time between the last probe and its answer.
     round_trip: Mutex<Option<Duration>>,
-    /// Its clock in the last answer, and when that was read.
+    /// The time on the peer's clock in its last answer, and when that was read.
     clock: Mutex<Option<(Timestamp, Instant)>>,
-    /// This node last told it that it leads nothing and should not lead.
+    /// Whether this node's last answer to the peer stated that it leads no group and is unfit to lead.
     pub(super) knows_unfit: AtomicBool,
 }
 
@@ -57,23 +58,25 @@ impl Known {
         self.answered.lock().is_some_and(|answered| answered.elapsed() < REACHABLE_WITHIN)
     }
 
-    /// Whether it accepts many calls in one stream.
+    /// Whether the peer accepts many calls on one stream.
     pub(super) fn takes_many_calls(&self) -> bool {
         self.identity.read().many_calls
     }
 
-    /// Its last report about its leadership of `shard`.
+    /// Returns the peer's claim to lead `shard`, if its last answer had one.
     fn led(&self, shard: ShardId) -> Option<wire::LedShard> {
         self.identity.read().led.iter().find(|led| led.shard == shard.0).copied()
     }
 
-    /// Records its answer to the probe that was sent at `asked`. This node's own clock shows `wall` now.
+    /// Records the peer's answer to the probe that was sent at `asked`. `wall` is the current time on this node's own
+    /// clock.
     pub(super) fn on_probe_answer(&self, identity: &wire::Identity, asked: Instant, wall: Timestamp) {
         let round_trip = asked.elapsed();
-        // The first programs did not send a version.
+        // The earliest programs sent no version, which means version 1.
         *self.identity.write() = wire::Identity { version: identity.version.max(1), ..identity.clone() };
         *self.round_trip.lock() = Some(round_trip);
-        // Its clock was read at some moment of the round trip. A slow answer must not make it look wrong.
+        // The peer read its clock at some moment of the round trip. Assume the moment that agrees best with our clock,
+        // so that a slow answer does not make the peer's clock seem wrong.
         let latest_us = identity.clock_us.saturating_add(to_micros(round_trip));
         *self.clock.lock() = Some((Timestamp(wall.0.clamp(identity.clock_us, latest_us)), asked + round_trip));
     }
@@ -92,7 +95,8 @@ impl Peers {
         claims.max_by_key(|(_, term)| *term)
     }
 
-    /// Size of the checkpoint of `shard`, as its last leader among the others reported; 0 before.
+    /// Returns the size of the checkpoint of `shard`, as reported by the peer that leads it in the highest term, or 0
+    /// if none does.
     pub(crate) fn checkpoint_bytes(&self, shard: ShardId) -> u64 {
         let known = self.known.read();
         let led = known.values().filter_map(|peer| peer.led(shard));
@@ -127,14 +131,14 @@ impl Peers {
         known.get(&node).filter(|peer| peer.is_reachable()).and_then(|peer| *peer.round_trip.lock())
     }
 
-    /// What the clocks of the nodes show now, this node's own first. A clock counts for an hour after its node last
-    /// answered: with only two clocks left, nothing would show which one is wrong.
+    /// Returns the current time on each node's clock, this node's own first. A peer's clock is still included for an
+    /// hour after its last answer, because with only two clocks left, nothing would show which one is wrong.
     fn clocks(&self) -> Vec<(NodeId, i64)> {
         // Lock only once: a second read lock would wait for a waiting writer, which waits for the first.
         let known = self.known.read();
         let others = known.iter().filter_map(|(node, peer)| {
             let (peer_time, read) = (*peer.clock.lock())?;
-            // Measured by this node's steady timer, so that a jump of its clock does not count.
+            // Extrapolate with this node's monotonic clock, so that a jump of its wall clock has no effect.
             let since = read.elapsed();
             let since_us = i64::try_from(since.as_micros()).ok().filter(|_| since < CLOCK_KNOWN_FOR)?;
             Some((*node, peer_time.0.saturating_add(since_us)))
@@ -142,12 +146,12 @@ impl Peers {
         std::iter::once((self.own.node(), self.calendar.wall().0)).chain(others).collect()
     }
 
-    /// The same without the nodes, microseconds since 1970.
+    /// Returns the current time on each node's clock in microseconds since 1970, this node's own first.
     pub(crate) fn clocks_us(&self) -> Vec<i64> {
         self.clocks().into_iter().map(|(_, clock_us)| clock_us).collect()
     }
 
-    /// Lets the calendar follow the clocks, and returns what they showed.
+    /// Updates the calendar from the clocks of all nodes, and returns the times that they showed.
     pub(crate) fn compare_clocks(&self) -> Vec<(NodeId, i64)> {
         let clocks = self.clocks();
         let clocks_us: Vec<_> = clocks.iter().map(|(_, clock_us)| *clock_us).collect();
@@ -167,14 +171,15 @@ impl Peers {
         far_clocks(&self.clocks_ahead()).contains(&self.own.node())
     }
 
-    /// Whether this node may begin to lead a group with so many voters. An election can end before the first probe, and
-    /// the node's own clock would then get into the log unchecked.
+    /// Whether this node's clock has been checked well enough for it to begin leading a group with this many `voters`.
+    /// An election can end before the first probe, and timestamps of an unchecked clock would then get into the log.
     pub(crate) fn knows_time(&self, voters: usize) -> bool {
         let clocks = BTreeMap::from_iter(self.compare_clocks());
         clocks.len() >= voters.min(2) && !far_clocks(&clocks).contains(&self.own.node())
     }
 
-    /// A part of the last report of `node`, which may be this one; the default if it is not known.
+    /// Returns one field of the last status report of `node`, which may be this node. Returns the default for an
+    /// unknown node.
     fn reported<T: Default>(&self, node: NodeId, part: fn(&wire::Identity) -> T) -> T {
         if node == self.own.node() {
             return part(&self.own_report.read());
@@ -202,7 +207,7 @@ impl Peers {
         self.reported(node, |report| report.release.clone())
     }
 
-    /// The last notice of `node`; empty if there is none.
+    /// Returns the application's last notice from `node`, which is empty if there was none.
     pub(crate) fn notice(&self, node: NodeId) -> Bytes {
         self.reported(node, |report| report.notice.clone())
     }
@@ -219,7 +224,7 @@ impl Peers {
         known.values().filter(|peer| peer.is_reachable()).all(|peer| peer.knows_unfit.load(Ordering::Relaxed))
     }
 
-    /// Time since `node` answered; if it never did, since this process started.
+    /// Time since `node` last answered, or since this process started if it never did.
     pub(crate) fn silence(&self, node: NodeId) -> Duration {
         if node == self.own.node() {
             return Duration::ZERO;

@@ -33,9 +33,10 @@ use crate::replica::AnyState;
 use crate::wire::peer_client::PeerClient;
 use crate::{NodeId, ShardId, wire};
 
-/// A follower that does not answer for longer is dropped; the next attempt opens a new stream.
+/// An append stream is closed if the follower does not answer for this long. The next attempt opens a new stream.
 const PROGRESS_TIMEOUT: Duration = Duration::from_secs(3);
-/// Before an unreachable node is tried again: an attempt is cheap, and its return is noticed soon.
+/// Pause before an unreachable node is tried again. It is short because an attempt is cheap, and the node's return
+/// should be noticed soon.
 const UNREACHABLE_PAUSE: Duration = Duration::from_millis(200);
 
 /// Creates links to the other replicas of one group.
@@ -67,15 +68,15 @@ struct Way {
 /// an idle group.
 #[derive(Default)]
 struct Heartbeats {
-    /// Absent at first, and after a heartbeat without answer.
+    /// The open stream. Absent before the first heartbeat, and after a heartbeat that failed.
     stream: Option<(mpsc::Sender<wire::AppendRequest>, Streaming<wire::AppendResponse>)>,
 }
 
 impl RaftNetworkFactory<Types> for Network {
     type Network = PeerLink;
 
-    /// A replica that is new, or returns after its removal, has acknowledged nothing yet. One that stayed repeats what
-    /// it has with its next answer to a heartbeat.
+    /// Forgets what `target` has acknowledged, since it may be a new replica, or one that returns after its removal. A
+    /// replica that stayed reports its index again in its next answer to a heartbeat.
     async fn new_client(&mut self, target: u64, _node: &EmptyNode) -> PeerLink {
         self.promises.lock().remove(&NodeId(target));
         self.link(target)
@@ -110,7 +111,7 @@ fn damaged(error: &crate::DamagedBytes) -> RPCError<Types> {
     RPCError::Network(NetworkError::new(error))
 }
 
-/// `call`, cancelled after `limit`.
+/// Awaits `call`, and cancels it after `limit`.
 async fn within<T>(
     limit: Duration,
     call: impl Future<Output = Result<tonic::Response<T>, Status>>,
@@ -189,7 +190,7 @@ impl NetStreamAppend<Types> for PeerLink {
         }
         Box::pin(async move {
             let sent = Arc::new(AtomicU64::new(0));
-            // All requests of a stream have one leader.
+            // All requests of one stream come from the same leader, and so have the same term.
             let term = Arc::new(AtomicU64::new(0));
             let (counted, led) = (Arc::clone(&sent), Arc::clone(&term));
             let known = way.clone();
@@ -229,8 +230,9 @@ impl NetStreamAppend<Types> for PeerLink {
     }
 }
 
-/// Polls `requests` in a task of its own. A full connection could stop polling them during a read of the log, for whose
-/// end the library waits. It also waits for the end of the answers, so the end of the requests counts as `sent`.
+/// Polls `requests` in a separate task. Otherwise a congested connection could stop polling them in the middle of a log
+/// read, which the Raft library waits for. The library also waits for the answers to end, so the end of the requests is
+/// counted in `sent`, as if it were a request that needs an answer.
 fn upload(
     requests: impl Stream<Item = wire::AppendRequest> + Send + 'static,
     sent: Arc<AtomicU64>,
@@ -246,8 +248,8 @@ fn upload(
 }
 
 impl Heartbeats {
-    /// Sends a heartbeat after the previous ones. Cancel safe: the next one opens a new stream, so it never gets this
-    /// answer.
+    /// Sends a heartbeat on the shared stream, and waits for its answer. Cancel safe: after a cancellation the next
+    /// heartbeat opens a new stream, so it never gets this answer.
     async fn send(
         &mut self,
         way: &Way,
@@ -263,7 +265,7 @@ impl Heartbeats {
             }
         };
         let gone = || rpc_error(&Status::unavailable("the stream of heartbeats ended"));
-        // There is room: the previous one was answered.
+        // The channel cannot be full, since the previous heartbeat was answered.
         let sent = requests.try_send(append_to_wire(heartbeat, Some(way.reporter.word(way.target))));
         sent.map_err(|_closed| gone())?;
         let response = match tokio::time::timeout(limit, responses.next()).await {

@@ -12,18 +12,19 @@ use tonic::{Code, Status};
 use super::REACHABLE_WITHIN;
 use crate::NodeId;
 
-/// A process exits if the others report another process of the same node for so long.
+/// A process exits if its peers report for this long that another process runs as the same node.
 const DOUBLED_MAX: Duration = Duration::from_secs(5);
 
-/// Metadata of refusals that concern the node and not the request.
+/// The gRPC metadata key that marks a refusal of the calling node, as opposed to a refusal of one request.
 const KEY: &str = "kvarter-refusal";
 
 /// Why a node no longer belongs to its cluster, as the others report. It should exit.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Expulsion {
-    /// It was removed, and its id is never used again.
+    /// The node was removed, and its id is never used again.
     Removed,
-    /// Its disk is not the one that it had, another process uses that disk, or it belongs to another cluster.
+    /// The node's disk is not the one that it had before, another process uses that disk, or the node belongs to
+    /// another cluster.
     Refused { reason: String },
 }
 
@@ -35,9 +36,11 @@ pub(super) enum Refusal {
     Superseded,
     /// Another process of the same node runs, or did until a moment ago.
     Doubled,
-    /// It has another disk, or belongs to another cluster. Each of two such nodes says this of the other.
+    /// The caller has an unexpected disk id, or belongs to another cluster. Two such nodes refuse each other in this
+    /// way.
     Stranger,
-    /// It reached a different node, which now has the address. This is no evidence against the caller.
+    /// The caller reached a different node, which now has the address. This does not mean that anything is wrong with
+    /// the caller.
     Elsewhere,
 }
 
@@ -76,11 +79,12 @@ pub(crate) fn is_final(refusal: &Status) -> bool {
 /// Whether this node belongs to its cluster, according to the others.
 #[derive(Default)]
 pub(crate) struct Standing {
-    /// Set once this node learns that it does not.
+    /// The reason, set once this node learns that it does not belong to the cluster.
     expelled: SetOnce<Expulsion>,
     /// Nodes that called with another cluster or another disk id, and when they last did.
     strangers: Mutex<BTreeMap<NodeId, Instant>>,
-    /// Since when every round of probes has met a node that knows another process of this one.
+    /// Since when, without a break, some peer has answered each round of probes with the report that another process
+    /// runs as this node.
     doubled_since: Mutex<Option<Instant>>,
 }
 
@@ -100,24 +104,24 @@ impl Standing {
         self.expelled.set(expulsion).ok();
     }
 
-    /// Records that `from` called another cluster or disk, and returns its answer.
+    /// Records that a call from `from` was meant for another cluster or disk, and returns the refusal to send.
     pub(super) fn called_by_stranger(&self, from: NodeId, reason: String) -> Status {
         self.strangers.lock().insert(from, Instant::now());
         Refusal::Stranger.status(reason)
     }
 
-    /// Expels this node if a refusal is conclusive even from a single node.
+    /// Evaluates a refusal of this node's call, and expels this node if one peer's refusal is proof enough.
     pub(super) fn on_refusal(&self, status: &Status) {
         match Refusal::of(status) {
             Some(Refusal::Removed) => self.expel(Expulsion::Removed),
             Some(Refusal::Superseded) => self.expel(Expulsion::Refused { reason: status.message().to_owned() }),
-            // These are only conclusive for a whole round of probes.
+            // One such refusal proves nothing. They are evaluated over a whole round of probes.
             Some(Refusal::Stranger | Refusal::Doubled | Refusal::Elsewhere) | None => {}
         }
     }
 
-    /// Expels this node if most nodes and this one do not recognise each other, or if one has long reported another
-    /// process of it. `answers` are those of one round of probes.
+    /// Evaluates the `answers` to one round of probes. Expels this node if a majority of nodes disagrees with it about
+    /// cluster or disk ids, or if peers have reported for a long time that another process runs as this node.
     pub(super) fn on_probe_round<T>(&self, answers: &[(NodeId, Result<T, Status>)], now: Instant) {
         let refusals = |refusal: Refusal| {
             let failures = answers.iter().filter_map(|(node, answer)| Some((*node, answer.as_ref().err()?)));

@@ -42,7 +42,7 @@ pub(crate) type Groups = Arc<RwLock<BTreeMap<ShardId, Arc<PeerServer>>>>;
 type Appends = BoxStream<'static, Result<wire::AppendResponse, Status>>;
 type SnapshotParts = BoxStream<'static, Result<wire::SnapshotPart, Status>>;
 
-/// Serves one group.
+/// Handles the calls of peers to one local Raft group.
 pub(crate) struct PeerServer {
     pub(crate) shard: ShardId,
     pub(crate) raft: Raft,
@@ -74,8 +74,9 @@ pub(crate) fn append_from_wire(request: wire::AppendRequest) -> Result<AppendEnt
     })
 }
 
-/// The requests up to the first that is damaged or lost, each with the leader's quorum report. From the answer to the
-/// last valid one the leader knows where to continue. Calls `broken` when the connection breaks.
+/// Decodes append requests, each with the leader's staleness report, and ends at the first one that is malformed or
+/// lost. The answer to the last valid request shows the leader where to continue. Calls `broken` when the connection
+/// breaks.
 fn well_formed(
     requests: impl Stream<Item = Result<wire::AppendRequest, Status>> + Send + Unpin + 'static,
     broken: impl Fn() + Send + 'static,
@@ -97,7 +98,7 @@ fn well_formed(
     })
 }
 
-/// Answers that make the leader a suspect if they are dropped before their end.
+/// A stream of answers to appends. If it is dropped before its end, the leader's process is suspected of having died.
 struct WatchedAppends {
     answers: Appends,
     peers: Arc<Peers>,
@@ -127,7 +128,8 @@ impl PeerServer {
     fn append(&self, requests: Streaming<wire::AppendRequest>, broken: impl Fn() + Send + 'static) -> Appends {
         use wire::append_response::Result as Answer;
         let (replica, stamper) = (Arc::clone(&self.replica), self.stamper);
-        // The Raft core answers in order, and accepts no more before the oldest few dozen are answered.
+        // Queue the leader's staleness reports until their appends are answered. The queue stays short: the Raft core
+        // answers in order, and accepts only a few dozen unanswered requests.
         let reports = Arc::new(Mutex::new(VecDeque::new()));
         let incoming_reports = Arc::clone(&reports);
         let log = self.log.clone();
@@ -140,7 +142,8 @@ impl PeerServer {
             request
         });
         let raft = self.raft.clone();
-        // The library answers in a separate task, which uses no random numbers.
+        // The Raft library answers in a task that it spawns, which needs a seed. Any seed will do, since the task uses
+        // no random numbers.
         let answers = raft::seeded(0, async move { raft.stream_append(requests).boxed() });
         futures::stream::once(answers)
             .flatten()
@@ -153,7 +156,7 @@ impl PeerServer {
                                 replica.record_freshness(confirmed);
                             }
                         }
-                        // A leader with an older program, which does not report this.
+                        // The leader runs an older program, which sends no staleness reports.
                         (Ok(_), Some(None)) => replica.clear_freshness(),
                         (Err(_), _) | (Ok(_), None) => {}
                     }
@@ -172,8 +175,8 @@ impl PeerServer {
     }
 
     async fn vote(&self, request: wire::VoteRequest) -> Result<wire::VoteResponse, Status> {
-        // The request does not name the leader that hands over, so it overrides the lease of any leader. That can cost
-        // an election, but no read relies on a lease.
+        // A vote request for a leadership transfer does not name the leader that hands over, so it overrides the lease
+        // of any leader. That can cause an extra election, but is safe, since no read relies on a lease.
         let followed = self.raft.metrics().borrow_watched().vote;
         let rpc = VoteRequest {
             vote: raft::vote_from_wire(request.vote).map_err(|error| malformed(&error))?,
@@ -201,7 +204,7 @@ impl PeerServer {
         Ok(wire::SnapshotInstalled { vote: Some(raft::vote_to_wire(&installed.vote)) })
     }
 
-    /// The state of this replica, if it has applied `applied_min`.
+    /// Streams a snapshot of this replica. Fails unless the replica has applied `applied_min`.
     async fn fetch_snapshot(&self, applied_min: LogIndex) -> Result<SnapshotParts, Status> {
         let current = snapshot::current(&self.raft).await.map_err(|fatal| Status::unavailable(fatal.to_string()))?;
         let applied = LogIndex(current.meta.last_log_id.map_or(0, |last| last.index()));
@@ -360,7 +363,7 @@ impl Peer for PeerService {
                     let reason = format!("{} runs as {}, on another disk", identity.name, before.id);
                     return Err(Status::unavailable(reason));
                 }
-                // The cause may pass: an operator or an upgrade can remove it.
+                // Report every failure as temporary, since an operator or an upgrade can remove its cause.
                 self.admit(identity).await.map_err(|error| Status::unavailable(error.to_string()))?
             }
         };

@@ -15,7 +15,8 @@ use crate::replica::{AnyState, Replica};
 use crate::shard::Raft;
 use crate::{DamagedBytes, LogIndex, NodeId, PageId, ShardId, wire};
 
-/// A snapshot's time grows with its size: after this it is cancelled and tried again.
+/// A snapshot transfer is cancelled and retried after this time. The timeout is long because large states take long to
+/// send.
 pub(crate) const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(300);
 
 pub(crate) type Snapshot = openraft::alias::SnapshotOf<Types, Arc<dyn AnyState>>;
@@ -68,7 +69,7 @@ pub(crate) async fn read_header(parts: &mut Streaming<wire::SnapshotPart>) -> Re
     }
 }
 
-/// The snapshot whose pages follow `header`.
+/// Reads the pages that follow `header`, and decodes them into a snapshot.
 pub(crate) async fn read_pages(
     replica: &Arc<Replica>,
     header: wire::SnapshotHeader,
@@ -86,7 +87,7 @@ pub(crate) async fn read_pages(
     if pages.len() as u64 != header.pages {
         return Err(Status::invalid_argument(format!("{} of {} pages came", pages.len(), header.pages)));
     }
-    // Decoding a large state takes long, and Raft has few threads.
+    // Decode on a blocking thread: a large state takes long, and the Raft runtime has few threads.
     let of_type = Arc::clone(replica);
     let state =
         off_threads(replica.storage(), move || of_type.restore(&mut pages.into_iter(), &mut std::iter::empty())).await;
@@ -95,7 +96,7 @@ pub(crate) async fn read_pages(
     Ok(Snapshot { meta, snapshot: state })
 }
 
-/// Fetches from `node` its state of `shard`, if that includes `applied_min`.
+/// Fetches the state of `shard` from `node`. Fails unless that node has applied `applied_min`.
 pub(crate) async fn fetch(
     peers: &Peers,
     replica: &Arc<Replica>,

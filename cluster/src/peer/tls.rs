@@ -1,4 +1,4 @@
-//! TLS of a port: what it asks of callers, and a certificate that can be renewed while the port listens.
+//! TLS for a listening port: client authentication, and a certificate that can be renewed while the port listens.
 //!
 //! The HTTP/2 server accepts its TLS settings only once, so the handshake is done here, before it gets the connection.
 
@@ -27,9 +27,9 @@ use crate::{Calendar, Ports};
 
 /// A client that has not authenticated within this time is disconnected.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
-/// Concurrent handshakes; one more causes the oldest to be dropped.
+/// Maximum number of concurrent handshakes. One more causes the oldest to be dropped.
 const HANDSHAKES_MAX: usize = 256;
-/// Between two warnings about refused callers, who may try many times per second.
+/// Minimum time between two warnings about refused callers, which may retry many times per second.
 const WARNING_PAUSE: Duration = Duration::from_secs(60);
 
 /// Why TLS material cannot be used.
@@ -39,7 +39,7 @@ pub enum TlsRefused {
     Pem { expected: &'static str, reason: rustls::pki_types::pem::Error },
     #[error("the authority's certificates do not verify clients: {0}")]
     Authority(#[from] VerifierBuilderError),
-    /// For example, the key does not belong to the certificate.
+    /// The certificate and key were rejected, for example because the key does not belong to the certificate.
     #[error("certificate and key cannot be used: {0}")]
     Certificate(#[from] rustls::Error),
     #[error("connections to peers cannot be made: {0}")]
@@ -59,7 +59,7 @@ enum Callers {
 }
 
 impl PortTls {
-    /// A port that only callers with a certificate can call, outside of a cluster.
+    /// Creates TLS settings that require a client certificate, for a port of a process that is not a cluster node.
     pub fn new(identity: &TlsIdentity) -> Result<Self, TlsRefused> {
         Self::for_nodes(identity, &Arc::new(Calendar::new(Ports::system().clock, None)))
     }
@@ -68,12 +68,13 @@ impl PortTls {
         Self::of(identity, Callers::Nodes(Arc::clone(calendar)))
     }
 
-    /// A port that verifies a caller's certificate if it shows one. The server must authenticate the others.
+    /// Creates TLS settings that verify a client certificate if there is one. The server must authenticate callers that
+    /// have none.
     pub fn for_clients(identity: &TlsIdentity, calendar: &Arc<Calendar>) -> Result<Self, TlsRefused> {
         Self::of(identity, Callers::Clients(Arc::clone(calendar)))
     }
 
-    /// A port that asks for no certificate, and also speaks HTTP/1.1.
+    /// Creates TLS settings that ask for no client certificate, and also allow HTTP/1.1.
     pub fn for_browsers(identity: &TlsIdentity) -> Result<Self, TlsRefused> {
         Self::of(identity, Callers::Browsers)
     }
@@ -82,7 +83,7 @@ impl PortTls {
         Ok(Self { config: RwLock::new(server_config(identity, &callers)?), callers })
     }
 
-    /// Uses `identity` for new connections; existing ones stay open. An error changes nothing.
+    /// Uses `identity` for new connections, while existing ones stay open. On an error, the old identity stays in use.
     pub fn renew(&self, identity: &TlsIdentity) -> Result<(), TlsRefused> {
         *self.config.write() = server_config(identity, &self.callers)?;
         Ok(())
@@ -237,7 +238,7 @@ mod tests {
 
     #[test]
     fn a_certificate_that_has_expired_only_by_the_own_clock_is_accepted() {
-        /// After the end of the certificates of tests.
+        /// A time after the test certificates have expired, in seconds since 1970.
         const FUTURE_S: i64 = 100_000_000_000;
         let own = identity("node:1");
         let is_accepted = |peer: &TlsIdentity, last_run_s: i64| {

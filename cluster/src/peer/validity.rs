@@ -1,7 +1,7 @@
-//! Accepts a certificate that is valid by this machine's clock, or else by the time that the cluster is sure of.
+//! Accepts a certificate that is valid by this machine's clock, or else at the calendar's lower bound of the true time.
 //!
-//! With its clock a year ahead, a node would refuse all peers and clients, and so never learn that the clock is wrong.
-//! Everything but the choice of the time is left to rustls.
+//! Without this, a node whose clock is a year ahead would refuse all peers and clients, and so never learn that its
+//! clock is wrong. Everything but the choice of the time is left to rustls.
 
 use std::fmt;
 use std::sync::Arc;

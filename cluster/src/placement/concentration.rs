@@ -16,8 +16,9 @@ pub enum FailureDomain {
 }
 
 impl MetaView {
-    /// The machine, or else the zone, on which most replicas of `shard` are placed. Unknown machines and zones do not
-    /// count, nor does a single replica. In the meta group, the nodes count that vote while all nodes are well.
+    /// Returns the machine, or else the zone, that holds a majority of the replicas of `shard`. Ignores unknown
+    /// machines and zones, and shards with a single replica. For the meta group, it considers the nodes that vote when
+    /// all nodes are healthy.
     pub fn concentration(&self, shard: ShardId) -> Option<FailureDomain> {
         let voters: Vec<NodeId> = if shard == ShardId::META {
             let layout = Layout::of(self, |_| true, |_| 0);
@@ -36,7 +37,7 @@ impl MetaView {
     }
 }
 
-/// The name that more than half of several replicas have.
+/// Returns the name that makes up more than half of `names`, provided that there are at least two.
 fn majority<'a>(names: &[&'a str]) -> Option<&'a str> {
     if names.len() < 2 {
         return None;

@@ -4,15 +4,16 @@ use super::{Layout, with};
 use crate::meta::Phase;
 use crate::{NodeId, ShardId};
 
-/// Shards that move at a time. Each move copies a state over the network and the disks; more at once would slow down
-/// all clients.
+/// Maximum number of shards that move at a time. Each move copies a state over the network and the disks, so more would
+/// slow down all clients.
 pub(super) const MOVES_MAX: usize = 2;
 
-/// The next shard that needs other replicas, or another order, and its new ones. Changes one replica at a time.
+/// Returns the next shard whose placement should change, and its new replicas. It changes one replica at a time, or
+/// only the preferred leader.
 ///
-/// Necessary changes come first: leaving nodes lose their replicas, missing replicas are added. Then improvements:
-/// separate zones, separate machines, even loads, and evenly distributed preferred leaders. Each strictly improves its
-/// own goal and worsens none before it, so repeating it ends.
+/// Necessary changes come first: leaving nodes lose their replicas, and missing replicas are added. Improvements
+/// follow: separate zones, separate machines, even loads, and evenly distributed preferred leaders. Each change
+/// strictly improves its own goal and worsens no earlier goal, so repeated planning terminates.
 pub(crate) fn next_placement(layout: &Layout) -> Option<(ShardId, Vec<NodeId>)> {
     let placed = evacuate(layout);
     if placed.is_some() || layout.is_busy() {
@@ -25,7 +26,8 @@ pub(crate) fn next_placement(layout: &Layout) -> Option<(ShardId, Vec<NodeId>)> 
         .or_else(|| even_leaders(layout))
 }
 
-/// The best node for another replica beside `replicas`: in the emptiest zone and machine, then the least loaded one.
+/// Returns the best node for an additional replica: one whose zone and machine have the fewest of `replicas`, and among
+/// those the least loaded.
 fn receiver(layout: &Layout, replicas: &[NodeId]) -> Option<NodeId> {
     layout
         .receivers()
@@ -33,12 +35,13 @@ fn receiver(layout: &Layout, replicas: &[NodeId]) -> Option<NodeId> {
         .min_by_key(|node| (layout.crowding(*node, replicas), layout.load(*node), *node))
 }
 
-/// Replicas that a shard should have.
+/// Returns the number of replicas that each shard should have.
 fn wanted(layout: &Layout) -> usize {
     layout.replication_factor.min(layout.staying().count())
 }
 
-/// Replaces a leaving node; also during a move, since the leaving node may be its target.
+/// Moves a replica away from a leaving node. This also applies to a shard that is already moving, since the leaving
+/// node may be the move's target.
 fn evacuate(layout: &Layout) -> Option<(ShardId, Vec<NodeId>)> {
     let mut movable = layout.shards.iter().filter(|(_, shard)| match shard.phase {
         Phase::Founding => false,
@@ -63,7 +66,7 @@ fn grow(layout: &Layout) -> Option<(ShardId, Vec<NodeId>)> {
     })
 }
 
-/// Moves a replica from a zone with several to a zone with none.
+/// Moves a replica from a zone with several replicas of its shard to a zone with none.
 fn spread(layout: &Layout) -> Option<(ShardId, Vec<NodeId>)> {
     layout.settled().find_map(|(shard, record)| {
         let crowded = record.replicas.iter().copied().filter(|node| layout.neighbours(*node, &record.replicas) > 0);
@@ -74,7 +77,7 @@ fn spread(layout: &Layout) -> Option<(ShardId, Vec<NodeId>)> {
     })
 }
 
-/// Moves a replica from a machine with several to a less crowded place.
+/// Moves a replica from a machine with several replicas of its shard to a node where fewer would fail together.
 fn separate(layout: &Layout) -> Option<(ShardId, Vec<NodeId>)> {
     layout.settled().find_map(|(shard, record)| {
         let crowding = |node: NodeId| layout.crowding(node, &record.replicas);
@@ -108,12 +111,13 @@ fn balance(layout: &Layout) -> Option<(ShardId, Vec<NodeId>)> {
             let is_as_apart = layout.crowding(receiver, &replicas) <= layout.crowding(giver, &record.replicas);
             (is_possible && is_as_apart && layout.weight(shard) < surplus).then_some((shard, replicas))
         });
-        // The shard whose move makes the two loads most equal.
+        // Choose the shard whose move makes the loads of the two nodes most equal.
         moves.min_by_key(|(shard, _)| (surplus.abs_diff(2 * layout.weight(*shard)), *shard))
     })
 }
 
-/// Makes another replica the preferred leader, if its node then still leads less than the current one's did.
+/// Makes another replica the preferred leader of a shard, if that spreads the weight of the leaderships more evenly
+/// over the nodes.
 fn even_leaders(layout: &Layout) -> Option<(ShardId, Vec<NodeId>)> {
     layout.settled().find_map(|(shard, record)| {
         let leader = *record.replicas.first()?;

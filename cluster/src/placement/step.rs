@@ -8,12 +8,12 @@ use crate::NodeId;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Group {
     pub(crate) leader: NodeId,
-    /// More than one set during a change (joint consensus).
+    /// The sets of voters. There is more than one during a membership change (joint consensus).
     pub(crate) voters: Vec<BTreeSet<NodeId>>,
     pub(crate) learners: BTreeSet<NodeId>,
     /// Members that answer and are nearly up to date; includes the leader.
     pub(crate) caught_up: BTreeSet<NodeId>,
-    /// Those of them that may become leader.
+    /// The members of `caught_up` that may be handed the leadership.
     pub(crate) successors: BTreeSet<NodeId>,
 }
 
@@ -29,7 +29,7 @@ pub(crate) struct Goal {
 pub(crate) enum Step {
     /// The group has its target membership.
     Settled,
-    /// Nothing can be done until a member has caught up, or may lead.
+    /// Nothing can be done until a member has caught up, or has become fit to lead.
     Wait,
     /// Completes a change that an earlier leader began.
     FinishChange,
@@ -37,7 +37,7 @@ pub(crate) enum Step {
     /// Adds, removes or replaces one voter. A node that loses its vote stays as learner.
     SetVoters(BTreeSet<NodeId>),
     RemoveLearner(NodeId),
-    /// The leader is to lose its vote; this voter takes over the leadership.
+    /// Hands the leadership to this voter, because the current leader is to lose its vote.
     HandOver(NodeId),
 }
 
@@ -50,7 +50,8 @@ pub(crate) fn next_step(group: &Group, goal: &Goal) -> Step {
     let voters = match group.voters.as_slice() {
         [voters] => voters,
         [.., last] if !last.contains(&group.leader) => {
-            // Completing the change would end its own leadership, and cause an election.
+            // The change removes the leader. Hand over first if possible, since completing the change would cause an
+            // election.
             let next = last.intersection(&group.successors).next().copied();
             return next.map_or(Step::FinishChange, Step::HandOver);
         }

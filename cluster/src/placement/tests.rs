@@ -1,11 +1,11 @@
-//! Properties of the planner, in a simulation without time: its decisions are carried out, at any pace, until it has no
+//! Property tests of the planner. A simulation without time carries out the planner's decisions until there are no
 //! more.
 
 use proptest::prelude::*;
 
 use super::*;
 
-/// Far more than any plan needs.
+/// A plan that has not ended after this many steps never will. No valid plan comes close.
 const STEPS_MAX: usize = 2_000;
 
 prop_compose! {
@@ -167,7 +167,7 @@ proptest! {
         prop_assert!(chosen.iter().all(|node| layout.stays(*node)));
         prop_assert!(chosen.iter().all(|node| voters.contains(node) || layout.sites[node].may_receive));
         prop_assert_eq!(&meta_voters(&layout, &chosen), &chosen, "who was chosen stays chosen");
-        // As many zones as possible.
+        // The voters must cover as many zones as possible.
         let zones = |nodes: &BTreeSet<NodeId>| nodes.iter().map(|node| layout.zone(*node)).collect::<BTreeSet<_>>().len();
         let candidates = layout.sites.iter().filter(|(node, site)| !site.is_leaving && (site.may_receive || voters.contains(node)));
         let candidates: BTreeSet<_> = candidates.map(|(node, _)| *node).collect();
@@ -180,7 +180,7 @@ proptest! {
 struct ObedientGroup {
     group: Group,
     alive: BTreeSet<NodeId>,
-    /// May be elected, but must not be handed a leadership.
+    /// A node that may win an election, but must not be handed a leadership.
     unfit: Option<NodeId>,
 }
 
@@ -208,7 +208,8 @@ impl ObedientGroup {
         self.group.voters.iter().all(|voters| voters.intersection(&self.alive).count() * 2 > voters.len())
     }
 
-    /// Executes the step, or its first half when `is_cut`; `false`: there was none.
+    /// Executes `step`. If `is_cut`, a change of voters stops halfway, in joint consensus. Returns `false` if there was
+    /// nothing left to do.
     fn take(&mut self, step: Step, is_cut: bool) -> bool {
         match step {
             Step::Settled => return false,

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use super::Layout;
 use crate::NodeId;
 
-/// Voters of the meta group. More would slow down each commit, but not help the cluster survive a larger loss of
-/// nodes.
+/// Maximum number of voters in the meta group. More would slow down each commit, but not help the cluster survive a
+/// larger loss of nodes.
 const VOTERS_MAX: usize = 5;
 
 /// The nodes that should vote, given those that do now: an odd number, in as many zones and machines as possible, with

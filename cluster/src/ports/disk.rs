@@ -1,9 +1,12 @@
 //! The storage port on a real disk, with `sled` as its database.
 //!
-//! `sled`'s own flush is not durable, so [`SledDatabase`] syncs the database file itself. `sled` puts a leaf above a
-//! quarter of a segment into a separate file that is never synced. A leaf has up to 17 values, hence the large segments
-//! and the limit for the values of a [`Tree`]. `sled` reuses segments as soon as it takes their replacements for durable,
-//! but not for those of the current batch. So flush after each batch.
+//! Three properties of `sled` shape this module:
+//!
+//! - Its own flush is not durable, so [`SledDatabase`] syncs the database file itself.
+//! - It puts a leaf that is larger than a quarter of a segment into a separate file, which is never synced. A leaf has
+//!   up to 17 values, hence the large segments and the size limit for the values of a [`Tree`].
+//! - It reuses segments as soon as it believes their replacements to be durable, except within the current batch.
+//!   Callers must therefore flush after each batch.
 
 use std::fs::{self, File, OpenOptions};
 use std::io;
@@ -18,8 +21,8 @@ use super::storage::{Batch, Database, DatabaseError, Listing, Space, Storage, St
 
 mod direct;
 
-/// `sled` evicts from each of the 256 parts of its cache only after 64 accesses to that part, so that a pass over the
-/// database leaves up to 16,000 leaves in memory. This many further reads of each key make it evict sooner.
+/// Number of extra reads of each key, which make `sled` evict cached leaves sooner. Each of the 256 parts of its cache
+/// evicts only after 64 accesses, so one pass over the database would leave up to 16,000 leaves in memory.
 const EVICTING_READS: usize = 8;
 
 pub(super) struct DiskStorage;
@@ -64,7 +67,7 @@ impl Storage for DiskStorage {
     }
 
     fn sync_directory(&self, directory: &Path) -> io::Result<()> {
-        // The parent of a relative path of one part.
+        // The parent of a relative path with one component is the empty path, which means the current directory.
         let directory = if directory.as_os_str().is_empty() { Path::new(".") } else { directory };
         File::open(directory)?.sync_all()
     }
@@ -181,17 +184,17 @@ impl Tree for sled::Tree {
     }
 }
 
-/// Makes `sled` evict other leaves, after it has loaded that of `key`.
+/// Makes `sled` evict other leaves from its cache, by reading `key` several more times.
 fn evict(tree: &sled::Tree, key: &[u8]) -> sled::Result<()> {
     (0..EVICTING_READS).try_for_each(|_| tree.contains_key(key).map(drop))
 }
 
-/// Frees the old versions of the nodes that `sled` has changed, which take several times the memory of a batch. It frees
-/// them only during later calls, and there are none until the next checkpoint.
+/// Frees the old versions of the tree nodes that `sled` has changed, which take several times the memory of a batch. By
+/// itself `sled` frees them only during later calls, and there are none until the next checkpoint.
 fn collect_garbage(changes: usize) {
-    // Garbage can be freed two rounds after it arose.
+    // The epoch-based collector can free an object only two rounds after it was retired.
     const ROUNDS_MIN: usize = 4;
-    // A round frees up to 512 objects, and a change leaves a few.
+    // A round of the collector frees up to 512 objects, and each change leaves a few behind.
     const CHANGES_PER_ROUND: usize = 16;
     for _ in 0..ROUNDS_MIN + changes / CHANGES_PER_ROUND {
         crossbeam_epoch::pin().flush();
@@ -224,7 +227,8 @@ impl From<sled::Error> for DatabaseError {
     fn from(error: sled::Error) -> Self {
         match error {
             sled::Error::Io(error) => Self::Io(error),
-            // The bytes are damaged; disk and other processes are not the cause.
+            // These errors mean that the stored bytes are damaged. They do not come from the disk or from another
+            // process.
             sled::Error::Corruption { .. } | sled::Error::Unsupported(_) | sled::Error::ReportableBug(_) => {
                 Self::Damaged(error.to_string())
             }

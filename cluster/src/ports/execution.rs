@@ -15,10 +15,10 @@ const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(5);
 /// With at least this many processors, Raft cores run on two threads.
 const SEVERAL_THREADS_FROM: usize = 8;
 
-/// Where Raft cores, transport and upkeep run.
+/// Where the Raft cores, their transport and the background tasks run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Execution {
-    /// On a separate runtime: a busy application does not cost a leader its leadership.
+    /// On a separate runtime, so that a busy application cannot make a leader miss its heartbeats.
     OwnRuntime,
     /// On the runtime from which the cluster is started.
     CallersRuntime,
@@ -33,7 +33,8 @@ impl Execution {
                 // would wait for the same disk.
                 let processors = std::thread::available_parallelism().map_or(1, NonZero::get);
                 let threads = if processors < SEVERAL_THREADS_FROM { 1 } else { 2 };
-                // A woken task then waits in the queue, and has more to do when it runs.
+                // Without the LIFO slot, a woken task waits in the queue, and so handles more work at once when it
+                // runs.
                 #[cfg(tokio_unstable)]
                 builder.disable_lifo_slot();
                 builder.worker_threads(threads).thread_name("raft");
@@ -45,11 +46,11 @@ impl Execution {
     }
 }
 
-/// The runtime of Raft cores, transport and upkeep.
+/// The runtime of the Raft cores, their transport and the background tasks.
 pub(crate) struct RaftRuntime {
-    /// `None`: the caller's runtime. A `Runtime` must not be dropped in async code.
+    /// The separate runtime, or `None` if the caller's is used. A `Runtime` must not be dropped in async code.
     runtime: Option<Runtime>,
-    /// Set before any task of `runtime` is dropped, so that the remaining tasks know why the others are gone.
+    /// Cancelled before any task of `runtime` is dropped, so that the remaining tasks know why the others are gone.
     pub(crate) stop: CancellationToken,
 }
 

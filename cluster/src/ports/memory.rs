@@ -49,12 +49,13 @@ struct Settings {
 }
 
 impl MemoryStorage {
-    /// An empty disk without limit whose calls return at once.
+    /// Creates an empty disk of unlimited size whose calls return at once.
     pub fn new() -> Self {
         Self::of(false, Disk::default(), Settings::default())
     }
 
-    /// An empty disk without limit that is called like a real one, from threads that may wait: a hook may block them.
+    /// Creates an empty disk of unlimited size that is used like a real one, from threads that may block. A hook may
+    /// therefore block, too.
     pub fn blocking() -> Self {
         Self::of(true, Disk::default(), Settings::default())
     }
@@ -63,12 +64,14 @@ impl MemoryStorage {
         Self(Arc::new(Shared { blocks, disk: Mutex::new(disk), settings: Mutex::new(settings) }))
     }
 
-    /// The disk as it is found after a power cut at this moment: synced data is there; unsynced data is there, torn or
-    /// lost, depending on `seed`. The old disk still works, for a process that has not noticed yet, but its syncs no
-    /// longer count ([`Storage::is_alive`]). The new one has the same capacity and sync time, and no hook.
+    /// Returns the disk as it would be found after a power cut now. Synced data is kept. Unsynced data is kept, torn or
+    /// lost, depending on `seed`. The new disk has the same capacity and sync time, and no hook.
+    ///
+    /// The old disk still works, for a process that has not noticed the power cut yet, but its syncs no longer count
+    /// ([`Storage::is_alive`]).
     #[must_use]
     pub fn crash(&self, seed: u64) -> Self {
-        // First, so that the copy has everything synced while the disk was alive.
+        // Mark the disk as dead before copying it, so that the copy has everything that was synced while it was alive.
         self.0.settings.lock().is_dead = true;
         self.again(self.0.disk.lock().after_power_cut(seed))
     }
@@ -118,7 +121,7 @@ impl MemoryStorage {
         self.0.settings.lock().hook = None;
     }
 
-    /// Why the process must end, once it must: drop it then.
+    /// Returns the reason once the node has called for its process to end. The test should then drop the node.
     pub fn failure(&self) -> Option<String> {
         self.0.settings.lock().failed.clone()
     }
@@ -210,7 +213,7 @@ impl Storage for MemoryStorage {
         self.make(Operation::SyncDirectory { path: directory.to_owned() })
     }
 
-    /// Creates empty files in a real directory.
+    /// Mirrors the file names of `directory` as empty files in a real temporary directory.
     fn listing(&self, directory: &Path) -> io::Result<Listing> {
         let scratch = tempfile::tempdir()?;
         for name in self.0.disk.lock().files_in(directory) {
@@ -254,7 +257,7 @@ impl Storage for MemoryStorage {
 struct MemoryFile {
     storage: MemoryStorage,
     file: u64,
-    /// The path under which it was opened.
+    /// The path under which the file was opened.
     path: Arc<Path>,
 }
 

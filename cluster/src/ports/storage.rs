@@ -18,8 +18,8 @@ const NICENESS: i32 = 10;
 
 /// Stores files and databases under paths.
 pub trait Storage: Send + Sync + 'static {
-    /// Whether calls take time. If not, no thread is created for them, and [`Storage::sync_time`] returns the duration
-    /// of a sync.
+    /// Whether calls block the thread. If not, they run without a separate thread, and [`Storage::sync_time`] returns
+    /// the simulated duration of a sync.
     fn blocks(&self) -> bool;
 
     /// Duration of the next sync of the log, on the runtime's clock, if calls do not block.
@@ -53,7 +53,8 @@ pub trait Storage: Send + Sync + 'static {
     /// Makes the names in `directory` durable.
     fn sync_directory(&self, directory: &Path) -> io::Result<()>;
 
-    /// A real directory with the current names in `directory`, for readers that can only read real directories.
+    /// Returns a real directory with the same file names as `directory`, for libraries that list directories without
+    /// this port.
     fn listing(&self, directory: &Path) -> io::Result<Listing>;
 
     /// Opens or creates the database in `directory`, whose name is durable on return. Detects damage as far as
@@ -63,8 +64,8 @@ pub trait Storage: Send + Sync + 'static {
     /// Free and total space of the disk with `directory`.
     fn space(&self, directory: &Path) -> io::Result<Space>;
 
-    /// Whether syncs until now count. A simulated disk still works after its power cut, for a process that has not
-    /// noticed yet. That process must not acknowledge anything any more, so it calls this after each sync.
+    /// Whether the syncs until now were really durable. A simulated disk still works after its power cut, for a process
+    /// that has not noticed yet. That process must not acknowledge anything any more, so it calls this after each sync.
     fn is_alive(&self) -> bool {
         true
     }
@@ -105,7 +106,7 @@ pub trait Database: Send + Sync + 'static {
     fn flush(&self) -> Result<(), DatabaseError>;
 }
 
-/// A tree of a database. Values of at most 96 KiB.
+/// A tree of a database. Its values must not exceed 96 KiB.
 pub trait Tree: Send {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, DatabaseError>;
 
@@ -122,7 +123,7 @@ pub type Batch = Vec<(Vec<u8>, Option<Vec<u8>>)>;
 /// Why a call to a database failed.
 #[derive(Debug, thiserror::Error)]
 pub enum DatabaseError {
-    /// Its content is unreliable.
+    /// The database's content is damaged, and cannot be relied on.
     #[error("damaged: {0}")]
     Damaged(String),
     #[error(transparent)]
@@ -136,7 +137,7 @@ pub struct Listing {
     pub held: Option<Box<dyn Any + Send + Sync>>,
 }
 
-/// Room on a disk, bytes.
+/// Free and total space of a disk, in bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Space {
     /// Space that this process may still use.
@@ -153,8 +154,8 @@ pub(crate) fn read_to_end(file: &dyn StoredFile) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// Runs `calls` to `storage` outside the async threads. Never returns if the runtime stops before they begin: the
-/// caller stops too, and the disk has not failed.
+/// Runs `calls` to `storage` on a blocking thread. If the runtime stops before they begin, this never returns instead
+/// of failing, since the caller is about to stop too and the disk has not failed.
 pub(crate) async fn off_threads<T: Send + 'static>(
     storage: &dyn Storage,
     calls: impl FnOnce() -> T + Send + 'static,
@@ -174,7 +175,7 @@ pub(crate) fn in_no_hurry<T: Send>(storage: &dyn Storage, calls: impl Fn() -> T 
         return calls();
     }
     let unhurried = || {
-        // On Linux this lowers this thread and those that it starts, for good.
+        // On Linux this permanently lowers the priority of only this thread and the threads that it starts.
         if let Err(error) = rustix::process::nice(NICENESS) {
             tracing::debug!(%error, "low-priority work runs with normal priority");
         }
@@ -182,12 +183,12 @@ pub(crate) fn in_no_hurry<T: Send>(storage: &dyn Storage, calls: impl Fn() -> T 
     };
     thread::scope(|scope| match thread::Builder::new().spawn_scoped(scope, unhurried) {
         Ok(thread) => thread.join().unwrap_or_else(|panic| resume_unwind(panic)),
-        // The system cannot create another thread now.
+        // The system cannot create another thread now, so run the calls here with normal priority.
         Err(_) => calls(),
     })
 }
 
-/// Runs `calls` to `storage` here, while the runtime's other tasks continue elsewhere.
+/// Runs `calls` to `storage` on the current thread, while the runtime's other tasks move to another one.
 pub(crate) fn in_place<T>(storage: &dyn Storage, calls: impl FnOnce() -> T) -> T {
     if storage.blocks() { tokio::task::block_in_place(calls) } else { calls() }
 }

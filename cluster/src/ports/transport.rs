@@ -10,7 +10,7 @@ use futures::stream::BoxStream;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
 
-/// Pause after a connection could not be accepted, as without free file descriptors.
+/// Pause after a connection could not be accepted, for example because no file descriptor was free.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
 /// A connection between two nodes.
@@ -48,7 +48,7 @@ impl Transport for TcpTransport {
     }
 }
 
-/// The next connection. Retries: peers must reach this node again once it has resources.
+/// Accepts the next connection. Retries after errors, so that peers can reach this node again once it has resources.
 async fn accept(listener: &TcpListener) -> Box<dyn ByteStream> {
     loop {
         let accepted = listener.accept().await.and_then(|(stream, _)| stream.set_nodelay(true).map(|()| stream));

@@ -1,4 +1,4 @@
-//! Tests the rule with made-up moments: the reported age is never lower than the real one.
+//! Tests with made-up times that the staleness which a follower computes is never lower than the real one.
 
 use openraft::ServerState;
 use openraft::metrics::SerdeInstant;
@@ -14,8 +14,9 @@ fn milliseconds(count: u64) -> Duration {
     Duration::from_millis(count)
 }
 
-/// What a follower that took a stamp at `stamped` concludes at `now` from a leader that received it at `received` and
-/// was confirmed at `confirmed`. All times count from one beginning.
+/// Returns the moment as of which a follower considers itself up to date. The follower takes a timestamp at `stamped`,
+/// and the leader receives it at `received`. A quorum confirms the leader at `confirmed`, and the follower reads the
+/// report at `now`. All times count from one origin.
 fn read(stamped: Duration, received: Duration, confirmed: Duration, now: Duration) -> Option<Duration> {
     let begun = Instant::now();
     let stamper = Stamper { replica: REPLICA, begun };
@@ -77,7 +78,8 @@ fn only_a_leader_that_committed_something_of_its_own_knows_what_is_committed() {
 }
 
 proptest! {
-    /// A stamp is received after it was created, and the report is read last.
+    /// The generated times keep the real order: a timestamp is received after it was created, and the report is read
+    /// last.
     #[test]
     fn what_is_told_is_never_younger_than_the_stamp_or_the_quorums_word(
         stamped in 0u64..10_000_000, way in 0u64..10_000_000, confirmed in 0u64..20_000_000, rest in 0u64..10_000_000,

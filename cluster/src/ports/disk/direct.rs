@@ -31,8 +31,8 @@ struct Written {
 }
 
 impl DirectFile {
-    /// Creates a file at `path`; `None` if there is one already, or if the file system requires a cache or larger
-    /// blocks.
+    /// Creates a file at `path`. Returns `None` if it already exists, or if the file system does not support direct I/O
+    /// with this block size.
     pub(super) fn create_new(path: &Path) -> io::Result<Option<Self>> {
         let flags = i32::try_from(OFlags::DIRECT.bits()).map_err(io::Error::other)?;
         let opened = OpenOptions::new().read(true).write(true).create_new(true).custom_flags(flags).open(path);
@@ -93,7 +93,7 @@ impl Blocks {
     }
 }
 
-/// The start of the block with `offset`, and the distance from it.
+/// Returns the start of the block that contains `offset`, and the position of `offset` within that block.
 fn block_of(offset: u64) -> (u64, usize) {
     let within = offset % BLOCK_BYTES as u64;
     (offset - within, usize::try_from(within).expect("a block fits in memory"))
@@ -198,7 +198,7 @@ mod tests {
             let directory = tempfile::tempdir().unwrap();
             let buffered = directory.path().join("buffered");
             let buffered = File::options().read(true).write(true).create_new(true).open(buffered).unwrap();
-            // On a file system that requires its cache there is nothing to test.
+            // There is nothing to test on a file system without direct I/O.
             let Some(direct) = DirectFile::create_new(&directory.path().join("direct")).unwrap() else { return Ok(()) };
             let files: [&dyn StoredFile; 2] = [&buffered, &direct];
             for step in &steps {

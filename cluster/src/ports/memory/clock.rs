@@ -14,12 +14,12 @@ pub struct SimulatedClock {
 }
 
 impl SimulatedClock {
-    /// It shows `shows` at the instant `at`, which may be in the future.
+    /// Creates a clock that reads `shows` at the instant `at`, which may be in the future.
     pub fn new(at: Instant, shows: Timestamp) -> Self {
         Self { at, shows, ahead_us: AtomicI64::new(0) }
     }
 
-    /// Makes it wrong by this much; 0 sets it right.
+    /// Sets the clock ahead of the correct time by this much. 0 makes it correct again.
     pub fn set_ahead_us(&self, ahead_us: i64) {
         self.ahead_us.store(ahead_us, Ordering::Relaxed);
     }

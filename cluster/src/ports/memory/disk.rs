@@ -14,7 +14,8 @@ use crate::ports::storage::Batch;
 
 /// Unit that a disk writes atomically, bytes.
 const SECTOR_BYTES: usize = 512;
-/// Unsynced changes kept per file, database or directory. Older ones become durable, as if they had been written back.
+/// Maximum number of unsynced changes per file, database or directory. Older ones become durable, as if the kernel had
+/// written them back.
 const UNSYNCED_MAX: usize = 256;
 
 /// An unsynced change of a file.
@@ -109,7 +110,7 @@ impl Disk {
         entries.map(|((_, key), value)| (key.clone(), value.clone())).collect()
     }
 
-    /// Executes `operation`, or as much of it as fits.
+    /// Executes `operation`. A write that exceeds `capacity` is executed as far as it fits, and then fails.
     pub(super) fn make(&mut self, operation: Operation, capacity: Option<u64>) -> io::Result<()> {
         match operation {
             Operation::MakeDirectory { path } => self.name(Naming::Link { path, node: Node::Directory }),
@@ -263,7 +264,7 @@ impl Disk {
         for (database, batches) in &self.batches {
             let kept = random.random_range(0..=batches.len());
             for (tree, batch) in batches.iter().take(kept) {
-                // A database whose name is lost is lost as a whole.
+                // Skip a database whose directory entry did not survive, since it is lost as a whole.
                 if found.databases.contains_key(database) {
                     found.apply(*database, tree, batch).expect("the database is there");
                 }
@@ -285,9 +286,9 @@ impl Change {
 
 /// What a power cut does to the unsynced changes of a file.
 enum Fate {
-    /// So many survive, and the first sectors of the next.
+    /// This many changes survive in full, and so may the first sectors of the next one.
     Prefix(usize),
-    /// Each sector survives or not.
+    /// Each written sector survives or is lost at random.
     Sectors,
 }
 
@@ -296,7 +297,8 @@ impl Fate {
         if random.random_bool(0.5) { Self::Prefix(random.random_range(0..=changes)) } else { Self::Sectors }
     }
 
-    /// Applies what survives of `change`, the file's unsynced one with this number.
+    /// Applies the part of `change` that survives the power cut. `number` is its position among the file's unsynced
+    /// changes.
     fn make(&self, number: usize, change: &Change, file: u64, found: &mut Image, random: &mut StdRng) {
         if !found.files.contains_key(&file) {
             return;

@@ -1,4 +1,5 @@
-//! The machine of one node in a test: a disk, a clock, seeded randomness and a place in a [`MemoryNetwork`].
+//! The simulated machine of one node in a test: a disk, a clock, seeded randomness and a connection to a
+//! [`MemoryNetwork`].
 //!
 //! All nodes run on the test's thread, usually in tokio's paused time. They share its runtime, so the end of a process
 //! does not drop its tasks: it takes the network and the disk away from them. Shut the node down afterwards.
@@ -19,11 +20,11 @@ use crate::{ClusterConfig, InitialNode, NodeId, TlsIdentity, VERSION_MAX, Who};
 /// A host's port is this plus its number.
 const PORT_BASE: u64 = 7410;
 
-/// A changed field takes effect when the next process starts.
+/// The simulated machine of one node. Changes to its fields take effect when the next process starts.
 pub struct SimulatedHost {
     pub disk: MemoryStorage,
     pub clock: Arc<SimulatedClock>,
-    /// Where its node listens for peers.
+    /// The port on which the host's node listens for peers.
     pub port: u16,
     random: Arc<HashedCounter>,
     transport: MemoryTransport,
@@ -45,12 +46,12 @@ impl SimulatedHost {
         }
     }
 
-    /// Hosts with equal seeds draw equal ids for their disks and clusters.
+    /// Reseeds the host's randomness. Hosts with equal seeds generate equal disk and cluster ids.
     pub fn set_seed(&mut self, seed: u64) {
         self.random = HashedCounter::seeded(seed);
     }
 
-    /// The ports of its current process.
+    /// Returns the ports for the host's current process.
     pub fn ports(&self) -> Ports {
         Ports {
             clock: self.clock.clone(),
@@ -65,12 +66,12 @@ impl SimulatedHost {
         format!("localhost:{}", self.port)
     }
 
-    /// Its entry in [`ClusterConfig::initial`].
+    /// Returns the entry for this host's node in [`ClusterConfig::initial`].
     pub fn initial_node(&self) -> InitialNode {
         InitialNode { id: NodeId(self.transport.host), peer_address: self.peer_address() }
     }
 
-    /// Settings for its node. If that is not one of `initial`, it joins through them.
+    /// Returns settings for this host's node. If the node is not one of `initial`, it joins the cluster through them.
     pub fn config(&self, initial: Vec<InitialNode>, shards: u32, tls: TlsIdentity) -> ClusterConfig {
         let number = self.transport.host;
         ClusterConfig {
@@ -106,7 +107,7 @@ impl SimulatedHost {
         std::mem::take(&mut self.transport.process_end).cancel();
     }
 
-    /// Ends the process at once. The next one finds all that it has written until now.
+    /// Kills the process. The next process finds everything that this one has written, synced or not.
     pub fn kill(&mut self) {
         self.disk = self.disk.kill();
         self.exit();

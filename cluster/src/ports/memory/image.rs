@@ -116,7 +116,7 @@ impl Image {
         Ok(())
     }
 
-    /// Deletes what has no name in this image, unless `is_kept`.
+    /// Deletes the files and databases that have no name in this image, except those for which `is_kept` is true.
     pub(super) fn forget(&mut self, is_kept: impl Fn(Node) -> bool) {
         let named: Vec<Node> = self.names.values().copied().collect();
         self.files.retain(|file, _| named.contains(&Node::File(*file)) || is_kept(Node::File(*file)));

@@ -23,10 +23,11 @@ use tokio_util::sync::CancellationToken;
 
 use crate::ports::{ByteStream, Transport};
 
-/// Size of one piece. A sender waits once [`PIECES_MAX`] pieces are in transit in its direction of the connection.
+/// Maximum size of one chunk of bytes in transit. A sender waits once [`PIECES_MAX`] chunks are in transit in its
+/// direction of the connection.
 const PIECE_BYTES_MAX: usize = 64 << 10;
 const PIECES_MAX: usize = 64;
-/// Connections that a process has not accepted yet.
+/// Maximum number of connections that wait to be accepted by a process.
 const BACKLOG: usize = 64;
 
 /// All links between simulated hosts. Clones share them.
@@ -39,11 +40,12 @@ pub struct MemoryNetwork {
 
 #[derive(Default)]
 struct State {
-    /// By port. A closed one stays, since it tells which host has the port.
+    /// The listeners, by port. A closed listener is kept, since it shows which host has the port.
     listeners: BTreeMap<u16, Listener>,
-    /// By sending and receiving host.
+    /// The links, by sending and receiving host.
     links: BTreeMap<(u64, u64), watch::Sender<HostLink>>,
-    /// One for each connection. It ends with either process, or with the runtime of the connecting one.
+    /// One forwarding task per connection. It ends when either process ends, or with the runtime of the connecting
+    /// process.
     carriers: JoinSet<()>,
 }
 
@@ -68,12 +70,14 @@ struct HostLink {
 }
 
 impl MemoryNetwork {
-    /// `latency` is that of a healthy link, one way. With none, paused time stands still while hosts exchange messages.
+    /// Creates a network whose healthy links have this one-way `latency`. With zero latency, paused time stands still
+    /// while hosts exchange messages.
     pub fn new(latency: Duration) -> Self {
         Self { latency, messages: Arc::default(), state: Arc::default() }
     }
 
-    /// The TLS records that all hosts have sent. What a node writes to a connection at once is one, up to 16 KiB.
+    /// Returns the number of TLS records that all hosts have sent. One write of a node to a connection is one record,
+    /// up to 16 KiB.
     pub fn messages(&self) -> u64 {
         self.messages.load(Ordering::Relaxed)
     }
@@ -83,7 +87,7 @@ impl MemoryNetwork {
         self.link(from, to).send_modify(|link| link.is_cut = true);
     }
 
-    /// What `from` has sent, or sends, reaches `to` again.
+    /// Restores the link from `from` to `to`. Data that was sent while it was cut is delivered too.
     pub fn heal_one_way(&self, from: u64, to: u64) {
         self.link(from, to).send_replace(self.healthy_link());
     }
@@ -93,7 +97,7 @@ impl MemoryNetwork {
         self.cut_one_way(other, one);
     }
 
-    /// Delays everything between the two, in each direction.
+    /// Delays all traffic between the two hosts, in each direction.
     pub fn delay(&self, one: u64, other: u64, delay: Duration) {
         self.link(one, other).send_modify(|link| link.delay = delay);
         self.link(other, one).send_modify(|link| link.delay = delay);
@@ -114,7 +118,7 @@ impl MemoryNetwork {
         self.state.lock().links.entry((from, to)).or_insert_with(|| watch::Sender::new(self.healthy_link())).clone()
     }
 
-    /// A process's end of a new connection, and the network's side of it.
+    /// Creates a socket. Returns the end that the process uses, and the end that the network uses.
     fn socket(&self) -> (Box<dyn ByteStream>, DuplexStream) {
         let (socket, wire) = tokio::io::duplex(PIECE_BYTES_MAX);
         let messages = Arc::clone(&self.messages);
@@ -136,7 +140,8 @@ impl MemoryNetwork {
 pub(super) struct MemoryTransport {
     pub(super) network: MemoryNetwork,
     pub(super) host: u64,
-    /// Closes the listeners and connections of the process. Peers notice that at once, even across a cut.
+    /// Cancelling this token closes the listeners and connections of the process. Peers notice that at once, even
+    /// across a cut link.
     pub(super) process_end: CancellationToken,
 }
 
@@ -184,7 +189,7 @@ impl Transport for MemoryTransport {
     }
 }
 
-/// Returns when something that entered `link` at `sent` arrives.
+/// Waits until data that entered `link` at `sent` would arrive.
 async fn cross(link: &watch::Sender<HostLink>, sent: Instant) {
     let arrival = sent + link.borrow().delay;
     if arrival > Instant::now() {
@@ -197,7 +202,7 @@ async fn cross(link: &watch::Sender<HostLink>, sent: Instant) {
 async fn carry(mut from: ReadHalf<DuplexStream>, mut to: WriteHalf<DuplexStream>, link: watch::Sender<HostLink>) {
     let (tx, mut rx) = mpsc::channel::<(Instant, Bytes)>(PIECES_MAX);
     let sending = async move {
-        // Pieces share it, so that the network adds few allocations to those that tests count.
+        // The chunks share one buffer, so that the network adds few allocations to those that tests count.
         let mut buffer = BytesMut::with_capacity(2 * PIECE_BYTES_MAX);
         while from.read_buf(&mut buffer).await.is_ok_and(|bytes| bytes > 0) {
             if tx.send((Instant::now(), buffer.split().freeze())).await.is_err() {
