@@ -32,7 +32,8 @@
 //! - The confirmed time is never later than the cluster time.
 //! - The confirmed time is zero until the node has read the meta group's current state, since the record in its own
 //!   replica may be months old.
-//! - The confirmed time advances only to a time that two clocks have reached, unless the cluster has only one node.
+//! - The confirmed time advances only to a time that two clocks have reached (one in a single-node cluster), or that an
+//!   operator has confirmed.
 //! - A node does not begin to lead a group with several voters before it knows a second clock (`peer/known.rs`).
 //!
 //! One error goes undetected: if all clocks are ahead by less than a day, data is deleted that much too early.

@@ -408,7 +408,8 @@ impl Cluster {
         self.core.peers.is_clock_wrong()
     }
 
-    /// Whether `node` is drained, as last reported.
+    /// Whether `node` last reported that it is drained, which means that it hands over its leaderships and accepts
+    /// none.
     pub fn is_drained(&self, node: NodeId) -> bool {
         self.core.peers.is_drained(node)
     }

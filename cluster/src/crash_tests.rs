@@ -397,7 +397,7 @@ fn is_log(path: &Path) -> bool {
 }
 
 #[tokio::test]
-async fn the_stores_have_what_was_durable_whenever_the_power_goes() {
+async fn the_stores_keep_all_acknowledged_data_after_a_power_cut_at_any_operation() {
     let mut operations = 0;
     for seed in 1..=SEEDS {
         operations += crash_at_every_operation(seed).await;

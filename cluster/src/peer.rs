@@ -400,7 +400,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn clocks_are_looked_at_while_peers_are_learned() {
+    async fn reading_clocks_while_peers_are_registered_does_not_deadlock() {
         let (peers, address) = (peers(), "127.0.0.1:1");
         (2..9).for_each(|node| peers.learn(NodeId(node), address, None).unwrap());
         std::thread::scope(|scope| {

@@ -1,4 +1,5 @@
-//! One replica's state: applied entries, checkpoints and snapshots. `replica/content.rs` knows its type.
+//! One replica's state: applied entries, checkpoints and snapshots. Only `replica/content.rs` knows the type of the
+//! state machine.
 
 mod content;
 
@@ -27,13 +28,15 @@ use crate::{DamagedBytes, LogIndex, ShardId, StateMachine, Storage, Timestamp};
 use content::{AnyContent, Pages, Payloads};
 pub(crate) use content::{AnyState, Content, Recents};
 
-/// Maximum that is replayed at a start, unless the state is large: a tenth of a second for each group.
+/// A checkpoint is due once a restart would have to replay this much log, or more if the state is large. Replaying it
+/// takes about a tenth of a second per group.
 const REPLAY_BYTES_MAX: u64 = 4 << 20;
-/// The log grows by this many times the bytes that a checkpoint wrote, before the next one is due.
+/// The next checkpoint is not due until the log has grown by this multiple of the bytes that the last one wrote.
 const LOG_PER_CHECKPOINT: u64 = 4;
-/// Replaying an entry takes as long as this many bytes of its payload.
+/// The fixed cost of replaying one entry, expressed as the bytes of payload that take equally long.
 const REPLAY_ENTRY_BYTES: u64 = 2 << 10;
-/// Readers of the feed store their cursors within this time.
+/// Readers of the feed store their cursors within this time, after which they no longer need the entries that they have
+/// read.
 const RECENT: Duration = Duration::from_secs(60);
 
 /// The state of one replica, shared by the Raft core, readers and the checkpoint.
@@ -43,7 +46,8 @@ pub(crate) struct Replica {
     content: Arc<dyn AnyContent>,
     position: Mutex<Position>,
     applied: watch::Sender<LogIndex>,
-    /// The latest moment of which it is known that everything committed by then is applied here.
+    /// The latest moment at which this replica is known to have been up to date: it has applied everything that was
+    /// committed by then.
     fresh: Mutex<Option<Instant>>,
     closed: CancellationToken,
     /// Number of installed snapshots, and the first index after the last of them.
@@ -59,7 +63,7 @@ struct Position {
     last: Option<LogId>,
     membership: StoredMembership,
     checkpoint: Option<LogIndex>,
-    /// Payload bytes applied in this process, and those of them that the checkpoint includes.
+    /// Payload bytes that this process has applied, in total and up to the last checkpoint.
     applied_bytes: u64,
     checkpoint_applied_bytes: u64,
     /// Bytes written for the last checkpoint.
@@ -71,9 +75,9 @@ struct Position {
 /// Why a checkpoint is written.
 #[derive(Clone, Copy, Debug)]
 enum Occasion {
-    /// A new one is due.
+    /// Enough entries were applied since the last checkpoint.
     Due,
-    /// Another replica's state replaces this one's.
+    /// A snapshot of another replica replaces this replica's state.
     Installed,
 }
 
@@ -88,7 +92,8 @@ impl Position {
 pub(crate) type Open = fn(ShardId, CheckpointStore) -> Result<Arc<Replica>, CheckpointError>;
 
 impl Replica {
-    /// Restores the replica from its checkpoint; it is empty if that is missing or damaged. Blocks.
+    /// Restores the replica from its checkpoint. The replica is empty if the checkpoint is missing or damaged. Blocks
+    /// the thread.
     pub(crate) fn open<S: StateMachine>(
         shard: ShardId,
         checkpoints: CheckpointStore,
@@ -116,7 +121,7 @@ impl Replica {
         }))
     }
 
-    /// The state with its type, which must be the one with which the replica was opened.
+    /// Returns the typed state. Panics unless `S` is the state machine with which the replica was opened.
     pub(crate) fn content<S: StateMachine>(&self) -> Arc<Content<S>> {
         let content: Arc<dyn Any + Send + Sync> = Arc::clone(&self.content) as _;
         content.downcast().expect("a replica's state has one type")
@@ -157,12 +162,12 @@ impl Replica {
         &*self.checkpoints.storage
     }
 
-    /// Ends the readers, since no more entries are applied here.
+    /// Ends the readers of the feed, since no more entries will be applied here.
     pub(crate) fn close(&self) {
         self.closed.cancel();
     }
 
-    /// Set once the replica has left this node.
+    /// Returns a token that is cancelled once the replica has left this node.
     pub(crate) fn closed(&self) -> &CancellationToken {
         &self.closed
     }
@@ -190,7 +195,8 @@ impl Replica {
     pub(crate) fn is_checkpoint_due(&self) -> bool {
         let position = self.position.lock();
         let applied = position.last.map_or(0, |last| last.index());
-        // Saturates: an installed state is durable before it is visible.
+        // The subtraction saturates because an installed snapshot becomes the checkpoint before the applied index is
+        // updated.
         let entries = applied.saturating_sub(position.checkpoint.unwrap_or_default().0);
         let bytes = position.applied_bytes - position.checkpoint_applied_bytes;
         bytes + entries * REPLAY_ENTRY_BYTES >= REPLAY_BYTES_MAX.max(LOG_PER_CHECKPOINT * position.written_bytes)
@@ -200,7 +206,8 @@ impl Replica {
         self.fresh.lock().map(|fresh| fresh.elapsed())
     }
 
-    /// Records a report of the leader. Reports may arrive in any order, since each stays true.
+    /// Updates the replica's staleness from a report of the leader. Reports may arrive in any order, since an older one
+    /// stays true.
     pub(crate) fn record_freshness(&self, confirmed: Confirmed) {
         if *self.applied.borrow() >= confirmed.committed {
             let mut fresh = self.fresh.lock();
@@ -208,14 +215,14 @@ impl Replica {
         }
     }
 
-    /// The leader reports nothing, so the age is unknown from now on.
+    /// Marks the replica's staleness as unknown, because its leader sends no staleness reports.
     pub(crate) fn clear_freshness(&self) {
         *self.fresh.lock() = None;
     }
 
     fn apply_payload(&self, log_id: LogId, payload: &raft::Payload) -> io::Result<()> {
         let index = LogIndex(log_id.index());
-        // The Raft library would report a panic as a normal stop.
+        // Turn a panic into an error, since the Raft library would report it as a normal stop.
         std::panic::catch_unwind(AssertUnwindSafe(|| self.content.apply(index, &payload.0)))
             .map_err(|_panic| io::Error::other(format!("{}: applying entry {index} has panicked", self.shard)))?
             .map_err(|error| io::Error::other(format!("{}: entry {index} does not decode: {error}", self.shard)))?;
@@ -233,13 +240,14 @@ impl Replica {
         self.content.advance(LogIndex(log_id.index()));
     }
 
-    /// The state and its position. They are consistent only in the apply task, which alone changes them.
+    /// Returns the state and its log position. They match only when called from the Raft task that applies entries,
+    /// which alone changes them.
     fn current(&self) -> (Position, Arc<dyn AnyState>) {
         let position = self.position.lock().clone();
         (position, self.content.state().1)
     }
 
-    /// [`Replica::current`] as a snapshot; also only for the apply task.
+    /// Returns [`Replica::current`] as a snapshot. Call this only from the task that applies entries.
     pub(crate) fn current_snapshot(&self) -> Snapshot {
         let (position, state) = self.current();
         position.snapshot(state)
@@ -252,7 +260,8 @@ impl Replica {
             Position { last: meta.last_log_id, membership: meta.last_membership, ..self.position.lock().clone() };
         let index = position.last.map_or(LogIndex(0), |last| LogIndex(last.index()));
         self.store(position.clone(), Arc::clone(&state), Occasion::Installed).await?;
-        // Set before readers can see the new index: the log's own entries up to there may never have been committed.
+        // Set this before readers can see the new index, because the local log's entries up to that index may never
+        // have been committed.
         self.installed_end.store(index.0 + 1, Ordering::SeqCst);
         *self.installed_at.lock() = Some(Instant::now());
         let mut current = self.position.lock();
@@ -264,8 +273,8 @@ impl Replica {
         Ok(())
     }
 
-    /// Moves the last checkpoint from the journal into the database. This is a step of its own, since Raft keeps
-    /// the state until a checkpoint is written, and pages that change meanwhile are copied.
+    /// Moves the last checkpoint from the journal into the database. This is separate from writing the checkpoint,
+    /// because Raft holds a view of the state until that ends, and every page that changes meanwhile has to be copied.
     pub(crate) async fn merge_checkpoint(&self) {
         let checkpoints = self.checkpoints.clone();
         let merged = off_threads(self.storage(), move || in_no_hurry(&*checkpoints.storage, || checkpoints.merge()));
@@ -279,13 +288,14 @@ impl Replica {
         self.installed.load(Ordering::Relaxed)
     }
 
-    /// The first index after those that an installed snapshot replaces. Lower ones cannot be read here, even while the
-    /// log still has entries of its own there.
+    /// Returns the first index after the last installed snapshot. Lower indexes cannot be read here, even while the
+    /// local log still has entries there.
     pub(crate) fn installed_end(&self) -> LogIndex {
         LogIndex(self.installed_end.load(Ordering::SeqCst))
     }
 
-    /// `false` while it is empty, and while readers may still need entries that a snapshot has replaced here.
+    /// Whether this replica has all entries that readers of the feed may still need. It does not while it is empty, nor
+    /// shortly after a snapshot was installed.
     pub(crate) fn has_recent_entries(&self) -> bool {
         let is_filled = self.applied.borrow().0 > 0;
         is_filled && self.installed_at.lock().is_none_or(|at| at.elapsed() >= RECENT)
@@ -303,7 +313,7 @@ impl Replica {
         let written = off_threads(&*storage, move || {
             let write = |since| checkpoints.write(shard, position.last, &position.membership, &state.pages(), since);
             match occasion {
-                // All replicas do this at the same time.
+                // Write with low priority, since all replicas reach a due checkpoint at the same time.
                 Occasion::Due => in_no_hurry(&*checkpoints.storage, || write(position.checkpoint)),
                 Occasion::Installed => write(None).and_then(|written| checkpoints.merge().map(|()| written)),
             }
@@ -320,7 +330,7 @@ impl Replica {
     }
 }
 
-/// The state and the position of the checkpoint; without one, those of an empty replica.
+/// Reads the state and its log position from the checkpoint. Without a checkpoint, returns those of an empty replica.
 fn stored<S: StateMachine>(shard: ShardId, checkpoints: &CheckpointStore) -> Result<(S, Position), CheckpointError> {
     let Some(checkpoint) = checkpoints.read(shard)? else { return Ok((S::default(), Position::default())) };
     let state = S::restore(&mut checkpoint.pages.into_iter())
@@ -332,7 +342,7 @@ fn stored<S: StateMachine>(shard: ShardId, checkpoints: &CheckpointStore) -> Res
     Ok((state, position))
 }
 
-/// The replica for the Raft core.
+/// Adapts a replica to the Raft library's state machine trait.
 pub(crate) struct ReplicaStore(pub(crate) Arc<Replica>);
 
 /// Builds a snapshot of the state at one position.

@@ -28,20 +28,20 @@ pub(crate) type Raft = Opaque<openraft::Raft<Types, ReplicaStore>>;
 /// The leader of a shard, as far as a replica knows.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Leadership {
-    /// The last known leader, of `term`.
+    /// The leader of `term`, if one is known.
     pub leader: Option<NodeId>,
     pub term: Term,
-    /// This replica leads `term` and has applied everything committed before it: it may propose.
+    /// Whether this replica may propose: it leads in `term`, and has applied everything committed in earlier terms.
     pub is_ready: bool,
 }
 
 /// Why an entry was not applied here.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ProposeError {
-    /// Certainly not applied.
+    /// This node does not lead in that term. The entry was certainly not applied.
     #[error("{shard} is not led by this node in term {term}")]
     NotLeader { shard: ShardId, term: Term },
-    /// Perhaps applied.
+    /// The entry may or may not be applied.
     #[error("{shard}: whether the entry commits is unknown")]
     Unknown { shard: ShardId },
 }
@@ -83,17 +83,18 @@ impl ShardHandle {
         self.leadership.clone()
     }
 
-    /// Commits `payload` as one entry in the leadership of `term`, and returns its index once it is applied here.
+    /// Commits `payload` as one entry, as the leader of `term`, and returns its index once it is applied here.
     ///
-    /// Ends when the entry is applied, the leadership is lost, or as unknown some leases of the leader later: a leader
-    /// that is cut off keeps its term, and the entry, until it reaches the others. An entry proposed after it in the
-    /// same term is applied only after it. Dropping the future does not withdraw the entry.
+    /// The call ends when the entry is applied or the leadership is lost. Otherwise it ends with `Unknown` after a few
+    /// lease periods, because a leader that is cut off keeps its term, and the entry, until it reaches the others. An
+    /// entry that is proposed later in the same term is applied only after this one. Dropping the future does not
+    /// withdraw the entry.
     pub fn propose(&self, term: Term, payload: Bytes) -> BoxFuture<'_, Result<LogIndex, ProposeError>> {
         self.propose_on_tick(term, payload, Duration::ZERO)
     }
 
-    /// Like [`Self::propose`], for an entry that is proposed on a tick with this `period`, together with those of other
-    /// shards. Each replica waits for up to an eighth of the period, to sync them together.
+    /// Like [`Self::propose`], for a caller that proposes to several shards on a common timer with this `period`. Each
+    /// replica waits for up to an eighth of the period, to sync those entries together.
     pub fn propose_on_tick(
         &self,
         term: Term,
@@ -110,8 +111,8 @@ impl ShardHandle {
             let outcome = async {
                 loop {
                     match self.write(term, payload.clone()).await {
-                        // A leader refuses after its lease has expired, as just after an election, or while it hands
-                        // over. It may remain the leader.
+                        // Retry while this node still leads. Raft refuses writes while the lease is expired, as just
+                        // after an election, or during a handover, but the node may remain the leader.
                         Err(ProposeError::NotLeader { .. }) if leads() => tokio::time::sleep(CONFIRM_INTERVAL).await,
                         outcome => return outcome,
                     }
@@ -138,8 +139,8 @@ impl ShardHandle {
         }
     }
 
-    /// Confirms leadership (ReadIndex) and waits until everything committed before the call is applied here. Ends as
-    /// unconfirmed after the longest time of a proposal.
+    /// Confirms leadership (ReadIndex) and waits until everything committed before the call is applied here. Fails with
+    /// `Unconfirmed` after the same timeout as a proposal.
     pub fn read_index(&self) -> BoxFuture<'_, Result<LogIndex, ReadError>> {
         Box::pin(async move {
             let shard = self.shard;
@@ -178,14 +179,16 @@ impl ShardHandle {
         self.replica.applied().wait_for(|applied| *applied >= index).await.expect("this handle keeps the sender");
     }
 
-    /// Upper bound for the age of this replica's state: the time since a moment at which it had everything that was
-    /// committed by then. On leaders and followers such a moment is one at which a quorum confirmed the leader. So the
-    /// age also grows on a leader that is cut off from the others, and on a follower that only reaches such a leader.
-    /// Network delays and suspended processes are included, and no wall clock is used (`peer/freshness.rs`). Not
-    /// included is the time for which a whole machine was suspended together with its steady clock.
+    /// Returns an upper bound for the age of this replica's state: the time since it last had everything that was
+    /// committed.
     ///
-    /// `None`: no leader has confirmed anything since this node started, or the leader's program is too old to report
-    /// it.
+    /// On leaders and followers alike, the age counts from a moment at which a quorum confirmed the leader. So it also
+    /// grows on a leader that is cut off from the others, and on a follower that only reaches such a leader. It
+    /// includes network delays and suspended processes, and uses no wall clock (`peer/freshness.rs`). It does not
+    /// include time during which a whole machine was suspended together with its monotonic clock.
+    ///
+    /// Returns `None` if no leader has confirmed anything since this node started, or if the leader's program is too
+    /// old to report it.
     pub fn staleness(&self) -> Option<Duration> {
         if self.leadership.borrow().is_ready {
             self.record_quorum_confirmation();
@@ -223,7 +226,7 @@ impl ShardHandle {
         first_index(&self.replica, &self.log)
     }
 
-    /// Snapshots of others that this replica installed since this node opened it.
+    /// Number of snapshots from other replicas that this replica has installed since this node opened it.
     pub fn snapshots_installed(&self) -> u64 {
         self.replica.installed()
     }
@@ -235,18 +238,18 @@ impl ShardHandle {
     }
 }
 
-/// Why the Raft core has ended; `None`: it was stopped.
+/// Returns the error with which the Raft core has ended, or `None` if it was stopped normally.
 pub(crate) fn failure(raft: &Raft) -> Option<Fatal<Types>> {
     match &raft.metrics().borrow_watched().running_state {
         Err(Fatal::Stopped) => None,
         Err(fatal) => Some(fatal.clone()),
-        // It ended without reporting an error.
+        // A core that ended without reporting an error must have panicked.
         Ok(()) => Some(Fatal::Panicked),
     }
 }
 
-/// Follows the Raft core and publishes the leadership until `stop`, or until the core ends. None is ready until
-/// the node `knows_time` for a group with so many voters.
+/// Watches the Raft core and publishes the group's leadership, until `stop` or until the core ends. A leader is not
+/// published as ready until `knows_time`, given the number of voters, says that this node's clock has been checked.
 pub(crate) async fn follow_leadership(
     raft: Raft,
     node: NodeId,
@@ -275,7 +278,8 @@ pub(crate) async fn follow_leadership(
                 std::future::pending::<()>().await;
             }
             let voters = raft.server_metrics().borrow_watched().membership_config.voter_ids().count();
-            // Decisions need a state in which the blank entry of this term is applied.
+            // A new leader is ready only once it has applied the blank entry of its term, and with it all earlier
+            // entries.
             while !knows_time(voters) || raft.ensure_linearizable(ReadPolicy::ReadIndex).await.is_err() {
                 tokio::time::sleep(CONFIRM_INTERVAL).await;
             }

@@ -17,8 +17,8 @@ pub trait StateMachine: Clone + Default + Send + Sync + 'static {
     /// order.
     fn apply(&mut self, index: LogIndex, entry: &Self::Entry);
 
-    /// The last entry that all readers with a cursor in this state have read; `None`: there are no such readers.
-    /// Retention keeps later entries up to twice as long as others.
+    /// Returns the last entry that all feed readers with a cursor in this state have read, or `None` if there are no
+    /// such readers. Retention keeps later entries up to twice as long as others.
     fn read_by_all(&self) -> Option<LogIndex> {
         None
     }
@@ -28,8 +28,8 @@ pub trait StateMachine: Clone + Default + Send + Sync + 'static {
         None
     }
 
-    /// Prepares this state for another cluster, which continues after `index`. The original cluster may have progressed
-    /// beyond this state.
+    /// Prepares this state for a cluster that is restored from a backup, and whose log continues after `index`. The
+    /// original cluster may have progressed beyond this state.
     fn inherit(&mut self, _index: LogIndex) {}
 
     /// All pages, in the order of their ids.

@@ -21,7 +21,7 @@ use crate::{
 
 const SHARD: ShardId = ShardId(1);
 
-/// Stores every payload, in one of eight pages.
+/// A state machine that appends every payload to one of eight pages.
 #[derive(Clone, Default)]
 pub(crate) struct Payloads(PageTable<Text>);
 
@@ -63,7 +63,7 @@ pub(crate) fn disk() -> Arc<dyn Storage> {
     Ports::system().storage
 }
 
-/// Creates stores, each on a storage of its own.
+/// Creates stores for the conformance suite, each on a storage of its own.
 struct Stores<F>(F);
 
 type Opened = (LogStore, Option<TempDir>);
@@ -98,7 +98,7 @@ async fn the_stores_pass_the_conformance_suite_in_memory() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn each_synced_round_is_told_with_its_time() {
+async fn the_observer_gets_the_duration_of_each_sync() {
     let directory = tempfile::tempdir().unwrap();
     let log = LogStore::open(disk(), &directory.path().join("log"), 1 << 30).unwrap();
     let (rounds_tx, rounds) = std::sync::mpsc::channel();
@@ -200,12 +200,13 @@ async fn entries_are_readable_before_they_are_durable_and_after_they_left_memory
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn entries_that_a_newer_leader_did_not_commit_go_with_the_purge() {
+async fn a_purge_up_to_a_newer_term_also_removes_later_entries_of_the_old_term() {
     let directory = tempfile::tempdir().unwrap();
     let (store, mut log) = open(&directory);
     log.save_vote(&Vote::new(3, 1)).await.unwrap();
     append(&mut log, (0..10).map(|index| entry(1, index, b"never committed")).collect()).await;
-    // A state fetched from a peer, up to entry 5 as the leader of term 2 committed it.
+    // Simulate installing a snapshot that ends with an entry 5 of term 2, which conflicts with the local entries of
+    // term 1.
     log.purge(log_id(2, 5)).await.unwrap();
     assert_eq!(terms(&mut log).await, vec![]);
     append(&mut log, vec![entry(2, 6, b"behind it")]).await;
@@ -280,7 +281,7 @@ async fn a_log_that_lost_acknowledged_entries_does_not_open() {
     std::fs::remove_dir_all(removed.path().join("log")).unwrap();
 
     for (directory, rounds) in [(flipped, 2), (cut, 2), (removed, 0)] {
-        // Also the second time, although the engine has truncated the log by then.
+        // The second attempt must fail too, although the engine has truncated the damaged log by then.
         for _again in 0..2 {
             let error = reopened(&directory).await.unwrap_err();
             assert!(
@@ -330,7 +331,7 @@ fn a_checkpoint_restores_its_pages_and_a_flipped_byte_is_noticed() {
 }
 
 #[test]
-fn a_checkpoint_deletes_removed_pages_also_when_as_many_are_new() {
+fn a_checkpoint_deletes_removed_pages_even_if_the_page_count_is_unchanged() {
     let directory = tempfile::tempdir().unwrap();
     let store = CheckpointStore::open(disk(), directory.path()).unwrap();
     let stored = |shard, state: &Payloads, since| {
@@ -388,7 +389,7 @@ fn payloads(entries: u64) -> Payloads {
 }
 
 #[test]
-fn a_damaged_database_gives_a_true_state_or_none() {
+fn a_damaged_database_yields_a_state_that_once_existed_or_none() {
     const CHECKPOINTS: u64 = 6;
     const POSITIONS: usize = 24;
     let directory = tempfile::tempdir().unwrap();

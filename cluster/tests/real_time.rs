@@ -38,7 +38,7 @@ fn on_blocking_disks(nodes: u64, shards: u32) -> TestCluster {
     cluster
 }
 
-/// Starts `node` once its dropped predecessor has given up the directory and the port.
+/// Starts `node`, retrying until its dropped previous instance has released the directory and the port.
 async fn start_again(cluster: &TestCluster, node: u64) -> Arc<Cluster> {
     eventually("it starts", async || {
         let started = cluster.starting(node).await.map_err(|error| error.to_string());
@@ -60,17 +60,17 @@ fn garble(directory: &Path) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_threads_have_acknowledged_survives_a_power_cut() {
+async fn acknowledged_entries_survive_a_power_cut_with_real_threads() {
     outages::cut_the_power_of_all(on_blocking_disks(3, 1)).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_must_end_when_its_thread_fails_to_sync_or_write() {
+async fn a_node_must_exit_when_its_log_thread_fails_to_sync_or_write() {
     outages::fail_syncs_and_writes(on_blocking_disks(3, 1)).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_start_that_fails_or_is_given_up_leaves_the_directory_to_the_next() {
+async fn a_failed_or_cancelled_start_releases_the_data_directory() {
     let mut cluster = on_real_disk(1, 1);
     let transport = cluster.host(1).ports().transport;
     let occupied = transport.listen(cluster.config(1).peer_listen).await.unwrap();
@@ -78,7 +78,7 @@ async fn a_start_that_fails_or_is_given_up_leaves_the_directory_to_the_next() {
     assert!(error.contains("cannot listen on"), "{error}");
     drop(occupied);
     assert!(cluster.try_start(1).now_or_never().is_none());
-    // The dropped start ends by itself, soon.
+    // The cancelled start releases the directory by itself after a moment, so the next start succeeds.
     let started = start_again(&cluster, 1).await;
     cluster.started(1, started);
     cluster.propose(SHARD, "served").await;
@@ -112,7 +112,7 @@ async fn a_node_whose_checkpoints_are_garbage_waits_for_a_peer_and_loses_nothing
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_that_is_let_go_of_does_not_end_the_process() {
+async fn dropping_a_node_does_not_abort_the_process() {
     let mut cluster = on_blocking_disks(1, 8);
     let mut disks = Vec::new();
     for _round in 0..30 {
@@ -124,7 +124,7 @@ async fn a_node_that_is_let_go_of_does_not_end_the_process() {
     assert_eq!(disks.iter().find_map(MemoryStorage::failure), None);
 }
 
-/// A disk whose syncs wait until the gate is opened.
+/// Blocks the disk operations that pass through it while it is shut.
 #[derive(Default)]
 struct Gate {
     is_shut: Mutex<bool>,
@@ -158,7 +158,7 @@ async fn a_node_whose_disk_hangs_leads_nothing_and_ends_when_it_hangs_too_long()
         Ok(())
     });
     gate.set_shut(true);
-    // So that the check of the free space hangs as well.
+    // Delete the ballast file, so that the check of the free space hangs too when it creates a new one.
     Storage::remove(cluster.disk(leader), &cluster.data_directory(leader).join("ballast")).unwrap();
     let handle = cluster.shard(leader, SHARD);
     let term = handle.leadership().borrow().term;
@@ -187,7 +187,7 @@ async fn a_node_whose_application_hangs_leads_nothing() {
     let (mut cluster, leader) = settled(on_blocking_disks(3, 1)).await;
     cluster.stop(leader).await;
     let starting = cluster.starting(leader);
-    // Its tasks run only within `block_on`.
+    // Give the application a runtime that runs only within `block_on`, so that its tasks hang afterwards.
     let application = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     tokio::task::block_in_place(|| {
         cluster.started(leader, application.block_on(starting).unwrap());
@@ -199,9 +199,10 @@ async fn a_node_whose_application_hangs_leads_nothing() {
     cluster.stop_all().await;
 }
 
-/// Set for the process that is to be aborted.
+/// The environment variable that marks the child process, which is expected to abort.
 const DOOMED: &str = "KVARTER_TEST_DOOMED";
-/// More than a node needs to start, less than a file of its log, KiB.
+/// File size limit for the child process, in KiB. It is more than a node needs to start, and less than a file of its
+/// log.
 const FILE_KIB_MAX: u32 = 40 << 10;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -215,7 +216,7 @@ async fn a_write_that_fails_on_a_real_disk_aborts_the_process() {
         return;
     }
     let directory = tempfile::tempdir().unwrap();
-    // Writing beyond the limit returns an error if the signal for it is ignored.
+    // With `SIGXFSZ` ignored, a write beyond the file size limit returns an error instead of killing the process.
     let limited = format!("trap '' XFSZ; ulimit -f {FILE_KIB_MAX}; exec \"$0\" \"$@\"");
     let child = Command::new("bash")
         .args(["-c", &limited])

@@ -59,7 +59,7 @@ mod tests {
     }
 
     #[test]
-    fn the_clock_that_the_others_contradict_is_far() {
+    fn a_clock_far_from_the_median_is_reported() {
         assert_eq!(far(&[0, 600_000_000, 20]), [2]);
         assert_eq!(far(&[0, -600_000_000, -600_000_100]), [1]);
         assert!(far(&[0, 499_000, -499_000]).is_empty());
@@ -67,7 +67,7 @@ mod tests {
     }
 
     #[test]
-    fn where_opinions_are_split_nobody_is_far() {
+    fn no_clock_is_reported_if_the_clocks_are_evenly_split() {
         assert!(far(&[]).is_empty());
         assert!(far(&[0, 600_000_000]).is_empty());
         assert!(far(&[0, 0, 600_000_000, 600_000_000]).is_empty());

@@ -45,7 +45,7 @@ impl Node {
 }
 
 #[test]
-fn a_jump_that_other_clocks_contradict_is_not_believed() {
+fn a_jump_of_one_of_three_clocks_is_ignored() {
     for error_s in [2 * HOUR_S, YEAR_S, -2 * HOUR_S, -50 * YEAR_S] {
         assert_eq!(Node::after(60).run(60, &[error_s, 0, 0]), (0, 0));
         assert_eq!(Node::after(60).run(60, &[0, error_s, 0]), (0, 0));
@@ -53,7 +53,7 @@ fn a_jump_that_other_clocks_contradict_is_not_believed() {
 }
 
 #[test]
-fn of_two_clocks_the_earlier_counts_unless_it_is_before_the_record() {
+fn the_earlier_of_two_clocks_is_followed_unless_it_is_before_the_time_record() {
     assert_eq!(Node::after(60).run(1, &[YEAR_S, 0]), (0, 0), "both clocks have reached that time");
     assert_eq!(Node::after(0).run(DAY_S, &[-HOUR_S, 0]), (0, -DAY_S), "only one has");
     assert_eq!(Node::after(0).run(1, &[YEAR_S, -2]).0, -2);
@@ -82,7 +82,7 @@ fn one_clock_confirms_nothing_unless_the_cluster_has_one_node() {
 }
 
 #[test]
-fn a_jump_is_believed_only_after_a_while() {
+fn a_jump_of_all_clocks_is_followed_only_after_ten_seconds() {
     let mut node = Node::after(0);
     node.run(1, &[0; 3]);
     assert_eq!(node.run(10, &[HOUR_S; 3]), (0, -10));
@@ -102,7 +102,7 @@ fn a_long_pause_is_confirmed_after_three_days_of_running_time() {
 }
 
 #[test]
-fn a_further_jump_waits_anew_and_a_correction_ends_the_wait() {
+fn a_second_jump_restarts_the_wait_and_a_correction_ends_it() {
     let mut node = Node::after(0);
     node.run(2 * DAY_S, &[10 * DAY_S; 3]);
     assert_eq!(node.run(2 * DAY_S, &[YEAR_S; 3]), (YEAR_S, -4 * DAY_S));
@@ -119,7 +119,7 @@ fn clocks_that_are_all_far_behind_are_never_followed() {
 }
 
 #[test]
-fn the_record_keeps_its_bytes() {
+fn the_encoding_of_the_time_record_is_stable() {
     let record = TimeRecord { confirmed_us: 1, earliest_us: 2, jump_us: -3, waited_us: 4 };
     assert_eq!(prost::Message::encode_to_vec(&record), [8, 1, 16, 2, 24, 5, 32, 4]);
 }

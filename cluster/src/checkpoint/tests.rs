@@ -108,7 +108,7 @@ fn a_crash_at_any_step_leaves_the_old_checkpoint_or_the_new_one_and_no_journal()
 }
 
 #[test]
-fn checkpoints_of_changes_equal_the_state_across_restarts_and_versions() {
+fn incremental_checkpoints_equal_the_state_across_restarts_and_versions() {
     let mut random = StdRng::seed_from_u64(1);
     let mut storage = MemoryStorage::new();
     let mut store = open(&storage);
@@ -157,7 +157,7 @@ fn a_damaged_journal_fails_every_use_and_a_start_finds_the_old_checkpoint_or_non
 }
 
 #[test]
-fn a_checkpoint_is_read_at_any_step_of_its_merge_without_taking_room() {
+fn a_checkpoint_can_be_read_at_any_step_of_its_merge_without_using_disk_space() {
     let storage = MemoryStorage::new();
     let store = open(&storage);
     write(&store, 1, &table(1));
@@ -224,7 +224,7 @@ fn a_page_in_the_large_parts_of_earlier_programs_is_read_and_replaced() {
 }
 
 #[test]
-fn a_journal_has_the_bytes_that_it_always_had() {
+fn the_encoding_of_the_journal_is_stable() {
     let storage = MemoryStorage::new();
     storage.create_directory(Path::new("/node")).unwrap();
     let mut journal = Journal::create(&storage, Path::new(DIRECTORY), "t".to_owned()).unwrap();

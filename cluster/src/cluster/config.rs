@@ -58,9 +58,9 @@ pub struct ClusterConfig {
     pub election_timeout_min: Duration,
     /// Upper bound of the election timeout, and also the duration of a leader's lease.
     pub election_timeout_max: Duration,
-    /// Bytes of log kept per node for the feed.
+    /// Bytes of log that the node retains for readers of committed entries (the feed).
     pub retention_bytes: u64,
-    /// Entries of log kept per node for the feed.
+    /// Number of log entries that the node retains for readers of committed entries (the feed).
     pub retention_entries: u64,
     pub retention_age: Duration,
     /// Minimum of free disk space. A node with less leads no shard and accepts no data. 0 disables the check.

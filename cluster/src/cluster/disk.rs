@@ -172,7 +172,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_suspension_during_a_sync_is_no_hung_disk() {
+    fn a_process_suspended_during_a_sync_does_not_count_as_a_hung_disk() {
         let ms = Duration::from_millis;
         assert!(!has_timed_out(ms(2), ms(30_000), ms(10_000)));
         assert!(has_timed_out(ms(30_000), ms(30_250), ms(10_000)));

@@ -199,7 +199,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_cluster_is_formed_only_where_all_founders_say_that_there_is_none() {
+    fn a_cluster_is_formed_only_if_all_founders_report_that_none_exists() {
         let addresses: Vec<String> = (0..5).map(|node| format!("node-{node}:1")).collect();
         let alone = || Status::failed_precondition("in no cluster yet");
         let busy = || Status::unavailable("the meta group has no leader");

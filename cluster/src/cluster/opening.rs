@@ -37,7 +37,7 @@ pub(super) struct Opening {
     pub(super) checkpoints: CheckpointStore,
     pub(super) ports: Ports,
     pub(super) raft_config: Arc<openraft::Config>,
-    /// Drives the ticks of all groups.
+    /// The common schedule on which the Raft timers of all groups fire.
     pub(super) tick: Tick,
     pub(super) peers: Arc<Peers>,
     pub(super) groups: Groups,

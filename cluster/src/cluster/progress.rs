@@ -178,7 +178,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn missing_checks_are_noticed_and_count_against_no_work() {
+    async fn overdue_checks_are_detected_and_do_not_mark_any_task_as_stalled() {
         let pulses = Pulses::default();
         let _pulse = pulses.add("a shard".to_owned());
         pulses.check();

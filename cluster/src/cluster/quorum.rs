@@ -39,7 +39,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_majority_is_as_silent_as_the_last_that_it_needs() {
+    fn a_majority_last_answered_when_its_longest_silent_member_did() {
         let of = |silences: &[u64]| of_majority(silences.iter().copied().map(Duration::from_secs));
         assert_eq!(of(&[]), None);
         assert_eq!(of(&[0]), Some(Duration::ZERO));

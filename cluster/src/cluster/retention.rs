@@ -99,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn entries_go_at_their_age_and_not_before() {
+    fn entries_expire_at_the_retention_age_and_not_before() {
         let ages = youngest(20_000, |_second| 0);
         let (before, after) = ages.split_at(360);
         assert!(before.iter().all(Option::is_none));
@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn a_clock_that_jumps_back_lets_no_entry_go_too_early() {
+    fn a_clock_that_jumps_back_expires_no_entry_too_early() {
         for jump in [100, 3_000, 50_000] {
             let ages = youngest(100_000, |second| if second < 4_000 { 0 } else { -jump });
             assert!(ages.iter().flatten().all(|age| *age >= 3600), "back by {jump}");

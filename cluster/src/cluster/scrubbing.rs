@@ -36,7 +36,7 @@ pub(super) async fn scrub_if_due(core: &Arc<Core>, now: Timestamp) -> Timestamp 
     let age = core.config.retention_age;
     let stored = core.log.last_scrub();
     let mut last = stored.unwrap_or_else(|| before_first(core.node(), now, age));
-    // The clock may have been set back.
+    // Cap the stored times at the present, since the clock may have been set back.
     (last.at, last.copied_at) = (last.at.min(now), last.copied_at.min(now));
     let mut failures = Vec::new();
     if later(last.at, age) <= now {
@@ -105,7 +105,7 @@ mod tests {
     use crate::DiskState;
 
     #[test]
-    fn the_reserve_of_the_disk_is_no_room_for_a_scrub() {
+    fn a_scrub_may_not_use_the_reserved_disk_space() {
         let disk = |free_bytes| DiskState { free_bytes, total_bytes: 1_000, ..DiskState::default() };
         assert_eq!([40, 60, 100].map(|free| disk(free).spare_bytes(5)), [0, 0, 40]);
         assert_eq!(disk(7).spare_bytes(0), 7, "no reserve is kept");

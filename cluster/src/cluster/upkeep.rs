@@ -182,7 +182,7 @@ async fn retain_group(group: &ShardHandle, limits: &Limits) {
         upto = upto.min(read).max(old(READERS_WAIT));
     }
     if limits.over.contains(&group.id()) {
-        // Purge the older half.
+        // The group's log uses too much disk space, so purge at least its older half.
         upto = upto.max(LogIndex(group.first_index().0.midpoint(applied.0)));
     }
     purge(group, upto).await;

@@ -37,7 +37,7 @@ pub(super) const TRUNCATED_KEY: &[u8] = b"truncated";
 pub(super) const ROUND_GROUP: u64 = u64::MAX;
 const ROUND_KEY: &[u8] = b"round";
 
-/// Notified when its entries are durable.
+/// A callback that is notified when appended entries are durable.
 pub(super) trait Flushed: Send {
     fn flushed(self: Box<Self>);
 }
@@ -256,7 +256,7 @@ struct Rounds {
     /// When the current write began. `None` once it is synced.
     begun: Arc<Mutex<Option<Instant>>>,
     observer: Arc<OnceLock<SyncObserver>>,
-    /// Held while a round is written.
+    /// Held while a batch is written to the log.
     writing: Arc<Mutex<()>>,
 }
 

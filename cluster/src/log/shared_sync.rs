@@ -126,12 +126,12 @@ mod tests {
     }
 
     #[test]
-    fn a_round_waits_for_the_groups_of_the_last_tick() {
+    fn a_batch_waits_for_the_groups_that_wrote_on_the_previous_tick() {
         assert_eq!(states(PERIOD, &[Some(2), Some(3), Some(1)]), [WAITING, WAITING, Round::Ready]);
     }
 
     #[test]
-    fn no_other_operation_waits_for_the_entries_of_a_tick() {
+    fn an_operation_that_is_not_on_a_tick_starts_the_write_at_once() {
         assert_eq!(states(PERIOD, &[Some(2), None, Some(3)]), [WAITING, Round::Ready, Round::Ready]);
     }
 

@@ -24,7 +24,7 @@ fn open(storage: &MemoryStorage, sizes: Sizes) -> LogStore {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_log_that_was_killed_between_two_rounds_has_nothing_committed_that_it_lacks() {
+async fn after_a_kill_between_two_syncs_the_commit_index_is_not_beyond_the_last_entry() {
     let storage = MemoryStorage::blocking();
     let store = open(&storage, Sizes::of_retention(1 << 30));
     let mut log = store.group(SHARD).unwrap();
@@ -33,7 +33,7 @@ async fn a_log_that_was_killed_between_two_rounds_has_nothing_committed_that_it_
     let go_on = Mutex::new(go_on);
     storage.set_hook(move |operation| {
         if matches!(operation, StorageOperation::Sync { path, .. } if path.extension().is_some_and(|kind| kind == "raftlog")) {
-            // The receiver is gone once the store is killed.
+            // Ignore channel errors: the test drops its ends once it has killed the store.
             begun_tx.send(()).ok();
             go_on.lock().recv().ok();
         }
@@ -61,7 +61,7 @@ async fn a_log_that_was_killed_between_two_rounds_has_nothing_committed_that_it_
 }
 
 #[tokio::test]
-async fn dropped_files_are_written_again_and_a_full_disk_gets_all_of_them_back() {
+async fn purged_files_are_kept_for_reuse_unless_the_disk_is_full() {
     const FILE: u64 = 64 << 10;
     let storage = MemoryStorage::new();
     let store = open(&storage, Sizes { file: FILE, all: 16 * FILE });
@@ -150,7 +150,7 @@ async fn a_scrub_leaves_no_purged_entry_in_any_file_and_keeps_the_others() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_scrub_deletes_no_value_whose_successor_is_not_synced() {
+async fn a_scrub_syncs_a_new_value_before_it_deletes_the_old_one() {
     let sizes = || Sizes { file: 64 << 10, all: 1 << 20 };
     // After one scrub the value is in a closed file, and after two in the rewrite queue.
     for scrubs in [1, 2] {
@@ -186,7 +186,7 @@ async fn a_scrub_deletes_no_value_whose_successor_is_not_synced() {
 }
 
 #[tokio::test]
-async fn a_scrub_that_copies_the_whole_log_needs_only_the_room_that_it_asks_for() {
+async fn a_scrub_that_copies_the_whole_log_needs_only_the_disk_space_that_it_asks_for() {
     const FILE: u64 = 4 << 20;
     let storage = MemoryStorage::new();
     let store = open(&storage, Sizes { file: FILE, all: 100 * FILE });

@@ -65,7 +65,7 @@ fn change(view: &mut MetaView, change: Change) -> Result<bool, String> {
 }
 
 #[test]
-fn an_id_and_a_disk_are_admitted_once_and_together() {
+fn a_node_id_and_a_disk_are_admitted_only_once_and_only_as_a_pair() {
     let mut view = formed();
     assert_eq!(change(&mut view, admitted(4, 4)), Ok(true));
     assert_eq!(change(&mut view, admitted(4, 4)), Ok(false), "repeating it changes nothing");
@@ -94,7 +94,7 @@ fn a_removed_id_never_comes_back_nor_does_its_disk() {
 }
 
 #[test]
-fn a_node_that_is_needed_may_not_leave() {
+fn a_node_may_not_leave_if_too_few_would_remain_for_the_replicas() {
     let mut view = formed();
     let refused = change(&mut view, leaving(3)).unwrap_err();
     assert!(
@@ -108,7 +108,7 @@ fn a_node_that_is_needed_may_not_leave() {
 }
 
 #[test]
-fn a_placement_replaces_the_one_that_its_planner_saw() {
+fn a_placement_is_accepted_only_if_it_was_planned_on_the_current_one() {
     let mut view = formed();
     change(&mut view, admitted(4, 4)).unwrap();
     assert_eq!(change(&mut view, placed(1, &[4, 2, 3], 0)), Ok(true));
@@ -123,7 +123,7 @@ fn a_placement_replaces_the_one_that_its_planner_saw() {
 }
 
 #[test]
-fn another_preferred_leader_is_no_move() {
+fn changing_only_the_preferred_leader_starts_no_move() {
     let mut view = formed();
     assert_eq!(change(&mut view, placed(1, &[3, 1, 2], 0)), Ok(true));
     let record = &view.shards[&ShardId(1)];
@@ -131,7 +131,7 @@ fn another_preferred_leader_is_no_move() {
 }
 
 #[test]
-fn a_cluster_of_the_first_versions_has_the_replicas_that_it_had() {
+fn a_cluster_without_a_stored_replication_factor_derives_it_from_its_shards() {
     let view = MetaView { replication_factor: 0, ..formed() };
     assert_eq!(view.replication_factor(), 3);
     assert_eq!(view.shards[&ShardId(1)].phase, Phase::Settled);
@@ -178,7 +178,7 @@ proptest! {
 }
 
 #[test]
-fn a_change_that_could_not_be_applied_whole_is_neither_taken_nor_decoded() {
+fn a_change_that_could_be_applied_only_in_part_is_neither_accepted_nor_decoded() {
     let nameless = wire::Identity { disk: bytes::Bytes::new(), ..identity(1, 1) };
     let formed = wire::ClusterFormed {
         cluster: 7u128.to_be_bytes().to_vec().into(),
@@ -191,7 +191,7 @@ fn a_change_that_could_not_be_applied_whole_is_neither_taken_nor_decoded() {
         let payload = wire::MetaChange { change: Some(damaged) }.encode_to_vec().into();
         assert!(MetaState::decode(&payload).is_err());
     }
-    // Field 99 belongs to a future version.
+    // A change with the unknown protobuf field 99, as a future version might write it, must not decode.
     let unknown = MetaState::decode(&vec![0x9a, 0x06, 0x00].into()).unwrap_err();
     assert_eq!(unknown.reason, "a change of an unknown type");
     assert!(MetaState::decode(&bytes::Bytes::new()).is_ok());
@@ -202,7 +202,7 @@ fn raised(version: u32, nodes: &[u64]) -> Change {
 }
 
 #[test]
-fn the_version_rises_once_every_member_knows_the_higher_one() {
+fn the_version_rises_once_every_member_supports_the_higher_one() {
     let mut view = formed();
     assert_eq!(view.version(), 1);
     let knows = |versions: [Option<u32>; 3]| move |node: NodeId| versions[usize::try_from(node.0).unwrap() - 1];
@@ -243,7 +243,7 @@ fn the_manual_lists_the_versions_of_this_crate() {
 }
 
 #[test]
-fn a_newcomer_that_could_not_read_what_is_written_is_refused() {
+fn a_new_node_that_does_not_support_the_cluster_version_is_refused() {
     let mut view = formed();
     assert_eq!(change(&mut view, raised(2, &[1, 2, 3])), Ok(true));
     let refusal = change(&mut view, admitted(4, 4)).unwrap_err();
@@ -258,7 +258,7 @@ fn named(name: &str, disk: u128, replaces_silent: bool) -> Change {
 }
 
 #[test]
-fn who_has_a_name_is_given_an_id_and_takes_the_place_of_what_is_lost() {
+fn a_named_node_is_assigned_an_id_and_replaces_a_lost_node_of_that_name() {
     let mut view = formed();
     assert!(change(&mut view, named("blue", 10, false)).unwrap_err().contains("does not support names yet"));
     change(&mut view, raised(VERSION_NAMES, &[1, 2, 3])).unwrap();
@@ -285,7 +285,7 @@ fn who_has_a_name_is_given_an_id_and_takes_the_place_of_what_is_lost() {
 }
 
 #[test]
-fn a_member_says_where_it_is_and_that_it_is_not_lost() {
+fn a_member_that_reports_its_location_is_updated_and_no_longer_marked_as_lost() {
     let mut view = formed();
     change(&mut view, raised(VERSION_NAMES, &[1, 2, 3])).unwrap();
     change(&mut view, named("blue", 10, false)).unwrap();
@@ -307,7 +307,7 @@ fn moved(node: u64, zone: &str, machine: &str) -> Change {
 }
 
 #[test]
-fn a_machine_is_stored_only_when_every_program_keeps_it() {
+fn a_machine_name_is_stored_only_once_the_cluster_version_supports_it() {
     let mut view = formed();
     for (version, stored) in [(MACHINE_VERSION - 1, ""), (MACHINE_VERSION, "worker")] {
         change(&mut view, raised(version, &[1, 2, 3])).unwrap();
@@ -319,7 +319,7 @@ fn a_machine_is_stored_only_when_every_program_keeps_it() {
 }
 
 #[test]
-fn a_known_machine_or_zone_with_a_majority_is_found() {
+fn a_machine_or_zone_that_holds_a_majority_of_replicas_is_reported() {
     let mut view = formed();
     change(&mut view, raised(MACHINE_VERSION, &[1, 2, 3])).unwrap();
     for (zones, machines, expected) in [

@@ -93,7 +93,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_follower_that_lacks_what_it_acknowledged_breaks_its_promise() {
+    fn a_follower_that_lacks_an_acknowledged_entry_is_detected() {
         let mut acked_index = Promise::default();
         assert_eq!(acked_index.broken_at(3, 7), None, "nothing was promised");
         acked_index.extend(3, 8);

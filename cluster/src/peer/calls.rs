@@ -181,7 +181,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn answers_come_as_they_are_ready_and_end_with_the_calls() {
+    async fn answers_are_sent_as_they_become_ready_and_end_after_the_last_call() {
         // An older program sends one call, and expects the end after its answer.
         for calls in [&["hurry"][..], &["wait", "hurry"]] {
             let asked = (0..).zip(calls).map(|(call, payload)| Ok(wire::CallRequest { request: (*payload).into(), call }));

@@ -73,7 +73,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_commit_goes_with_the_next_entries_or_soon_alone() {
+    async fn a_commit_is_sent_with_the_next_entries_or_alone_after_a_short_wait() {
         let (mut leader, requests) = mpsc::channel(8);
         let mut sent = Box::pin(riding(requests));
         let begun = Instant::now();

@@ -40,7 +40,7 @@ mod tests {
     }
 
     #[test]
-    fn a_connection_that_breaks_leaves_in_doubt_what_was_asked_over_it() {
+    fn a_broken_connection_leaves_the_outcome_of_a_request_unknown() {
         let broken = |kind: ErrorKind| {
             let mut status = Status::unavailable("the connection broke");
             status.set_source(Arc::new(Error::from(kind)));

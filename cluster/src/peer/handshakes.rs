@@ -52,7 +52,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn the_oldest_gives_way_to_whoever_comes_then() {
+    async fn the_oldest_handshake_is_dropped_for_a_new_one_at_the_limit() {
         let (senders, silent): (Vec<_>, Vec<_>) = (0..3).map(|_| oneshot::channel::<u32>()).unzip();
         let silent = silent.into_iter().map(|receiver| async { receiver.await.unwrap_or_default() }.boxed());
         let incoming = silent.chain([ready(7).boxed(), pending().boxed()]);
@@ -65,7 +65,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn it_ends_behind_the_last() {
+    async fn the_stream_ends_after_the_last_handshake() {
         let ended = keep_newest(stream::iter([ready(1), ready(2), ready(3)]), 1);
         assert_eq!(ended.collect::<Vec<_>>().await, [1, 2, 3]);
     }

@@ -96,13 +96,13 @@ mod tests {
     }
 
     #[test]
-    fn a_process_is_named_by_its_start_and_its_draw() {
+    fn an_incarnation_is_parsed_from_its_start_count_and_random_number() {
         assert_eq!(incarnation(2, 255).to_string().parse(), Ok(incarnation(2, 255)));
         assert!(["", "2", "x-1", "2-", "-2-ff"].iter().all(|text| text.parse::<Incarnation>().is_err()));
     }
 
     #[test]
-    fn a_node_is_one_process_until_that_is_silent() {
+    fn a_second_process_of_a_node_is_refused_until_the_first_stops_calling() {
         let (incarnations, begin) = (Incarnations::default(), Instant::now());
         let observe = |start, draw, after_ms| {
             let outcome = incarnations.observe(NODE, incarnation(start, draw), begin + Duration::from_millis(after_ms));

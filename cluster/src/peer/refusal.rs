@@ -160,7 +160,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_refusal_is_known_by_its_status() {
+    fn a_refusal_is_recovered_from_its_grpc_status() {
         for refusal in Refusal::ALL {
             assert_eq!(Refusal::of(&refusal.status("so it is".to_owned())), Some(refusal));
         }
@@ -170,7 +170,7 @@ mod tests {
     type Answer = Result<(), Status>;
 
     #[tokio::test(start_paused = true)]
-    async fn most_nodes_have_to_take_a_node_for_a_stranger() {
+    async fn a_node_is_expelled_only_if_most_nodes_do_not_recognise_it() {
         let stranger = || Err(Refusal::Stranger.status("of another cluster".to_owned()));
         let silent = || Err(Status::unavailable("down"));
         let known: fn() -> Answer = || Ok(());
@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_node_ends_that_others_have_known_another_process_of_for_long() {
+    async fn a_node_is_expelled_if_peers_keep_reporting_another_process_of_it() {
         let doubled: [(NodeId, Answer); 2] =
             [(NodeId(2), Err(Refusal::Doubled.status("it lives".to_owned()))), (NodeId(3), Ok(()))];
         let (begin, half) = (Instant::now(), DOUBLED_MAX / 2 + Duration::from_millis(1));

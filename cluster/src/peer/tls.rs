@@ -237,7 +237,7 @@ mod tests {
     }
 
     #[test]
-    fn a_certificate_that_has_expired_only_by_the_own_clock_is_accepted() {
+    fn a_certificate_that_has_expired_only_by_the_local_clock_is_accepted() {
         /// A time after the test certificates have expired, in seconds since 1970.
         const FUTURE_S: i64 = 100_000_000_000;
         let own = identity("node:1");
@@ -254,7 +254,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn material_that_does_not_fit_together_changes_nothing() {
+    async fn renewing_with_invalid_tls_material_keeps_the_old_certificate() {
         let (old, new) = (identity("node:1"), identity("node:1 renewed"));
         let port = Arc::new(PortTls::new(&old).unwrap());
         let half_written = TlsIdentity { key_pem: old.key_pem.clone(), ..new.clone() };

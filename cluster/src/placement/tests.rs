@@ -63,7 +63,7 @@ fn pairs_in_a_zone(layout: &Layout) -> usize {
 
 proptest! {
     #[test]
-    fn one_replica_moves_at_a_time_and_never_to_a_bad_place(mut layout in layouts()) {
+    fn one_replica_moves_at_a_time_and_only_to_a_node_that_may_receive_it(mut layout in layouts()) {
         follow(&mut layout, |layout, shard, replicas| {
             let before = set(&layout.shards[&shard].replicas);
             let after = set(replicas);
@@ -77,7 +77,7 @@ proptest! {
     }
 
     #[test]
-    fn a_plan_ends_with_every_replica_where_it_can_be(mut layout in layouts()) {
+    fn a_finished_plan_has_evacuated_added_and_spread_replicas_as_far_as_possible(mut layout in layouts()) {
         follow(&mut layout, |_, _, _| {});
         let wanted = layout.replication_factor.min(layout.staying().count());
         let receivers: Vec<_> = layout.receivers().collect();
@@ -95,7 +95,7 @@ proptest! {
     }
 
     #[test]
-    fn in_one_zone_no_node_has_more_than_another_by_more_than_the_heaviest_shard(mut layout in layouts()) {
+    fn in_one_zone_node_loads_differ_by_at_most_the_heaviest_shard(mut layout in layouts()) {
         for site in layout.sites.values_mut() {
             *site = Site { zone: "one".to_owned(), machine: String::new(), may_receive: true, ..site.clone() };
         }
@@ -140,7 +140,7 @@ proptest! {
     }
 
     #[test]
-    fn balancing_never_brings_replicas_together(mut layout in layouts()) {
+    fn balancing_never_puts_more_replicas_of_a_shard_into_one_zone(mut layout in layouts()) {
         layout.sites.values_mut().for_each(|site| (site.is_leaving, site.may_receive) = (false, true));
         follow(&mut layout, |layout, shard, replicas| {
             let mut after = layout.clone();
@@ -151,7 +151,7 @@ proptest! {
     }
 
     #[test]
-    fn few_shards_move_at_a_time_and_a_move_to_a_leaving_node_is_turned(layout in layouts()) {
+    fn few_shards_move_at_a_time_but_a_move_to_a_leaving_node_may_be_redirected(layout in layouts()) {
         let is_turned = |shard: &ShardRecord| shard.phase == Phase::Moving && shard.replicas.iter().any(|node| !layout.stays(*node));
         if let Some((shard, _)) = next_placement(&layout) {
             let moving = layout.shards.values().filter(|shard| shard.phase == Phase::Moving).count();
@@ -160,7 +160,7 @@ proptest! {
     }
 
     #[test]
-    fn meta_voters_are_odd_apart_and_stay(layout in layouts(), voters in prop::collection::btree_set(1..9u64, 0..6)) {
+    fn meta_voters_are_odd_in_number_spread_over_zones_and_stable(layout in layouts(), voters in prop::collection::btree_set(1..9u64, 0..6)) {
         let voters: BTreeSet<_> = voters.into_iter().map(NodeId).collect();
         let chosen = meta_voters(&layout, &voters);
         prop_assert!(chosen.len() <= 2 || chosen.len() % 2 == 1, "{chosen:?}");
@@ -257,7 +257,7 @@ fn voter_sets() -> impl Strategy<Value = BTreeSet<NodeId>> {
 
 proptest! {
     #[test]
-    fn a_group_reaches_its_goal_whoever_leads_and_wherever_it_was_cut(
+    fn a_group_reaches_its_target_membership_despite_interruptions_and_leader_changes(
         voters in voter_sets(),
         wanted in voter_sets(),
         learners in prop::collection::btree_set((1..10u64).prop_map(NodeId), 0..3),
@@ -305,7 +305,7 @@ fn a_dead_voter_is_replaced_before_a_live_one() {
 }
 
 #[test]
-fn a_leader_that_is_to_go_waits_for_a_voter_that_may_lead() {
+fn a_leader_that_must_leave_waits_for_a_voter_that_may_lead() {
     let voters: BTreeSet<_> = [1, 2, 3].map(NodeId).into();
     let (caught_up, successors) = (voters.clone(), [1, 3].map(NodeId).into());
     let mut group = Group { leader: NodeId(1), voters: vec![voters], learners: BTreeSet::new(), caught_up, successors };

@@ -1,6 +1,6 @@
-//! tokio for the Raft library, with one difference: all groups of a node tick at the same time. Waking a processor
-//! costs more than the work of an idle group, so groups with ticks at different times, as in the library, cost in
-//! proportion to their number.
+//! A tokio runtime for the Raft library in which the timers of all groups of a node fire on common ticks. Waking a
+//! processor costs more than the work of an idle group. With independent timers, as in the library, that cost would
+//! grow with the number of groups.
 
 use std::future::Future;
 use std::time::Duration;
@@ -8,7 +8,7 @@ use std::time::Duration;
 use openraft::{AsyncRuntime, Instant as _, OptionalSend, TokioInstant};
 use openraft_rt_tokio::TokioRuntime;
 
-/// Shorter waits are not aligned to the ticks.
+/// A timeout shorter than this is not aligned to the ticks.
 const MOMENT: Duration = Duration::from_micros(50);
 
 /// The common schedule of ticks for the groups of a node.
@@ -27,7 +27,8 @@ impl Tick {
         Self { first: TokioInstant::now(), period }
     }
 
-    /// Runs `task`, and what the Raft library spawns in it, with these ticks.
+    /// Runs `task` so that its Raft timers are aligned to these ticks, as are those of the tasks that the Raft library
+    /// spawns in it.
     pub(crate) fn lead<F: Future>(self, task: F) -> impl Future<Output = F::Output> + use<F> {
         TICK.scope(self, task)
     }
@@ -44,7 +45,7 @@ impl Tick {
     }
 }
 
-/// The Raft library's runtime.
+/// The async runtime for the Raft library: tokio, with timeouts rounded up to the next common tick.
 #[derive(Debug)]
 pub(crate) struct AlignedTicks(TokioRuntime);
 
@@ -84,7 +85,8 @@ impl AsyncRuntime for AlignedTicks {
         TokioRuntime::timeout(duration, future)
     }
 
-    /// The library waits with this for its next heartbeat and its next election.
+    /// Rounds the deadline up to the next tick. The Raft library uses this call to wait for its next heartbeat and its
+    /// next election.
     fn timeout_at<R, F: Future<Output = R> + OptionalSend>(deadline: TokioInstant, future: F) -> Self::Timeout<R, F> {
         match Tick::current() {
             Some(tick) if deadline > TokioInstant::now() + MOMENT => {

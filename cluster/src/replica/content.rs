@@ -1,5 +1,5 @@
-//! The typed state of a replica. Only this module knows its type. Raft, checkpoints and snapshots use [`AnyContent`],
-//! so they are compiled only once.
+//! The typed state of a replica. Only this module knows the state machine's type. Raft, checkpoints and snapshots use
+//! [`AnyContent`], so they are compiled only once.
 
 use std::any::Any;
 use std::collections::VecDeque;
@@ -10,14 +10,14 @@ use parking_lot::{Mutex, RwLock};
 
 use crate::{DamagedBytes, LogIndex, Page, PageId, StateMachine, Timestamp, View};
 
-/// Decoded entries that are kept for readers, and their payload bytes.
+/// Limits for the cache of decoded entries that serves readers of the feed: their number, and their payload bytes.
 const RECENT_ENTRIES_MAX: usize = 1024;
 const RECENT_BYTES_MAX: usize = 4 << 20;
 
 /// The state of a state machine of any type. Immutable.
 pub(crate) trait AnyState: Any + Send + Sync {
     fn pages(&self) -> Vec<Page>;
-    /// The state for another cluster that continues after `index`.
+    /// Returns a copy of this state for a restored cluster, whose log continues after `index`.
     fn inherited(&self, index: LogIndex) -> Arc<dyn AnyState>;
 }
 
@@ -40,11 +40,11 @@ pub(crate) type Payloads<'a> = dyn Iterator<Item = (LogIndex, Bytes)> + 'a;
 pub(crate) trait AnyContent: Any + Send + Sync {
     /// Applies a committed payload.
     fn apply(&self, index: LogIndex, payload: &Bytes) -> Result<(), DamagedBytes>;
-    /// Records an entry that changes nothing.
+    /// Advances the applied index to `index`, also for entries that do not change the state.
     fn advance(&self, index: LogIndex);
     /// The state and its index.
     fn state(&self) -> (LogIndex, Arc<dyn AnyState>);
-    /// Decodes a state and applies the payloads committed after it. Does not change this one.
+    /// Decodes a state of the same type, and applies the payloads committed after it. Leaves `self` unchanged.
     fn restore(&self, pages: &mut Pages<'_>, behind: &mut Payloads<'_>) -> Result<Arc<dyn AnyState>, DamagedBytes>;
     /// Replaces the state with one of the same type, from [`AnyContent::restore`] or [`AnyContent::state`].
     fn replace(&self, index: LogIndex, state: Arc<dyn AnyState>);
@@ -52,7 +52,7 @@ pub(crate) trait AnyContent: Any + Send + Sync {
     fn last_time(&self) -> Option<Timestamp>;
 }
 
-/// The published view, and the newest decoded entries for the feed.
+/// The current view of a replica's state, and a cache of the newest decoded entries for the feed.
 pub(crate) struct Content<S: StateMachine> {
     view: RwLock<Arc<View<S>>>,
     recent: Mutex<Recent<S>>,
@@ -78,8 +78,8 @@ impl<S: StateMachine> Content<S> {
         Arc::clone(&self.view.read())
     }
 
-    /// Recent entries after `after`, if none between was dropped, and the index up to which they are complete.
-    /// `applied` is the published index: an entry that is being applied belongs to the next result.
+    /// Returns the cached entries after `after`, and the index up to which they are complete. Returns `None` if some of
+    /// them have left the cache. Entries beyond the published index `applied` are left for the next call.
     pub(crate) fn recent(&self, after: LogIndex, applied: LogIndex, entries_max: usize) -> Option<Recents<S>> {
         let recent = self.recent.lock();
         if after < recent.after {

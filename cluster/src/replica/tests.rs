@@ -1,4 +1,4 @@
-//! Interactions of reading, applying, building and installing.
+//! Tests how reading the feed, applying entries, building checkpoints and installing snapshots interact.
 
 use std::path::Path;
 
@@ -58,7 +58,7 @@ fn an_entry_that_is_read_before_its_index_is_published_is_read_once() {
 }
 
 #[test]
-fn a_replica_knows_its_age_once_it_has_all_and_as_long_as_its_leaders_tell() {
+fn a_replica_knows_its_staleness_once_it_has_caught_up_and_while_its_leader_reports() {
     let replica = replica();
     let now = Instant::now();
     let confirm = |at| replica.record_freshness(Confirmed { at, committed: LogIndex(1) });
@@ -74,7 +74,7 @@ fn a_replica_knows_its_age_once_it_has_all_and_as_long_as_its_leaders_tell() {
 }
 
 #[tokio::test]
-async fn a_checkpoint_that_is_built_when_a_snapshot_is_installed_does_not_take_its_place() {
+async fn an_older_checkpoint_that_finishes_late_does_not_replace_an_installed_snapshot() {
     let replica = replica();
     for index in 1..=100 {
         apply_unpublished(&replica, index);
@@ -94,7 +94,7 @@ async fn a_checkpoint_that_is_built_when_a_snapshot_is_installed_does_not_take_i
 }
 
 #[tokio::test]
-async fn entries_of_a_lost_leadership_are_never_read_behind_an_installed_snapshot() {
+async fn uncommitted_entries_that_a_snapshot_replaced_never_reach_the_feed() {
     let replica = replica();
     let log = LogStore::open(storage(), Path::new("/node/log"), 1 << 30).unwrap();
     let mut group = log.group(SHARD).unwrap();
@@ -104,7 +104,7 @@ async fn entries_of_a_lost_leadership_are_never_read_behind_an_installed_snapsho
     }
     replica.applied.send_replace(LogIndex(10));
     let mut reader = FeedReader::<Payloads>::new(SHARD, Arc::clone(&replica), group, LogIndex(10));
-    // Its log is purged only after that, and still has uncommitted entries.
+    // The replica's log is purged only after the installation, so it still has the uncommitted entries 11 to 20.
     replica.install(snapshot_at(2, 500)).await.unwrap();
     let gone = reader.next(256).await.err();
     assert_eq!(gone, Some(FeedError::Gone { shard: SHARD, first: LogIndex(501) }));

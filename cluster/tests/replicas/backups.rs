@@ -10,7 +10,7 @@ use crate::test_harness::{Notebook, TestCluster};
 
 const SHARDS: u32 = 2;
 
-/// The backup of `shard` from `node`, or of the entries after `after`, and its last index.
+/// Fetches a backup of `shard` from `node`, or only the entries after `after`. Returns its bytes and its last index.
 async fn back_up(cluster: &TestCluster, node: u64, shard: ShardId, after: Option<LogIndex>) -> (Vec<u8>, LogIndex) {
     let backup = cluster.node(node).back_up(shard, after).await.expect("all of that is there");
     let parts: Vec<Bytes> = backup.parts.try_collect().await.unwrap();
@@ -38,7 +38,7 @@ async fn a_new_cluster_of_another_size_goes_on_from_a_backup() {
     ];
     before.stop_all().await;
 
-    // It has as many shards as the backup, whatever is configured.
+    // The restored cluster must have as many shards as the backup, whatever number is configured.
     let mut after = TestCluster::another(5, SHARDS + 3).restored_from(&files).formed().await;
     let meta = after.node(1).meta();
     assert_eq!((meta.nodes.len(), meta.shards.len()), (5, 2));

@@ -13,7 +13,7 @@ use crate::outages::{self, must_end, others, settled};
 
 const CAPACITY: u64 = 256 << 20;
 
-/// Three nodes with one shard, and its leader.
+/// Forms a cluster of three nodes with one shard. Returns the cluster and the shard's leader.
 async fn three() -> (TestCluster, u64) {
     settled(TestCluster::new(3, 1).with_capacity(CAPACITY)).await
 }
@@ -29,7 +29,7 @@ async fn a_node_whose_sync_or_write_fails_acknowledges_nothing_and_must_end() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_follower_whose_disk_went_back_in_time_is_refused_and_its_leader_goes_on() {
+async fn a_follower_with_an_older_copy_of_its_disk_is_refused_and_the_leader_continues() {
     let (mut cluster, leader) = three().await;
     let (follower, third) = (others(leader)[0], others(leader)[1]);
     cluster.agrees(SHARD).await;
@@ -60,7 +60,7 @@ async fn a_follower_whose_disk_went_back_in_time_is_refused_and_its_leader_goes_
 }
 
 #[tokio::test(start_paused = true)]
-async fn of_two_processes_of_one_node_the_second_ends_and_the_first_goes_on() {
+async fn a_second_process_of_a_node_is_refused_and_the_first_continues() {
     let (mut cluster, leader) = three().await;
     let term = cluster.shard(leader, SHARD).leadership().borrow().term;
     let copy = cluster.disk(leader).copy();
@@ -82,7 +82,7 @@ async fn of_two_processes_of_one_node_the_second_ends_and_the_first_goes_on() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_old_copy_of_a_disk_is_refused_by_who_knows_the_later_one() {
+async fn an_old_copy_of_a_disk_is_refused_by_peers_that_know_a_later_start() {
     let (mut cluster, leader) = three().await;
     let node = others(leader)[0];
     cluster.stop(node).await;
@@ -101,7 +101,7 @@ async fn an_old_copy_of_a_disk_is_refused_by_who_knows_the_later_one() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_with_a_disk_of_another_cluster_ends() {
+async fn a_node_with_a_disk_of_another_cluster_is_refused() {
     let mut other = TestCluster::another(3, 1).formed().await;
     other.propose(SHARD, "elsewhere").await;
     other.agrees(SHARD).await;
@@ -120,20 +120,20 @@ async fn a_node_with_a_disk_of_another_cluster_ends() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_that_can_not_read_its_log_for_a_follower_must_end_and_the_others_serve_it() {
+async fn a_leader_that_cannot_read_its_log_must_exit_and_its_follower_still_catches_up() {
     let (mut cluster, leader) = three().await;
     let follower = others(leader)[0];
     cluster.stop(follower).await;
     let padding = "x".repeat(512 << 10);
     let mut notes = vec!["before".to_owned()];
-    // More than fits in memory.
+    // Write more entries than the log keeps in memory, so that the leader must read them from disk for the follower.
     for number in 0..20 {
         notes.push(format!("needle-{number}-{padding}"));
         cluster.propose(SHARD, notes.last().unwrap()).await;
     }
     let log = cluster.data_directory(leader).join("log");
     assert!(cluster.disk(leader).damage(&log, b"needle-3-").unwrap() > 0);
-    // It remains the leader: nothing reads the damage.
+    // The node remains the leader, since nothing reads the damaged entry yet.
     cluster.propose(SHARD, "meanwhile").await;
     notes.push("meanwhile".to_owned());
     assert!(cluster.leads(leader, SHARD));
@@ -145,12 +145,13 @@ async fn a_node_that_can_not_read_its_log_for_a_follower_must_end_and_the_others
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_whose_disk_is_nearly_full_leads_nothing_until_there_is_room() {
+async fn a_node_whose_disk_is_nearly_full_leads_nothing_until_space_is_freed() {
     let (mut cluster, leader) = three().await;
     let is_full = |cluster: &TestCluster, node: u64| cluster.node(node).disk().borrow().is_full;
     cluster.disk(leader).set_capacity(Some(cluster.disk(leader).used() * 100 / 96));
     eventually("another node leads", async || is_full(&cluster, leader) && !cluster.leads(leader, SHARD)).await;
-    // Peers may return the leadership until a probe tells them that the node is unfit. That probe carries the notice.
+    // Peers may hand the leadership back until a probe shows them that the node is unfit. Publish a notice, which
+    // travels with the same probes, to see when that has happened.
     cluster.node(leader).set_notice("full".into());
     let has_notice = |node| cluster.node(node).notice(NodeId(leader)) == "full";
     eventually("the others have heard", async || others(leader).into_iter().all(has_notice)).await;
@@ -160,7 +161,8 @@ async fn a_node_whose_disk_is_nearly_full_leads_nothing_until_there_is_room() {
     eventually("it leads again", async || cluster.leads(leader, SHARD)).await;
     assert!(!is_full(&cluster, leader));
 
-    // When all disks are full, a node still leads. Only the application refuses requests, namely those of clients.
+    // When all disks are full, some node still leads and commits. It is up to the application to refuse the requests of
+    // clients.
     for node in 1..=3 {
         cluster.disk(node).set_capacity(Some(cluster.disk(node).used() * 100 / 96));
     }
@@ -170,7 +172,7 @@ async fn a_node_whose_disk_is_nearly_full_leads_nothing_until_there_is_room() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_ballast_is_given_up_for_a_start_on_a_full_disk_and_laid_again_when_there_is_room() {
+async fn the_ballast_is_deleted_to_start_on_a_full_disk_and_recreated_when_space_is_freed() {
     let ballast = |cluster: &TestCluster| cluster.disk(2).exists(&cluster.data_directory(2).join("ballast")).unwrap();
     let (mut cluster, _) = three().await;
     assert!(ballast(&cluster));
@@ -194,7 +196,8 @@ async fn the_meta_group_gets_its_checkpoints_on_a_full_disk() {
     let mut cluster = TestCluster::new(1, 1).with_capacity(CAPACITY).formed().await;
     let document = |bytes: usize| vec![("kinds/lamp".to_owned(), Some(Bytes::from(vec![b'x'; bytes])))];
     cluster.node(1).put_documents(document(1), None).await.unwrap();
-    // The log is not purged up to this checkpoint. A shard's next checkpoint would wait for that.
+    // Write a checkpoint without purging the log. On a full disk, an ordinary shard would get no further checkpoint
+    // before that purge.
     assert!(cluster.node(1).compact(ShardId::META, LogIndex(0)).await);
     // Another file leaves 4 % of the disk free.
     let file = Storage::create(cluster.disk(1), &cluster.data_directory(1).join("else")).unwrap();

@@ -1,4 +1,4 @@
-//! Nodes whose Raft runs on while their application makes no progress.
+//! Nodes whose Raft groups keep running while their application makes no progress.
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ use crate::outages::{others, settled};
 #[tokio::test(start_paused = true)]
 async fn a_node_that_stalls_leads_nothing_until_it_has_recovered() {
     let (mut cluster, leader) = settled(TestCluster::new(3, 1)).await;
-    // Even a drained node is the better leader.
+    // Drain the other nodes, to check that even a drained node is preferred to a stalled leader.
     others(leader).into_iter().for_each(|node| cluster.node(node).set_drained(true));
     let pulse = cluster.node(leader).pulse("a shard".to_owned());
     sleep(Duration::from_secs(20)).await;
@@ -30,7 +30,7 @@ async fn a_node_that_stalls_leads_nothing_until_it_has_recovered() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn slow_work_a_lost_quorum_and_a_shutdown_are_no_stall() {
+async fn slow_work_a_lost_quorum_and_a_shutdown_do_not_count_as_a_stall() {
     let (mut cluster, leader) = settled(TestCluster::new(3, 1)).await;
     for node in others(leader) {
         cluster.kill(node).await;

@@ -24,7 +24,7 @@ use tokio::task::JoinSet;
 const SHARD: ShardId = ShardId(1);
 
 #[tokio::test(start_paused = true)]
-async fn a_single_node_serves_and_remembers_after_a_restart() {
+async fn a_single_node_commits_and_keeps_its_state_across_a_restart() {
     let mut cluster = TestCluster::new(1, 2).formed().await;
     cluster.propose(SHARD, "one").await;
     cluster.propose(SHARD, "two").await;
@@ -65,13 +65,15 @@ async fn writes_go_on_without_one_node_and_it_catches_up() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_leader_whose_process_is_gone_is_replaced_without_waiting_for_it() {
-    // Waiting for this time-out would exceed the limit of any test.
+async fn a_leader_whose_process_died_is_replaced_before_the_election_timeout() {
+    // The election timeout is longer than any test may wait, so only the detection of the dead process can replace the
+    // leader.
     let mut cluster = TestCluster::new(3, 3).with_election_timeout(10 * WAIT_MAX).formed().await;
     let shards = [1, 2, 3].map(ShardId);
     for shard in shards {
         cluster.propose(shard, "before").await;
-        // A follower that lacks an entry loses its election, and the next one would wait for the time-out.
+        // Let all followers catch up. One that lacks an entry would lose its election, and the next election would wait
+        // for the timeout.
         cluster.agrees(shard).await;
     }
     let leader = cluster.leader(SHARD).await;
@@ -119,7 +121,7 @@ async fn a_feed_that_is_read_while_it_is_written_has_every_entry_once() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_proposal_in_another_leadership_is_certainly_not_applied() {
+async fn a_proposal_for_another_term_is_certainly_not_applied() {
     let cluster = TestCluster::new(1, 1).formed().await;
     cluster.propose(SHARD, "led").await;
     let shard = cluster.shard(1, SHARD);
@@ -178,7 +180,7 @@ async fn peers_answer_calls_and_leaders_leave_a_draining_node() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_call_waits_for_no_other_and_fails_alone() {
+async fn a_slow_or_failing_call_does_not_affect_other_calls() {
     let mut cluster = TestCluster::new(2, 1).formed().await;
     let node = Arc::clone(cluster.node(1));
     let call = |payload: &'static [u8]| node.call(NodeId(2), Bytes::from_static(payload), WAIT_MAX);
@@ -201,7 +203,7 @@ async fn a_call_waits_for_no_other_and_fails_alone() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_with_anothers_directory_does_not_start() {
+async fn a_node_with_the_directory_of_another_node_does_not_start() {
     let mut cluster = TestCluster::new(2, 1).formed().await;
     cluster.stop_all().await;
     cluster.swap_disk(1, cluster.disk(2).copy());
@@ -210,7 +212,7 @@ async fn a_node_with_anothers_directory_does_not_start() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_that_was_away_too_long_comes_back_by_snapshot_and_its_feed_says_so() {
+async fn a_node_that_was_away_too_long_catches_up_by_snapshot_and_its_feed_reports_the_gap() {
     let mut cluster = TestCluster::new(3, 1).with_retention_entries(100).formed().await;
     cluster.propose(SHARD, "before").await;
     let away = (1..=3).find(|node| !cluster.leads(*node, SHARD)).unwrap();
@@ -267,7 +269,7 @@ async fn a_replica_with_a_damaged_checkpoint_fetches_the_state_of_a_peer() {
     assert_eq!(cluster.notes(node, SHARD).len(), 5_000);
     cluster.propose(SHARD, "after").await;
     cluster.agrees(SHARD).await;
-    // The fetched state is now its checkpoint.
+    // The fetched state must have become the node's checkpoint, so the node restarts with it while its peers are down.
     cluster.stop_all().await;
     cluster.start(node).await;
     assert!(cluster.notes(node, SHARD).len() >= 5_000);
@@ -293,7 +295,7 @@ async fn a_node_whose_clock_is_wrong_leads_nothing_until_it_is_set_right() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn no_leadership_is_handed_to_a_node_whose_clock_is_wrong_nor_begins_there() {
+async fn a_node_whose_clock_is_wrong_becomes_leader_neither_by_handover_nor_by_election() {
     let mut cluster = TestCluster::new(3, 6).formed().await;
     let leads = |cluster: &TestCluster, node: u64| (1..=6).filter(|shard| cluster.leads(node, ShardId(*shard))).count();
     eventually("each node leads its share", async || (1..=3).all(|node| leads(&cluster, node) == 2)).await;
@@ -310,7 +312,7 @@ async fn no_leadership_is_handed_to_a_node_whose_clock_is_wrong_nor_begins_there
     cluster.stop(3).await;
     cluster.start(3).await;
     eventually("it leads its share again", async || leads(&cluster, 3) == 2).await;
-    // From now on there are only two clocks, and elections.
+    // Stop node 2, so that its shards need elections between one node with a correct clock and one with a wrong clock.
     cluster.stop(2).await;
     eventually("the right one leads", async || leads(&cluster, 3) == 6).await;
     assert!(began.try_join_next().is_none(), "the wrong one led for a moment");

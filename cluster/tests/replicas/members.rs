@@ -35,7 +35,7 @@ async fn is_loaded(cluster: &TestCluster, node: u64) {
         let meta = cluster.node(node).meta();
         let loads: Vec<_> = meta.nodes.keys().map(|node| meta.replicas_on(*node)).collect();
         let spread = loads.iter().max().unwrap() - loads.iter().min().unwrap();
-        // Its own copy of the meta group, which is read, may not have it yet.
+        // This reads the new node's own replica of the meta group, which may not list that node yet.
         meta.nodes.contains_key(&NodeId(node))
             && spread <= 1
             && meta.shards.values().all(|shard| shard.phase == Phase::Settled)
@@ -117,7 +117,7 @@ async fn a_fourth_node_joins_gets_its_share_and_serves() {
         let off = (1..=4).find(|node| !on.contains(node)).unwrap();
         eventually("the replica that left is closed", async || cluster.node(off).shard(shard).is_none()).await;
     }
-    // It rejoins by itself after a restart, and so do nodes that lost replicas.
+    // After a restart, the new node and those that lost replicas must all resume without help.
     cluster.stop_all().await;
     cluster.start_all().await;
     check(&cluster, &[1, 2, 3, 4], &[]).await;
@@ -144,10 +144,10 @@ async fn the_last_replica_with_the_recent_entries_stays_for_their_readers() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_join_that_was_cut_off_goes_on() {
+async fn an_interrupted_join_resumes_after_a_restart() {
     let mut cluster = three().await;
     cluster.add(4);
-    // It is admitted, and stopped before it has any data.
+    // Kill the new node after it is admitted, but before it has any data.
     cluster.kill_on_admission(4).await;
     cluster.start(4).await;
     assert_eq!(cluster.node(1).meta().nodes.len(), 4);
@@ -180,7 +180,7 @@ async fn a_node_that_lost_its_disk_is_replaced_under_a_new_id_while_writes_go_on
     }
     check(&cluster, &[1, 3, 4], &acknowledged).await;
 
-    // It cannot return, neither with its id nor otherwise.
+    // The removed node cannot come back under its old id, whether it starts as an initial member or asks to join.
     let removed = cluster.try_start(2).await.err().unwrap();
     assert!(matches!(removed, StartError::Removed { node: NodeId(2) }), "{removed}");
     cluster.wipe(2);
@@ -191,7 +191,7 @@ async fn a_node_that_lost_its_disk_is_replaced_under_a_new_id_while_writes_go_on
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_running_node_is_removed_and_hears_of_it() {
+async fn a_running_node_is_removed_and_learns_of_its_removal() {
     let mut cluster = three().await;
     let refused = cluster.node(1).remove_node(NodeId(3)).await;
     assert!(matches!(refused, Err(MetaError::Refused { .. })), "{refused:?}");
@@ -199,7 +199,7 @@ async fn a_running_node_is_removed_and_hears_of_it() {
     assert!(matches!(unknown, Err(MetaError::NotFound { .. })), "{unknown:?}");
     cluster.add(4);
     cluster.start(4).await;
-    // The meta group's leader goes, so that it has to hand that over as well.
+    // Remove the meta group's leader, so that it has to hand over that leadership as well.
     let (leader, _) = cluster.node(1).leader(ShardId::META).unwrap();
     let others: Vec<u64> = (1..=4).filter(|node| *node != leader.0).collect();
     cluster.node(others[0]).remove_node(leader).await.unwrap();
@@ -214,7 +214,8 @@ async fn a_running_node_is_removed_and_hears_of_it() {
     let removed = cluster.try_start(leader.0).await;
     let is_notified = match removed {
         Err(error) => matches!(error, StartError::Removed { .. }),
-        // Its own log may lack the end of its membership. The other nodes report it.
+        // The node may start, since its own log may lack its removal. It must then learn of the removal from the other
+        // nodes.
         Ok(()) => {
             let expelled = tokio::time::timeout(WAIT_MAX, cluster.node(leader.0).expelled()).await;
             cluster.stop(leader.0).await;
@@ -226,7 +227,7 @@ async fn a_running_node_is_removed_and_hears_of_it() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn moves_go_on_when_whoever_drives_them_is_killed() {
+async fn moves_continue_when_the_leader_that_drives_them_is_killed() {
     let mut cluster = three().await;
     for shard in shards() {
         cluster.propose_many(shard, 200, "ballast").await;
@@ -236,8 +237,8 @@ async fn moves_go_on_when_whoever_drives_them_is_killed() {
     cluster.start(4).await;
     cluster.start(5).await;
     cluster.node(1).remove_node(NodeId(2)).await.unwrap();
-    // The meta group's leader plans, and each shard's leader changes its members. Each of them is killed once during a
-    // move.
+    // The meta group's leader plans the moves, and each shard's leader carries them out. Kill such a leader twice while
+    // a shard is moving.
     for _ in 0..2 {
         eventually("a shard is on its way", async || {
             let meta = cluster.node(4).meta();
@@ -264,7 +265,7 @@ async fn moves_go_on_when_whoever_drives_them_is_killed() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_replica_that_comes_by_snapshot_serves_the_feed_that_it_has() {
+async fn a_move_by_snapshot_ends_the_old_feed_and_the_new_feed_reports_the_gap() {
     let mut cluster = TestCluster::new(3, 1).with_retention_entries(100).formed().await;
     let shard = ShardId(1);
     cluster.fill_and_purge(shard).await;
@@ -284,7 +285,8 @@ async fn a_replica_that_comes_by_snapshot_serves_the_feed_that_it_has() {
 
 #[tokio::test(start_paused = true)]
 async fn a_cluster_gets_its_version_when_the_first_leader_vanishes_just_after_forming_it() {
-    // The next leader is elected long after the first one has last answered.
+    // With this long timeout, the next leader is elected long after the first one last answered, and so counts it as
+    // unreachable.
     let mut cluster = TestCluster::new(3, 1).with_election_timeout(Duration::from_secs(3));
     let in_forming_entry = cluster.host(3).peer_address();
     cluster.network.delay(1, 2, Duration::from_millis(20));

@@ -23,7 +23,7 @@ async fn is_on(cluster: &TestCluster, seen_by: u64, nodes: &[u64]) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_lost_disk_is_replaced_under_its_name_once_somebody_says_that_it_is_lost() {
+async fn a_named_node_with_a_new_disk_is_admitted_once_its_old_disk_is_declared_lost() {
     let mut cluster = with_notes(TestCluster::named(3, SHARDS)).await;
     assert_eq!((1..=3).map(|node| cluster.node(node).node().0).collect::<Vec<_>>(), [1, 2, 3]);
     is_on(&cluster, 1, &[1, 2, 3]).await;
@@ -51,7 +51,7 @@ async fn a_lost_disk_is_replaced_under_its_name_once_somebody_says_that_it_is_lo
         cluster.agrees(shard).await;
         assert_eq!(cluster.notes(2, shard), ["before", "after"]);
     }
-    // All know their ids without asking again.
+    // After a restart, all nodes must still know their ids.
     cluster.stop_all().await;
     cluster.start_all().await;
     assert_eq!((1..=3).map(|node| cluster.node(node).node().0).collect::<Vec<_>>(), [1, 4, 3]);
@@ -81,9 +81,10 @@ async fn a_removed_node_comes_back_as_a_new_one_on_its_old_disk() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_that_moved_is_found_where_it_is() {
+async fn a_node_whose_address_changed_is_reached_at_the_new_address() {
     let mut cluster = TestCluster::named(3, SHARDS).formed().await;
-    // At once, so that it has rarely applied that version itself.
+    // Stop the node at once, so that it has probably not yet applied the cluster version that allows a change of
+    // address.
     cluster.stop(3).await;
     cluster.host(3).port += 100;
     cluster.start(3).await;

@@ -1,5 +1,5 @@
-//! Disk failures in a cluster of three nodes and one shard. They run both in simulated and in real time, since a task
-//! writes the log in the one case and a thread in the other.
+//! Disk failures in a cluster of three nodes and one shard. These scenarios run both in simulated and in real time,
+//! since the log is written by an async task in the first case and by a thread in the second.
 
 use std::io;
 
@@ -9,7 +9,8 @@ use kvarter_testing::eventually;
 use crate::SHARD;
 use crate::test_harness::TestCluster;
 
-/// Forms `cluster`, commits the note `before`, and returns it with its final leader.
+/// Forms the cluster and commits the note `before`. Returns the cluster and the shard's preferred leader, once that
+/// node leads.
 pub(crate) async fn settled(mut cluster: TestCluster) -> (TestCluster, u64) {
     cluster.start_all().await;
     cluster.propose(SHARD, "before").await;
@@ -60,7 +61,7 @@ pub(crate) async fn fail_syncs_and_writes(cluster: TestCluster) {
         cluster.disk(leader).set_hook(move |operation| {
             if fails(operation) { Err(io::Error::other("the disk is broken")) } else { Ok(()) }
         });
-        // With any leader, a quorum without the broken disk acknowledges this.
+        // This commits whichever node leads, since the two nodes with working disks are a quorum.
         cluster.propose(SHARD, &format!("round-{round}")).await;
         eventually("the process must end", async || cluster.disk(leader).failure().is_some()).await;
         cluster.crash([leader], round).await;

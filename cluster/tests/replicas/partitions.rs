@@ -57,11 +57,12 @@ async fn a_cut_off_leader_acknowledges_nothing_and_nothing_acknowledged_is_lost(
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_proposal_whose_quorum_comes_back_late_is_unknown_and_applied_once() {
+async fn a_proposal_without_a_quorum_fails_and_is_later_applied_at_most_once() {
     let (cluster, links, leader, others) = three().await;
     let handle = cluster.shard(leader, SHARD);
     let term = handle.leadership().borrow().term;
-    // No other can be elected either: the entry waits, and commits once the three are connected again.
+    // Cut all links, so that no other leader can be elected. The entry waits, and may commit once the nodes are
+    // connected again.
     cut_off(&links, leader, &others);
     links.cut(others[0], others[1]);
     let waiting = tokio::time::timeout(WAIT_MAX, handle.propose(term, Bytes::from_static(b"waiting"))).await;
@@ -75,7 +76,7 @@ async fn a_proposal_whose_quorum_comes_back_late_is_unknown_and_applied_once() {
     let notes = cluster.notes(leader, SHARD);
     let expected: &[&str] = match waiting {
         Err(ProposeError::NotLeader { .. }) => &["before", "healed"],
-        // The next leader may have the entry or not.
+        // The next leader may or may not have the waiting entry.
         _ if notes.len() == 2 => &["before", "healed"],
         _ => &["before", "waiting", "healed"],
     };
@@ -83,9 +84,10 @@ async fn a_proposal_whose_quorum_comes_back_late_is_unknown_and_applied_once() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_one_way_cut_stops_a_shard_for_a_while_at_most() {
+async fn a_one_way_cut_stops_a_shard_only_temporarily() {
     let (cluster, links, leader, others) = three().await;
-    // The leader cannot send; then it cannot receive; then one follower gets nothing from it, or gets it late.
+    // Test four faults in turn: the leader cannot send, it cannot receive, one follower gets nothing from it, and one
+    // follower gets its messages late.
     for other in &others {
         links.cut_one_way(leader, *other);
     }
@@ -115,8 +117,8 @@ async fn a_one_way_cut_stops_a_shard_for_a_while_at_most() {
     assert_eq!(cluster.notes(others[0], SHARD), expected);
 }
 
-/// Waits until `node` reports an `age`. `has` is all that it has of the data committed now, so it reports at least the
-/// time since then.
+/// Waits until the cut-off `node` reports a staleness above `age`. Meanwhile the node must keep exactly the notes in
+/// `has`, and must report at least the time since this call, because it lacks what is committed by now.
 async fn await_reported_age(cluster: &TestCluster, node: u64, has: &[String], age: Duration) {
     let committed = Instant::now();
     eventually("the age is told", async || {
@@ -133,14 +135,14 @@ fn is_fresh(cluster: &TestCluster, node: u64) -> bool {
     cluster.shard(node, SHARD).staleness().unwrap() < Duration::from_secs(1)
 }
 
-/// Waits until `node` is fresh and has more notes than `had`.
+/// Waits until `node` reports a staleness below one second, and has more notes than `had`.
 async fn catches_up(cluster: &TestCluster, node: u64, had: &[String]) {
     let has_more = || is_fresh(cluster, node) && cluster.notes(node, SHARD).len() > had.len();
     eventually("it is fresh and has the note", async || has_more()).await;
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_replica_that_lacks_a_write_tells_an_age_above_the_writes() {
+async fn a_replica_that_lacks_a_write_reports_at_least_the_age_of_that_write() {
     let (cluster, links, leader, _) = three().await;
     // First the leader is cut off, then a follower.
     for lonely in [leader, 1] {
@@ -158,7 +160,7 @@ async fn a_replica_that_lacks_a_write_tells_an_age_above_the_writes() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_replica_that_hears_a_leader_without_a_quorum_tells_an_age_above_the_writes() {
+async fn a_follower_of_a_leader_without_a_quorum_reports_at_least_the_age_of_a_missed_write() {
     let (cluster, preferred) = settled(TestCluster::new(5, 1).with_replication_factor(5)).await;
     let links = cluster.network.clone();
     cluster.agrees(SHARD).await;
@@ -177,7 +179,7 @@ async fn a_replica_that_hears_a_leader_without_a_quorum_tells_an_age_above_the_w
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_leaders_word_that_arrives_late_makes_no_replica_fresh() {
+async fn a_delayed_report_of_the_leader_does_not_make_a_replica_appear_fresh() {
     let (cluster, links, leader, _) = three().await;
     let follower = 1;
     cluster.agrees(SHARD).await;
@@ -197,7 +199,7 @@ async fn a_leaders_word_that_arrives_late_makes_no_replica_fresh() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_replica_that_heard_nobody_since_its_start_claims_no_age() {
+async fn a_replica_without_contact_to_a_leader_since_its_start_reports_unknown_staleness() {
     let mut cluster = TestCluster::new(3, 1).formed().await;
     cluster.propose(SHARD, "before").await;
     cluster.agrees(SHARD).await;

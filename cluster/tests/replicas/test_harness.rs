@@ -15,13 +15,13 @@ use kvarter_testing::{Authority, Identity, WAIT_MAX, eventually};
 use tempfile::TempDir;
 use tokio::time::{Instant, sleep};
 
-/// Of the network, one way, and of a sync.
+/// One-way latency of the network, and also the duration of a disk sync.
 const LATENCY: Duration = Duration::from_millis(1);
 /// 2026-06-01 00:00 UTC.
 const BEGIN: Timestamp = Timestamp(1_780_272_000_000_000);
 const BACKUP_DIRECTORY: &str = "/backup";
 
-/// Keeps every proposed note.
+/// A state machine that keeps every proposed note, which is a line of text.
 #[derive(Clone, Default)]
 pub(crate) struct Notebook(PageTable<Notes>);
 
@@ -59,7 +59,7 @@ impl StateMachine for Notebook {
     }
 }
 
-/// Returns each request, with two exceptions.
+/// A handler that echoes each request, except that it never answers `SILENCE` and panics on `PANIC`.
 struct Echo;
 
 pub(crate) const SILENCE: &[u8] = b"silence";
@@ -77,23 +77,24 @@ impl PeerHandler for Echo {
 }
 
 pub(crate) struct TestCluster {
-    /// Dropped before `real_disk`, since a node that cannot write ends the process.
+    /// The running nodes. They are dropped before `real_disk`, since a node that cannot write ends the process.
     running: BTreeMap<u64, Arc<Cluster>>,
     hosts: BTreeMap<u64, SimulatedHost>,
     pub(crate) network: MemoryNetwork,
-    /// The nodes use this directory instead of their hosts' disks.
+    /// If set, the nodes use this real directory instead of their hosts' simulated disks.
     pub(crate) real_disk: Option<TempDir>,
     began: Instant,
     authority: Authority,
     /// Nodes that are not initial members.
     joining: BTreeSet<u64>,
-    /// The cluster assigns the ids; the test's numbers are names then.
+    /// Whether the nodes have names and get their ids from the cluster. The test's node numbers then only form the
+    /// names.
     are_named: bool,
     shards: u32,
     restore_from: Option<PathBuf>,
     replication_factor: usize,
     retention_entries: u64,
-    /// The shortest, and half of the longest.
+    /// The minimum election timeout. The maximum is twice as long.
     election_timeout: Duration,
 }
 
@@ -133,7 +134,7 @@ impl TestCluster {
         Self { are_named: true, ..Self::new(nodes, shards) }
     }
 
-    /// A test's second cluster, which draws other ids than the first.
+    /// Creates a second cluster for a test, with different disk and cluster ids than the first.
     pub(crate) fn another(nodes: u64, shards: u32) -> Self {
         let mut cluster = Self::new(nodes, shards);
         (1..=nodes).for_each(|node| cluster.host(node).set_seed(100 + node));
@@ -146,7 +147,7 @@ impl TestCluster {
         self.joins(node);
     }
 
-    /// `node` is no longer an initial member, and must join.
+    /// Removes `node` from the initial members, so that it must ask to join.
     pub(crate) fn joins(&mut self, node: u64) {
         self.joining.insert(node);
     }
@@ -169,7 +170,8 @@ impl TestCluster {
         }
     }
 
-    /// A node whose disk blocks has its own threads, as in production. It needs real time.
+    /// Returns the ports for `node`. A node with a blocking disk gets its own threads, as in production, and so needs
+    /// real time.
     fn ports(&self, node: u64) -> Ports {
         let mut ports = self.hosts[&node].ports();
         if self.real_disk.is_some() {
@@ -181,7 +183,7 @@ impl TestCluster {
         ports
     }
 
-    /// It starts from a backup with these files, by name.
+    /// Makes the cluster start from a backup that consists of `files`, given as names and contents.
     pub(crate) fn restored_from(mut self, files: &[(String, Vec<u8>)]) -> Self {
         let directory = Path::new(BACKUP_DIRECTORY);
         for host in self.hosts.values() {
@@ -214,7 +216,8 @@ impl TestCluster {
         self
     }
 
-    /// The start of `node`, to be awaited together with something else, and then passed to `started`.
+    /// Returns a future that starts `node`, so that a test can do something else meanwhile. Pass its result to
+    /// `started`.
     pub(crate) fn starting(&self, node: u64) -> impl Future<Output = Result<Arc<Cluster>, StartError>> + use<> {
         Cluster::start::<Notebook>(self.config(node), self.ports(node), Arc::new(Echo))
     }
@@ -241,7 +244,8 @@ impl TestCluster {
             config.who = Who::Name(format!("place-{node}"));
             config.initial.clear();
         }
-        // A real disk may be nearly full, or busy for long. A sync that timed out would end the process with all tests.
+        // Relax the disk checks: a real disk may be nearly full or slow, and a sync timeout would abort the whole test
+        // process.
         if self.real_disk.is_some() {
             config.disk_free_min_percent = 0;
             config.sync_timeout = WAIT_MAX;
@@ -305,7 +309,7 @@ impl TestCluster {
         self.host(node).kill();
     }
 
-    /// Ends the process of `node` without notice.
+    /// Kills the process of `node`, without an orderly shutdown.
     pub(crate) async fn kill(&mut self, node: u64) {
         self.host(node).kill();
         self.stop(node).await;
@@ -410,7 +414,7 @@ impl TestCluster {
         eventually("a leader", async || nodes.iter().copied().find(|node| self.leads(*node, shard))).await
     }
 
-    /// Waits for the preferred leader of `shard`, which alone keeps its leadership for good.
+    /// Waits until the preferred leader of `shard` leads, and returns it. Any other leader would soon hand over.
     pub(crate) async fn preferred_leader(&self, shard: ShardId) -> u64 {
         let preferred = self.node(1).meta().shards[&shard].replicas[0].0;
         self.leader_among(&[preferred], shard).await
@@ -432,12 +436,14 @@ impl TestCluster {
         futures::future::join_all(notes.iter().map(|note| self.propose(shard, note))).await;
     }
 
-    /// Commits 5,000 notes, and waits until each running node has purged the older half. Needs a short retention.
+    /// Commits 5,000 notes, and waits until each running node has purged the older half. The cluster must have a short
+    /// retention.
     pub(crate) async fn fill_and_purge(&self, shard: ShardId) {
         for round in 0..50 {
             self.propose_many(shard, 100, &format!("note-{round}")).await;
         }
-        // A purge ends at the last checkpoint, which may lack the newest 2,047 entries.
+        // Expect only half of the log to be purged: a purge ends at the last checkpoint, which may lack the newest
+        // 2,047 entries.
         let has_purged = |node| self.shard(node, shard).first_index() > LogIndex(2_500);
         eventually("old entries are purged", async || self.running().all(has_purged)).await;
     }
@@ -452,7 +458,7 @@ impl TestCluster {
         self.try_propose_among(nodes, shard, note).await.unwrap()
     }
 
-    /// Like `propose_among`, for leaders that may fail: then the outcome is unknown.
+    /// Like `propose_among`, but returns an error if the leader fails and the outcome is unknown.
     pub(crate) async fn try_propose_among(
         &self,
         nodes: &[u64],

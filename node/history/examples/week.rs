@@ -21,7 +21,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let names: Vec<_> = (0..devices).map(|device| format!("district-{}/lamp-{device}", device % 20)).collect();
     for minute in 0..MINUTES {
         let time_us = minute * MINUTE_US;
-        // A file for each half a million rows, not for each hour.
+        // Pass a constant time, so that a file ends after half a million rows instead of after each hour.
         if draft.is_full(0, ROWS_MAX) || minute == MINUTES - 1 {
             let began = Instant::now();
             store.add(&draft)?;
@@ -29,7 +29,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         }
         for (device, name) in (0..devices).zip(&names) {
             let series = draft.series(device, 1, || Some((name, "activePower"))).ok_or("a series without names")?;
-            // Watts with a decimal, as a lamp measures them.
+            // Simulate a lamp's power measurement: watts with one decimal, and some noise.
             let noise = (minute.unsigned_abs() * 7_919 + u64::from(device) * 104_729) % 37;
             let value = Value::Number(f64::from(device % 60) + noise as f64 / 10.0);
             draft.push_reading(series, time_us + i64::from(device % 60_000) * 1_000, &value, false);

@@ -1,4 +1,5 @@
-//! The files that only backups need: one with the rows of a draft, and one that ends where a restored log does.
+//! History files that only backups need: a file with the rows that are still in memory, and a file that is cut back to
+//! the end of a restored log.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -12,22 +13,24 @@ use crate::in_order::each_series;
 use crate::row::{Event, Row};
 
 impl Draft {
-    /// The content of a file with its rows.
+    /// Encodes the draft's rows as a Parquet file, and returns its content.
     pub fn to_file(&self) -> Result<Vec<u8>, ParquetError> {
         file::encode(self, &self.sorted())
     }
 }
 
-/// Takes out of a file what arrived after a time. Rows do not say when that was, so it needs the entries of the log.
+/// Removes from a history file the rows that arrived after a given time. Rows do not record when they arrived, so this
+/// needs the entries of the log.
 pub struct Cut {
     until_us: i64,
-    /// Readings that arrived later, and were observed earlier.
+    /// Readings that arrived after `until_us`, but have an earlier timestamp.
     late: BTreeSet<Reading>,
-    /// Their readings may have any time, and may go on after the known entries.
+    /// Ids of the imports that came after `until_us`. All their readings are removed, since those may have any
+    /// timestamp and may continue beyond the known log entries.
     later_imports: BTreeSet<String>,
 }
 
-/// What a repeated reading has in common with the first one.
+/// The identity of a reading: the fields that are equal when the same reading is sent twice.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Reading {
     time_us: i64,
@@ -39,8 +42,10 @@ struct Reading {
 }
 
 impl Cut {
-    /// `earlier` and `later` have the rows of the entries before and after `until_us`. A file has a repeated reading only
-    /// once, so a later one stays if `earlier` has it too, or if that is not known and it may be a repetition.
+    /// Prepares a cut at `until_us`. `earlier` and `later` have the rows of the log entries before and after that time.
+    ///
+    /// A file stores a repeated reading only once, so a reading of `later` is kept if `earlier` has it too. If
+    /// `earlier` is not available, every reading that may be such a repetition is kept.
     pub fn new(until_us: i64, earlier: Option<&Draft>, later: &Draft, later_imports: BTreeSet<String>) -> Self {
         let mut cut = Self { until_us, late: BTreeSet::new(), later_imports };
         for row in later.sorted().into_iter().filter(|row| earlier.is_some() || !row.is_late) {
@@ -57,7 +62,7 @@ impl Cut {
         cut
     }
 
-    /// The content of the shorter file.
+    /// Returns the content of the file without the rows that arrived too late.
     pub fn apply(&self, content: Bytes) -> Result<Vec<u8>, ParquetError> {
         let reader = Reader::of(content)?;
         file::write(Footer { committed_us: self.until_us, ..reader.footer() }, |writer| {
@@ -111,7 +116,7 @@ mod tests {
         draft
     }
 
-    /// The devices, times and authors of the rows that remain at the time 20.
+    /// Cuts a file at the time 20, and returns the device, time and author of each remaining row.
     fn remaining(earlier: Option<&Draft>) -> Vec<String> {
         let file = draft(&[&EARLIER[..], &LATER, &AFTER_THE_LOG].concat()).to_file().unwrap();
         let cut = Cut::new(20, earlier, &draft(&LATER), ["later".to_owned()].into());
@@ -126,12 +131,12 @@ mod tests {
     }
 
     #[test]
-    fn a_cut_file_has_what_had_arrived_whatever_its_time_and_keeps_what_was_sent_again() {
+    fn a_cut_goes_by_arrival_time_and_keeps_earlier_readings_that_were_sent_again() {
         assert_eq!(remaining(Some(&draft(&EARLIER))), ["a/x 10 []", "a/y 1 [import:kept]"]);
     }
 
     #[test]
-    fn a_cut_keeps_what_may_have_been_sent_again() {
+    fn a_cut_without_the_earlier_entries_keeps_readings_that_may_be_repetitions() {
         assert_eq!(remaining(None), ["a/x 5 []", "a/x 10 []", "a/y 1 [import:kept]"]);
     }
 }

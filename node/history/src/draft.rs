@@ -1,4 +1,4 @@
-//! The rows after the last file of a shard, in memory.
+//! The draft: an in-memory buffer for the rows of a shard that are not in a file yet.
 
 mod order;
 mod texts;
@@ -13,28 +13,30 @@ use texts::Texts;
 
 use crate::row::{AFTER_GAP, Event, IMPORT_PREFIX, Row, Series, UNCERTAIN, Value};
 
-/// Binary zeros before the hash of an index that may end a nearly empty draft.
+/// Number of leading zero bits that the hash of a log index would need to end an empty draft. Fuller drafts need
+/// proportionally fewer.
 const RARE: usize = 16;
 
-/// Under a steady load, fixed ends are one to two times this many full files apart. Each may leave a short file.
+/// Files also end at fixed log indexes, which under a steady load are one to two times this many full files apart. Each
+/// such end may leave a short file.
 const FIXED_END_FILES: usize = 4;
 
-/// This much text counts as a further row, so that long texts do not take the memory of a node.
+/// This many bytes of text count as one more row, so that long texts cannot exhaust a node's memory.
 const ROW_TEXT_BYTES: usize = 64;
 
-/// The rows of the log's entries `first` to `last`.
+/// The rows of the log entries `first` to `last`, held in memory until they are written to a file.
 #[derive(Clone, Debug, Default)]
 pub struct Draft {
     pub(crate) first: u64,
     pub(crate) last: u64,
-    /// When the last entry was committed, and the first one.
+    /// Commit times of the last and of the first entry.
     pub(crate) last_us: i64,
     first_us: i64,
-    /// The size of the last entry, and of the one that is being added. Long values count as several rows.
+    /// Number of rows of the last entry, and of the entry that is being added. A long text counts as several rows.
     last_entry_rows: usize,
     next_entry_rows: usize,
     pub(crate) series: Vec<DraftSeries>,
-    /// The series of the numbers of a device and an attribute.
+    /// The index in `series` for each pair of device number and attribute number.
     numbers: FnvHashMap<(u32, u32), u32>,
     pub(crate) texts: Texts,
     pub(crate) rows: Vec<DraftRow>,
@@ -44,25 +46,25 @@ pub struct Draft {
 pub(crate) struct DraftSeries {
     pub(crate) device: TextId,
     pub(crate) attribute: TextId,
-    /// From here, [`DraftRow::previous`] leads to its other rows.
+    /// The newest row of the series. [`DraftRow::previous`] links it to the earlier ones.
     last_row: Option<RowIndex>,
 }
 
-/// Small, since there are many.
+/// A row in a compact form, since a draft holds many of them.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct DraftRow {
     pub(crate) series: u32,
     pub(crate) event: Event,
-    /// The twin had a newer value, so an earlier file may have this reading too.
+    /// Whether the device's twin already had a newer value, so that an earlier file may have this reading too.
     pub(crate) is_late: bool,
     pub(crate) time_us: i64,
     pub(crate) value: DraftValue,
     pub(crate) who: TextId,
-    /// The row of the same series before it.
+    /// The previous row of the same series.
     previous: Option<RowIndex>,
 }
 
-/// Counted from 1, so that an absent one takes no room.
+/// The index of a row, counted from 1 so that an `Option` of it needs no extra memory.
 type RowIndex = NonZeroU32;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -74,7 +76,7 @@ pub(crate) enum DraftValue<Text = TextId> {
 }
 
 impl Draft {
-    /// A draft for the entries after `last`.
+    /// Creates an empty draft for the log entries after `last`.
     pub fn after(last: u64) -> Self {
         Self { first: last + 1, last, ..Self::default() }
     }
@@ -93,18 +95,20 @@ impl Draft {
         self.rows.is_empty()
     }
 
-    /// When the draft's hour ends. Any later entry belongs to the next file. `None`: it has no entry.
+    /// Returns the end of the hour in which the draft began, or `None` if it has no entry. Any later entry belongs to
+    /// the next file.
     ///
-    /// Entries without rows need a file too. Otherwise they would become a gap once the log has lost them.
+    /// Entries without rows need a file too. Otherwise they would become a gap once the log has purged them.
     pub fn hour_end_us(&self) -> Option<i64> {
         (self.last >= self.first).then(|| (self.first_us.div_euclid(HOUR_US) + 1) * HOUR_US)
     }
 
-    /// Whether the next entry, committed at `time_us`, belongs to the next file.
+    /// Whether the draft should be written now, so that the next entry, committed at `time_us`, begins a new file.
     ///
-    /// All replicas should end files at the same entries, also those that began later, so that they can exchange them. So a
-    /// hash of the index decides: the fuller a draft is, the more indexes will do. That alone can keep two drafts out of
-    /// step for hundreds of files if entries are large, so files also end at fixed ends.
+    /// All replicas should end their files at the same entries, even those that began later, so that they can exchange
+    /// files. So a hash of the log index decides, and the fuller a draft is, the more indexes qualify. With large
+    /// entries, that alone can keep two replicas out of step for hundreds of files, so files also end at certain fixed
+    /// indexes.
     pub fn is_full(&self, time_us: i64, rows_max: usize) -> bool {
         let is_other_hour = self.first_us.div_euclid(HOUR_US) != time_us.div_euclid(HOUR_US);
         let rows_left = rows_max.saturating_sub(self.rows.len() + self.texts.bytes() / ROW_TEXT_BYTES);
@@ -113,17 +117,18 @@ impl Draft {
         self.last >= self.first && (is_other_hour || self.is_at_fixed_end(rows_max) || is_large_enough && is_rare)
     }
 
-    /// Whether the last entry ends a file on every replica. This must not depend on where the draft began.
+    /// Whether the last entry is one at which every replica ends a file. The result must not depend on where the draft
+    /// began.
     fn is_at_fixed_end(&self, rows_max: usize) -> bool {
         if self.last_entry_rows == 0 {
             return false;
         }
-        // A power of two, so that entries of different sizes agree on the indexes.
+        // Round the period to a power of two, so that entries of different sizes still lead to common indexes.
         let period_entries = (FIXED_END_FILES * rows_max).div_ceil(self.last_entry_rows).next_power_of_two();
         self.last.is_multiple_of(period_entries as u64)
     }
 
-    /// All rows of an entry were added.
+    /// Records that all rows of the log entry `index`, committed at `time_us`, have been added.
     pub fn reach(&mut self, index: u64, time_us: i64) {
         if self.last < self.first {
             self.first_us = time_us;
@@ -132,7 +137,8 @@ impl Draft {
         self.last_entry_rows = std::mem::take(&mut self.next_entry_rows);
     }
 
-    /// The series of an attribute. The numbers of device and attribute stand for their names, which `names` gives.
+    /// Finds or creates the series for the numeric ids of a device and an attribute. `names` is called only for a new
+    /// series, to get their names.
     pub fn series<'a>(
         &mut self,
         device: u32,
@@ -148,10 +154,11 @@ impl Draft {
         Some(series)
     }
 
-    /// A series that has no numbers, such as a command.
+    /// Creates a series by name, for rows without numeric ids, such as commands.
     pub fn named_series(&mut self, device: &str, name: &str) -> u32 {
         let series = u32::try_from(self.series.len()).expect("a draft has fewer than 2^32 series");
-        // A device usually reports its attributes together.
+        // Reuse the stored name of the previous series' device if possible, since a device usually reports its
+        // attributes together.
         let device = match self.series.last() {
             Some(last) if self.texts[last.device] == *device => last.device,
             _ => self.texts.push(device),
@@ -180,7 +187,8 @@ impl Draft {
         self.rows.push(DraftRow { series, event, is_late: false, time_us, value, who, previous });
     }
 
-    /// Adds a reading. A late one is older than its twin's value; it is not written if an earlier file has it.
+    /// Adds a reading. `is_late` marks one that is older than its twin's current value. A late reading is not written
+    /// if an earlier file already has it.
     pub fn push_reading(&mut self, series: u32, time_us: i64, value: &Value<Cow<'_, str>>, is_late: bool) {
         let place = self.rows.len();
         self.push(series, Event::Reported, time_us, value, "");
@@ -199,7 +207,8 @@ impl Draft {
         self.rows.last_mut().expect("a reading was added").who = who;
     }
 
-    /// Notes that the count which was added last leaves out the use since the one before. Assign its import first.
+    /// Marks the counter reading that was added last as following a gap: it omits the consumption since the previous
+    /// reading. If it belongs to an import, assign that first.
     pub fn put_gap_before_last_reading(&mut self) {
         let row = self.rows.last_mut().expect("a reading was added");
         let who = format!("{AFTER_GAP} {}", &self.texts[row.who]);
@@ -216,7 +225,8 @@ impl Draft {
         of_series.map(|row| self.row(row)).collect()
     }
 
-    /// Appends the readings and retirements of each of the sorted `series` to its item of `found`, in the order of the log.
+    /// For each of the sorted `series`, appends its readings and retirements to the matching element of `found`, in the
+    /// order of the log.
     pub fn find_many(&self, series: &[Series<'_>], found: &mut [Vec<Row>]) {
         let mut indexes = Vec::new();
         for known in &self.series {
@@ -231,7 +241,7 @@ impl Draft {
         }
     }
 
-    /// From the last to the first.
+    /// Returns the indexes of the rows of `series`, from the newest to the oldest.
     fn row_indexes(&self, series: &DraftSeries) -> impl Iterator<Item = usize> {
         let index = |row: RowIndex| row.get() as usize - 1;
         std::iter::successors(series.last_row.map(index), move |later| self.rows[*later].previous.map(index))
@@ -247,7 +257,7 @@ impl Draft {
     }
 }
 
-/// The last step of SplitMix64 (Steele, Lea and Flood, 2014).
+/// Hashes `number` with the finalizer of SplitMix64 (Steele, Lea and Flood, 2014).
 fn mixed(number: u64) -> u64 {
     let number = (number ^ number >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
     let number = (number ^ number >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
@@ -258,7 +268,7 @@ fn mixed(number: u64) -> u64 {
 mod tests {
     use super::*;
 
-    /// The entries at which files end, with the same `values` in each entry after `first` and before `end`.
+    /// Returns the log indexes at which files end, if each entry after `first` and before `end` has the same `values`.
     fn ends(first: u64, end: u64, values: &[Value<Cow<'_, str>>]) -> Vec<u64> {
         let (mut draft, mut ends) = (Draft::after(first), Vec::new());
         for index in first + 1..end {
@@ -276,7 +286,7 @@ mod tests {
     }
 
     #[test]
-    fn a_draft_with_entries_is_due_when_the_next_entry_would_end_it() {
+    fn a_draft_with_entries_is_due_at_the_end_of_the_hour_of_its_first_entry() {
         let mut draft = Draft::after(0);
         assert_eq!(draft.hour_end_us(), None);
         draft.reach(1, HOUR_US + 5);

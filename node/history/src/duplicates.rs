@@ -11,7 +11,8 @@ use crate::file::{Group, Reader, Times};
 use crate::row::{Event, Row};
 use crate::segment_store::Segment;
 
-/// Returns the rows of `draft` for its file: sorted, and without readings that it or one of the `segments` repeats.
+/// Returns the rows of `draft` to write to its file: sorted, without duplicates, and without late readings that one of
+/// the `segments` already has.
 pub(crate) fn new_rows(draft: &Draft, segments: &[Segment]) -> Vec<DraftRow> {
     let mut rows = draft.sorted();
     let mut late = LateReadings::new(draft, &rows);
@@ -32,10 +33,10 @@ type Timed = (i64, usize);
 struct LateReadings<'a> {
     draft: &'a Draft,
     rows: &'a [DraftRow],
-    /// Sorted, like the lists in `by_device`.
+    /// All late readings, sorted by time like the lists in `by_device`.
     times: Vec<Timed>,
     by_device: BTreeMap<&'a [u8], Vec<Timed>>,
-    /// For each row, whether a file has it.
+    /// For each row, whether an earlier file already has it.
     is_stored: Vec<bool>,
 }
 
@@ -74,7 +75,7 @@ impl<'a> LateReadings<'a> {
             let row = self.rows[*index];
             let is_same_attribute = self.draft.names(row.series).1.as_bytes() == attribute;
             let late = self.draft.row(row);
-            // A reading must not depend on another import, which may be undone.
+            // Readings of different imports are no duplicates, since one of the imports may be undone.
             let is_same = late.value == stored.value && late.import() == stored.import();
             if stored.event == Event::Reported && is_same_attribute && is_same {
                 self.is_stored[*index] = true;

@@ -1,8 +1,8 @@
 //! The format of one Parquet file, and how it is written. [`text_column`] writes its texts, [`reader`] reads it, and
 //! [`checksums`] protects it.
 //!
-//! Rows are sorted by device, attribute and time, in small groups. The footer says which devices and times each group
-//! has, so a search reads only the groups of its device.
+//! Rows are sorted by device, attribute and time, in small row groups. The footer lists the range of devices and times
+//! in each group, so a search reads only the groups of its device.
 
 mod checksums;
 mod columns;
@@ -41,7 +41,7 @@ const SCHEMA: &str = "message history {
   OPTIONAL BYTE_ARRAY text (UTF8);
   OPTIONAL BYTE_ARRAY who (UTF8);
 }";
-/// The places of the columns.
+/// The indexes of the columns in `SCHEMA`.
 const DEVICE: usize = 0;
 const ATTRIBUTE: usize = 1;
 const TIME: usize = 2;
@@ -50,15 +50,16 @@ const NUMBER: usize = 4;
 const TEXT: usize = 5;
 const WHO: usize = 6;
 
-/// More rows would be read for one series, fewer would make the footer large.
+/// Number of rows in a row group. With more, a search for one series would read more rows in vain. With fewer, the
+/// footer would be large.
 const GROUP_ROWS: usize = 10_000;
 
-/// What a row usually takes at most in a file, without its texts.
+/// Typical upper bound for the size of a row in a file, without its texts.
 const ROW_BYTES: usize = 16;
 
-/// The content of a file with `rows`, which are sorted rows of `draft`.
+/// Encodes `rows`, which are sorted rows of `draft`, and returns the content of the file.
 pub(crate) fn encode(draft: &Draft, rows: &[DraftRow]) -> Result<Vec<u8>, ParquetError> {
-    // Texts may not compress, and growing would copy them again.
+    // Reserve space for all texts, since they may not compress, and growing the buffer would copy them again.
     let mut content = Vec::with_capacity(draft.texts.bytes() + rows.len() * ROW_BYTES);
     let mut writer = Writer::new(&mut content)?;
     rows.chunks(GROUP_ROWS).try_for_each(|rows| writer.add_group(draft, rows))?;
@@ -67,7 +68,7 @@ pub(crate) fn encode(draft: &Draft, rows: &[DraftRow]) -> Result<Vec<u8>, Parque
     Ok(content)
 }
 
-/// The content of a file with the rows that `fill` pushes. They are encoded group by group.
+/// Returns the content of a file with the rows that `fill` pushes. They are encoded one row group at a time.
 pub(crate) fn write<E: From<ParquetError>>(
     footer: Footer,
     fill: impl FnOnce(&mut Writer<'_>) -> Result<(), E>,
@@ -83,7 +84,7 @@ pub(crate) fn write<E: From<ParquetError>>(
 pub(crate) struct Writer<'a> {
     parquet: SerializedFileWriter<&'a mut Vec<u8>>,
     columns: SchemaDescriptor,
-    /// The rows of the next group.
+    /// The rows that are buffered for the next row group.
     waiting: Draft,
 }
 
@@ -94,7 +95,7 @@ impl<'a> Writer<'a> {
         let properties = WriterProperties::builder()
             .set_writer_version(WriterVersion::PARQUET_1_0)
             .set_compression(Compression::SNAPPY)
-            // Others would only make the footer longer, which every search reads.
+            // Write statistics only for the time column. More would only lengthen the footer, which every search reads.
             .set_statistics_enabled(EnabledStatistics::None)
             .set_column_statistics_enabled(time.clone(), EnabledStatistics::Chunk)
             .set_column_dictionary_enabled(time.clone(), false)
@@ -106,7 +107,8 @@ impl<'a> Writer<'a> {
         Ok(Self { parquet, columns, waiting: Draft::default() })
     }
 
-    /// Series must come in the order of their names, and their rows in the order of time.
+    /// Appends the rows of one series. Series must be pushed in the order of their names, and their rows must be sorted
+    /// by time.
     pub(crate) fn push(&mut self, series: Series<'_>, rows: &[Row]) -> Result<(), ParquetError> {
         let mut number = None;
         for row in rows {

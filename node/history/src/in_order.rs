@@ -1,4 +1,4 @@
-//! Reads several files at once, series by series. It holds one row group of each.
+//! Reads several files at once, series by series. Only one row group of each file is in memory at a time.
 
 use std::collections::VecDeque;
 use std::rc::Rc;
@@ -33,7 +33,7 @@ pub(crate) fn each_series(
 struct Cursor<'a> {
     reader: &'a Reader,
     next_group: usize,
-    /// Empty only at the end of the file.
+    /// The unread series of the current row group. Empty only at the end of the file.
     runs: VecDeque<Run>,
 }
 

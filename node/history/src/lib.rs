@@ -1,11 +1,11 @@
-//! History: what devices reported, and what people and services did to them, in Parquet files that other programs read
-//! as they are.
+//! History: what devices reported, and what people and services did to them, in plain Parquet files that other programs
+//! can read.
 //!
-//! Each shard has a [`SegmentStore`]: a directory with a file for each range of its log, and a [`Draft`] with the rows after the
-//! last file. A file is written once and never changes, so after a crash the draft is filled again from the log, and each
-//! row is there once. A [`Search`] reads both, for one series or for [`ManySeries`]. Older files are replaced by a
-//! [`Merge`], and those that expire leave their [`Sums`] and [`Summaries`]. Deliberately not here: the log, the cluster,
-//! and kinds.
+//! Each shard has a segment store: a directory with one file for each range of its log. The rows after the last file
+//! are in memory, in a [`Draft`]. A file is written once and never changes. After a crash the draft is filled again
+//! from the log, so each row is stored once. A [`Search`] reads both the files and the draft, for one series or for
+//! [`ManySeries`]. A [`Merge`] combines older files. When readings expire, the daily [`Sums`] of services and the
+//! hourly or daily [`Summaries`] of devices remain. Deliberately not here: the log, the cluster, and device kinds.
 
 mod backup;
 mod draft;

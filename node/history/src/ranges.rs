@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-/// The first and the last entry.
+/// A range of log entries: the indexes of the first and the last one, both inclusive.
 pub(crate) type Entries = (u64, u64);
 
 const SUFFIX: &str = ".parquet";
@@ -12,7 +12,7 @@ pub fn name((first, last): (u64, u64)) -> String {
     format!("{first:020}-{last:020}{SUFFIX}")
 }
 
-/// The first and the last entry of a file, by its name. `None`: it is no history.
+/// Parses the first and the last log index from a file's name. Returns `None` if it is not the name of a history file.
 pub fn range(path: &Path) -> Option<(u64, u64)> {
     let (first, last) = path.file_name()?.to_str()?.strip_suffix(SUFFIX)?.split_once('-')?;
     let (first, last) = (first.parse().ok()?, last.parse().ok()?);
@@ -23,7 +23,7 @@ pub(crate) fn overlap(one: Entries, other: Entries) -> bool {
     one.0 <= other.1 && other.0 <= one.1
 }
 
-/// The entries from `begin` and before `end` that none of the sorted `files` has.
+/// Returns the ranges of log entries in `begin..end` that none of the sorted `files` covers.
 pub(crate) fn gaps(files: &[Entries], begin: u64, end: u64) -> Vec<Entries> {
     let mut gaps = Vec::new();
     let mut next = begin;
@@ -36,10 +36,11 @@ pub(crate) fn gaps(files: &[Entries], begin: u64, end: u64) -> Vec<Entries> {
     gaps
 }
 
-/// The sorted `others` that add entries from `begin` and before `end` to the sorted `own`.
+/// Returns the files of another replica (`others`) that add entries in `begin..end` to this replica's files (`own`).
+/// Both lists must be sorted.
 ///
-/// Replicas may have ended their files at different entries. So files are returned in sets: each set has all entries of
-/// the own files that it overlaps, and replaces them.
+/// Replicas may have ended their files at different entries, so the files are returned in sets. Each set covers all
+/// entries of the own files that it overlaps, and replaces them.
 pub(crate) fn lacking(own: &[Entries], others: &[Entries], begin: u64, end: u64) -> Vec<Vec<Entries>> {
     let mut all = [own, others].concat();
     all.sort_unstable();
@@ -56,7 +57,7 @@ pub(crate) fn lacking(own: &[Entries], others: &[Entries], begin: u64, end: u64)
     offered.map(|set| within(others, set).to_vec()).collect()
 }
 
-/// Those of the sorted `files` that begin within a range.
+/// Returns the part of the sorted `files` that begin within the given range.
 fn within(files: &[Entries], (first, last): Entries) -> &[Entries] {
     &files[files.partition_point(|file| file.0 < first)..files.partition_point(|file| file.0 <= last)]
 }
@@ -72,7 +73,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_is_taken_only_if_it_adds_entries_and_loses_none() {
+    fn a_file_of_another_replica_is_copied_only_if_it_adds_entries_and_loses_none() {
         let whole = [(1, 10), (11, 20), (21, 30), (31, 40)];
         assert_eq!(lacking(&[(1, 10), (21, 30)], &whole, 1, 35), [[(11, 20)]], "the draft overlaps the last file");
         assert_eq!(lacking(&[(1, 10), (21, 30)], &whole[1..2], 1, 31), [[(11, 20)]], "the other has fewer files");

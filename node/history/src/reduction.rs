@@ -1,4 +1,4 @@
-//! Decides for each series which of its rows a file with less than all readings keeps. Pure.
+//! Decides which rows of each series remain when a file's readings expire into summaries or sums. Pure.
 
 use std::sync::Arc;
 
@@ -9,15 +9,15 @@ use crate::sums::Sums;
 
 pub(crate) struct Reduction<'a> {
     sums: Sums<'a>,
-    /// How much the new file keeps.
+    /// The level of detail that the new file keeps.
     detail: Detail,
-    /// The kind of the twin that had a name at the end of the old files.
+    /// Returns the kind of the device that had a given name at the end of the old files.
     last_kind: &'a dyn Fn(&str) -> Option<String>,
-    /// The last device with retirements, and those rows.
+    /// The name and the retirement rows of the most recent device that had any.
     retired: (String, Vec<Row>),
 }
 
-/// The rows of a series in each of the old files.
+/// The rows of one series in each of the old files, with that file's level of detail.
 type Sources<'a> = [(Detail, &'a [Row])];
 
 impl<'a> Reduction<'a> {
@@ -25,13 +25,13 @@ impl<'a> Reduction<'a> {
         Self { sums, detail, last_kind, retired: Default::default() }
     }
 
-    /// The rows to keep, in the order of time. Series must come in the order of their names, so that a device's
-    /// retirements come first.
+    /// Returns the rows of `series` to keep, sorted by time. Series must be passed in the order of their names, so that
+    /// a device's retirements come before its readings.
     pub(crate) fn keep(&mut self, series: Series<'_>, sources: &Sources<'_>) -> Vec<Row> {
         if series.attribute.is_empty() {
             self.retired = (series.device.to_owned(), select(sources, |_, row| row.event == Event::Retired));
             let kept = select(sources, |detail, row| detail == Detail::Sums || self.keeps_retirement(series, row));
-            // Pseudonyms end with history.
+            // Drop the author: a person's pseudonym must not be kept for longer than the readings.
             return kept.into_iter().map(|row| Row { who: Arc::default(), ..row }).collect();
         }
         let mut kept = Vec::new();
@@ -48,18 +48,19 @@ impl<'a> Reduction<'a> {
                 kept.extend(self.summarise(series, retirement, rows, sources));
             }
         } else {
-            // A file of sums loses none, even if their kind is gone.
+            // Rows that are already in a file of sums are all kept, even if their kind no longer exists.
             kept = select(sources, |detail, _| detail == Detail::Sums);
         }
         kept
     }
 
-    /// `rows` are the numbers of the twin that ends with `retirement`.
+    /// Summarises `rows`, the numeric readings of one device up to its `retirement`, if there is one.
     fn summarise(&self, series: Series<'_>, retirement: Option<&Row>, rows: &[Row], sources: &Sources<'_>) -> Vec<Row> {
         let summaries = self.sums.summaries;
         let retired_kind = retirement.and_then(|row| Some(row.value.text()?.to_string()));
         let Some(kind) = retired_kind.or_else(|| (self.last_kind)(series.device)) else {
-            // That the device is not found is no reason to delete its summaries.
+            // The device's kind is unknown. No new summaries can be made then, but that is no reason to delete existing
+            // ones.
             let has_readings = sources.iter().any(|(detail, _)| *detail == Detail::Readings);
             return if has_readings { Vec::new() } else { rows.to_vec() };
         };
@@ -79,7 +80,8 @@ impl<'a> Reduction<'a> {
         row.event == Event::Retired && (has_summaries || (self.sums.lasting)(series).is_some())
     }
 
-    /// The rows of each twin that had the name, with its retirement. Nothing is summarised across that.
+    /// Splits `rows` at the retirements of the device name, and returns each part with the retirement that ends it. No
+    /// summary may span two devices that had the same name.
     fn by_twin<'r>(
         &'r self,
         series: Series<'_>,
@@ -93,7 +95,7 @@ impl<'a> Reduction<'a> {
     }
 }
 
-/// In the order of time.
+/// Returns the rows of all `sources` for which `is_kept` is true, sorted by time.
 fn select(sources: &Sources<'_>, is_kept: impl Fn(Detail, &Row) -> bool) -> Vec<Row> {
     let mut selected = Vec::new();
     for (detail, rows) in sources {

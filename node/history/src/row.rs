@@ -6,31 +6,33 @@ use std::sync::Arc;
 
 use kvarter_conventions::district_of_short;
 
-/// In the column `who` of a reading with that quality. A column of its own would be another format of the files, which
-/// nodes of different versions exchange.
+/// The value of the column `who` that marks a reading of uncertain quality. A separate column would change the format
+/// of the files, which nodes of different versions exchange.
 pub(crate) const UNCERTAIN: &str = "uncertain";
 
-/// In the column `who` of an imported reading, before the id of its import.
+/// The prefix that marks an imported reading in the column `who`. The import's id follows it.
 pub(crate) const IMPORT_PREFIX: &str = "import:";
 
-/// In the column `who` of a count that leaves out the use since the one before.
+/// The marker in the column `who` for a counter reading that omits the consumption since the previous reading.
 pub(crate) const AFTER_GAP: &str = "after_gap";
 
-/// In the column `who` of a summary.
+/// The markers in the column `who` for rows that summarise several readings.
 const LAST_PREFIX: &str = "last:";
 const MEAN_PREFIX: &str = "mean:";
 const MINIMUM: &str = "minimum";
 const MAXIMUM: &str = "maximum";
 
-/// 1 January 2000 in UTC. Until its first reading a service has no time, and its rows get the first moments of that day.
+/// The placeholder times: 1 January 2000 in UTC. A service has no time until its first reading, so its rows get the
+/// first moments of that day.
 const UNDATED_US: Range<i64> = 946_684_800_000_000..946_771_200_000_000;
 
-/// Whether a row's time says when something happened. Other rows are found like any, but history does not begin with them.
+/// Whether a row's time is a real timestamp, and not a placeholder. Searches find undated rows like any others, but
+/// they do not count as the beginning of history.
 pub fn is_dated(time_us: i64) -> bool {
     !UNDATED_US.contains(&time_us)
 }
 
-/// The id of the import that the column `who` of a reading names.
+/// Returns the import id in a reading's `who` column, if there is one.
 pub(crate) fn import_of(who: &str) -> Option<&str> {
     let last_word = who.rsplit_once(' ').map_or(who, |(_, last)| last);
     last_word.strip_prefix(IMPORT_PREFIX)
@@ -41,11 +43,11 @@ pub(crate) fn import_of(who: &str) -> Option<&str> {
 pub enum Event {
     /// The device has reported the value.
     Reported,
-    /// Somebody wants the value from now on.
+    /// A person or a service has set this desired value.
     Desired,
-    /// Somebody does not want it any more.
+    /// A person or a service has released its desired value.
     Released,
-    /// A command was issued; its name is in the place of the attribute, and its arguments are the value.
+    /// A command was issued. The attribute column has its name, and the value has its arguments.
     Command,
     /// The device was retired. The attribute is empty, and the value is the name of the device's kind.
     Retired,
@@ -54,12 +56,12 @@ pub enum Event {
 impl Event {
     pub const ALL: [Self; 5] = [Self::Reported, Self::Desired, Self::Released, Self::Command, Self::Retired];
 
-    /// Whether it is a reading or a retirement.
+    /// Whether this event ends the previous value of an attribute, which a reading or a retirement does.
     pub(crate) fn ends_a_value(self) -> bool {
         matches!(self, Self::Reported | Self::Retired)
     }
 
-    /// As in the files.
+    /// Returns the name under which the event is stored in the files.
     pub fn name(self) -> &'static str {
         match self {
             Self::Reported => "reported",
@@ -98,7 +100,8 @@ pub struct Row {
     pub time_us: i64,
     pub event: Event,
     pub value: Value,
-    /// Who did it. For what a device reported: empty, `uncertain` or `import:{id}`. Its role or `after_gap` comes before that.
+    /// The author of the event. For a reading it is empty, `uncertain` or `import:{id}`, which a summary marker or
+    /// `after_gap` may precede.
     pub who: Arc<str>,
 }
 
@@ -117,7 +120,7 @@ impl Row {
     }
 
     pub(crate) fn role(&self) -> Role {
-        // Most rows are decided by their first letter.
+        // Fast path: all summary markers begin with one of two letters, so most rows need no parsing.
         if self.event != Event::Reported || !self.who.starts_with(['l', 'm']) {
             return Role::Reading;
         }
@@ -130,7 +133,7 @@ impl Row {
         }
     }
 
-    /// The same reading with another role.
+    /// Returns a copy of this reading whose `who` column has the marker for `role`.
     pub(crate) fn with_role(&self, role: Role) -> Self {
         let role = match role {
             Role::Reading | Role::Last(1) => None,
@@ -144,21 +147,21 @@ impl Row {
         Self { who: words.join(" ").into(), ..self.clone() }
     }
 
-    /// An upper bound of its memory.
+    /// Returns an upper bound of the memory that this row uses.
     pub fn bytes(&self) -> usize {
         size_of::<Self>() + self.value.text_bytes() + self.who.len()
     }
 }
 
-/// What a row with the event `reported` stands for. Only summaries have other roles than the first.
+/// Whether a `reported` row is an actual reading, or part of a summary of several readings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Role {
     Reading,
-    /// The last of so many readings of a counter. They were plain use.
+    /// The last of this many readings of a counter. The omitted ones showed ordinary consumption.
     Last(u64),
-    /// The mean of so many readings. It holds until the next row.
+    /// The mean of this many readings. It holds until the next row.
     Mean(u64),
-    /// The extremes of the readings of the next mean, which has the same time.
+    /// The minimum and maximum of the readings behind the `Mean` row that follows with the same time.
     Minimum,
     Maximum,
 }
@@ -172,28 +175,29 @@ impl Role {
         }
     }
 
-    /// Whether the device has reported this value at this time.
+    /// Whether the device really reported this value at this time, as opposed to a computed value.
     pub(crate) fn is_observed(self) -> bool {
         matches!(self, Self::Reading | Self::Last(_))
     }
 }
 
-/// The rows of one attribute of one device, and those of the device as a whole.
+/// A time series: the rows of one attribute of one device, together with the rows that concern the whole device.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Series<'a> {
-    /// `{district}/{device}`
+    /// The device's name, as `{district}/{device}`.
     pub device: &'a str,
     pub attribute: &'a str,
 }
 
 impl Series<'_> {
-    /// The indexes of those of the `sorted` series to which rows with these names belong. Retirements have no attribute.
+    /// Returns the range of the `sorted` series to which a row with these names belongs. A retirement has no attribute,
+    /// and belongs to all series of its device.
     pub(crate) fn among(sorted: &[Self], (device, attribute): (&[u8], &[u8])) -> Range<usize> {
         let first = sorted.partition_point(|series| series.names() < (device, attribute));
         first..first + Self::leading(&sorted[first..], (device, attribute))
     }
 
-    /// How many at the begin of `sorted` are such series.
+    /// Counts the series at the start of `sorted` to which a row with these names belongs.
     pub(crate) fn leading(sorted: &[Self], (device, attribute): (&[u8], &[u8])) -> usize {
         let has = |series: &&Self| {
             series.names() == (device, attribute) || attribute.is_empty() && series.names().0 == device
@@ -218,7 +222,7 @@ pub struct UndoneImports(pub BTreeMap<String, BTreeSet<String>>);
 impl UndoneImports {
     pub(crate) const NONE: &Self = &Self(BTreeMap::new());
 
-    /// Says whether a row of the device belongs to one of them.
+    /// Returns a test for whether a row of `device` belongs to an undone import.
     pub(crate) fn of(&self, device: &str) -> impl Fn(&Row) -> bool {
         let ids = self.0.get(district_of_short(device));
         move |row| ids.is_some_and(|ids| row.import().is_some_and(|id| ids.contains(id)))

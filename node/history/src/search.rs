@@ -21,7 +21,8 @@ use crate::row::{Event, Row, Series, UndoneImports};
 use crate::segment_store::{HistoryError, SegmentStore};
 use crate::summary::{Aggregation, Found, Periods, Point, Query, Summarizer};
 
-/// How far outside of a span its neighbouring readings are searched. Long enough for a meter that reports monthly.
+/// How far before or after a span a search looks for the neighbouring readings. It is long enough for a meter that
+/// reports monthly.
 const NEIGHBOUR_DISTANCE_MAX_US: i64 = 35 * DAY_US;
 
 #[derive(Debug, thiserror::Error)]
@@ -34,7 +35,8 @@ pub enum SearchError {
     TooManyAtOnce { time_us: i64 },
     #[error("the search was cancelled")]
     Cancelled,
-    /// Only the closure of [`ManySeries::search`] gets it, and must pass it on.
+    /// The search needs rows outside of the preloaded span. Only the closure of [`ManySeries::search`] gets this error,
+    /// and must pass it on.
     #[error("the search needs rows that are not loaded")]
     NotLoaded,
 }
@@ -51,7 +53,8 @@ enum Rows<'a> {
 }
 
 impl<'a> Search<'a> {
-    /// `recent` are the rows from [`Draft::find`](crate::Draft::find). `is_cancelled` is called before each file.
+    /// Creates a search of `series`. `recent` are its rows from [`Draft::find`](crate::Draft::find). `is_cancelled` is
+    /// called before each file is read.
     pub fn new(store: &'a SegmentStore, recent: Vec<Row>, series: Series<'a>, is_cancelled: &'a dyn Fn() -> bool) -> Self {
         Self::of(Rows::Stored(StoredRows { store, recent, series, undone_imports: UndoneImports::NONE, is_cancelled }))
     }
@@ -60,7 +63,8 @@ impl<'a> Search<'a> {
         Self { rows, has_only_changes: false, counted_by: Source::Program }
     }
 
-    /// Leaves out the readings of these imports. [`ManySeries`] has its own.
+    /// Leaves out the readings of these imports. This has no effect on a search from [`ManySeries`], which has its own
+    /// list.
     pub fn without_imports(mut self, undone_imports: &'a UndoneImports) -> Self {
         if let Rows::Stored(rows) = &mut self.rows {
             rows.undone_imports = undone_imports;
@@ -68,17 +72,19 @@ impl<'a> Search<'a> {
         self
     }
 
-    /// Whether a value is stored only when it changes, as services do. It then holds for any time, unless it is a counter's.
+    /// Sets whether the series stores a value only when it changes, as services do. A value then holds however old it
+    /// is, unless the series is a counter.
     pub fn of_changes(self, has_only_changes: bool) -> Self {
         Self { has_only_changes, ..self }
     }
 
-    /// What keeps the count, if the series is a counter's. The default is a program.
+    /// Sets whether a counter is kept by a meter or by a program. The default is a program.
     pub fn counted_by(self, counted_by: Source) -> Self {
         Self { counted_by, ..self }
     }
 
-    /// The retirements of devices of this name at `from_us` or later, as events. Their values are the kinds.
+    /// Returns the retirements of devices with this name from `from_us` on, as events. The value of each is the
+    /// device's kind.
     pub fn retirements(&self, from_us: i64) -> Result<Found, SearchError> {
         let span = from_us..i64::MAX;
         let is_retirement = |row: &Row| row.event == Event::Retired;
@@ -89,7 +95,7 @@ impl<'a> Search<'a> {
         Ok(Found { events, ..Found::default() })
     }
 
-    /// Each reading, or summaries of equal parts of the span.
+    /// Returns a point for each reading or, if there are too many, summaries of equal parts of the span.
     pub fn summarize(&self, query: Query) -> Result<Found, SearchError> {
         let before = self.row_before(query)?;
         let after = self.reading_after(query)?;
@@ -105,7 +111,8 @@ impl<'a> Search<'a> {
         Ok(found)
     }
 
-    /// Summaries of the periods between `borders_us`, which must rise from the begin of the span to its end.
+    /// Summarises each period between consecutive `borders_us`, which must ascend from the start of the span to its
+    /// end.
     pub fn summarize_periods(&self, query: Query, borders_us: &[i64]) -> Result<Found, SearchError> {
         let before = self.row_before(query)?;
         let after = self.reading_after(query)?;
@@ -122,7 +129,8 @@ impl<'a> Search<'a> {
         Ok(found)
     }
 
-    /// The first readings of a span, as many as fit into an answer. Of summaries, it has those that were observed.
+    /// Returns the first readings of a span, as many as fit into an answer. Where only summaries remain, it returns the
+    /// real readings among them, but no computed values.
     pub fn page(&self, span: Range<i64>) -> Result<Found, SearchError> {
         let points = |rows: &[Row]| {
             let readings = rows.iter().filter(|row| row.event == Event::Reported && row.role().is_observed());
@@ -145,7 +153,8 @@ impl<'a> Search<'a> {
 
     /// The last reading or retirement before the span.
     fn row_before(&self, query: Query) -> Result<Option<Row>, SearchError> {
-        // A service's gain may rest for a whole season, and its baseline for years.
+        // A service's cumulative gain may stay unchanged for a whole season, and its baseline for years, so their last
+        // value may be of any age.
         let is_of_any_age = match query.aggregation {
             Aggregation::Balance => true,
             Aggregation::Counter => false,

@@ -1,4 +1,5 @@
-//! The files of one shard: writes, verifies, replaces and prunes them, and knows which entries they lack.
+//! The segment store of one shard. It writes, verifies, replaces and prunes the history files, and knows which log
+//! entries they lack.
 
 mod expiry;
 mod merging;
@@ -23,7 +24,7 @@ use crate::ranges::{self, Entries, name, overlap, range};
 const UNFINISHED: &str = "new";
 /// Appended to the name of a damaged file, so that `*.parquet` does not match it.
 const DAMAGED: &str = "damaged";
-/// A file of this name says that other replicas may have older history.
+/// Name of a marker file whose presence means that other replicas may have older history.
 const INCOMPLETE: &str = "incomplete";
 /// The error number of a disk that cannot read a sector.
 const EIO: i32 = 5;
@@ -32,9 +33,9 @@ const EIO: i32 = 5;
 #[derive(Clone, Copy, Debug)]
 pub struct Bounds {
     pub age: Duration,
-    /// Ages count until the newest file, but not beyond this time.
+    /// The cluster's confirmed time. Ages are measured up to the newest file, but never beyond this time.
     pub confirmed_us: i64,
-    /// The size of all files of the shard, without its sums.
+    /// Maximum total size of the shard's files with readings. Files with only summaries or sums do not count.
     pub bytes: u64,
 }
 
@@ -63,7 +64,7 @@ impl HistoryError {
         self.io().is_some_and(|error| error.kind() == ErrorKind::NotFound)
     }
 
-    /// Whether the content is at fault, unlike with a missing permission or too many open files.
+    /// Whether the error means that the file is damaged, as opposed to a missing permission or too many open files.
     fn is_damage(&self) -> bool {
         self.io().and_then(io::Error::raw_os_error).is_none_or(|number| number == EIO)
     }
@@ -72,37 +73,37 @@ impl HistoryError {
 /// Entries of the log whose rows are missing. Readings can be late, so the rows may have any time before `until_us`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Gap {
-    /// When the file before the gap ends; `None` if there is none.
+    /// Commit time at which the file before the gap ends, or `None` if there is no such file.
     pub from_us: Option<i64>,
-    /// When the file after the gap ends; `None` if there is none yet.
+    /// Commit time at which the file after the gap ends, or `None` if there is no such file yet.
     pub until_us: Option<i64>,
-    /// The damaged file that had some of the rows.
+    /// The damaged file that had some of the missing rows, if damage caused the gap.
     pub damaged: Option<PathBuf>,
 }
 
-/// One file without known damage.
+/// One history file that has no known damage.
 #[derive(Clone, Debug)]
 pub(crate) struct Segment {
     pub(crate) path: Arc<Path>,
     pub(crate) times: Times,
-    /// The time of its oldest row that is dated.
+    /// The time of the file's oldest row that has a real timestamp, and not a placeholder.
     first_dated_us: Option<i64>,
     entries: Entries,
     bytes: u64,
     rows: usize,
     footer: Footer,
-    /// The devices that it retires, each with its kind. They are read at the first use.
+    /// The devices that are retired in this file, each with its kind. They are read on first use.
     retirements: Arc<OnceLock<BTreeMap<String, String>>>,
 }
 
-/// The history of a shard on this node. Clones are cheap and never change, so that a search does not stop the writer.
-/// Only one clone at a time may change the directory.
+/// The history files of one shard on this node. A clone is a cheap snapshot of the list of files, so a search does not
+/// block the writer. Only one clone at a time may change the directory.
 #[derive(Clone, Debug)]
 pub struct SegmentStore {
     dir: Arc<Path>,
-    /// In the order of the log.
+    /// The undamaged files, in the order of the log.
     pub(crate) segments: Arc<Vec<Segment>>,
-    /// The entries of damaged files that were not replaced yet.
+    /// The log ranges of damaged files that have not been replaced yet.
     damaged: Vec<Entries>,
     is_incomplete: bool,
 }
@@ -145,17 +146,17 @@ impl SegmentStore {
         self.is_incomplete
     }
 
-    /// The names of all sound files, in the order of the log.
+    /// Returns the names of all undamaged files, in the order of the log.
     pub fn names(&self) -> Vec<String> {
         self.segments.iter().map(|segment| name(segment.entries)).collect()
     }
 
-    /// The same, each with its length.
+    /// Returns the name and size of each undamaged file, in the order of the log.
     pub fn files(&self) -> Vec<(String, u64)> {
         self.segments.iter().map(|segment| (name(segment.entries), segment.bytes)).collect()
     }
 
-    /// The path of a sound file. `None`: there is none of this name.
+    /// Returns the path of the undamaged file with this name, if there is one.
     pub fn path(&self, name: &str) -> Option<Arc<Path>> {
         Some(Arc::clone(&self.segments[self.index(name)?].path))
     }
@@ -165,17 +166,17 @@ impl SegmentStore {
         self.segments.first().map(|segment| segment.entries.0)
     }
 
-    /// The last entry of the log that is in a file; 0 for none.
+    /// Returns the index of the last log entry that is in a file, or 0 if there is no file.
     pub fn last(&self) -> u64 {
         self.segments.last().map_or(0, |segment| segment.entries.1)
     }
 
-    /// Time of the oldest dated row, without sums.
+    /// Returns the time of the oldest row with a real timestamp, among the files that still have their readings.
     pub fn begins_us(&self) -> Option<i64> {
         self.with(Detail::Readings).filter_map(|segment| segment.first_dated_us).min()
     }
 
-    /// Without sums.
+    /// Returns the total size of the files that still have their readings.
     pub fn bytes(&self) -> u64 {
         self.with(Detail::Readings).map(|segment| segment.bytes).sum()
     }
@@ -189,7 +190,7 @@ impl SegmentStore {
         self.segments.iter().filter(move |segment| segment.footer.detail == detail)
     }
 
-    /// What is missing before the entry `draft_first`. Pruned files leave no gap.
+    /// Returns the gaps in the files before the log entry `draft_first`. Pruned files leave no gap.
     pub fn gaps(&self, draft_first: u64) -> Vec<Gap> {
         let gap = |missing: Entries| {
             let (before, after) = self.segments.split_at(self.segments.partition_point(|it| it.entries.0 < missing.0));
@@ -203,8 +204,8 @@ impl SegmentStore {
         ranges::gaps(&self.entries(), self.begin(), draft_first).into_iter().map(gap).collect()
     }
 
-    /// Which of another replica's files fill gaps before the entry `draft_first`. Each set is for one call of
-    /// [`SegmentStore::install`].
+    /// Returns the names of another replica's files that fill gaps before the log entry `draft_first`. They come in
+    /// sets, each of which must be installed in one call.
     pub fn lacks(&self, others: &[String], draft_first: u64) -> Vec<Vec<String>> {
         let mut others: Vec<_> = others.iter().filter_map(|name| range(Path::new(name))).collect();
         others.sort_unstable();
@@ -219,7 +220,7 @@ impl SegmentStore {
         written.map_err(HistoryError::at(&path))
     }
 
-    /// Adds staged files. They replace those that they overlap.
+    /// Adds staged files to the store. They replace the existing files that they overlap.
     pub fn install(&mut self, names: &[String]) -> Result<(), HistoryError> {
         for (name, entries) in names.iter().filter_map(|name| Some((name, range(Path::new(name))?))) {
             let staged = self.staged_path(name);
@@ -244,7 +245,7 @@ impl SegmentStore {
         self.install(&[name])
     }
 
-    /// Verifies a file. One that is damaged or was deleted becomes a [`Gap`], and the error has the reason.
+    /// Verifies a file. If it is damaged or was deleted, it becomes a [`Gap`], and the error gives the reason.
     pub fn verify(&mut self, name: &str) -> Result<(), HistoryError> {
         let Some(index) = self.index(name) else { return Ok(()) };
         let Segment { path, entries, .. } = self.segments[index].clone();
@@ -264,7 +265,7 @@ impl SegmentStore {
         self.damaged = self.damaged.iter().copied().filter(|entries| self.damaged_path(*entries).exists()).collect();
     }
 
-    /// The first entry that the shelf should have.
+    /// Returns the first log entry that the files should cover.
     fn begin(&self) -> u64 {
         let firsts = self.damaged.iter().map(|(first, _)| *first).chain(self.first());
         if self.is_incomplete { 1 } else { firsts.min().unwrap_or(u64::MAX) }
@@ -292,7 +293,7 @@ impl SegmentStore {
         std::fs::rename(path, self.damaged_path(entries)).map_err(HistoryError::at(path))
     }
 
-    /// Deletes the damaged files whose entries are all in sound ones.
+    /// Deletes the damaged files whose log entries are all covered by undamaged files.
     fn delete_replaced(&mut self) -> Result<(), HistoryError> {
         let intact = self.entries();
         self.delete_damaged(|(first, last)| ranges::gaps(&intact, first, last.saturating_add(1)).is_empty())
@@ -328,7 +329,8 @@ impl Segment {
         })
     }
 
-    /// For a file that cannot be opened now. It may have any time, so every search tries it and reports the reason.
+    /// Describes a file that cannot be opened now. Its rows may have any time, so every search tries the file and
+    /// reports the error.
     fn unreadable(path: &Path, entries: Entries) -> Result<Self, HistoryError> {
         let metadata = std::fs::metadata(path).map_err(HistoryError::at(path))?;
         let times = Times { first_us: 0, last_us: i64::MAX };
@@ -339,7 +341,7 @@ impl Segment {
             first_dated_us: None,
             entries,
             bytes: metadata.len(),
-            // So it is never merged.
+            // The maximum row count keeps this file from ever being merged.
             rows: usize::MAX,
             footer: Footer { committed_us, ..Footer::default() },
             retirements: Arc::default(),

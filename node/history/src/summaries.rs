@@ -1,7 +1,8 @@
-//! What stays of a device's readings: for each hour or day, the few rows that give the same summary. Pure.
+//! Reduces a device's expiring readings to a few rows for each hour or day, which give the same summary of that period.
+//! Pure.
 //!
-//! They are rows like others, so a search summarises them as it does readings, also together with readings that arrive
-//! later. Thinning them again, alone or with other rows, changes no summary of a period.
+//! These are ordinary rows, so a search summarises them like readings, even together with readings that arrive later.
+//! Reducing them again, alone or with other rows, changes no summary of a period.
 
 mod counts;
 
@@ -14,37 +15,40 @@ use crate::row::{Role, Row, Series, Value};
 use crate::summary::{self, Aggregation};
 use crate::sums::Lasting;
 
-/// The rows that stand for the readings of a period: their minimum, maximum and mean, and the last one.
+/// Number of rows that replace the readings of a period: their minimum, maximum and mean, and the last reading.
 const PERIOD_ROWS: usize = 4;
-/// No mean spans a longer pause, since a later upload may fill it.
+/// A stored mean never spans a longer pause between readings than this, since a later upload may fill the pause.
 const PAUSE_MAX_US: i64 = 3 * HOUR_US;
 
-/// How a series of a device is summarised, and what keeps its count if it is a counter. `None`: it has no summaries.
+/// How a series of a device is summarised and, for a counter, whether a meter or a program keeps it. `None` if the
+/// series gets no summaries.
 pub type Measured = Option<(Lasting, Source)>;
 
 /// Which summaries of devices are kept, and for how long.
 #[derive(Clone, Copy)]
 pub struct Summaries<'a> {
-    /// Whether readings that expire leave any.
+    /// Whether expiring readings are replaced by summaries at all.
     pub are_kept: bool,
-    /// Files from a lower revision are written again, without the summaries that are no longer wanted.
+    /// The revision of these settings. Files from a lower revision are written again, without the summaries that are no
+    /// longer wanted.
     pub revision: u64,
-    /// The kind of the device that has this name now, and when it was registered.
+    /// Returns the kind of the device that has the given name now, and when it was registered.
     pub registration: &'a dyn Fn(&str) -> Option<(String, i64)>,
-    /// Whether no twin of this name has summaries, whatever its kind.
+    /// Returns whether devices with the given name are excluded from summaries, whatever their kind.
     pub is_excluded: &'a dyn Fn(&str) -> bool,
-    /// For a series of a device of this kind. The empty attribute stands for retirements.
+    /// Returns how a series is summarised for a device of the given kind. The empty attribute stands for the device's
+    /// retirements.
     pub measured: &'a dyn Fn(&str, Series<'_>) -> Measured,
-    /// Gives all times of one local hour the same number.
+    /// Maps a time to a number that identifies its hour in local time.
     pub hour_of: &'a dyn Fn(i64) -> i64,
     pub hours_age: Duration,
     pub days_age: Duration,
-    /// The size of all files with summaries.
+    /// Maximum total size of the files with summaries.
     pub bytes: u64,
 }
 
 impl Summaries<'_> {
-    /// None are made, and none that exist end.
+    /// Settings under which no summaries are made, and existing ones never expire.
     pub const NONE: Self = Self {
         are_kept: false,
         revision: 0,
@@ -58,7 +62,7 @@ impl Summaries<'_> {
     };
 }
 
-/// `readings` are trusted numbers of one twin, in the order of time.
+/// Reduces `readings` to a few rows per period. They must be trusted numeric readings of one device, sorted by time.
 pub(crate) fn thin(
     readings: &[Row],
     aggregation: Aggregation,
@@ -70,7 +74,7 @@ pub(crate) fn thin(
         !is_pause && period_of(one.time_us) == period_of(next.time_us)
     };
     let mut kept = Vec::new();
-    // An import can be undone, so no row stands for the readings of two.
+    // Summarise each import separately, since one of them may be undone later.
     for rows in readings.chunk_by(|one, next| one.import() == next.import() && !next.is_after_gap()) {
         if aggregation == Aggregation::Counter {
             kept.extend(counts::thin(rows, source, period_of));

@@ -17,40 +17,42 @@ pub(crate) use tally::{Tally, count};
 use crate::row::{Event, Role, Row, Value};
 use crate::search::SearchError;
 
-/// The newest events are kept up to both limits.
+/// Limits for the number and the size of the events in an answer. The oldest events are dropped until both hold.
 const EVENTS_MAX: usize = 10_000;
 const EVENTS_BYTES_MAX: usize = 2 << 20;
-/// Texts of all points together. With the events, an answer stays below the 16 MiB of a message between nodes.
+/// Limit for the texts of all points together. With the events, an answer then stays below the 16 MiB of a message
+/// between nodes.
 const TEXTS_BYTES_MAX: usize = 8 << 20;
 
 /// How the values of a part of the span are summarised.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Aggregation {
-    /// The mean over time.
+    /// The time-weighted mean.
     Mean,
-    /// The mean over time of the energy of levels in decibels.
+    /// For levels in decibels: the time-weighted mean of their energy.
     Decibel,
-    /// The circular mean over time of degrees. `minimum` is the attribute's: -1 marks an unknown direction, and a lower
-    /// one begins the circle instead of 0.
+    /// For angles in degrees: the time-weighted circular mean. `minimum` is the attribute's lower limit. If it is -1,
+    /// that value marks an unknown direction. If it is lower, results start from it instead of from 0.
     Direction { minimum: f64 },
-    /// Also [`Point::increase`] and [`Point::marks`].
+    /// For a counter: the mean, and also [`Point::increase`] and [`Point::marks`].
     Counter,
-    /// Also [`Point::increase`], for a total that may fall. It changes at its readings, and is never reset.
+    /// For a total that may also fall: the mean, and also [`Point::increase`]. The total changes only at its readings,
+    /// and is never reset.
     Balance,
-    /// Also [`Point::states`].
+    /// For discrete states: the mean, and also [`Point::states`].
     State,
 }
 
 #[derive(Clone, Copy, Debug)]
 pub struct Query {
     pub from_us: i64,
-    /// Not included; after `from_us`.
+    /// The exclusive end of the span. It must be after `from_us`.
     pub until_us: i64,
     pub now_us: i64,
-    /// At least 1.
+    /// Maximum number of points in the answer. It must be at least 1.
     pub points_max: usize,
     pub aggregation: Aggregation,
-    /// The range of the attribute.
+    /// The valid range of the attribute. Readings outside of it count in no summary.
     pub minimum: Option<f64>,
     pub maximum: Option<f64>,
 }
@@ -61,7 +63,7 @@ impl Query {
         !reading.is_uncertain() && !self.is_out_of_range(reading)
     }
 
-    /// Where one of the equal parts of the span begins.
+    /// Returns the start of the part with this index, when the span is divided into `points_max` equal parts.
     pub(crate) fn part_start_us(&self, index: u128) -> i64 {
         let width_us = u128::from(self.until_us.abs_diff(self.from_us));
         let offset_us = u64::try_from((index * width_us).div_ceil(self.points_max as u128)).expect("within the span");
@@ -80,33 +82,34 @@ pub struct Point {
     /// When the last reading was observed, and its value.
     pub time_us: i64,
     pub value: Value,
-    /// These three include a number that holds from before the part, and are 0 without any number.
+    /// Minimum, mean and maximum include a value that still holds from before the part. They are 0 if there is no
+    /// numeric value.
     pub minimum: f64,
     pub mean: f64,
     pub maximum: f64,
-    /// Readings.
+    /// Number of readings that the point summarises.
     pub count: u64,
-    /// The time that the point summarises. For a counter, the time of its increase.
+    /// The time span that the point summarises. For a counter, it is the span to which its increase belongs.
     pub from_us: i64,
     pub until_us: i64,
-    /// `None`: it is neither a counter nor a balance, or nothing is known of its change.
+    /// The change of a counter or a balance in this span. `None` for other series, or if the change is unknown.
     pub increase: Option<f64>,
-    /// What a counter did in this time besides plain counting.
+    /// The anomalies of a counter in this span, such as a reset or an overflow.
     pub marks: BTreeSet<Mark>,
-    /// In the order of their first appearance; empty for a single reading.
+    /// How long each value held, in the order of their first appearance. Empty for a single reading.
     pub states: Vec<State>,
-    /// It is a single reading with that quality.
+    /// Whether the point is a single reading of uncertain quality.
     pub is_uncertain: bool,
-    /// For a single reading: the id of its import.
+    /// The id of the import to which the point belongs, if it is a single imported reading.
     pub import: Option<String>,
-    /// It is a single count that leaves out the use since the one before.
+    /// Whether the point is a single counter reading that omits the consumption since the previous reading.
     pub is_after_gap: bool,
 }
 
 /// How long a value held within a part.
 #[derive(Clone, Debug, PartialEq)]
 pub struct State {
-    /// [`Value::None`] stands for all further values, if there are too many.
+    /// The value that held. If there are too many different values, [`Value::None`] stands for all further ones.
     pub value: Value,
     pub duration_us: i64,
 }
@@ -116,18 +119,20 @@ pub struct State {
 pub struct Found {
     /// The last reading before the span.
     pub initial: Option<Point>,
-    /// In the order of time. Each reading has its own if they are few enough. Parts without readings have none.
+    /// The points, sorted by time. Each reading is a point of its own if there are few enough. Parts of the span
+    /// without readings have no point.
     pub points: Vec<Point>,
-    /// Everything else that has happened, in the order of time.
+    /// The rows that are not readings, such as desired values, commands and retirements, sorted by time.
     pub events: VecDeque<Row>,
-    /// Older events that are left out.
+    /// Number of older events that were left out to limit the size of the answer.
     pub events_omitted: u64,
-    /// This and the next: readings that count in no summary.
+    /// Numbers of readings that count in no summary, because they are out of range or of uncertain quality.
     pub out_of_range: u64,
     pub uncertain: u64,
-    /// Where the next page of readings begins.
+    /// The time at which the next page of readings begins, if there is one.
     pub next_us: Option<i64>,
-    /// A search by periods has met no summary of a day.
+    /// Whether a search by periods found at least hourly detail everywhere, and no data that is only kept as a daily
+    /// summary.
     pub has_all_hours: bool,
 }
 
@@ -141,7 +146,7 @@ impl Found {
     }
 }
 
-/// The summary of the time from the first of these readings to the last. There must be one.
+/// Summarises the time from the first of `readings` to the last. `readings` must not be empty.
 pub(crate) fn of_readings(readings: &[Row], aggregation: Aggregation) -> Point {
     let mut part = Part::new(i64::MIN..i64::MAX, &readings[0], aggregation);
     for pair in readings.windows(2) {
@@ -154,27 +159,28 @@ pub(crate) fn of_readings(readings: &[Row], aggregation: Aggregation) -> Point {
 pub(crate) struct Summarizer {
     query: Query,
     found: Found,
-    /// A point for each reading, until there are too many or only summaries remain.
+    /// A point for each reading. It becomes `None` once there are too many readings, or a row is a stored summary.
     singles: Option<Points>,
     parts: Points,
     open: Option<Part>,
     /// The end of the last closed part.
     closed_us: i64,
-    /// The reading whose value holds.
+    /// The latest reading, whose value holds until the next one.
     held: Option<Row>,
     balance: Balance,
     events_bytes: usize,
 }
 
 impl Summarizer {
-    /// `before` is the last reading or retirement before the span.
+    /// Begins a summary for `query`. `before` is the last reading or retirement before the span.
     pub(crate) fn new(query: Query, before: Option<Row>) -> Self {
         let balance = Balance::new(query.aggregation, before.as_ref());
         let initial = before.filter(|row| row.event == Event::Reported);
         Self {
             query,
             found: Found { initial: initial.as_ref().map(Point::of), ..Found::default() },
-            // One point always summarises the whole span, with the value from before it.
+            // A query for one point always gets a summary of the whole span, including the value that holds from before
+            // it.
             singles: (query.points_max > 1).then(Points::default),
             parts: Points::default(),
             open: None,
@@ -185,7 +191,7 @@ impl Summarizer {
         }
     }
 
-    /// Takes the rows of the span in the order of time.
+    /// Adds the next row of the span. Rows must be pushed in the order of time.
     pub(crate) fn push(&mut self, row: Row) -> Result<(), SearchError> {
         match row.event {
             Event::Reported => return self.push_reading(row),
@@ -199,7 +205,7 @@ impl Summarizer {
         Ok(())
     }
 
-    /// `next` is the first reading after the span, for a counter.
+    /// Returns the result. For a counter, `next` is the first reading after the span.
     pub(crate) fn finish(mut self, next: Option<&Row>) -> Result<Found, SearchError> {
         if let (Some(open), Some(held), Some(_)) = (&mut self.open, &self.held, next) {
             open.cover_count(held.time_us..self.query.until_us);
@@ -229,7 +235,7 @@ impl Summarizer {
         let open = self.open.get_or_insert_with(|| Part::around(&reading, query));
         if let Some(held) = &self.held {
             open.hold(held, reading.time_us);
-            // Parts without readings have no point, so this one gets their share of the increase.
+            // Earlier parts without readings have no point, so this part gets their share of the counter's increase.
             open.cover_count(held.time_us.max(self.closed_us)..reading.time_us);
         }
         open.add(&reading, self.balance.change_to(&reading));
@@ -297,7 +303,7 @@ impl Point {
     }
 }
 
-/// Points whose texts fit into an answer.
+/// A list of points that limits the total size of their texts, so that they fit into an answer.
 #[derive(Default)]
 struct Points {
     points: Vec<Point>,

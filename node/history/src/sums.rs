@@ -1,7 +1,8 @@
-//! What stays of a file that expires: for a few series, the rows that give the same summary of each day.
+//! Sums: what remains of selected series, those of services, after their file expires. Only the rows that give the same
+//! summary of each day are kept.
 //!
-//! These are rows like others, so a search needs no second way to summarise. Reducing them again, alone or with later
-//! rows, changes no summary of a day.
+//! These are ordinary rows, so a search needs no separate code to summarise them. Reducing them again, alone or with
+//! later rows, changes no summary of a day.
 
 use std::ops::RangeInclusive;
 
@@ -12,23 +13,24 @@ use crate::summary::Aggregation;
 /// Sums are kept for ten years after they were stored.
 pub const SUMS_DAYS: u64 = 3_660;
 
-/// In the column `who` of a row that stands for several readings. Its value is their mean until the next row.
+/// The marker in the column `who` for a row that replaces several readings. Its value is their mean until the next row.
 const MEAN: &str = "mean";
 
-/// How a series that outlives history is summarised.
+/// How a series is summarised if it is kept beyond the retention of its readings.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Lasting {
     pub aggregation: Aggregation,
-    /// Other numbers count in no summary.
+    /// The valid range of the attribute. Numbers outside of it count in no summary.
     pub range: RangeInclusive<f64>,
 }
 
-/// What outlives history.
+/// The settings for what is kept after readings expire.
 #[derive(Clone, Copy)]
 pub struct Sums<'a> {
-    /// `None`: the series ends with history. The empty attribute stands for the retirements of the device.
+    /// Returns how a series is reduced to daily sums, or `None` if it gets none. The empty attribute stands for the
+    /// retirements of the device.
     pub lasting: &'a dyn Fn(Series<'_>) -> Option<Lasting>,
-    /// Gives all times of one local day the same number.
+    /// Maps a time to a number that identifies its day in local time.
     pub day_of: &'a dyn Fn(i64) -> i64,
     pub undone_imports: &'a UndoneImports,
     pub summaries: Summaries<'a>,
@@ -43,11 +45,12 @@ impl Lasting {
 }
 
 impl Sums<'_> {
-    /// None of either kind.
+    /// Settings under which neither sums nor summaries are made.
     pub const NONE: Self =
         Self { lasting: &|_| None, day_of: &|_| 0, undone_imports: UndoneImports::NONE, summaries: Summaries::NONE };
 
-    /// `readings` are those of one twin, in the order of time.
+    /// Reduces `readings` to the rows that give the same summary of each day. They must belong to one device, and be
+    /// sorted by time.
     pub(crate) fn reduce(self, readings: &[Row], aggregation: Aggregation) -> Vec<Row> {
         let day = |row: &Row| (self.day_of)(row.time_us);
         let mut kept = Vec::new();
@@ -62,7 +65,7 @@ impl Sums<'_> {
     }
 }
 
-/// What the summary of a day needs besides its last reading.
+/// Returns the rows that are needed for the summary of a day, besides its last reading.
 fn before_last(day: &[Row], aggregation: Aggregation) -> Vec<Row> {
     let earlier = &day[..day.len() - 1];
     if aggregation == Aggregation::Mean
@@ -86,7 +89,8 @@ fn before_last(day: &[Row], aggregation: Aggregation) -> Vec<Row> {
     (0..earlier.len()).filter(|index| is_needed(*index)).map(|index| day[index].clone()).collect()
 }
 
-/// Over the time from the first reading to the last. `None`: there is no such time, or a value is no number.
+/// Returns the time-weighted mean from the first reading to the last, or `None` if no time passes between them or a
+/// value is not a number.
 fn mean(readings: &[Row]) -> Option<f64> {
     let mut integral = 0.0;
     let mut minimum = f64::INFINITY;

@@ -29,7 +29,7 @@ fn read(stamped: Duration, received: Duration, confirmed: Duration, now: Duratio
 }
 
 #[test]
-fn a_word_is_as_old_as_the_stamp_and_the_quorum_make_it() {
+fn staleness_follows_from_the_timestamp_and_the_last_quorum_confirmation() {
     let at = |stamped, received, confirmed, now| {
         read(milliseconds(stamped), milliseconds(received), milliseconds(confirmed), milliseconds(now))
     };
@@ -40,7 +40,7 @@ fn a_word_is_as_old_as_the_stamp_and_the_quorum_make_it() {
 }
 
 #[test]
-fn a_stamp_of_another_life_or_of_the_future_says_nothing() {
+fn a_timestamp_from_before_a_restart_or_from_the_future_is_ignored() {
     let begun = Instant::now();
     let (before, after) = (Stamper { replica: 1, begun }, Stamper { replica: 2, begun });
     let now = begun + milliseconds(500);
@@ -53,7 +53,7 @@ fn a_stamp_of_another_life_or_of_the_future_says_nothing() {
 }
 
 #[test]
-fn who_has_no_stamp_or_no_quorum_tells_nothing() {
+fn a_leader_without_a_timestamp_or_a_quorum_sends_an_empty_report() {
     let now = Instant::now();
     let stamp = Stamper { replica: REPLICA, begun: now }.stamp(now);
     assert_eq!(word(None, Some(Confirmed { at: now, committed: LogIndex(3) })).stamp, None);
@@ -61,7 +61,7 @@ fn who_has_no_stamp_or_no_quorum_tells_nothing() {
 }
 
 #[test]
-fn only_a_leader_that_committed_something_of_its_own_knows_what_is_committed() {
+fn only_a_leader_that_has_committed_in_its_own_term_reports_a_commit_index() {
     let log_id = |term, index| LogId::new(LeaderId { term, node_id: 1 }, index);
     let mut metrics = RaftMetrics::<Types>::new_initial(1);
     metrics.vote = Vote::new_committed(4, 1);
@@ -81,7 +81,7 @@ proptest! {
     /// The generated times keep the real order: a timestamp is received after it was created, and the report is read
     /// last.
     #[test]
-    fn what_is_told_is_never_younger_than_the_stamp_or_the_quorums_word(
+    fn the_reported_moment_is_never_after_the_timestamp_or_the_quorum_confirmation(
         stamped in 0u64..10_000_000, way in 0u64..10_000_000, confirmed in 0u64..20_000_000, rest in 0u64..10_000_000,
     ) {
         let [stamped, received] = [stamped, stamped + way].map(Duration::from_micros);

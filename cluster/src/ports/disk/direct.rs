@@ -194,7 +194,7 @@ mod tests {
     proptest! {
         #![proptest_config(ProptestConfig::with_cases(64))]
         #[test]
-        fn a_direct_file_is_a_file(steps in prop::collection::vec(step(), 1..24)) {
+        fn a_direct_file_behaves_like_an_ordinary_file(steps in prop::collection::vec(step(), 1..24)) {
             let directory = tempfile::tempdir().unwrap();
             let buffered = directory.path().join("buffered");
             let buffered = File::options().read(true).write(true).create_new(true).open(buffered).unwrap();

@@ -26,7 +26,7 @@ pub enum Operation {
     Flush { path: Arc<Path>, database: u64 },
 }
 
-/// What a name refers to.
+/// What a path in the simulated file system refers to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Node {
     Directory,

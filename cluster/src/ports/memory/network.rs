@@ -221,7 +221,7 @@ async fn carry(mut from: ReadHalf<DuplexStream>, mut to: WriteHalf<DuplexStream>
             }
         }
         cross(&link, Instant::now()).await;
-        // The receiver may have closed the connection.
+        // Ignore an error, since the receiver may have closed the connection already.
         drop(to.shutdown().await);
     };
     futures::future::join(sending, delivering).await;

@@ -19,7 +19,7 @@ fn content(storage: &MemoryStorage, path: &str) -> Option<Vec<u8>> {
 }
 
 #[test]
-fn what_was_synced_stays_and_sectors_of_the_rest_are_old_or_new() {
+fn a_power_cut_keeps_synced_data_and_leaves_each_unsynced_sector_old_or_new() {
     let storage = storage();
     let file = storage.create(Path::new("/node/log/1")).unwrap();
     file.write_at(&[1; 2048], 0).unwrap();
@@ -42,7 +42,7 @@ fn what_was_synced_stays_and_sectors_of_the_rest_are_old_or_new() {
 }
 
 #[test]
-fn a_new_name_may_be_lost_until_its_directory_is_synced_and_a_rename_is_whole() {
+fn a_new_file_may_be_lost_until_its_directory_is_synced_and_a_rename_is_atomic() {
     let storage = storage();
     let write = |path: &str, byte: u8| {
         let file = storage.create(Path::new(path)).unwrap();
@@ -61,7 +61,7 @@ fn a_new_name_may_be_lost_until_its_directory_is_synced_and_a_rename_is_whole() 
 }
 
 #[test]
-fn batches_are_whole_and_in_order_and_durable_after_a_flush() {
+fn batches_are_atomic_and_ordered_and_durable_after_a_flush() {
     let storage = storage();
     let database = storage.open_database(Path::new("/node/state")).unwrap();
     let tree = database.tree("one").unwrap();
@@ -88,7 +88,7 @@ fn batches_are_whole_and_in_order_and_durable_after_a_flush() {
 }
 
 #[test]
-fn a_full_disk_takes_what_fits() {
+fn a_write_to_a_full_disk_stores_what_fits_and_fails() {
     let storage = storage();
     storage.set_capacity(Some(1_000));
     let file = storage.create(Path::new("/node/log/1")).unwrap();

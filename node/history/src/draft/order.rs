@@ -1,4 +1,5 @@
-//! Puts the rows of a draft into the order of a file. Only the series are sorted by their names; rows are counted into place.
+//! Sorts the rows of a draft into the order of a file. Only the series are compared by name. The rows are then
+//! distributed with a counting sort.
 
 use std::collections::HashSet;
 
@@ -6,7 +7,8 @@ use super::{Draft, DraftRow, DraftValue};
 use crate::row::{Event, import_of};
 
 impl Draft {
-    /// The rows by device, attribute and time, with each reading once for each import that has it.
+    /// Returns the rows sorted by device, attribute and time. Repeated readings are removed, unless they belong to
+    /// different imports.
     pub(crate) fn sorted(&self) -> Vec<DraftRow> {
         let ranks = self.ranks();
         let rank = |row: &DraftRow| ranks[row.series as usize];
@@ -42,9 +44,10 @@ impl Draft {
         rows
     }
 
-    /// The rank of each series by its names. A name that was registered again has several series of the same rank.
+    /// Returns the rank of each series when sorted by name. A device name that was registered again has several series
+    /// with the same rank.
     fn ranks(&self) -> Vec<usize> {
-        // Looked up once, and not for each comparison.
+        // Resolve the names once here, instead of in each comparison.
         let mut sorted: Vec<_> = (0..).take(self.series.len()).map(|series| (self.names(series), series)).collect();
         sorted.sort_by_key(|(names, _)| *names);
         let mut ranks = vec![0; sorted.len()];
@@ -54,7 +57,8 @@ impl Draft {
         ranks
     }
 
-    /// What makes two readings of one series and time the same. The import counts, since only one of two may be undone.
+    /// Returns what must be equal for two readings of one series and time to be duplicates. That includes the import,
+    /// since one import may be undone while the other stays.
     fn identity(&self, row: &DraftRow) -> (DraftValue<&str>, Option<&str>) {
         let value = match row.value {
             DraftValue::Number(bits) => DraftValue::Number(bits),

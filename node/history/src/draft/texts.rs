@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::ops::Index;
 
-/// Equal texts may have different ids.
+/// Identifies a text in a draft's buffer. Equal texts may have different ids.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct TextId(u32);
 
@@ -37,7 +37,8 @@ impl Texts {
         TextId(id)
     }
 
-    /// For texts that recur, such as the names of attributes and callers.
+    /// Stores `text` only once, and returns its id. Use this for texts that recur, such as the names of attributes and
+    /// callers.
     pub(super) fn intern(&mut self, text: &str) -> TextId {
         if text.is_empty() {
             return TextId::EMPTY;

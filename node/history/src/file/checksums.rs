@@ -1,7 +1,8 @@
 //! CRC-32 checksums over every byte of a file. The Parquet library writes none.
 //!
-//! They are a value in the footer, so other programs ignore them: `crc32=`, then eight hexadecimal digits for the footer
-//! (without these digits), then eight for each row group. A search verifies only the footer and the groups that it reads.
+//! The checksums are a key-value entry in the footer, so other programs ignore them. The value is `crc32=`, then eight
+//! hexadecimal digits for the footer (without these digits), then eight for each row group. A search verifies only the
+//! footer and the groups that it reads.
 
 use std::ops::Range;
 
@@ -12,18 +13,19 @@ use parquet::file::metadata::{KeyValue, ParquetMetaData};
 use super::reader::Content;
 
 const KEY: &str = "kvarter.checksums";
-/// Finds the value before the footer is decoded. No name of a device has a `=`.
+/// The prefix by which the checksums are found before the footer is decoded. It cannot occur in a device name, which
+/// never contains `=`.
 const MARKER: &str = "crc32=";
 const DIGITS: usize = 8;
 /// A file ends with the length of its metadata, and `PAR1`.
 const TAIL_BYTES: u64 = 8;
 
-/// Reserves the place for the checksums of a file with this number of row groups.
+/// Returns a footer entry that reserves space for the checksums of a file with this number of row groups.
 pub(super) fn blank(groups: usize) -> KeyValue {
     KeyValue::new(KEY.to_owned(), format!("{MARKER}{}", "0".repeat(DIGITS * (1 + groups.max(1)))))
 }
 
-/// Writes the checksums into the place that [`blank`] has reserved.
+/// Writes the checksums into the space that [`blank`] has reserved.
 pub(super) fn fill(content: &mut [u8], metadata: &ParquetMetaData) -> Result<(), ParquetError> {
     let footer_start = footer_start(&content[content.len() - usize::try_from(TAIL_BYTES)?..], content.len() as u64)?;
     let (body, footer) = content.split_at_mut(usize::try_from(footer_start)?);
@@ -38,8 +40,8 @@ pub(super) fn fill(content: &mut [u8], metadata: &ParquetMetaData) -> Result<(),
     Ok(())
 }
 
-/// Reads and verifies the end of a file. Returns where its metadata begin, the metadata, and the checksums of the row
-/// groups. The files of early releases have none.
+/// Reads and verifies the footer of a file. Returns the offset of the metadata, the metadata, and the checksums of the
+/// row groups. Files of early releases have no checksums.
 pub(super) fn read_footer(file: &Content) -> Result<(u64, Bytes, Option<Checksums>), ParquetError> {
     let file_bytes = file.len()?;
     let tail_start = file_bytes.checked_sub(TAIL_BYTES).ok_or_else(|| damage("the file is too short"))?;
@@ -54,16 +56,16 @@ pub(super) fn read_footer(file: &Content) -> Result<(u64, Bytes, Option<Checksum
     Ok((footer_start, metadata, Some(Checksums(groups))))
 }
 
-/// Begins with the digits of the first row group.
+/// The footer's bytes from the checksum of the first row group on.
 pub(super) struct Checksums(Bytes);
 
 impl Checksums {
-    /// Whether the footer says that the file has checksums.
+    /// Whether the footer has an entry for checksums.
     pub(super) fn are_declared(metadata: &ParquetMetaData) -> bool {
         metadata.file_metadata().key_value_metadata().into_iter().flatten().any(|entry| entry.key == KEY)
     }
 
-    /// Verifies the one of the [`blocks`] with this number.
+    /// Verifies `block`, which is the element of [`blocks`] with this number.
     pub(super) fn verify(&self, number: usize, block: &[u8]) -> Result<(), ParquetError> {
         if self.0.chunks(DIGITS).nth(number) == Some(hex(&[block]).as_bytes()) {
             return Ok(());

@@ -1,4 +1,5 @@
-//! Decodes the rows of one row group from its verified bytes. It skips the columns of values if no series is wanted.
+//! Decodes the rows of one row group from its verified bytes. The value columns are skipped if the group has none of
+//! the wanted series.
 
 use std::io::Cursor;
 use std::ops::Range;
@@ -28,7 +29,7 @@ pub(super) struct Columns<'a> {
     pub(super) part: Arc<Part>,
 }
 
-/// A row whose texts are still those of its group.
+/// A row that borrows its texts from the decoded row group.
 #[derive(Clone, Copy)]
 pub(crate) struct StoredRow<'a> {
     pub(crate) time_us: i64,
@@ -42,7 +43,8 @@ pub(crate) struct StoredRow<'a> {
 pub(crate) type Names<'a> = (&'a [u8], &'a [u8]);
 
 impl Columns<'_> {
-    /// `select` gets the names of each series, in their order. `visit` gets the rows of those for which it gives a key.
+    /// Calls `select` with the names of each series in the group, in order. If it returns a key, calls `visit` with
+    /// that key for each row of the series.
     pub(super) fn read<Key>(
         &self,
         mut select: impl FnMut(Names<'_>) -> Option<Key>,
@@ -67,7 +69,7 @@ impl Columns<'_> {
         let events = self.texts(EVENT)?;
         let texts = self.texts(TEXT)?;
         let authors = self.texts(WHO)?;
-        // Both columns change rarely, so their texts are checked only then.
+        // The event and the author rarely change from row to row, so their texts are parsed only when they do.
         let mut known = None;
         let mut event = None;
         let mut who = "";
@@ -80,7 +82,7 @@ impl Columns<'_> {
                     event = Event::ALL.into_iter().find(|event| Some(event.name().as_bytes()) == events.text(row));
                     who = str::from_utf8(authors.text(row).unwrap_or_default())?;
                 }
-                // A later release may write other events.
+                // Skip rows with an unknown event, which a later release may have written.
                 let Some((event, time_us)) = event.zip(times_us[row - all.start]) else { continue };
                 let text = texts.text(row).map(str::from_utf8).transpose()?;
                 visit(key, names, StoredRow { time_us, event, number: numbers[row - all.start], text, who });

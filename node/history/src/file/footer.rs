@@ -1,10 +1,11 @@
-//! What the footer of a file says beside its rows, as keys that other programs ignore.
+//! The metadata of a history file, stored in its Parquet footer under keys that other programs ignore.
 
 use parquet::file::metadata::KeyValue;
 
 const COMMITTED_US: &str = "kvarter.committed_us";
 const FIRST_COMMITTED_US: &str = "kvarter.first_committed_us";
-/// Every file that has lost readings has it, since programs of cluster version 10 know no other mark.
+/// This key is in every file whose readings have expired, even one with summaries, since programs of cluster version 10
+/// know no other marker.
 const SUMS: &str = "kvarter.sums";
 const SUMMARIES: &str = "kvarter.summaries";
 const REVISION: &str = "kvarter.revision";
@@ -12,12 +13,13 @@ const REVISION: &str = "kvarter.revision";
 const HOUR: &str = "hour";
 const DAY: &str = "day";
 
-/// What a file still has. As it ages, it passes through these from the last to the first.
+/// The level of detail that a file still has. As a file ages, it passes through these levels from the last to the
+/// first.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Detail {
-    /// Only the sums by day of services.
+    /// The file has only the daily sums of services.
     Sums,
-    /// Also summaries of devices, by day.
+    /// The file also has daily summaries of devices.
     Days,
     Hours,
     #[default]
@@ -32,22 +34,23 @@ impl Detail {
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Footer {
-    /// When the last entry was committed, microseconds since 1970.
+    /// Commit time of the file's last log entry, in microseconds since 1970.
     pub committed_us: i64,
-    /// The same for the first of the files from which it was merged. `None`: it was not merged.
+    /// For a merged file, the `committed_us` of the first file from which it was merged. `None` if it was not merged.
     pub first_committed_us: Option<i64>,
     pub(crate) detail: Detail,
-    /// The [`Summaries::revision`](crate::Summaries::revision) by which its summaries were chosen.
+    /// The [`Summaries::revision`](crate::Summaries::revision) that was in force when the file's summaries were chosen.
     pub(crate) revision: u64,
 }
 
 impl Footer {
-    /// Whether it has summaries of devices.
+    /// Whether the file has summaries of devices.
     pub fn has_summaries(self) -> bool {
         self.detail.has_summaries()
     }
 
-    /// `last_us` stands in for the time of the commit, which the earliest files lack.
+    /// Parses the footer's entries. `last_us` is used in place of the commit time, which files of the earliest releases
+    /// lack.
     pub(super) fn from_entries(entries: &[KeyValue], last_us: i64) -> Self {
         let text = |key: &str| entries.iter().find(|entry| entry.key == key)?.value.as_deref();
         let detail = match (text(SUMS), text(SUMMARIES)) {

@@ -25,7 +25,7 @@ pub(crate) struct Times {
 }
 
 impl Times {
-    /// Of no rows.
+    /// The times of an empty set of rows, which overlap no span.
     pub(crate) const NONE: Self = Self { first_us: i64::MAX, last_us: i64::MIN };
 
     pub(crate) fn at(time_us: i64) -> Self {
@@ -41,11 +41,11 @@ impl Times {
     }
 }
 
-/// What the footer says of a row group.
+/// The footer's metadata about one row group.
 pub(crate) struct Group {
     number: usize,
     pub(crate) rows: usize,
-    /// Bounds of the names of its devices.
+    /// The lowest and the highest device name in the group.
     pub(crate) first_device: Bytes,
     pub(crate) last_device: Bytes,
     pub(crate) times: Times,
@@ -56,7 +56,8 @@ impl Group {
     fn new(number: usize, metadata: &RowGroupMetaData) -> Option<Self> {
         let Statistics::ByteArray(devices) = metadata.columns().get(DEVICE)?.statistics()? else { return None };
         let Statistics::Int64(times) = metadata.columns().get(TIME)?.statistics()? else { return None };
-        // Retirements have no attribute. Earlier releases wrote no statistics of that column.
+        // Retirements have an empty attribute, so the minimum of that column shows whether the group has any. Earlier
+        // releases wrote no statistics for the column.
         let first_attribute = metadata.columns().get(ATTRIBUTE)?.statistics().and_then(Statistics::min_bytes_opt);
         let group = Self {
             number,
@@ -88,7 +89,7 @@ impl Content {
         }
     }
 
-    /// `range` must be within the file.
+    /// Reads the bytes in `range`, which must be within the file.
     pub(super) fn read(&self, range: Range<u64>) -> Result<Bytes, ParquetError> {
         let in_memory = usize::try_from(range.start)?..usize::try_from(range.end)?;
         match self {
@@ -107,16 +108,16 @@ pub(crate) struct Reader {
     metadata: ParquetMetaData,
     checksums: Option<Checksums>,
     groups: Vec<Group>,
-    /// The bytes of each group.
+    /// The byte range of each row group.
     blocks: Vec<Range<u64>>,
 }
 
-/// Whether `content` is a whole file of history without damage.
+/// Whether `content` is a complete and undamaged history file.
 pub fn is_intact(content: &Bytes) -> bool {
     Reader::of(content.clone()).and_then(|reader| reader.verify()).is_ok()
 }
 
-/// The footer of a file of history.
+/// Decodes the footer of a history file.
 pub fn footer_of(content: &Bytes) -> Result<Footer, ParquetError> {
     Ok(Reader::of(content.clone())?.footer())
 }
@@ -150,8 +151,8 @@ impl Reader {
         &self.groups
     }
 
-    /// The time of the oldest dated row. It reads the few groups that begin with an undated one, and skips those that
-    /// are damaged: searches and verification report that.
+    /// Returns the time of the oldest row that has a real timestamp. This has to read the few row groups that begin
+    /// with a placeholder time. It skips damaged groups, since searches and verification report the damage.
     pub(crate) fn first_dated_us(&self) -> Option<i64> {
         let of_group = |group: &Group| {
             if is_dated(group.times.first_us) {
@@ -173,7 +174,7 @@ impl Reader {
         Footer::from_entries(entries.map_or(&[], Vec::as_slice), self.times().last_us)
     }
 
-    /// Reads the whole file. Without checksums, only damage that prevents decoding is found.
+    /// Checks the whole file for damage. In a file without checksums, this finds only damage that prevents decoding.
     pub(crate) fn verify(&self) -> Result<(), ParquetError> {
         match &self.checksums {
             Some(_) => (0..self.blocks.len()).try_for_each(|number| self.block(number).map(drop)),
@@ -192,7 +193,8 @@ impl Reader {
         self.select(group, select, |(), (device, attribute), row| visit(device, attribute, row.to_row()))
     }
 
-    /// `select` gets the names of each series, in their order. `visit` gets the rows of those for which it gives a key.
+    /// Calls `select` with the names of each series in `group`, in order. If it returns a key, calls `visit` with that
+    /// key for each row of the series.
     pub(crate) fn select<Key>(
         &self,
         group: &Group,
@@ -213,7 +215,8 @@ impl Reader {
     }
 }
 
-/// The Parquet library panics on some damaged files, and those without checksums reach it.
+/// Runs `decode`, and turns a panic into an error. The Parquet library panics on some damaged files, which can reach it
+/// if they have no checksums.
 fn without_panic<T>(decode: impl FnOnce() -> Result<T, ParquetError>) -> Result<T, ParquetError> {
     catch_unwind(AssertUnwindSafe(decode)).unwrap_or_else(|_panic| Err(damage("the file cannot be decoded")))
 }

@@ -1,12 +1,12 @@
-//! Small numbers in Parquet's "run length encoding / bit-packing hybrid".
+//! Encodes and decodes small numbers in Parquet's "run length encoding / bit-packing hybrid".
 
-/// Numbers are packed in groups of this many. Shorter runs are packed too.
+/// Bit-packing works on groups of this many numbers. Runs shorter than a group are bit-packed too.
 const GROUP: usize = 8;
 
-/// A list of numbers.
+/// A list of numbers, stored as runs of equal values.
 #[derive(Default)]
 pub(super) struct Runs {
-    /// Each number with its count. Neighbours differ.
+    /// Each number with its repeat count. Adjacent runs have different numbers.
     runs: Vec<(u16, usize)>,
 }
 
@@ -18,11 +18,12 @@ impl Runs {
         }
     }
 
-    /// Appends the numbers, each of which must fit into `bits`, 1 to 16.
+    /// Appends the encoded numbers to `page`. Each number must fit into `bits` bits, which is 1 to 16.
     pub(super) fn encode(&self, bits: u8, page: &mut Vec<u8>) {
         let mut packed = Vec::new();
         for &(number, count) in &self.runs {
-            // Only the last group of a page may be padded.
+            // Complete the current bit-packed group from this run first, since only the last group of a page may be
+            // padded.
             let missing = packed.len().next_multiple_of(GROUP) - packed.len();
             if count < missing + GROUP {
                 packed.extend(std::iter::repeat_n(number, count));
@@ -38,10 +39,11 @@ impl Runs {
     }
 }
 
-/// The first `count` numbers, each of which has `bits`. `None`: there are fewer, or they are invalid.
+/// Decodes the first `count` numbers of `bits` bits each. Returns `None` if there are fewer, or if the encoding is
+/// invalid.
 pub(super) fn decode(mut encoded: &[u8], bits: u8, count: usize) -> Option<Vec<u32>> {
     let bits = usize::from(bits);
-    // No group has so many rows that its dictionary needs more.
+    // No row group has so many rows that its dictionary indexes need more than 16 bits.
     if bits > 16 {
         return None;
     }
@@ -101,7 +103,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_example_of_the_specification_has_its_bytes_and_a_long_run_follows() {
+    fn the_example_of_the_specification_and_a_long_run_encode_to_the_expected_bytes() {
         let mut runs = Runs::default();
         (0..8).for_each(|number| runs.push(number, 1));
         runs.push(7, 100);

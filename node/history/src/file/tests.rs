@@ -1,4 +1,4 @@
-//! Reads what was written.
+//! Tests that rows are read back from a file exactly as they were written.
 
 use bytes::Bytes;
 use proptest::prelude::*;

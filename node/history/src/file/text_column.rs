@@ -1,7 +1,8 @@
 //! Encodes a column of texts as Parquet pages: a dictionary and one page of data, version 1.
 //!
-//! Sorted rows repeat their device, attribute and event. The library's writer counts references to, hashes and compares
-//! the text of each row. This does so once for each run of equal texts. See "Encodings" in Parquet's specification.
+//! Sorted rows repeat their device, attribute and event. The Parquet library's writer reference-counts, hashes and
+//! compares the text of every row. This module does that only once for each run of equal texts. See "Encodings" in
+//! Parquet's specification.
 
 use std::collections::HashMap;
 use std::io::Write;
@@ -19,10 +20,11 @@ use parquet::schema::types::ColumnDescPtr;
 use super::runs::Runs;
 use super::{ATTRIBUTE, DEVICE, TEXT};
 
-/// Values that need a larger dictionary in one group hardly repeat, and are cheaper to write without one.
+/// Maximum size of the dictionary of the `text` column in one row group. Values that need more hardly repeat, and are
+/// cheaper to write without a dictionary.
 const TEXT_DICTIONARY_BYTES_MAX: usize = 64 << 10;
 
-/// Before each text, and before the definition levels.
+/// Size of the length prefix before each text, and before the definition levels.
 const LENGTH_BYTES: usize = size_of::<u32>();
 
 /// Appends the column with this number to `group`. `runs` has each text with its number of rows; `None` is null.
@@ -71,7 +73,7 @@ pub(super) fn write<W: Write + Send>(
         .set_data_page_offset(data_offset);
     if number == DEVICE || number == ATTRIBUTE {
         let names = present.iter().map(|(name, _)| *name);
-        // Rows are sorted by device.
+        // Rows are sorted by device, so the first and the last device are the bounds. Attributes have to be compared.
         let bounds = if number == DEVICE {
             [names.clone().next(), names.clone().next_back()]
         } else {
@@ -104,7 +106,7 @@ impl Default for Chunk {
 }
 
 impl Chunk {
-    /// `page` gets the compressed `content`.
+    /// Compresses `content`, lets `page` wrap the result in a page, and appends that page.
     fn add(&mut self, content: &[u8], page: impl FnOnce(Bytes) -> Page) -> Result<(), ParquetError> {
         let compressed = snap::raw::Encoder::new().compress_vec(content)?;
         let page = CompressedPage::new(page(compressed.into()), content.len());
@@ -123,7 +125,8 @@ struct Dictionary {
 }
 
 impl Dictionary {
-    /// `None` if there are no texts, or if the distinct ones take more than `bytes_max`.
+    /// Builds the dictionary for `runs`. Returns `None` if there are no texts, or if the distinct texts take more than
+    /// `bytes_max`.
     fn of(runs: &[(&str, usize)], bytes_max: usize) -> Option<Self> {
         let mut dictionary = Self::default();
         let mut known = HashMap::new();
@@ -149,7 +152,7 @@ impl Dictionary {
     }
 }
 
-/// 1 for each row with a text, 0 for the others.
+/// Encodes Parquet's definition levels: 1 for each row with a text, and 0 for each null.
 fn definition_levels(runs: &[(Option<&str>, usize)]) -> Vec<u8> {
     let mut levels = Runs::default();
     runs.iter().for_each(|(text, rows)| levels.push(text.is_some().into(), *rows));

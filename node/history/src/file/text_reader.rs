@@ -1,4 +1,5 @@
-//! Decodes a column of texts without copying or counting references to the text of each row, as the library's reader does.
+//! Decodes a column of texts. Unlike the Parquet library's reader, it does not copy or reference-count the text of each
+//! row.
 //!
 //! It reads pages of version 1 with a dictionary or in plain encoding, which is all that any release has written.
 
@@ -11,7 +12,7 @@ use parquet::errors::ParquetError;
 use super::checksums::damage;
 use super::runs;
 
-/// The index of a row without a text.
+/// The text index that marks a row without a text.
 const NULL: u32 = u32::MAX;
 
 /// A column of one row group.
@@ -19,9 +20,9 @@ const NULL: u32 = u32::MAX;
 pub(super) struct TextColumn {
     /// The decompressed pages that have texts.
     content: Vec<u8>,
-    /// Those of the dictionary come first.
+    /// The range of each text in `content`. The dictionary's texts come first.
     texts: Vec<Range<usize>>,
-    /// For each row, its index in `texts`. Neighbours with equal texts may have different ones.
+    /// For each row, the index of its text in `texts`. Adjacent rows with equal texts may still have different indexes.
     pub(super) indexes: Vec<u32>,
 }
 
@@ -99,7 +100,7 @@ impl TextColumn {
     }
 }
 
-/// The bytes after the length that stands at `offset`.
+/// Reads the length prefix at `offset`, and returns the range of the bytes that it announces.
 fn with_length(bytes: &[u8], offset: usize) -> Result<Range<usize>, ParquetError> {
     let (length, rest) = bytes[offset..].split_first_chunk().ok_or_else(invalid)?;
     let start = offset + length.len();

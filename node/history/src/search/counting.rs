@@ -1,4 +1,5 @@
-//! Reads as much before and after a span as the rule for counters needs, so that use does not depend on the span.
+//! Reads enough rows before and after a span for the counter rule (`kvarter_conventions::counter`), which turns meter
+//! readings into consumption. That way the result does not depend on the span that was asked for.
 
 use std::ops::Range;
 
@@ -9,13 +10,15 @@ use super::{NEIGHBOUR_DISTANCE_MAX_US, Search, SearchError};
 use crate::row::{Event, Row};
 use crate::summary::{Aggregation, Query, Tally};
 
-/// Most meters have risen within this time before any reading: a day.
+/// The typical longest pause of a meter: most have risen at least once in the day before any reading.
 pub(super) const TYPICAL_PAUSE_US: i64 = DAY_US;
-/// The first look beyond the next reading: an hour. Each further one is twice as long.
+/// How far to read ahead at first, beyond the first reading after the span. Each further read covers twice as much
+/// time.
 const FIRST_WINDOW_US: i64 = HOUR_US;
 
 impl Search<'_> {
-    /// Visits the rows of the span, and tallies them if the series is a counter's. `before` and `after` are its neighbours.
+    /// Visits the rows of the span, and for a counter also computes its consumption. `before` and `after` are the
+    /// nearest rows outside of the span.
     pub(super) fn scan_and_tally<'b>(
         &self,
         query: Query,
@@ -32,7 +35,8 @@ impl Search<'_> {
         match before.filter(|row| row.event == Event::Reported) {
             None => {}
             Some(before) if self.counted_by == Source::Program => tally.push(before),
-            // The past costs less than a second pass over a long span.
+            // For a long span, always read the counter's past first. That costs less than a possible second pass over
+            // the span.
             Some(before) if span.end.saturating_sub(span.start) > MEMORY_US => {
                 tally = self.tally_past(query, borders_us, before)?
             }
@@ -56,7 +60,8 @@ impl Search<'_> {
         Ok(Some(tally))
     }
 
-    /// A tally with all that the rule remembers at `before`, the last reading before the span.
+    /// Returns a tally that has been fed all earlier readings which the counter rule would remember at `before`, the
+    /// last reading before the span.
     fn tally_past<'b>(&self, query: Query, borders_us: &'b [i64], before: &Row) -> Result<Tally<'b>, SearchError> {
         let since = |risen_us: i64| {
             let mut tally = Tally::new(query, borders_us, self.counted_by);
@@ -67,11 +72,13 @@ impl Search<'_> {
         if tally.settled_until_us() >= Some(risen_us) && tally.has_risen() {
             return Ok(tally);
         }
-        // The rule's memory ends at the last rise, so a meter that has paused for longer is read again from earlier.
+        // The counter rule remembers the days before the last rise, so a meter that has paused for longer must be read
+        // again from further back.
         since(before.time_us.saturating_sub(NEIGHBOUR_DISTANCE_MAX_US))
     }
 
-    /// Reads on from `after`, the first reading after the span, until the span is settled.
+    /// Feeds `tally` from `after`, the first reading after the span, until later readings can no longer change the
+    /// consumption within the span.
     fn settle(&self, tally: &mut Tally<'_>, query: Query, after: Option<&Row>) -> Result<(), SearchError> {
         let Some(after) = after else { return Ok(()) };
         tally.push(after);
@@ -106,7 +113,8 @@ mod tests {
 
     const HOURS: i64 = 20 * 24;
 
-    /// Lamps that use 7 kWh in each of 14 hours a day, with a fault from the hour `begin` on.
+    /// Returns hourly meter readings of lamps that use 7 kWh in each of 14 hours a day. The meter has the given `fault`
+    /// from the hour `begin` on.
     fn cabinet(fault: u8, begin: i64, hours: i64) -> Vec<Row> {
         let count = |hour: i64| 5e3 + (hour / 24 * 98 + (hour % 24).min(14) * 7) as f64;
         let shown = |hour: i64| match fault {
@@ -139,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn one_earlier_day_is_enough_unless_the_meter_has_a_fault() {
+    fn reading_one_day_before_the_span_is_enough_unless_the_meter_has_a_fault() {
         let borders_us = [24 * HOUR_US, 48 * HOUR_US];
         for (fault, begin) in (0..7).map(|fault| (fault, 28)).chain([(0, HOURS)]) {
             let mut tally = Tally::new(query(borders_us[0], borders_us[1], 1), &borders_us, Source::meter("KWH"));
@@ -167,7 +175,7 @@ mod tests {
         #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::with_cases(28) })]
 
         #[test]
-        fn a_move_changes_no_summary(
+        fn moving_a_device_to_a_new_name_changes_no_summary(
             fault in 0..7_u8,
             begin in 240..300_i64,
             hours in 1..100_i64,
@@ -179,7 +187,7 @@ mod tests {
             for aggregation in [Aggregation::Counter, Aggregation::Mean, Aggregation::Balance] {
                 let query = Query { aggregation, ..query(borders_us[0], borders_us[2], 1) };
                 let mut joined = Vec::new();
-                // One reading is stored under both names.
+                // Split the rows as moving the device to a new name does, with one reading stored under both names.
                 for mut of_name in [rows[moved..].to_vec(), rows[..=moved].to_vec()] {
                     let search = Search::of_excerpts(&mut of_name);
                     joined.extend(search.excerpt(search.needed_span(query).unwrap()).unwrap().events);
@@ -193,7 +201,7 @@ mod tests {
         }
 
         #[test]
-        fn use_depends_neither_on_the_span_nor_on_its_parts(
+        fn consumption_depends_neither_on_the_queried_span_nor_on_how_it_is_divided(
             fault in 0..7_u8,
             begin in 240..300_i64,
             hours in 1..100_i64,

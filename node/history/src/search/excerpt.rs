@@ -1,7 +1,7 @@
-//! Searches a series whose rows are stored under several names, perhaps on several shelves.
+//! Searches a series whose rows are stored under several device names, perhaps in several shards.
 //!
-//! Each name gives an excerpt, and the search runs on all of them together. Joining summaries instead would lose the use
-//! between the last reading under one name and the first under the next.
+//! The raw rows of each name are fetched as an excerpt, and the search runs on all excerpts together. Joining summaries
+//! instead would lose the consumption between the last reading under one name and the first under the next.
 
 use std::ops::Range;
 
@@ -14,7 +14,7 @@ use crate::row::{Event, Row};
 use crate::summary::{Aggregation, Found, Query};
 
 impl Aggregation {
-    /// Readings that are further than this before a span do not change the summary of a device.
+    /// Returns how far before a span a device's readings can still affect the span's summary.
     pub fn reach_us(self) -> i64 {
         match self {
             Self::Balance => i64::MAX,
@@ -25,13 +25,15 @@ impl Aggregation {
 }
 
 impl<'a> Search<'a> {
-    /// A search of the rows of several excerpts, in any order. A reading that two of them have counts once.
+    /// Creates a search over the combined rows of several excerpts, which may be in any order. A reading that is in two
+    /// excerpts counts once.
     pub fn of_excerpts(rows: &'a mut Vec<Row>) -> Self {
         sort(rows);
         Self::of(Rows::Loaded(LoadedRows { rows, span: i64::MIN..i64::MAX }))
     }
 
-    /// The first rows of a span, as many as fit into an answer, all as events.
+    /// Returns the first raw rows of a span, as many as fit into an answer. All of them, including readings, are in the
+    /// result's `events`.
     pub fn excerpt(&self, span: Range<i64>) -> Result<Found, SearchError> {
         let (rows, end_us) = match &self.rows {
             _ if span.is_empty() => return Ok(Found::default()),
@@ -41,7 +43,8 @@ impl<'a> Search<'a> {
         Ok(Found { events: rows.into(), next_us: (end_us < span.end).then_some(end_us), ..Found::default() })
     }
 
-    /// The span of the rows that a summary needs. It looks past retirements, since a move is stored as one.
+    /// Returns the span of the rows that are needed to answer `query`. It extends across retirements, since a device's
+    /// move to a new name is stored as one.
     pub fn needed_span(&self, query: Query) -> Result<Range<i64>, SearchError> {
         if query.aggregation == Aggregation::Counter {
             return Ok(self.counter_start_us(query)?..self.counter_end_us(query)?);
@@ -51,7 +54,8 @@ impl<'a> Search<'a> {
         Ok(before.map_or(query.from_us, |row| row.time_us)..query.until_us)
     }
 
-    /// The rule for counters remembers the time before the last rise.
+    /// Returns the time from which a counter's rows are needed. The counter rule compares each change with the days
+    /// before the last rise.
     fn counter_start_us(&self, query: Query) -> Result<i64, SearchError> {
         let until = |time_us: i64| time_us.saturating_sub(NEIGHBOUR_DISTANCE_MAX_US)..time_us;
         let Some(before) = self.last(until(query.from_us), |row| differs(row, None, query))? else {
@@ -62,7 +66,8 @@ impl<'a> Search<'a> {
         Ok(risen_us.min(before.time_us.saturating_sub(TYPICAL_PAUSE_US)).saturating_sub(MEMORY_US))
     }
 
-    /// The rule for counters settles a step after a few more.
+    /// Returns the time until which a counter's rows are needed. The counter rule decides on a doubtful value only
+    /// after a few further changes.
     fn counter_end_us(&self, query: Query) -> Result<i64, SearchError> {
         let latest_us = query.until_us.saturating_add(2 * NEIGHBOUR_DISTANCE_MAX_US);
         let mut end_us = query.until_us;

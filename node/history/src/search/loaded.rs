@@ -6,9 +6,9 @@ use super::SearchError;
 use crate::row::Row;
 
 pub(super) struct LoadedRows<'a> {
-    /// In the order of time.
+    /// The rows, sorted by time.
     pub(super) rows: &'a [Row],
-    /// The series has no other rows in it.
+    /// The time span that was loaded. `rows` has all rows of the series within it.
     pub(super) span: Range<i64>,
 }
 
@@ -17,12 +17,12 @@ impl LoadedRows<'_> {
         if self.covers(span) { Ok(self.known(span)) } else { Err(SearchError::NotLoaded) }
     }
 
-    /// `span` must end within the loaded one.
+    /// Returns the last wanted row in `span`, which must end within the loaded span.
     pub(super) fn last(&self, span: Range<i64>, is_wanted: impl Fn(&Row) -> bool) -> Result<Option<Row>, SearchError> {
         self.if_certain(self.known(&span).iter().rfind(|row| is_wanted(row)), &span)
     }
 
-    /// `span` must begin within the loaded one.
+    /// Returns the first wanted row in `span`, which must begin within the loaded span.
     pub(super) fn first(&self, span: Range<i64>, is_wanted: impl Fn(&Row) -> bool) -> Result<Option<Row>, SearchError> {
         self.if_certain(self.known(&span).iter().find(|row| is_wanted(row)), &span)
     }

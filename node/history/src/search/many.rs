@@ -18,48 +18,51 @@ use crate::row::{Row, Series, UndoneImports};
 use crate::segment_store::SegmentStore;
 use crate::summary::Found;
 
-/// Memory for the rows of a block: about 1,400,000 numbers.
+/// Memory limit for the rows that one pass loads, which is enough for about 1,400,000 numbers.
 const BLOCK_BYTES_MAX: usize = if cfg!(test) { 64 << 10 } else { 32 << 20 };
 
-/// A device that reports daily has a reading within this time.
+/// The margin that is loaded around a span at first. Even a device that reports only daily has a reading within this
+/// time.
 const MARGIN_US: i64 = 2 * TYPICAL_PAUSE_US;
-/// All that a search reads beside its span, unless a value holds for any time.
+/// The margin for the second attempt. It covers all that a search reads outside of its span, except for values that
+/// hold indefinitely.
 const WIDE_MARGIN_US: i64 = 2 * NEIGHBOUR_DISTANCE_MAX_US + MEMORY_US;
 
 /// Which rows the searches will probably read.
 #[derive(Clone, Debug)]
 pub enum Reach {
-    /// Those of a span, as a page does.
+    /// Only the rows within the span, as for a page of readings.
     Span(Range<i64>),
-    /// Also the readings next to it.
+    /// The rows within the span, and the nearest readings outside of it.
     Neighbours(Range<i64>),
-    /// Also what the rule for counters remembers.
+    /// The rows within the span, and the days around it that are needed to compute a counter's consumption.
     Counters(Range<i64>),
 }
 
 pub struct ManySeries<'a> {
     pub store: &'a SegmentStore,
-    /// In the order of their names.
+    /// The series to search, sorted by name.
     pub series: &'a [Series<'a>],
     /// For each series, its rows from [`Draft::find_many`](crate::Draft::find_many).
     pub recent: &'a [Vec<Row>],
     pub undone_imports: &'a UndoneImports,
-    /// It is called before each file.
+    /// Called before each file is read. The search is cancelled if it returns true.
     pub is_cancelled: &'a dyn Fn() -> bool,
 }
 
-/// Gets the index of a series, and its search.
+/// A callback that runs the search of one series. It receives the index of the series, and a search over its rows.
 type Find<'a> = &'a dyn Fn(usize, Search<'_>) -> Result<Found, SearchError>;
 
 impl ManySeries<'_> {
-    /// What `find` returns for the first series: for as many as fit into memory, and at least for one.
+    /// Runs `find` on the first series, and returns the results. It covers as many series as fit into memory, and at
+    /// least one.
     pub fn search(&self, reach: &Reach, find: Find<'_>) -> Result<Vec<Found>, SearchError> {
-        // The answer for a span is as large as the block.
+        // Load less for a plain span: all loaded rows then go into the answer, whose size is limited.
         let bytes_max = if matches!(reach, Reach::Span(_)) { PAGE_BYTES_MAX / 2 } else { BLOCK_BYTES_MAX };
         self.search_within(reach, bytes_max, find)
     }
 
-    /// The same if `find` returns a [`Search::excerpt`].
+    /// Like `search`, for a `find` that returns a [`Search::excerpt`].
     pub fn excerpts(&self, reach: &Reach, find: Find<'_>) -> Result<Vec<Found>, SearchError> {
         self.search_within(reach, PAGE_BYTES_MAX, find)
     }
@@ -81,7 +84,8 @@ impl ManySeries<'_> {
         Ok(found.into_iter().flatten().collect())
     }
 
-    /// A margin is wide at once if that needs no further file.
+    /// Returns the span to load in the first pass. It has a narrow margin on each side, or a wide one if that needs no
+    /// additional file.
     fn first_span(&self, reach: &Reach, wide: &Range<i64>) -> Range<i64> {
         let narrow = match reach {
             Reach::Span(span) => span.clone(),
@@ -98,7 +102,8 @@ impl ManySeries<'_> {
         }
     }
 
-    /// The results for the first of the series with these `indexes`. `None`: the search needs a longer `span`.
+    /// Loads `span` for as many of the series with these `indexes` as fit, and runs `find` on each. A result is `None`
+    /// if its search needs a longer span.
     fn search_block(
         &self,
         indexes: &[usize],
@@ -127,7 +132,8 @@ impl ManySeries<'_> {
         Ok(found)
     }
 
-    /// What `find` returns for one series, with its events too.
+    /// Runs `find` on one series, reading directly from the files. Unlike a shared pass, this also sees desired values
+    /// and commands.
     pub fn search_alone(&self, index: usize, find: Find<'_>) -> Result<Found, SearchError> {
         let search = Search::new(self.store, self.recent[index].clone(), self.series[index], self.is_cancelled);
         find(index, search.without_imports(self.undone_imports))

@@ -10,9 +10,9 @@ use crate::file::{Reader, Times};
 use crate::row::{Row, Series, UndoneImports};
 use crate::segment_store::{HistoryError, SegmentStore};
 
-/// Memory for the rows of a batch: about 300,000 numbers.
+/// Memory limit for the rows of a batch, which is enough for about 300,000 numbers.
 const BATCH_BYTES_MAX: usize = if cfg!(test) { 16 << 10 } else { 16 << 20 };
-/// Memory for the rows of a page: about 37,000 numbers.
+/// Memory limit for the rows of a page, which is enough for about 37,000 numbers.
 pub(super) const PAGE_BYTES_MAX: usize = BATCH_BYTES_MAX / 8;
 
 pub(super) struct StoredRows<'a> {
@@ -46,7 +46,7 @@ impl StoredRows<'_> {
         Ok((batch.rows, batch.span.end))
     }
 
-    /// In the order of the log.
+    /// Returns all wanted rows in `span`, in the order of the log.
     pub(super) fn all(&self, span: &Range<i64>, is_wanted: impl Fn(&Row) -> bool) -> Result<Vec<Row>, SearchError> {
         let mut rows = Vec::new();
         for source in self.sources() {
@@ -89,7 +89,8 @@ impl StoredRows<'_> {
         Ok(earliest)
     }
 
-    /// The earliest rows of a span, sorted. `remaining` has for each source the times of the rows that it may still have.
+    /// Returns the earliest rows of a span, sorted by time. For each source, `remaining` has the time range of the rows
+    /// that it may still contribute.
     fn batch(&self, span: &Range<i64>, bytes_max: usize, remaining: &mut [Times]) -> Result<Batch, SearchError> {
         let mut batch = Batch { rows: Vec::new(), bytes: 0, bytes_max, span: span.clone() };
         for (source, times) in remaining.iter_mut().enumerate() {
@@ -108,7 +109,7 @@ impl StoredRows<'_> {
         Ok(batch)
     }
 
-    /// The indexes of the files, and one more for the recent rows.
+    /// Returns the indexes of all sources of rows: one for each file, and a last one for the rows in memory.
     fn sources(&self) -> Range<usize> {
         0..self.store.segments.len() + 1
     }
@@ -151,7 +152,8 @@ impl StoredRows<'_> {
     }
 }
 
-/// All rows of `span` that were pushed. The span ends earlier whenever they need too much memory.
+/// Collects the rows of `span`. Whenever they need too much memory, the end of the span is moved earlier and the later
+/// rows are dropped.
 struct Batch {
     rows: Vec<Row>,
     bytes: usize,
@@ -171,7 +173,7 @@ impl Batch {
         }
     }
 
-    /// Keeps the earlier half.
+    /// Keeps only the earlier half of the rows, and shortens the span to match.
     fn shrink(&mut self) {
         sort(&mut self.rows);
         let mut bytes = 0;

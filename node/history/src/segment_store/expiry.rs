@@ -1,4 +1,5 @@
-//! Ends the oldest files of a shard. Their summaries and sums stay, in files that cover the same entries of the log.
+//! Expires the oldest files of a shard. Their summaries and sums remain, in files that cover the same entries of the
+//! log.
 
 use std::ops::RangeInclusive;
 use std::time::Duration;
@@ -10,32 +11,34 @@ use crate::file::{Detail, Footer};
 use crate::summaries::Summaries;
 use crate::sums::{SUMS_DAYS, Sums};
 
-/// The newest file of sums is written again for each file that expires, until it has this size.
+/// The sums of each expiring file are added to the newest file of sums, until that has this size.
 const SUMS_FILE_BYTES: u64 = 1 << 20;
-/// Or until it covers this time, since a file is deleted as a whole.
+/// A file of sums also takes no more once it covers this much time, since a file can only be deleted as a whole.
 const SUMS_FILE_SPAN: Duration = Duration::from_hours(366 * 24);
 
 impl SegmentStore {
-    /// Whether the files fill most of their room, and at their rate so far will be deleted before their age.
+    /// Whether the files fill most of their size limit and, at their growth rate so far, will have to be deleted before
+    /// their retention period ends.
     pub fn outgrows(&self, bounds: Bounds) -> bool {
         let first = self.oldest(Detail::Readings).unwrap_or(self.segments.len());
         let [oldest, .., newest] = &self.segments[first..] else { return false };
         let span_us = u128::from(newest.footer.committed_us.abs_diff(oldest.footer.committed_us));
-        // The oldest file was filled before that span.
+        // Leave the oldest file out of the growth, since it was filled before the measured span began.
         let growth = u128::from(self.bytes() - oldest.bytes);
         let is_nearly_full = self.bytes() >= bounds.bytes / 5 * 4;
         is_nearly_full && growth.saturating_mul(bounds.age.as_micros()) > u128::from(bounds.bytes) * span_us
     }
 
-    /// Whether summaries fill most of their room, and some hours have ended before their age.
+    /// Whether the summaries fill most of their size limit, and some hourly summaries were already reduced to daily
+    /// ones before their retention period ended.
     pub fn summaries_outgrow(&self, confirmed_us: i64, summaries: Summaries<'_>) -> bool {
         let oldest_us = self.oldest_kept_us(confirmed_us, summaries.hours_age);
         let has_ended_early = self.with(Detail::Days).any(|segment| segment.footer.committed_us >= oldest_us);
         has_ended_early && self.summary_bytes() >= summaries.bytes / 5 * 4
     }
 
-    /// Replaces the oldest files beyond the bounds with their summaries and sums, and ends those that are too old. Returns
-    /// how many files ended only for lack of room.
+    /// Replaces the oldest files beyond the bounds with their summaries and sums, and reduces or deletes those in turn
+    /// when they are too old. Returns how many files expired early because of a size limit.
     pub fn prune(&mut self, bounds: Bounds, sums: Sums<'_>) -> Result<usize, HistoryError> {
         let Summaries { are_kept, hours_age, days_age, bytes, .. } = sums.summaries;
         let after_readings = if are_kept { Detail::Hours } else { Detail::Sums };
@@ -50,7 +53,7 @@ impl SegmentStore {
                 Detail::Readings => store.bytes() > bounds.bytes,
                 _ => store.summary_bytes() > bytes,
             };
-            // The newest file stays: it says where to continue.
+            // The newest file is never expired, since it shows where in the log to continue.
             while let Some(index) = self.oldest(from).filter(|index| index + 1 < self.segments.len())
                 && (is_over_capacity(self) || self.age_from_us(index, bounds) < oldest_us)
             {
@@ -58,7 +61,8 @@ impl SegmentStore {
                 self.reduce(index, to, bounds, sums)?;
             }
         }
-        // From the newest sums, so that a clock that is wrong by years ends none while there is time to make a backup.
+        // Measure the age of sums from the newest sums. A clock that is wrong by years then deletes none of them at
+        // once, which leaves time to make a backup.
         let newest_sums_us = self.expired_us().unwrap_or(0).min(bounds.confirmed_us);
         let oldest_sums_us = before(newest_sums_us, Duration::from_secs(SUMS_DAYS * DAY.as_secs()));
         while let [oldest, _, ..] = &self.segments[..]
@@ -71,7 +75,7 @@ impl SegmentStore {
     }
 
     /// Deletes the oldest files beyond the bounds without keeping their sums, as programs before cluster version 10 do.
-    /// Returns the same as [`SegmentStore::prune`]. The shelf must have no sums.
+    /// Returns how many files were deleted early because of the size limit. The store must have no sums.
     pub fn prune_without_sums(&mut self, bounds: Bounds) -> Result<usize, HistoryError> {
         let oldest_us = self.oldest_kept_us(bounds.confirmed_us, bounds.age);
         let mut ended_early = 0;
@@ -87,14 +91,16 @@ impl SegmentStore {
         before(newest_us.min(confirmed_us), age)
     }
 
-    /// When a file ended. One that a wrong clock has dated in the future counts as old as the next one that is not.
+    /// Returns the commit time of a file's last entry. If a wrong clock has dated the file in the future, it returns
+    /// the time of the next file that is not.
     fn committed_us(&self, index: usize, bounds: Bounds) -> i64 {
         let mut times_us = self.segments[index..].iter().map(|segment| segment.footer.committed_us);
         let own_us = self.segments[index].footer.committed_us;
         times_us.find(|time_us| *time_us <= bounds.confirmed_us).unwrap_or(own_us)
     }
 
-    /// Merging must not keep a reading for longer, so such a file is as old as its first part.
+    /// Returns the time from which a file's age is measured. A merged file of readings is as old as its first part,
+    /// since merging must not keep a reading for longer.
     fn age_from_us(&self, index: usize, bounds: Bounds) -> i64 {
         let committed_us = self.committed_us(index, bounds);
         match self.segments[index].footer {
@@ -107,26 +113,26 @@ impl SegmentStore {
         let (_, pruned) = self.segments[0].entries;
         self.delete(0)?;
         self.delete_damaged(|(_, last)| last <= pruned)?;
-        // Older files of other replicas would be too old as well.
+        // Stop asking other replicas for older files, since those would have expired as well.
         self.set_incomplete(false)
     }
 
-    /// The times of the oldest and the newest row of the files that have lost their readings.
+    /// Returns the times of the oldest and the newest row in the files whose readings have expired.
     pub fn sums_times_us(&self) -> Option<RangeInclusive<i64>> {
         times_us(self.segments.iter().filter(|segment| segment.footer.detail != Detail::Readings))
     }
 
-    /// The same for the files with summaries by hour.
+    /// Returns the times of the oldest and the newest row in the files with hourly summaries.
     pub fn hours_times_us(&self) -> Option<RangeInclusive<i64>> {
         times_us(self.with(Detail::Hours))
     }
 
-    /// The same for the files with summaries by day.
+    /// Returns the times of the oldest and the newest row in the files with daily summaries.
     pub fn days_times_us(&self) -> Option<RangeInclusive<i64>> {
         times_us(self.with(Detail::Days))
     }
 
-    /// When the last entry was committed whose readings have ended.
+    /// Returns the commit time of the last log entry whose readings have expired.
     pub fn expired_us(&self) -> Option<i64> {
         let expired = self.segments.iter().rfind(|segment| segment.footer.detail != Detail::Readings);
         expired.map(|segment| segment.footer.committed_us)
@@ -136,7 +142,8 @@ impl SegmentStore {
         self.segments.iter().position(|segment| segment.footer.detail == detail)
     }
 
-    /// Replaces a file with one of less detail. Sums are merged with those just before them.
+    /// Replaces a file with one that has less detail. If only sums remain, they are merged into the preceding file of
+    /// sums where possible.
     fn reduce(&mut self, index: usize, detail: Detail, bounds: Bounds, sums: Sums<'_>) -> Result<(), HistoryError> {
         let committed_us = self.committed_us(index, bounds);
         let older_us = self.segments[..index].iter().nth_back(1).map_or(i64::MIN, |older| older.footer.committed_us);
@@ -152,9 +159,11 @@ impl SegmentStore {
 }
 
 impl Segment {
-    /// Whether the sums of the next file, which ends at `next_us`, may be added. A gap between the two must stay visible.
+    /// Whether the sums of the file `next`, which ends at `next_us`, may be added to this file. They may not if there
+    /// is a gap between the two, which must stay visible.
     ///
-    /// `older_us`: when the file before this one ends. The rows of a replay are much older than their entries.
+    /// `older_us` is the time at which the file before this one ends. It bounds this file's start, because replayed
+    /// rows are much older than their log entries.
     fn can_take(&self, next: &Self, next_us: i64, older_us: i64) -> bool {
         let begin_us = self.times.first_us.max(older_us);
         let has_capacity = self.bytes < SUMS_FILE_BYTES && begin_us > before(next_us, SUMS_FILE_SPAN);

@@ -1,7 +1,7 @@
 //! Replaces neighbouring files with one that covers their entries: the readings of a day, or the summaries of a month.
 //!
-//! The new file is synced and renamed before the old ones are deleted. After a crash, [`SegmentStore::open`] deletes a file whose
-//! entries lie within such a one.
+//! The new file is synced and renamed before the old ones are deleted. After a crash, opening the store deletes any
+//! file whose log entries are all within a merged file.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -20,35 +20,36 @@ use crate::sums::Sums;
 /// Summaries are merged within fixed periods of this length, which are the same on all replicas.
 const SUMMARIES_SPAN_US: i64 = 30 * DAY_US;
 
-/// So many files are merged although more of their day or month may follow.
+/// Once this many files have accumulated, they are merged even if more files of their day or month may follow.
 const FILES_ENOUGH: usize = 24;
-/// A row group of each is in memory.
+/// Maximum number of files in one merge, which holds a row group of each in memory.
 const FILES_MAX: usize = 64;
-/// Every search reads the whole footer, which grows with the rows.
+/// Maximum number of rows in a merged file. Every search reads the whole footer, which grows with the rows.
 const ROWS_MAX: usize = 2_000_000;
-/// Backups and repairs hold a file in memory.
+/// Maximum size of a merged file, since backups and repairs hold a whole file in memory.
 const BYTES_MAX: u64 = 32 << 20;
-/// A file ends as a whole, so it takes at most this fraction of the room.
+/// A merged file takes at most the size limit divided by this, since a file can only expire as a whole.
 const FILES_IN_CAPACITY: u64 = 16;
 
-/// What may be merged.
+/// Limits on which files of readings may be merged.
 #[derive(Clone, Copy, Debug)]
 pub struct MergeLimits {
-    /// The last entry of the log.
+    /// Index of the last log entry whose readings may be merged.
     pub entry: u64,
-    /// The room for readings.
+    /// The shard's size limit for readings. A merged file may take only a fraction of it.
     pub bytes: u64,
 }
 
-/// A file that is to replace others.
+/// A planned merge: a new file that is to replace one or more existing files.
 pub struct Merge {
-    /// Without a gap between them.
+    /// The files to replace. They are consecutive, without a gap between them.
     pub(super) sources: Vec<Segment>,
     pub(super) footer: Footer,
 }
 
 impl SegmentStore {
-    /// The oldest file with summaries that may no longer be wanted, as a merge of only that file.
+    /// Returns a merge that rewrites the oldest file whose summaries were chosen under an outdated revision, and so may
+    /// no longer be wanted.
     pub fn next_revision(&self, sums: Sums<'_>) -> Option<Merge> {
         let revision = sums.summaries.revision;
         let is_outdated = |segment: &&Segment| segment.footer.has_summaries() && segment.footer.revision < revision;
@@ -57,7 +58,7 @@ impl SegmentStore {
         Some(Merge { sources: vec![outdated.clone()], footer: Footer { detail, revision, ..outdated.footer } })
     }
 
-    /// The oldest files that are due to be merged.
+    /// Returns a merge of the oldest files that are due for one.
     pub fn next_merge(&self, limits: MergeLimits, sums: Sums<'_>) -> Option<Merge> {
         let mut rest = &self.segments[..];
         while let Some(first) = rest.first() {
@@ -89,7 +90,7 @@ impl SegmentStore {
         let content = match content {
             Ok(content) => content,
             Err(error) => {
-                // A damaged file becomes a gap, so that it does not stop the next attempt.
+                // Verify the source files. A damaged one becomes a gap, so that it does not block the next attempt.
                 merge.sources.iter().try_for_each(|source| self.verify(&name(source.entries)))?;
                 return Err(error);
             }
@@ -101,7 +102,7 @@ impl SegmentStore {
         let segment = Segment { path: self.dir.join(&file).into(), ..Segment::read(&staged, entries)? };
         std::fs::rename(&staged, &segment.path).map_err(HistoryError::at(&staged))?;
         File::open(&self.dir).and_then(|dir| dir.sync_all()).map_err(HistoryError::at(&self.dir))?;
-        // With a single source, the new file has taken its name.
+        // With a single source, the rename has overwritten the old file, so only its list entry is left to remove.
         Arc::make_mut(&mut self.segments).retain(|other| other.entries != entries);
         self.insert(segment);
         self.delete_merged()
@@ -135,7 +136,8 @@ impl SegmentStore {
 }
 
 impl Merge {
-    /// Reads the old files. It changes nothing, so `shelf` may be a clone.
+    /// Reads the old files, and returns the content of the merged file. This changes nothing, so it may run on a clone
+    /// of the store.
     pub fn content(&self, store: &SegmentStore, sums: Sums<'_>) -> Result<Vec<u8>, HistoryError> {
         let last_kind = |device: &str| match (sums.summaries.registration)(device) {
             Some((kind, registered_us)) if registered_us <= self.footer.committed_us => Some(kind),
@@ -181,12 +183,13 @@ impl Segment {
     }
 }
 
-/// The files at the begin of `segments` that fit into one, and whether no further one will ever join them.
+/// Returns the leading `segments` that fit into one merged file, and whether it is certain that no further file will
+/// join them.
 fn run(segments: &[Segment], bytes_max: u64) -> (&[Segment], bool) {
     let first = &segments[0];
     let span_us = if first.footer.detail == Detail::Readings { DAY_US } else { SUMMARIES_SPAN_US };
     let period = |segment: &Segment| segment.footer.committed_us.div_euclid(span_us);
-    // Otherwise a large file would be written again for each small one.
+    // Files of sums and large files are not merged further. A large file would be written again for each small one.
     if first.footer.detail == Detail::Sums || first.rows > ROWS_MAX / 2 || first.bytes > bytes_max / 2 {
         return (&segments[..1], true);
     }

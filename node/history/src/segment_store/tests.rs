@@ -27,7 +27,7 @@ fn hour(number: i64, devices: u32) -> Draft {
     draft
 }
 
-/// One entry after `last` with readings of the lamp: minute and value.
+/// Returns a draft of one log entry after `last`, with the lamp's readings given as minute and value.
 fn upload(last: u64, readings: &[(i64, f64)], is_late: bool) -> Draft {
     let mut draft = Draft::after(last);
     let series = draft.named_series(LAMP.device, LAMP.attribute);
@@ -127,7 +127,7 @@ fn pages_have_each_reading_once_in_the_order_of_time() {
 }
 
 #[test]
-fn a_value_out_of_range_does_not_hold_into_a_span() {
+fn an_out_of_range_value_before_a_span_is_not_carried_into_it() {
     let (_dir, store) = store_with(0..0, 0);
     let draft = upload(0, &[(10, 20.0), (50, 999.0), (90, 40.0)], false);
     let found = find(&store, &draft, Query { maximum: Some(100.0), ..query(1..2, 1) }).unwrap();
@@ -135,9 +135,10 @@ fn a_value_out_of_range_does_not_hold_into_a_span() {
 }
 
 #[test]
-fn an_undone_import_takes_no_equal_reading_of_a_gateway_or_of_another_import_with_it() {
+fn undoing_an_import_keeps_equal_readings_from_a_gateway_or_another_import() {
     let (_dir, mut store) = store_with(0..0, 0);
-    // Each has its own minute, and shares minute 0 with the others. A file ends after the second.
+    // Each of four sources reports its own minute, and also the same reading at minute 0. A file ends after every
+    // second source.
     let mut draft = Draft::after(0);
     for (own_minute, import) in [(1, "first"), (2, "second"), (3, ""), (4, "third")] {
         let series = draft.named_series(LAMP.device, LAMP.attribute);
@@ -281,7 +282,8 @@ fn a_replica_that_lacks_files_takes_those_of_another() {
     let (_whole_dir, whole) = store_with(0..4, 8);
     let (_late_dir, mut late) = store_with(0..0, 0);
     late.set_incomplete(true).unwrap();
-    // It begins in the middle of an hour.
+    // The late replica's history begins in the middle of an hour, so its first file matches none of the other
+    // replica's.
     let mut part = Draft::after(90);
     part.reach(120, 2 * HOUR_US - 1);
     late.add(&part).unwrap();
@@ -314,7 +316,7 @@ fn files_can_expire_without_leaving_sums() {
 }
 
 #[test]
-fn a_file_of_the_future_neither_ends_older_files_nor_keeps_later_ones() {
+fn a_file_dated_in_the_future_neither_expires_older_files_nor_retains_later_ones() {
     let (_dir, mut store) = store_with(0..2, 1);
     let mut future = hour(2, 1);
     future.reach(future.last(), 10_000 * HOUR_US);
@@ -347,7 +349,7 @@ fn the_oldest_files_are_deleted_beyond_the_bounds() {
 }
 
 #[test]
-fn files_outgrow_their_room_only_when_it_is_nearly_full_long_before_their_age() {
+fn files_outgrow_their_size_limit_only_if_they_nearly_fill_it_before_they_expire() {
     let (_dir, store) = store_with(0..5, 1);
     let outgrows =
         |hours, bytes| store.outgrows(Bounds { confirmed_us: i64::MAX, age: Duration::from_hours(hours), bytes });
@@ -357,7 +359,7 @@ fn files_outgrow_their_room_only_when_it_is_nearly_full_long_before_their_age() 
 }
 
 #[test]
-fn a_search_ends_with_an_error_when_it_is_cancelled_or_cannot_keep_its_bound() {
+fn a_search_fails_when_it_is_cancelled_or_would_exceed_its_memory_limit() {
     let (_dir, store) = store_with(0..1, 8);
     let cancelled = Search::new(&store, Vec::new(), LAMP, &|| true).summarize(query(0..1, 9));
     assert!(matches!(cancelled, Err(SearchError::Cancelled)));
@@ -369,7 +371,7 @@ fn a_search_ends_with_an_error_when_it_is_cancelled_or_cannot_keep_its_bound() {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(16))]
 
-    /// A batch has about 300 rows in tests.
+    /// In tests a search batch holds only about 300 rows, so these uploads need several batches.
     #[test]
     fn a_search_returns_each_reading_once_and_in_order_from_any_files(
         uploads in prop::collection::vec(prop::collection::vec(0..2_000_i64, 0..600), 1..5),

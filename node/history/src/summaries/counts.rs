@@ -1,8 +1,9 @@
-//! Thins the readings of a counter so that the rule for counters finds the same use and the same marks. Pure.
+//! Thins out the readings of a counter, so that the counter rule (`kvarter_conventions::counter`) still finds the same
+//! consumption and the same anomalies. Pure.
 //!
-//! No verdict is stored, since a file lacks the readings before and after it that a verdict needs. Instead, everything
-//! stays that the rule hesitates over, and all that it remembers of a day. A rise that is ordinary without knowledge of
-//! the counter's past is also ordinary with it, and only such rises are joined.
+//! The rule's decisions are not stored, since they depend on readings before and after the file. Instead, this keeps
+//! every reading that the rule finds doubtful, and those that it remembers of each day. Only ordinary rises are
+//! combined. A rise that is ordinary without knowledge of the counter's past is also ordinary with it.
 
 use kvarter_conventions::counter::{Counter, Source};
 use kvarter_conventions::time::{DAY_US, HOUR_US};
@@ -10,10 +11,11 @@ use kvarter_conventions::time::{DAY_US, HOUR_US};
 use crate::row::{Role, Row};
 use crate::summary::count;
 
-/// A longer pause may turn out to be a standstill, or show that the counter is not in use all day.
+/// Both ends of a pause of at least this length are kept. It may turn out to be a standstill, or show that the counter
+/// is not in use all day.
 const PAUSE_KEPT_US: i64 = 6 * HOUR_US;
 
-/// `readings` are trusted numbers, in the order of time.
+/// Returns the `readings` that must be kept. They must be trusted numeric readings, sorted by time.
 pub(super) fn thin(readings: &[Row], source: Source, period_of: &dyn Fn(i64) -> i64) -> Vec<Row> {
     let mut is_needed = vec![false; readings.len()];
     keep_borders(readings, period_of, &mut is_needed);
@@ -35,7 +37,8 @@ pub(super) fn thin(readings: &[Row], source: Source, period_of: &dyn Fn(i64) -> 
     kept
 }
 
-/// Use is shared out between the readings on both sides of a border.
+/// Keeps the readings on both sides of each period border, since the consumption between them is divided among the two
+/// periods. Also keeps the last reading of each day in UTC.
 fn keep_borders(readings: &[Row], period_of: &dyn Fn(i64) -> i64, is_needed: &mut [bool]) {
     for (index, pair) in readings.windows(2).enumerate() {
         let differs = |number_of: &dyn Fn(i64) -> i64| number_of(pair[0].time_us) != number_of(pair[1].time_us);
@@ -47,7 +50,8 @@ fn keep_borders(readings: &[Row], period_of: &dyn Fn(i64) -> i64, is_needed: &mu
     }
 }
 
-/// Keeps the first and the last reading of a value, unless the changes to it and from it were plain use at once.
+/// Keeps the first and the last reading of each run of equal values, unless the counter rule accepted the changes to
+/// and from that value at once as ordinary consumption.
 fn keep_doubts(readings: &[Row], source: Source, is_needed: &mut [bool]) {
     let mut counter = Counter::new(source);
     let mut first = 0;
@@ -83,7 +87,7 @@ fn keep_ends(is_needed: &mut [bool]) {
     }
 }
 
-/// Later changes are compared with the largest rise of each day.
+/// Keeps the largest rise of each day, since the counter rule compares later changes with it.
 fn keep_largest_rises(readings: &[Row], is_needed: &mut [bool]) {
     let number = |index: usize| readings[index].value.number().unwrap_or(0.0);
     let rise = |index: &usize| number(*index) - number(index - 1);
@@ -91,7 +95,8 @@ fn keep_largest_rises(readings: &[Row], is_needed: &mut [bool]) {
     let rises: Vec<usize> = (1..readings.len()).filter(is_candidate).collect();
     let day = |index: &usize| readings[*index].time_us.div_euclid(DAY_US);
     for of_day in rises.chunk_by(|one, other| day(one) == day(other)) {
-        // The very largest may be a doubtful one, which is kept anyway and may not count.
+        // Keep the largest of the rises that would be lost. The very largest may be a doubtful one, which is kept
+        // anyway but which the counter rule may ignore.
         let would_be_lost = of_day.iter().filter(|index| !is_needed[**index] || !is_needed[**index - 1]);
         if let Some(index) = would_be_lost.max_by(|one, other| rise(one).total_cmp(&rise(other))).copied() {
             is_needed[index - 1..=index].fill(true);

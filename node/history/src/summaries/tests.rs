@@ -1,4 +1,4 @@
-//! Hours and days have the same figures and marks before and after their readings expire.
+//! Tests that hours and days have the same statistics and anomaly marks before and after their readings expire.
 
 use std::collections::BTreeSet;
 
@@ -12,10 +12,10 @@ use crate::{Bounds, Draft, Event, Point, Query, Search, SegmentStore, Sums, Undo
 
 const QUARTER_US: i64 = 900_000_000;
 const DAYS: i64 = 16;
-/// Of the town's time zone.
+/// The offset of the town's time zone from UTC.
 const OFFSET_US: i64 = -5 * HOUR_US;
 const METER: Series<'static> = Series { device: "quay/meter", attribute: "energy" };
-/// Only the newest file fits.
+/// Bounds with a size limit of zero, so that all files but the newest expire.
 const NO_CAPACITY: Bounds = Bounds { confirmed_us: i64::MAX, age: Duration::MAX, bytes: 0 };
 
 fn aggregation(attribute: &str) -> Aggregation {
@@ -26,7 +26,7 @@ fn aggregation(attribute: &str) -> Aggregation {
     }
 }
 
-/// Devices of the kind `meter` have summaries, and only that of [`METER`] is registered.
+/// Settings under which devices of the kind `meter` get summaries. Only the device of [`METER`] is registered.
 const KEPT: Sums<'static> = Sums {
     day_of: &|time_us| (time_us + OFFSET_US).div_euclid(DAY_US),
     summaries: Summaries {
@@ -46,7 +46,8 @@ fn with(summaries: Summaries<'_>) -> Sums<'_> {
     Sums { summaries, ..KEPT }
 }
 
-/// A file for each day, with a reading each quarter of an hour, and an empty one at the end.
+/// Creates a store with a file for each day, and an empty file at the end. The series has a reading every quarter of an
+/// hour.
 fn store_with(series: Series<'_>, import: &str, value: &dyn Fn(i64) -> f64) -> (TempDir, SegmentStore) {
     let dir = tempfile::tempdir().unwrap();
     let mut store = SegmentStore::open(dir.path()).unwrap();
@@ -80,7 +81,7 @@ fn periods(store: &SegmentStore, series: Series<'_>, length_us: i64, undone: &Un
     search.without_imports(undone).summarize_periods(query, &borders_us).unwrap().points
 }
 
-/// What an export shows of each period.
+/// Returns the statistics of each period, as an export would show them.
 fn statistics(store: &SegmentStore, series: Series<'_>, length_us: i64) -> Vec<String> {
     let show = |point: &Point| {
         let Point { count, value, mean, minimum, maximum, marks, .. } = point;
@@ -99,7 +100,8 @@ fn row_count(store: &SegmentStore) -> usize {
     store.segments.iter().map(groups).sum()
 }
 
-/// Returns the rows that remain with hours, and with days.
+/// Checks that expiry and merging leave the statistics unchanged. Returns the number of rows that remain with hourly
+/// and with daily summaries.
 fn assert_statistics_stay(series: Series<'_>, value: &dyn Fn(i64) -> f64) -> [usize; 2] {
     let (_dir, mut store) = store_with(series, "", value);
     let [hours, days] = [HOUR_US, DAY_US].map(|length_us| statistics(&store, series, length_us));
@@ -122,7 +124,8 @@ fn assert_statistics_stay(series: Series<'_>, value: &dyn Fn(i64) -> f64) -> [us
     [hourly_rows, row_count(&store)]
 }
 
-/// Lamps that use about 30 kWh in each quarter of 14 hours a day, with a fault from the quarter `begin` on.
+/// Returns the meter count, by quarter of an hour, of lamps that use about 30 kWh per quarter for 14 hours a day. The
+/// meter has the given `fault` from the quarter `begin` on.
 fn cabinet(fault: u8, begin: i64, quarters: i64) -> impl Fn(i64) -> f64 {
     let used = |quarter: i64| if quarter % 96 < 56 { 30.0 + (quarter * 7_919 % 13) as f64 / 4.0 } else { 0.0 };
     let mut counts = vec![9e4];
@@ -149,7 +152,7 @@ proptest! {
     #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::with_cases(27) })]
 
     #[test]
-    fn a_faulty_counter_keeps_its_use_and_its_marks(fault in 0..9_u8, begin in 900..1_000_i64, quarters in 1..300_i64) {
+    fn summaries_of_a_faulty_counter_keep_its_consumption_and_its_marks(fault in 0..9_u8, begin in 900..1_000_i64, quarters in 1..300_i64) {
         assert_statistics_stay(METER, &cabinet(fault, begin, quarters));
     }
 }
@@ -183,7 +186,7 @@ fn a_gap_in_an_import_stays_marked() {
 }
 
 #[test]
-fn a_search_by_periods_says_whether_it_has_met_summaries_of_days() {
+fn a_search_by_periods_reports_whether_it_used_daily_summaries() {
     for series in [METER, Series { attribute: "level", ..METER }] {
         let (_dir, mut store) = store_with(series, "", &|quarter| quarter as f64);
         let borders_us = [100 * HOUR_US, 101 * HOUR_US];
@@ -206,7 +209,7 @@ fn a_search_by_periods_says_whether_it_has_met_summaries_of_days() {
 }
 
 #[test]
-fn a_sound_counter_needs_two_rows_an_hour_and_eight_a_day() {
+fn a_healthy_counter_needs_two_rows_an_hour_and_eight_a_day() {
     let [hourly, daily] = assert_statistics_stay(METER, &cabinet(0, i64::MAX, 0));
     assert!(hourly <= 16 * 60 && daily <= 16 * 8, "{hourly} {daily}");
 }
@@ -221,7 +224,7 @@ fn measured_values_keep_their_means_extremes_and_counts() {
 }
 
 #[test]
-fn an_import_that_is_undone_leaves_no_summary_whenever_that_happens() {
+fn an_import_undone_before_or_after_expiry_leaves_no_summary() {
     let level = Series { attribute: "level", ..METER };
     let undone = UndoneImports([("quay".to_owned(), BTreeSet::from(["old".to_owned()]))].into());
     let (_dir, mut store) = store_with(level, "old", &|quarter| quarter as f64);
@@ -281,7 +284,7 @@ fn a_retired_device_has_summaries_by_its_own_kind_also_if_its_name_is_used_again
 }
 
 #[test]
-fn only_a_new_revision_deletes_the_summaries_of_a_device_and_a_lack_of_room_ends_hours_first() {
+fn only_a_new_revision_deletes_summaries_and_the_size_limit_reduces_hourly_ones_first() {
     let (_dir, mut store) = store_with(METER, "", &cabinet(0, i64::MAX, 0));
     store.prune(NO_CAPACITY, KEPT).unwrap();
     let days = statistics(&store, METER, DAY_US);

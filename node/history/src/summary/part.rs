@@ -1,28 +1,29 @@
-//! The sums for one part of a span, and the arithmetic of each [`Aggregation`].
+//! Accumulates the statistics for one part of a span, with the arithmetic of each [`Aggregation`].
 
 use std::ops::Range;
 
 use super::{Aggregation, Point, Query, State};
 use crate::row::{Event, Row, Value};
 
-/// Different values that a point names.
+/// Maximum number of different values whose durations a point lists separately.
 const STATES_MAX: usize = 16;
 
-/// The direction that vehicles report while they know none.
+/// The value that vehicles report while their direction is unknown.
 const DIRECTION_UNKNOWN: f64 = -1.0;
 
 pub(super) struct Part {
     pub(super) span: Range<i64>,
     aggregation: Aggregation,
     point: Point,
-    /// The time during which a number held, and its integral: of cosine and sine for a direction.
+    /// The total time during which a numeric value held, and the integral of that value over time. A direction has two
+    /// integrals, of its cosine and its sine.
     weight_us: f64,
     integral: f64,
     sine_integral: f64,
 }
 
 impl Part {
-    /// The part in which `reading` lies, without having added it.
+    /// Creates the part of the query's span in which `reading` lies. The reading is not added yet.
     pub(super) fn around(reading: &Row, query: Query) -> Self {
         let width_us = u128::from(query.until_us.abs_diff(query.from_us));
         let parts = query.points_max as u128;
@@ -30,7 +31,7 @@ impl Part {
         Self::new(query.part_start_us(index)..query.part_start_us(index + 1), reading, query.aggregation)
     }
 
-    /// `reading` lies in the span or holds at its start, and is not added yet.
+    /// Creates a part for `span`. `reading` must lie in the span or hold at its start, and is not added yet.
     pub(super) fn new(span: Range<i64>, reading: &Row, aggregation: Aggregation) -> Self {
         Self {
             span,
@@ -42,7 +43,7 @@ impl Part {
         }
     }
 
-    /// `change` is that of a balance.
+    /// Adds a reading. For a balance, `change` is the difference from the previous value.
     pub(super) fn add(&mut self, reading: &Row, change: Option<f64>) {
         if let Some(change) = change {
             *self.point.increase.get_or_insert(0.0) += change;
@@ -69,7 +70,7 @@ impl Part {
         }
     }
 
-    /// For a counter, extends the time whose increase the point gets.
+    /// For a counter, extends the time span whose increase is attributed to this point.
     pub(super) fn cover_count(&mut self, during: Range<i64>) {
         if self.aggregation == Aggregation::Counter {
             self.cover(&during);
@@ -82,7 +83,7 @@ impl Part {
         let mean = match self.aggregation {
             _ if self.weight_us == 0.0 => self.point.value.number().unwrap_or(0.0),
             Aggregation::Direction { minimum } => direction(self.sine_integral.atan2(self.integral), minimum),
-            // The bounds remove rounding errors, so that the mean of equal values is that value.
+            // Clamping to the extremes removes rounding errors, so that the mean of equal values is exactly that value.
             Aggregation::Decibel => (10.0 * mean.log10()).max(minimum).min(maximum),
             Aggregation::Mean | Aggregation::Counter | Aggregation::Balance | Aggregation::State => {
                 mean.max(minimum).min(maximum)
@@ -129,7 +130,8 @@ impl Part {
     }
 }
 
-/// The last value of a balance. Services store only values that have changed, so nothing is interpolated.
+/// Tracks the last value of a balance, which is a total that may also fall. Services store it only when it changes, so
+/// nothing is interpolated.
 pub(super) struct Balance {
     aggregation: Aggregation,
     last: Option<f64>,
@@ -142,20 +144,23 @@ impl Balance {
         balance
     }
 
-    /// Takes a reading or a retirement. The twin that follows a retired one begins at 0.
+    /// Updates the last value from a reading or a retirement. After a retirement, the next device of that name starts
+    /// from 0.
     pub(super) fn set(&mut self, row: &Row) {
         if self.aggregation == Aggregation::Balance {
             self.last = if row.event == Event::Retired { Some(0.0) } else { row.value.number() };
         }
     }
 
-    /// `None`: the series is no balance, or has no earlier value.
+    /// Returns the change from the last value to `reading`, or `None` if the series is not a balance or has no earlier
+    /// value.
     pub(super) fn change_to(&self, reading: &Row) -> Option<f64> {
         Some(reading.value.number()? - self.last?)
     }
 }
 
-/// Degrees from 0, or from a lower `minimum`. Rounded to tenths, so that north is 0 and not 359.999.
+/// Converts `radians` to degrees in a circle that starts at 0, or at a negative `minimum` below -1. The result is
+/// rounded to tenths, so that north is 0 and not 359.999.
 fn direction(radians: f64, minimum: f64) -> f64 {
     let first_tenths = if minimum < DIRECTION_UNKNOWN { minimum.max(-180.0) * 10.0 } else { 0.0 };
     let tenths = (radians.to_degrees() * 10.0).round();

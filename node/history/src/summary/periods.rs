@@ -1,7 +1,7 @@
 //! Summarises the rows of a series in given periods, such as the days of a time zone. Pure.
 //!
-//! Unlike equal parts of a span, a period without readings has a point too: with the value that holds, and with its own
-//! share of a counter's increase.
+//! Unlike with equal parts of a span, a period without readings gets a point too. That point has the value that still
+//! holds, and the period's own share of a counter's increase.
 
 use kvarter_conventions::time::HOUR_US;
 
@@ -12,20 +12,21 @@ use crate::search::SearchError;
 
 pub(crate) struct Periods {
     query: Query,
-    /// The begin of each period, and the end of the last one.
+    /// The start of each period, and the end of the last one.
     borders_us: Vec<i64>,
-    /// `None`: nothing is known of the period.
+    /// The statistics of each period, or `None` if nothing is known about it.
     parts: Vec<Option<Part>>,
-    /// The period of the last row.
+    /// Index of the period that contains the last row.
     current: usize,
-    /// The reading whose value holds.
+    /// The latest reading, whose value holds until the next one.
     held: Option<Row>,
     balance: Balance,
     found: Found,
 }
 
 impl Periods {
-    /// `borders_us` rise from the begin of the span to its end. `before` is the last reading or retirement before it.
+    /// Begins a summary by periods. `borders_us` must ascend from the start of the span to its end. `before` is the
+    /// last reading or retirement before the span.
     pub(crate) fn new(query: Query, borders_us: &[i64], before: Option<Row>) -> Self {
         let balance = Balance::new(query.aggregation, before.as_ref());
         let initial = before.filter(|row| row.event == Event::Reported);
@@ -40,7 +41,7 @@ impl Periods {
         }
     }
 
-    /// Takes the rows of the span in the order of time.
+    /// Adds the next row of the span. Rows must be pushed in the order of time.
     pub(crate) fn push(&mut self, row: &Row) {
         match row.event {
             Event::Reported if !self.query.trusts(row) => self.found.count_untrusted(row),
@@ -60,7 +61,7 @@ impl Periods {
         }
     }
 
-    /// `next` is the first reading after the span, for a counter.
+    /// Returns the result. For a counter, `next` is the first reading after the span.
     pub(crate) fn finish(mut self, next: Option<&Row>) -> Result<Found, SearchError> {
         let until_us = next.map_or(self.query.now_us, |next| next.time_us);
         self.note_summary(until_us, next);
@@ -73,7 +74,8 @@ impl Periods {
         Ok(Found { points: points.points, ..self.found })
     }
 
-    /// Notes if one row stands for more than an hour of readings, up to the `next` row or the present.
+    /// Clears `has_all_hours` if a stored summary covers more than an hour between the latest reading and `until_us`,
+    /// which is the time of the `next` row or the present.
     fn note_summary(&mut self, until_us: i64, next: Option<&Row>) {
         if let Some(held) = &self.held
             && until_us - held.time_us > HOUR_US
@@ -83,7 +85,8 @@ impl Periods {
         }
     }
 
-    /// Adds the held value to each period before `until_us`, and moves on to the period with that time.
+    /// Adds the value of the latest reading to each period before `until_us`, and advances to the period that contains
+    /// that time.
     fn end_held(&mut self, until_us: i64) {
         let held = self.held.take();
         loop {
@@ -97,7 +100,7 @@ impl Periods {
         }
     }
 
-    /// The sums of a period, which begin with `reading` if it has none yet.
+    /// Returns the statistics of the period `index`. If it has none yet, they are created from `reading`.
     fn part(&mut self, index: usize, reading: &Row) -> &mut Part {
         let span = self.borders_us[index]..self.borders_us[index + 1];
         self.parts[index].get_or_insert_with(|| Part::new(span, reading, self.query.aggregation))

@@ -1,4 +1,5 @@
-//! Runs the rule for counters over the rows in and around a span, and gives each point its share of the use. Pure.
+//! Runs the counter rule (`kvarter_conventions::counter`) over the rows in and around a span, and gives each point its
+//! share of the consumption. Pure.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -9,12 +10,13 @@ use kvarter_conventions::time::DAY_US;
 use super::{Point, Query};
 use crate::row::{Event, Role, Row};
 
-/// Only the days before it tell what a longer pause or gap means: a day.
+/// A counter's pause or gap of more than a day is not routine: it can be interpreted only with the readings of the days
+/// before it.
 const PLAIN_STEP_MAX_US: i64 = DAY_US;
 
 pub(crate) struct Tally<'a> {
     query: Query,
-    /// Where points may begin, unless each reading has its own.
+    /// The times at which points may begin, unless each reading is a point of its own.
     borders_us: &'a [i64],
     source: Source,
     counter: Counter,
@@ -22,20 +24,22 @@ pub(crate) struct Tally<'a> {
     course: Course,
 }
 
-/// What the steps up to the end of the span were like.
+/// Statistics about a counter's steps up to the end of the span. They show whether readings from further back must be
+/// read.
 #[derive(Clone, Copy, Default)]
 struct Course {
     rises: usize,
     fastest_per_us: f64,
     was_rising: bool,
-    /// In consecutive readings before the span, so the counter is not renewed rarely.
+    /// Whether the counter rose in two consecutive steps before the span, which shows that its value is not just
+    /// updated rarely.
     has_risen_twice: bool,
     has_doubt: bool,
 }
 
 impl Course {
     fn add(&mut self, step: Step, query: Query) {
-        // A pause at the end of the span may belong to the rise after it.
+        // Ignore steps after the span, except after a pause, which may belong to the rise that follows it.
         if step.from_us >= query.until_us && self.was_rising {
             return;
         }
@@ -46,7 +50,7 @@ impl Course {
             self.rises += usize::from(is_rising);
             self.has_risen_twice |= is_rising && self.was_rising;
         } else {
-            // It may have caught up after standing still.
+            // A fast rise after a pause is doubtful: the counter may have caught up after standing still.
             self.has_doubt |= !self.was_rising && per_us > 2.0 * self.fastest_per_us;
         }
         self.has_doubt |= step.mark.is_some() || duration_us > PLAIN_STEP_MAX_US;
@@ -57,11 +61,11 @@ impl Course {
     }
 }
 
-/// Consecutive steps without a border between them.
+/// Consecutive steps of a counter that are summed up, because no border between points separates them.
 struct Stretch {
     sum: Step,
     marks: BTreeSet<Mark>,
-    /// The first border after its begin.
+    /// The first border between points after the start of this stretch.
     border_us: i64,
 }
 
@@ -77,7 +81,7 @@ impl<'a> Tally<'a> {
         }
     }
 
-    /// Takes rows in the order of time.
+    /// Adds the next row. Rows must be pushed in the order of time.
     pub(crate) fn push(&mut self, row: &Row) {
         match row.event {
             Event::Reported if self.query.trusts(row) => {
@@ -88,17 +92,19 @@ impl<'a> Tally<'a> {
         }
     }
 
-    /// Later rows change nothing before this time. `None`: the device has no reading so far.
+    /// Returns the time before which later rows can no longer change the consumption, or `None` if the device has no
+    /// reading so far.
     pub(crate) fn settled_until_us(&self) -> Option<i64> {
         self.counter.settled_until_us()
     }
 
-    /// Whether any use was settled before the span.
+    /// Whether the counter has a confirmed rise before the span.
     pub(crate) fn has_risen(&self) -> bool {
         self.course.rises > 0
     }
 
-    /// Whether the counter has only counted, so that earlier rows would change nothing in the span.
+    /// Whether the counter has risen without any anomaly, so that reading earlier rows would not change the result for
+    /// the span.
     pub(crate) fn is_plain(&self) -> bool {
         let mut course = self.course;
         self.counter.pending().into_iter().for_each(|step| course.add(step, self.query));
@@ -117,7 +123,8 @@ impl<'a> Tally<'a> {
         }
     }
 
-    /// After [`Self::share_out`]: marks the past periods in which a meter's readings begin or end.
+    /// Marks past periods as incomplete if a meter's readings begin or end within them. Call this after
+    /// [`Self::share_out`].
     pub(crate) fn mark_partial(&self, periods: &mut [Point]) {
         if self.source == Source::Program {
             return;
@@ -164,7 +171,7 @@ impl<'a> Tally<'a> {
     }
 }
 
-/// Gives a trusted reading to the rule, and returns the steps that it settles.
+/// Passes a trusted reading to the counter rule, and returns the steps of consumption that are final as a result.
 pub(crate) fn count(counter: &mut Counter, reading: &Row) -> Vec<Step> {
     match (reading.value.number(), reading.role()) {
         (Some(count), Role::Last(_)) => counter.push_last_of_several(reading.time_us, count),
@@ -174,7 +181,7 @@ pub(crate) fn count(counter: &mut Counter, reading: &Row) -> Vec<Step> {
     }
 }
 
-/// Of those that are known.
+/// Adds the amounts that are known. Returns `None` only if both are unknown.
 fn sum(one: Option<f64>, other: Option<f64>) -> Option<f64> {
     one.into_iter().chain(other).reduce(|one, other| one + other)
 }

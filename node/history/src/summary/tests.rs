@@ -1,4 +1,4 @@
-//! Each aggregation, with times in minutes.
+//! Tests of each aggregation, with times given in minutes.
 
 use kvarter_conventions::counter::Source;
 use kvarter_conventions::time::MINUTE_US;
@@ -14,7 +14,7 @@ fn numbers(readings: impl IntoIterator<Item = (i64, f64)>) -> Vec<Row> {
     readings.into_iter().map(|(minute, number)| row(minute, Event::Reported, Value::Number(number))).collect()
 }
 
-/// For an attribute from -1,000 to 5,000.
+/// Returns a query from minute 0 to `end`, for an attribute with the valid range -1,000 to 5,000.
 fn query(end: i64, points_max: usize, aggregation: Aggregation) -> Query {
     let until_us = end * MINUTE_US;
     Query { from_us: 0, until_us, now_us: until_us, points_max, aggregation, minimum: Some(-1e3), maximum: Some(5e3) }
@@ -112,13 +112,13 @@ fn a_counter_shows_its_increase_in_each_part() {
 }
 
 #[test]
-fn a_counter_that_is_reset_counts_on_and_a_dip_is_ignored() {
+fn a_counter_keeps_counting_across_a_reset_and_a_dip_is_ignored() {
     assert_eq!(increases(&numbers([(0, 100.0), (1, 110.0), (2, 5.0), (3, 15.0)]), 9, 1), [Some(25.0)]);
     assert_eq!(increases(&numbers([(0, 100.0), (1, 110.0), (2, 109.0), (3, 115.0)]), 9, 1), [Some(15.0)]);
 }
 
 #[test]
-fn nothing_holds_or_counts_across_a_retirement() {
+fn no_value_or_consumption_carries_across_a_retirement() {
     let mut rows = numbers([(0, 10.0), (10, 20.0), (50, 500.0), (55, 500.0)]);
     rows.insert(2, row(20, Event::Retired, Value::Text("meter".into())));
     assert_eq!(increases(&rows, 60, 1), [Some(10.0)]);

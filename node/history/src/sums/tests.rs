@@ -16,7 +16,7 @@ const SERVICE: &str = "quay/lighting";
 const LAMP: &str = "quay/lamp";
 const ATTRIBUTES: [(&str, Aggregation); 3] =
     [("gain", Aggregation::Balance), ("energy", Aggregation::Counter), ("share", Aggregation::Mean)];
-/// Only the newest file fits.
+/// Bounds with a size limit of zero, so that all files but the newest expire.
 const NO_CAPACITY: Bounds = Bounds { confirmed_us: i64::MAX, age: Duration::MAX, bytes: 0 };
 
 fn lasting(series: Series<'_>) -> Option<Lasting> {
@@ -31,7 +31,7 @@ fn prune(store: &mut SegmentStore, bounds: Bounds) {
         .unwrap();
 }
 
-/// Adds a file with a value an hour for each attribute. `None` retires the service.
+/// Adds a file with one value per hour for each attribute. A value of `None` retires the service.
 fn add(store: &mut SegmentStore, first_hour: i64, values: &[Option<f64>]) {
     let mut draft = Draft::after(store.last());
     for (hour, value) in (first_hour..).zip(values) {
@@ -52,7 +52,7 @@ fn add(store: &mut SegmentStore, first_hour: i64, values: &[Option<f64>]) {
     store.add(&draft).unwrap();
 }
 
-/// Has a file for each 7 hours.
+/// Creates a store with one of `values` per hour, and a file for every 7 hours.
 fn store_with(values: &[Option<f64>]) -> (TempDir, SegmentStore) {
     let dir = tempfile::tempdir().unwrap();
     let mut store = SegmentStore::open(dir.path()).unwrap();
@@ -87,7 +87,8 @@ fn a_value_that_is_stored_only_when_it_changes_holds_a_year_later() {
     assert_eq!([initial(false), initial(true)], [None, Some(19.0)]);
 }
 
-/// For each attribute and day: its begin, its last value, and its increase or else its mean.
+/// Returns three numbers for each attribute and day: the day's start, its last value, and its increase or else its
+/// mean.
 fn days(store: &SegmentStore) -> Vec<f64> {
     let borders_us: Vec<i64> = (0..=5).map(|day| day * DAY_US).collect();
     let mut statistics = Vec::new();
@@ -116,7 +117,7 @@ fn assert_same(one: &[f64], other: &[f64]) {
     assert!(is_same, "{one:?}\n{other:?}");
 }
 
-/// Of the first file.
+/// Returns the rows in the store's first file, by device and attribute.
 fn stored(store: &SegmentStore) -> BTreeMap<(String, String), Vec<Row>> {
     let mut all = BTreeMap::new();
     let files = [Reader::open(&store.path(&store.names()[0]).unwrap()).unwrap()];
@@ -144,7 +145,7 @@ proptest! {
 }
 
 #[test]
-fn sums_have_few_rows_and_neither_devices_nor_people() {
+fn sums_have_few_rows_and_contain_no_data_of_devices_or_people() {
     let (_dir, mut store) = store_with(&[rising(72), vec![None], rising(11)].concat());
     prune(&mut store, Bounds { confirmed_us: i64::MAX, age: Duration::from_hours(1), bytes: u64::MAX });
     let all = stored(&store);
@@ -207,7 +208,7 @@ fn the_sums_of_a_replayed_past_are_merged_too() {
 }
 
 #[test]
-fn sums_end_after_ten_years() {
+fn sums_are_deleted_after_ten_years() {
     let (_dir, mut store) = store_with(&[]);
     for year in 0..13 {
         add(&mut store, year * 370 * 24, &rising(2));
@@ -217,7 +218,7 @@ fn sums_end_after_ten_years() {
 }
 
 #[test]
-fn a_clock_that_jumps_by_years_ends_no_sums() {
+fn a_clock_that_jumps_by_years_deletes_no_sums() {
     let (_dir, mut store) = store_with(&rising(20));
     add(&mut store, 20 * 366 * 24, &rising(2));
     prune(&mut store, Bounds { confirmed_us: i64::MAX, age: Duration::from_hours(90 * 24), bytes: u64::MAX });

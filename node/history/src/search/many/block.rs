@@ -8,11 +8,11 @@ use crate::search::SearchError;
 use crate::segment_store::{HistoryError, SegmentStore};
 
 pub(super) struct Block<'a> {
-    /// Sorted. The last ones are given up when the rows need too much memory.
+    /// The series in the block, sorted by name. The last ones are dropped when the rows need too much memory.
     series: Vec<Series<'a>>,
-    /// For each series, in the order of the log.
+    /// The rows of each series, in the order of the log.
     rows: Vec<Vec<Packed>>,
-    /// What a row has beside its time and its number. Most rows share one.
+    /// Templates with all fields of a row except its time and its number. Most rows share the same template.
     patterns: Vec<Row>,
     span: Range<i64>,
     bytes: usize,
@@ -22,7 +22,7 @@ pub(super) struct Block<'a> {
 #[derive(Clone, Copy)]
 struct Packed {
     time_us: i64,
-    /// It counts only if the pattern has a number.
+    /// The row's numeric value. It is used only if the row's template has a number.
     number: f64,
     pattern: usize,
 }
@@ -32,7 +32,7 @@ impl<'a> Block<'a> {
         Self { rows: vec![Vec::new(); series.len()], series, patterns: Vec::new(), span, bytes: 0, bytes_max }
     }
 
-    /// Whether not even the first series fits.
+    /// Whether the block has no series left, because not even the first one fits into memory.
     pub(super) fn is_empty(&self) -> bool {
         self.series.is_empty()
     }
@@ -56,7 +56,7 @@ impl<'a> Block<'a> {
         Ok(())
     }
 
-    /// Takes the rows of each series that are in no file.
+    /// Adds the rows of each series that are not in a file yet.
     pub(super) fn add_recent<'r>(&mut self, recent: impl Iterator<Item = &'r [Row]>) {
         for (index, rows) in recent.enumerate().take(self.series.len()) {
             for Row { time_us, event, value, who } in rows {
@@ -74,7 +74,8 @@ impl<'a> Block<'a> {
         self.series.len()
     }
 
-    /// Replaces `rows` with those of a series. Their texts are mostly the right ones already, and cost most to clone.
+    /// Replaces `rows` with the rows of one series. The existing elements are overwritten in place, since their texts
+    /// are mostly the right ones already and are the most expensive part to clone.
     pub(super) fn unpack(&self, series: usize, rows: &mut Vec<Row>) {
         rows.truncate(self.rows[series].len());
         for (index, packed) in self.rows[series].iter().enumerate() {
@@ -107,7 +108,7 @@ impl<'a> Block<'a> {
     fn read_group(&mut self, reader: &Reader, group: &Group) -> Result<(), parquet::errors::ParquetError> {
         let mut next = self.first_in(group);
         let all = std::mem::take(&mut self.series);
-        // Both the group and the series are sorted.
+        // Both the row group and the wanted series are sorted by name, so one cursor can advance through both.
         let select = |names: Names<'_>| {
             next += all[next..].iter().take_while(|series| series.names() < names).count();
             let indexes = next..next + Series::leading(&all[next..], names);
@@ -138,7 +139,7 @@ impl<'a> Block<'a> {
         self.rows[indexes].iter_mut().for_each(|rows| rows.push(packed));
     }
 
-    /// Gives up the later half of the series until the rows fit.
+    /// Drops the later half of the series, repeatedly, until the rows fit into the memory limit.
     fn shrink(&mut self) {
         while self.bytes > self.bytes_max {
             self.series.truncate(self.series.len() / 2);

@@ -1,4 +1,4 @@
-//! One pass finds what a search for each series finds.
+//! Tests that one pass over many series gives the same results as a separate search of each.
 
 use std::cell::Cell;
 use std::collections::BTreeSet;
@@ -25,7 +25,8 @@ fn device(number: i64) -> String {
     format!("quay/{number:02}")
 }
 
-/// A file for every third day. Devices report at different rates, and some pause for weeks, come late or are retired.
+/// Builds a history with a file for every third day. Devices report at different rates, and some pause for weeks,
+/// report late or are retired.
 fn town() -> (TempDir, SegmentStore, Draft) {
     let dir = tempfile::tempdir().unwrap();
     let mut store = SegmentStore::open(dir.path()).unwrap();
@@ -78,7 +79,7 @@ fn assert_same(
         for found in many.search(reach, &|index, search| find(done + index, search)).unwrap() {
             let alone = Search::new(store, draft.find(all[done]), all[done], &|| false).without_imports(undone_imports);
             let alone = find(done, alone).unwrap();
-            // A page from memory may be longer.
+            // The shared pass may return a longer page than the single search, so compare only the common part.
             let length = if alone.next_us.is_some() { alone.points.len().min(found.points.len()) } else { usize::MAX };
             assert!(found.points.iter().take(length).eq(alone.points.iter().take(length)), "{:?}", all[done]);
             assert_eq!(found.initial, alone.initial);
@@ -102,7 +103,7 @@ proptest! {
     #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::with_cases(3) })]
 
     #[test]
-    fn periods_and_pages_are_those_of_a_search_for_each(first in 0..DAYS, days in 1..30_i64) {
+    fn one_pass_returns_the_same_periods_and_pages_as_separate_searches(first in 0..DAYS, days in 1..30_i64) {
         let (_dir, store, draft) = town();
         of_days(&store, &draft, first..first + days);
         let span = first * DAY_US..(first + days) * DAY_US;

@@ -11,7 +11,8 @@ use crate::{Bounds, Draft, Event, Row, Value};
 
 const ANY: MergeLimits = MergeLimits { entry: u64::MAX, bytes: u64::MAX };
 
-/// A file of one entry for each hour. Each has a late reading, and a text that only it has.
+/// Creates a store with a file of one log entry for each hour. Each file has a late reading, and a device name that no
+/// other file has.
 fn store_with(hours: impl Iterator<Item = i64>) -> (TempDir, SegmentStore) {
     let dir = tempfile::tempdir().unwrap();
     let mut store = SegmentStore::open(dir.path()).unwrap();
@@ -38,7 +39,7 @@ fn merge_all(store: &mut SegmentStore, limits: MergeLimits) -> Vec<Entries> {
     store.entries()
 }
 
-/// Of all files in the directory, as other programs see them.
+/// Returns the rows of all files in the directory, as other programs would see them.
 fn rows(dir: &Path) -> Vec<String> {
     let mut rows = Vec::new();
     for path in std::fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path()) {
@@ -60,7 +61,7 @@ fn each_past_day_becomes_one_file_with_the_same_rows() {
 }
 
 #[test]
-fn a_gap_stays_visible_and_another_replicas_day_fills_it() {
+fn a_gap_stays_visible_after_merging_and_a_merged_file_of_another_replica_fills_it() {
     let (dir, mut store) = store_with((0..25).filter(|hour| *hour != 9));
     assert_eq!(merge_all(&mut store, ANY), [(1, 9), (11, 24), (25, 25)]);
     let (other_dir, mut other) = store_with(0..25);
@@ -73,12 +74,13 @@ fn a_gap_stays_visible_and_another_replicas_day_fills_it() {
 }
 
 #[test]
-fn a_crash_at_any_step_loses_and_doubles_nothing() {
+fn a_crash_at_any_step_of_a_merge_neither_loses_nor_duplicates_rows() {
     let (whole_dir, whole) = store_with(20..25);
     let merge = whole.next_merge(ANY, Sums::NONE).unwrap();
     let content = merge.content(&whole, Sums::NONE).unwrap();
     let merged = name(merge.entries());
-    // `None`: before the rename. The parts may then be deleted in any order, since the directory is not synced.
+    // `None` is a crash before the rename. After the rename, any subset of the old files may be deleted, since the
+    // directory is not synced. Each bit of the number stands for one file.
     for deleted in [None].into_iter().chain((0..16).map(Some)) {
         let (dir, store) = store_with(20..25);
         store.stage(&merged, &content).unwrap();
@@ -109,7 +111,7 @@ fn a_damaged_part_becomes_a_gap_and_a_part_that_has_expired_stops_the_merge() {
 }
 
 #[test]
-fn merging_keeps_no_reading_for_longer() {
+fn merging_does_not_extend_the_retention_of_any_reading() {
     let (_dir, mut store) = store_with(0..50);
     merge_all(&mut store, ANY);
     store.prune(Bounds { age: Duration::from_hours(48), confirmed_us: i64::MAX, bytes: u64::MAX }, Sums::NONE).unwrap();
