@@ -20,12 +20,12 @@
 //! (`calendar/state.rs`).
 //!
 //! To notice a jump of all clocks, the meta group stores a *time record*: the last confirmed time, and that time plus
-//! the *running time* since, which monotonic clocks measure. The sum is a lower bound of the true time that no wall
-//! clock can move. If the clocks are more than a day ahead of it, the cluster time follows them, but the confirmed time
-//! waits for three days of running time or for an operator. If they are more than a day behind it, the cluster time
-//! does not follow until an operator confirms, because data stamped with such a time would look expired once the clocks
-//! were corrected (`calendar/record.rs`). From cluster version 11 on, the meta group's leader stores the record about
-//! once a minute (`cluster/timekeeping.rs`).
+//! the *running time* since, which monotonic clocks measure. The sum serves as a lower bound of the true time. Clocks
+//! within a day of it are confirmed, and renew the record. If they are more than a day ahead of it, the cluster time
+//! follows them, but the confirmed time waits for three days of running time or for an operator. If they are more than
+//! a day behind it, the cluster time does not follow until an operator confirms, because data stamped with such a time
+//! would look expired once the clocks were corrected (`calendar/record.rs`). From cluster version 11 on, the meta
+//! group's leader stores the record about once a minute (`cluster/timekeeping.rs`).
 //!
 //! # Invariants
 //!
@@ -36,8 +36,10 @@
 //!   operator has confirmed.
 //! - A node does not begin to lead a group with several voters before it knows a second clock (`peer/known.rs`).
 //!
-//! One error goes undetected: if all clocks are ahead by less than a day, data is deleted that much too early.
-//! `docs/decisions/calendar.md` has the decision.
+//! # Limits
+//!
+//! If all clocks are ahead by less than a day, data is deleted that much too early. Before the first record exists,
+//! clocks that are all behind are believed. `docs/decisions/calendar.md` has the decision.
 
 mod clocks;
 mod record;
