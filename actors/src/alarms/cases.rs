@@ -1,4 +1,4 @@
-//! An alarm that stands for several cases, such as overdue reports, is raised again for a further one.
+//! Some alarms cover several cases, such as overdue reports. Such an alarm is raised again when a new case is added.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use super::records::Alarm;
 use super::{Alarms, Run};
 use crate::message::Condition;
 
-/// The last `case_counts` of a condition.
+/// The `case_counts` that a condition had in the previous run.
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct CaseCounts {
     #[prost(int64, repeated, tag = "1")]
@@ -17,7 +17,8 @@ pub(super) struct CaseCounts {
 }
 
 impl Run<'_, '_> {
-    /// Updates the `known` counts. An alarm that is raised again is written here, and taken out of `active` and `conditions`.
+    /// Raises an active alarm again if one of its case counts has risen, and updates the `known` counts. Such an alarm
+    /// is written here and removed from `active` and `conditions`.
     pub(super) fn raise_further_cases(
         &self,
         city: &mut Scope<'_, Alarms>,

@@ -1,7 +1,8 @@
 //! Finds the alarms that have the same cause as an earlier one. Pure. Start at [`first_alarms`].
 //!
-//! An alarm follows earlier ones if they explain each of its subjects: the subject is linked to theirs, and has shown no
-//! sign of life since. No alarm waits for its cause, so the first of a group may be a symptom.
+//! An alarm joins the group of earlier alarms if they explain each of its subjects (the devices or other things that it
+//! is about). A subject is explained if it is linked to a subject of an earlier alarm and has shown no sign of life
+//! since then. No alarm is delayed to wait for its cause, so the first alarm of a group may be only a symptom.
 
 use std::collections::BTreeMap;
 
@@ -12,18 +13,20 @@ use kvarter_conventions::time::as_u32::HOUR_S;
 use super::timers::Timers;
 use crate::message::ConditionSubject;
 
-/// Time to connect again after a cause has ended. Longer than the pauses of gateways and connectors.
+/// Minimum time that a device gets to reconnect after the cause of its alarm has ended. It is longer than the retry
+/// delays of gateways and connectors.
 const RECOVERY_MIN_S: u32 = 120;
-/// Enough for a sensor that reports daily.
+/// Maximum time that a device gets to recover. It is long enough for a sensor that reports once a day.
 pub(super) const RECOVERY_MAX_S: u32 = 36 * HOUR_S;
-/// For an alarm whose condition is not found. Longer than the usual delays of clearing.
+/// Recovery time of an alarm whose condition is no longer found. It is longer than typical delays for clearing an
+/// alarm.
 const CLEARING_S: u32 = 300;
-/// An alarm that nothing explains any more stays in its group for its time of recovery, but at most this long.
+/// An alarm that is no longer explained stays in its group for its recovery time, but for at most this long.
 const UNEXPLAINED_MAX_S: u32 = 1_200;
 
-/// Devices within this distance are in one building or on one pole.
+/// Devices within this distance of each other count as being at the same site, such as one building or one pole.
 const SITE_M: f64 = 15.0;
-/// The same in the units of [`Point::latitude_e7`], rounded up.
+/// `SITE_M` in the units of [`Point::latitude_e7`], rounded up.
 const SITE_LATITUDE_E7: i32 = 1_400;
 
 /// An active or recently cleared alarm. Times are seconds since 1970.
@@ -32,23 +35,24 @@ pub(super) struct Candidate<'a> {
     pub(super) name: &'a str,
     pub(super) raised_s: f64,
     pub(super) cleared_s: Option<f64>,
-    /// Whether this run raises it.
+    /// Whether the alarm is raised in the current run.
     pub(super) is_new: bool,
-    /// The first alarm of its group so far.
+    /// Name of the first alarm of the group that this alarm has belonged to so far.
     pub(super) first: Option<&'a str>,
-    /// `None`: its condition was not found.
+    /// What the alarm is about, or `None` if its condition was not found.
     pub(super) subjects: Option<&'a [ConditionSubject]>,
     pub(super) recovery_s: u32,
-    /// The gateway and the devices that its record names as lost.
+    /// The gateway and the devices that the alarm reports as out of contact.
     pub(super) lost: Vec<&'a str>,
-    /// Whether it stands for a time in which the whole cluster was down.
+    /// Whether the alarm represents a period in which the whole cluster was down.
     pub(super) explains_all: bool,
-    /// Whether it may come from a device that gets no orders, as before a restore is confirmed.
+    /// Whether the alarm may be due to a device not receiving orders, which happens until a restore is confirmed.
     pub(super) needs_orders: bool,
 }
 
 impl Candidate<'_> {
-    /// An outage of the cluster has no record, since only notifiers can report it.
+    /// Returns a candidate that represents a cluster outage. An outage has no alarm record, since only notifiers can
+    /// report it.
     pub(super) fn outage(end_s: f64) -> Self {
         Self { name: OUTAGE, raised_s: end_s, cleared_s: Some(end_s), explains_all: true, ..Self::default() }
     }
@@ -74,21 +78,22 @@ enum Dependency<'a> {
 #[derive(Clone, Copy)]
 struct Explanation<'a> {
     first: &'a str,
-    /// What was alive after this time has a fault of its own.
+    /// A subject that showed a sign of life after this time is not explained: it has a fault of its own.
     until_s: f64,
     cleared_s: Option<f64>,
 }
 
-/// What the alarms so far explain.
+/// An index of the faults that the alarms processed so far can explain.
 #[derive(Default)]
 struct Explanations<'a> {
-    /// For each link, one explanation of each group, since a thousand alarms may have the same.
+    /// Explanations by link. Only one is kept per alarm group, since a thousand alarms may share a link.
     by_link: BTreeMap<Dependency<'a>, Vec<Explanation<'a>>>,
     by_latitude: BTreeMap<i32, Vec<(Point, Explanation<'a>)>>,
 }
 
 impl<'a> Explanations<'a> {
-    /// `first` is the first alarm of the group, which began at `began_s`.
+    /// Adds the explanations that `alarm` provides. `first` is the first alarm of its group, and was raised at
+    /// `began_s`.
     fn add(&mut self, alarm: &Candidate<'a>, first: &'a str, began_s: f64) {
         let own = Explanation { first, until_s: alarm.raised_s, cleared_s: alarm.cleared_s };
         if alarm.explains_all {
@@ -106,7 +111,8 @@ impl<'a> Explanations<'a> {
                 continue;
             }
             self.insert(Dependency::Named(&subject.name), own);
-            // Otherwise a group could creep from neighbour to neighbour.
+            // Shared links only explain subjects that have been silent since the group began. Otherwise a group could
+            // keep spreading from one neighbour to the next.
             let shared = Explanation { until_s: began_s, ..own };
             subject.links.iter().for_each(|link| self.insert(Dependency::Named(link), shared));
             if first == alarm.name
@@ -125,7 +131,7 @@ impl<'a> Explanations<'a> {
         }
     }
 
-    /// The group of the alarm's first subject, if all its subjects are explained.
+    /// Returns the group that explains the alarm's first subject, provided that all its subjects are explained.
     fn group_of(&self, alarm: &Candidate<'a>, now_s: f64) -> Option<&'a str> {
         let mut groups = alarm.subjects?.iter().map(|subject| self.explain(alarm, subject, now_s));
         let first = groups.next()??;
@@ -140,7 +146,8 @@ impl<'a> Explanations<'a> {
         let linked = links.filter_map(|link| self.by_link.get(&link)).flatten().copied();
         let near = subject.location.into_iter().flat_map(|point| self.near(point.into()));
         let applies = |it: &Explanation<'a>| {
-            // When a gateway returns, its slow devices are overdue until their next reports.
+            // A cleared alarm still explains new ones during their recovery time: after a gateway reconnects, its slow
+            // devices remain overdue until their next reports.
             let is_current = it.cleared_s.is_none_or(|end_s| alarm.is_new && alarm.is_recovering(end_s, now_s));
             is_current && it.first != alarm.name && subject.alive_s as f64 <= it.until_s
         };
@@ -155,8 +162,8 @@ impl<'a> Explanations<'a> {
     }
 }
 
-/// For each active alarm that follows another, the first alarm of its group. The `alarms` are in the order in which
-/// they were raised.
+/// Maps each active alarm that is explained by an earlier one to the first alarm of its group. The `alarms` must be in
+/// the order in which they were raised.
 pub(super) fn first_alarms<'a>(
     alarms: &[Candidate<'a>],
     timers: &mut Timers,
@@ -167,7 +174,7 @@ pub(super) fn first_alarms<'a>(
     let mut firsts = BTreeMap::new();
     for alarm in alarms {
         let previous = alarm.first.and_then(|first| by_name.get(first).copied());
-        // An alarm that was raised again stands for another fault.
+        // If the group's first alarm has been raised again since, it is now about a different fault.
         let previous = previous.filter(|first| first.raised_s <= alarm.raised_s);
         let first = if alarm.cleared_s.is_some() {
             previous.map(|first| first.name)
@@ -183,7 +190,7 @@ pub(super) fn first_alarms<'a>(
     firsts
 }
 
-/// Whether an alarm that nothing explains any more may still end by itself.
+/// Whether an alarm that is no longer explained stays in the group of `first`, because it may still clear by itself.
 fn stays_with(alarm: &Candidate<'_>, first: &Candidate<'_>, timers: &mut Timers, now_s: f64) -> bool {
     if alarm.subjects.is_some_and(<[_]>::is_empty) {
         return false;

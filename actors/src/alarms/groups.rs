@@ -1,5 +1,5 @@
-//! Writes into `sameCauseAs` what [`causes`] finds. A new alarm gets it in the step that raises it, so that no notifier
-//! sees the alarm without it.
+//! Writes the groups that [`causes`] finds into the `sameCauseAs` attribute of alarms. A new alarm gets the attribute
+//! in the same step that raises it, so that no notifier sees the alarm without it.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,15 +14,16 @@ use super::{Alarms, CHANGES_MAX, Run};
 use crate::kind::severity_rank;
 use crate::message::{Condition, ConditionSubject};
 
-/// The source and the members of their alarms are out of contact.
+/// Rules whose alarms mean that contact with the alarm's source and members is lost.
 const LOSS_RULES: [&str; 5] = ["gateway_gone", "gateway_silent", "silent", "offline", "modbus_unreachable"];
-/// Their alarms also come from sound devices that get no orders.
+/// Rules that healthy devices also trigger if they receive no orders.
 const ORDER_RULES: [&str; 3] = ["ignored", "not_handed_back", "service_problem"];
 const RESTORE_RULE: &str = "restore_waits";
 
-/// The time of the last run is renewed this often, so that most runs leave the stored state as it is.
+/// How often the stored time of the last run is updated. It is not updated on every run, so that most runs leave the
+/// stored state unchanged.
 const RENEWAL_S: f64 = 30.0;
-/// A gap of this length after that time is an outage, and no change of the leader.
+/// A gap of at least this length since the last recorded run counts as an outage rather than a leader change.
 const OUTAGE_MIN_S: f64 = 90.0;
 
 /// Notices an outage of the cluster by a gap between the runs of the service. Times are seconds since 1970.
@@ -47,25 +48,26 @@ impl Uptime {
     }
 }
 
-/// The subjects and the time of recovery of each condition, by its key.
+/// The subjects and the recovery time (in seconds) of each condition, by condition key.
 pub(super) type Subjects = BTreeMap<String, (Vec<ConditionSubject>, u32)>;
 
 pub(super) fn take_subjects(conditions: &mut BTreeMap<String, Condition>) -> Subjects {
     conditions.iter_mut().map(|(key, it)| (key.clone(), (std::mem::take(&mut it.subjects), it.recovery_s))).collect()
 }
 
-/// An alarm that this run raises.
+/// An alarm that is raised in the current run.
 pub(super) struct Raised {
     pub(super) name: String,
     pub(super) content: Content,
     pub(super) condition: Condition,
 }
 
-/// Orders alarms of the same time: first a restore, then the most severe, then that with the most lost devices.
+/// Sort key for alarms raised at the same time: a restore comes first, then the most severe alarm, then the alarm with
+/// the most lost devices.
 type Precedence = Reverse<(bool, usize, usize)>;
 
 impl Run<'_, '_> {
-    /// Writes the alarms that were raised, and the changes in the groups of the other `alarms`.
+    /// Writes the newly raised alarms, and updates those existing `alarms` whose group has changed.
     pub(super) fn write_groups(
         &mut self,
         city: &mut Scope<'_, Alarms>,
@@ -78,7 +80,7 @@ impl Run<'_, '_> {
         let mut candidates = Vec::new();
         let has_subjects = subjects.values().any(|(subjects, _)| !subjects.is_empty());
         let follows = |alarm: &Alarm<'_>| alarm.is_active() && alarm.0.same_cause_as().is_some_and(|it| !it.is_empty());
-        // A cluster that is being upgraded still has the earlier kind.
+        // During an upgrade, the cluster may still have the older alarm kind, which lacks this attribute.
         if city.has_attribute(alarm::SAME_CAUSE_AS.key) && (has_subjects || alarms.iter().any(follows)) {
             candidates = self.candidates(&records, &raised, subjects, uptime);
         }
@@ -112,7 +114,8 @@ impl Run<'_, '_> {
         let mut all: Vec<(Precedence, Candidate<'c>)> = Vec::new();
         all.extend(uptime.outage_end_s.map(|end_s| ranked(Candidate::outage(end_s), 0)));
         for alarm in recent.filter(|alarm| !new.contains(alarm.name()) && !alarm.is_out_of_service()) {
-            // The list is JSON, and names need no escapes.
+            // The members are a JSON list. Splitting at quotes is enough, since names contain nothing that needs
+            // escaping.
             let members = alarm.0.members().unwrap_or_default().split('"').skip(1).step_by(2);
             let mut candidate = described(alarm.name(), alarm.rule(), alarm.cause(), members, subjects);
             candidate.raised_s = alarm.0.raised_at().unwrap_or(self.now_s);

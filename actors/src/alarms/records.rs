@@ -12,16 +12,18 @@ use super::stages::first_stage;
 use crate::kind::severity_rank;
 use crate::message::Condition;
 
-/// An alarm whose condition returns within this time after it was cleared is the same alarm.
+/// If a condition returns within this time after its alarm was cleared, the old alarm continues instead of a new one
+/// being raised.
 pub(super) const RETURN_S: u32 = 120;
 
-/// As in the kind.
+/// Maximum length of a description. It matches the limit in the definition of the alarm kind.
 const DESCRIPTION_BYTES_MAX: usize = 1_000;
 
-/// Values of attributes.
+/// The attribute values to write to an alarm record.
 pub(super) type Content = Vec<(&'static str, Value)>;
 
-/// What identifies an alarm: `{rule} {cause}`, with as much of the cause as its record holds.
+/// Returns the key that identifies an alarm: `{rule} {cause}`. The cause is truncated to the length that the record can
+/// store.
 pub(super) fn key(rule: &str, cause: &str) -> String {
     format!("{rule} {}", truncate(cause, TEXT_BYTES_MAX))
 }
@@ -30,7 +32,7 @@ pub(super) fn key(rule: &str, cause: &str) -> String {
 pub(super) struct Alarm<'a>(pub(super) Twin<'a, kinds::Alarm>);
 
 impl<'a> Alarm<'a> {
-    /// Without the district.
+    /// The name of the alarm record, without the district.
     pub(super) fn name(self) -> &'a str {
         self.0.name()
     }
@@ -59,7 +61,7 @@ impl<'a> Alarm<'a> {
         self.0.status() == Some(alarm::Status::Active)
     }
 
-    /// Whether a person has set its status.
+    /// Whether a person has overridden the alarm's status.
     fn is_held(self) -> bool {
         self.0.overridden(alarm::STATUS).is_some()
     }
@@ -68,17 +70,19 @@ impl<'a> Alarm<'a> {
         is_acknowledged(self.0.acknowledged_at(), self.0.raised_at())
     }
 
-    /// The service cannot change a person's value. So the record would count as acknowledged whenever it is raised again.
+    /// Whether the acknowledgement is dated in the future. The service cannot change a value that a person has set, so
+    /// such a record would count as acknowledged whenever it is raised again.
     pub(super) fn is_acknowledged_ahead(self, now_s: f64) -> bool {
         is_ahead(self.0.acknowledged_at(), now_s)
     }
 
-    /// What repairs an active alarm that was raised or cleared while the clocks were ahead.
+    /// Returns the values that correct an active alarm which was raised or cleared while the clocks were ahead.
     pub(super) fn corrected_times(self, now_s: f64) -> Option<Content> {
         let mut content = Content::new();
         if is_ahead(self.0.ordered(alarm::RAISED_AT), now_s) {
             if !self.is_acknowledged() && self.0.acknowledged_at() >= Some(now_s) {
-                // An earlier acknowledgement would count for it. It is raised again in another record.
+                // With a corrected time, an older acknowledgement would wrongly apply to this alarm. Clear the alarm
+                // instead, so that it is raised again in another record.
                 return Some(cleared(now_s));
             }
             content.push(alarm::RAISED_AT.with(now_s));
@@ -107,7 +111,7 @@ impl<'a> Alarm<'a> {
         age_s >= after_s && !self.is_acknowledged() && self.0.escalated() != Some(true)
     }
 
-    /// What has to be written so that the record describes `condition`. A new reading alone changes nothing.
+    /// Returns the values to write so that the record describes `condition`. A new reading alone is not a change.
     pub(super) fn changes(self, condition: &Condition) -> Content {
         let mut content = Content::new();
         if self.severity() != condition.severity {
@@ -123,8 +127,8 @@ impl<'a> Alarm<'a> {
         content
     }
 
-    /// What makes it the alarm of another stage. With a higher severity it is raised anew, so that it has to be
-    /// acknowledged again.
+    /// Returns the values that move this alarm to the stage of `condition`. If the severity rises, the alarm is raised
+    /// anew, so that it has to be acknowledged again.
     pub(super) fn at_stage(self, condition: &Condition, now_s: f64) -> Content {
         let mut content = vec![alarm::RULE.with(&condition.rule), severity(condition), description(condition)];
         if severity_rank(&condition.severity) > self.severity_rank() {
@@ -143,7 +147,7 @@ fn record_key(rule: &str, cause: &str) -> String {
     key(first_stage(rule), cause)
 }
 
-/// Finds the record for a new alarm.
+/// Chooses the record for a new alarm: the cleared record of the same rule and cause, or an unused name.
 pub(super) struct Records<'a> {
     cleared: BTreeMap<String, Alarm<'a>>,
     names: BTreeSet<String>,
@@ -154,18 +158,19 @@ impl<'a> Records<'a> {
         let cleared = alarms.iter().filter(|alarm| !alarm.is_active());
         let cleared = cleared.filter(|alarm| alarm.is_held() || !alarm.is_acknowledged_ahead(now_s));
         let cleared = cleared.map(|alarm| (record_key(alarm.rule(), alarm.cause()), *alarm));
-        // A record without a status was never filled.
+        // A record without a status has never been written to, so its name is still free.
         let filled = alarms.iter().filter(|alarm| alarm.0.status().is_some());
         Self { cleared: cleared.collect(), names: filled.map(|alarm| alarm.name().to_owned()).collect() }
     }
 
-    /// Whether a person keeps this alarm cleared, so that the service cannot raise it.
+    /// Whether a person has overridden the status of this condition's alarm to cleared, so that the service cannot
+    /// raise it.
     pub(super) fn is_held_cleared(&self, condition: &Condition) -> bool {
         let earlier = self.cleared.get(&record_key(&condition.rule, &condition.cause));
         earlier.is_some_and(|alarm| alarm.is_held() && alarm.rule() == condition.rule)
     }
 
-    /// The name and the content of the record that raises an alarm for `condition`.
+    /// Returns the name and the content of the record that raises an alarm for `condition`.
     pub(super) fn raise(&mut self, condition: &Condition, now_s: f64) -> (String, Content) {
         let key = key(&condition.rule, &condition.cause);
         let mut content = vec![
@@ -190,7 +195,8 @@ impl<'a> Records<'a> {
         (earlier.map_or_else(|| self.take_name(&key), |alarm| alarm.name().to_owned()), content)
     }
 
-    /// The words of the key with hyphens; with a hash of the key if another alarm has that name.
+    /// Reserves a record name made of the words of `key`, joined by hyphens. If another alarm already has that name, a
+    /// hash of the key is appended.
     fn take_name(&mut self, key: &str) -> String {
         let mut name = record_name(key);
         let mut hash = xxh3_64(key.as_bytes());
@@ -203,7 +209,7 @@ impl<'a> Records<'a> {
     }
 }
 
-/// For an active alarm, which then has to be acknowledged again.
+/// Returns the values that raise an active alarm again, so that it needs a new acknowledgement.
 pub(super) fn raised_again(condition: &Condition, now_s: f64) -> Content {
     vec![description(condition), alarm::RAISED_AT.with(now_s), alarm::ESCALATED.with(false)]
 }

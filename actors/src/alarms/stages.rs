@@ -1,4 +1,5 @@
-//! One rise of water is one alarm: its rules are stages, and the alarm of a device has the highest that is met.
+//! Reports rising water as a single alarm. The flood rules are treated as stages, and a device's alarm shows the
+//! highest stage that is met.
 
 use std::collections::BTreeMap;
 
@@ -16,14 +17,14 @@ fn stage(rule: &str) -> Option<usize> {
     STAGES.iter().position(|stage| *stage == rule)
 }
 
-/// The rule itself, or the first one if it is a stage.
+/// Returns the lowest stage if `rule` is one of the stages, and otherwise `rule` itself.
 pub(super) fn first_stage(rule: &str) -> &str {
     stage(rule).map_or(rule, |_| STAGES[0])
 }
 
 impl Run<'_, '_> {
-    /// Leaves at most one stage for each cause in `conditions`. An alarm that gets another stage is written here, and
-    /// taken out of `active`.
+    /// Reduces `conditions` to at most one stage per cause. An alarm that changes its stage is written here and removed
+    /// from `active`.
     pub(super) fn change_stages(
         &mut self,
         city: &mut Scope<'_, Alarms>,
@@ -35,7 +36,8 @@ impl Run<'_, '_> {
         let alarms: BTreeMap<&str, Alarm<'_>> = staged.into_iter().map(|alarm| (alarm.cause(), alarm)).collect();
         let current = |condition: &Condition| alarms.get(&*condition.cause).and_then(|alarm| stage(alarm.rule()));
 
-        // A stage that the alarm has reached counts without its delay.
+        // Stages up to the one that the alarm has already reached apply at once. Only higher stages wait for their
+        // delay.
         let (reached, further): (BTreeMap<_, _>, BTreeMap<_, _>) = conditions
             .extract_if(.., |_, condition| stage(&condition.rule).is_some())
             .partition(|(_, condition)| stage(&condition.rule) <= current(condition));
@@ -47,14 +49,15 @@ impl Run<'_, '_> {
         for condition in highest.into_values() {
             let is_higher = stage(&condition.rule) > current(&condition);
             let other = alarms.get(&*condition.cause).copied().filter(|alarm| alarm.rule() != condition.rule);
-            // People have shelved a lower stage, and must still learn of a higher one.
+            // If operators have muted the alarm at a lower stage, a higher stage is raised separately so that they
+            // still notice it.
             let is_muted = |alarm: &Alarm<'_>| alarm.is_shelved(self.now_s) || alarm.is_acknowledged_ahead(self.now_s);
             let Some(alarm) = other.filter(|alarm| !(is_higher && is_muted(alarm))) else {
                 let key = super::key(&condition.rule, &condition.cause);
                 conditions.insert(key, Condition { lasting_s: 0, ..condition });
                 continue;
             };
-            // Without evidence that its stage is over, the alarm keeps it.
+            // An alarm only drops to a lower stage if there is evidence that its current stage is over.
             if is_higher || self.clear_after_s(alarm).is_some() {
                 city.keep_record::<kinds::Alarm>(alarm.name(), None, &alarm.at_stage(&condition, self.now_s));
                 active.retain(|other| other.name() != alarm.name());

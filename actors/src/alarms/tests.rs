@@ -10,7 +10,7 @@ use kvarter_control::{Attribute, Text, Type};
 use super::*;
 use crate::SERVICE_STATE_BYTES_MAX;
 
-/// The service, and what is wrong in its city.
+/// The alarm service under test, and the findings that it gets about its city.
 struct City {
     harness: Harness,
     findings: Findings,
@@ -38,7 +38,7 @@ impl City {
         self.harness.set(name, alarm::ACKNOWLEDGED_AT, self.harness.now.seconds());
     }
 
-    /// Values that the last run has written.
+    /// Returns the number of values that the last run wrote.
     fn changes(&self) -> usize {
         self.harness.decisions.desired.len()
     }
@@ -70,7 +70,7 @@ fn is_active(city: &City, name: &str) -> bool {
 }
 
 #[test]
-fn a_cause_in_two_shards_is_one_alarm_until_it_is_over() {
+fn a_cause_found_in_two_shards_raises_one_alarm_until_it_ends() {
     let mut city = City::new();
     let part = |lamp: &str| {
         let mut part = condition("gateway_gone", "client:harbour 5f");
@@ -135,7 +135,7 @@ fn a_further_case_raises_an_acknowledged_alarm_again() {
     }
 }
 
-/// These rules of one gauge, with the severities and the delay of `flood_level`.
+/// Returns conditions of one gauge for the given `rules`, with the severities and the delay of `flood_level`.
 fn water(rules: &[&str]) -> Vec<Condition> {
     let of_rule = |rule: &&str| match *rule {
         "rising" => Condition::new(rule, "medium", "a/gauge", "rises"),
@@ -196,7 +196,7 @@ fn a_condition_becomes_an_alarm_when_it_has_lasted() {
         assert_eq!(is_active(&city, LAMP), is_raised, "after {now_s} s");
         city.harness.restart();
     }
-    // Within the hysteresis it stays, and does not come again.
+    // Within the hysteresis band, an active alarm stays active, but a cleared alarm is not raised again.
     let easing = Condition { is_easing: true, ..condition("hot", "a/lamp") };
     tick(&mut city, 70, vec![easing.clone()]);
     assert!(is_active(&city, LAMP));
@@ -206,7 +206,7 @@ fn a_condition_becomes_an_alarm_when_it_has_lasted() {
 }
 
 #[test]
-fn a_delay_that_an_earlier_version_stored_goes_on() {
+fn a_delay_stored_by_an_earlier_version_continues() {
     let mut city = City::new();
     city.harness.service::<Alarms>().timers.insert("hot-a-lamp".to_owned(), START.0);
     tick(&mut city, 60, vec![Condition { lasting_s: 60, ..condition("hot", "a/lamp") }]);
@@ -224,7 +224,7 @@ fn an_alarm_escalates_unless_somebody_acknowledges_it() {
     tick(&mut city, 901, both());
     assert_eq!(city.content(LAMP, alarm::ESCALATED), Some(true));
     assert_eq!(city.content("city/hot-b-lamp", alarm::ESCALATED), Some(false));
-    // Raised again much later, it has to be acknowledged again.
+    // An alarm that is raised again much later needs a new acknowledgement.
     tick(&mut city, 910, hot());
     tick(&mut city, 940, hot());
     tick(&mut city, 2_000, both());
@@ -248,7 +248,7 @@ fn fifty_thousand_waiting_conditions_delay_no_other() {
 }
 
 #[test]
-fn a_storm_is_an_alarm_and_starves_no_other_rule() {
+fn an_alarm_storm_is_reported_and_does_not_starve_other_rules() {
     let mut city = City::new();
     let mut all: Vec<_> = (0..10_500).map(|number| condition("dark", &format!("a/{number}"))).collect();
     all.push(Condition::new("zenith", "critical", "z/first", "is bad"));
@@ -297,7 +297,7 @@ fn a_changed_rule_changes_its_alarm_and_a_new_reading_does_not() {
 }
 
 #[test]
-fn an_alarm_that_returns_at_once_is_the_same_and_then_stays() {
+fn an_alarm_that_returns_at_once_is_continued_and_then_stays_active() {
     let mut city = City::new();
     tick(&mut city, 0, hot());
     let raised = city.content(LAMP, alarm::RAISED_AT);
@@ -346,7 +346,7 @@ fn a_shard_that_does_not_answer_keeps_its_alarms_and_delays() {
     assert!(is_active(&city, "city/open-a-door"));
 }
 
-/// The device of this alarm is out of service.
+/// Returns the finding that the alarm's device is out of service.
 fn suspended(rule: &str, cause: &str) -> Absence {
     Absence { rule: rule.into(), cause: cause.into(), is_unknown: true, is_out_of_service: true, clear_after_s: None }
 }
@@ -379,7 +379,7 @@ fn an_alarm_that_cannot_be_checked_after_a_repair_has_to_be_acknowledged_anew() 
 }
 
 #[test]
-fn an_alarm_rests_during_a_repair_and_is_raised_anew_if_the_fault_remains() {
+fn an_alarm_is_suspended_during_a_repair_and_raised_again_if_the_fault_remains() {
     for remains in [true, false] {
         let mut city = City::new();
         tick(&mut city, 0, hot());

@@ -1,7 +1,7 @@
 //! The delays that run before alarms are raised or cleared.
 //!
-//! There may be more than the service's stored state holds. The most urgent ones are stored; the others are only in
-//! memory, and begin again when the service continues from its stored state.
+//! There may be more timers than fit in the service's stored state. The most urgent ones are stored. The others are
+//! kept only in memory, and restart from zero when the service resumes from its stored state.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -10,16 +10,16 @@ use kvarter_conventions::time::SECOND_US;
 
 use crate::SERVICE_STATE_BYTES_MAX;
 
-/// Leaves room for what is stored beside the timers.
+/// Maximum size of the stored timers. It leaves space for the rest of the service's state.
 const STORED_BYTES_MAX: usize = SERVICE_STATE_BYTES_MAX - 8 * 1024;
 
-/// Tags, lengths and the time of an encoded timer, at most.
+/// Upper bound for the size of an encoded timer without its key: protobuf tags, lengths and the start time.
 const OVERHEAD_BYTES: usize = 17;
 
-/// When timers began, microseconds since 1970, by their keys.
+/// The start time of each timer, in microseconds since 1970, by timer key.
 pub(super) type Starts = BTreeMap<String, i64>;
 
-/// The timers during one run of the service. Those that are not continued in it end.
+/// The timers during one run of the service. A timer that the run does not continue is dropped.
 pub(super) struct Timers {
     now_us: i64,
     before: Starts,
@@ -59,13 +59,13 @@ impl Timers {
         due_us <= self.now_us
     }
 
-    /// Continues the selected timers, of those that have not run.
+    /// Keeps the timers that `is_kept` selects, among those that this run has not continued yet.
     pub(super) fn keep(&mut self, is_kept: impl Fn(&str) -> bool) {
         let kept = std::mem::take(&mut self.before).into_iter().filter(|(key, _)| is_kept(key));
         self.running.extend(kept.map(|(key, since_us)| Timer { key, since_us, due_us: i64::MAX, severity_rank: 0 }));
     }
 
-    /// The timers to store, and the others.
+    /// Splits the running timers into the most urgent ones, which are stored, and the rest, which stay in memory.
     pub(super) fn finish(mut self) -> (Starts, Starts) {
         self.running.sort_by_key(|timer| (Reverse(timer.severity_rank), timer.due_us));
         let mut bytes = 0;

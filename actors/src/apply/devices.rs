@@ -47,7 +47,7 @@ impl ShardState {
         self.raise_version(number, index);
     }
 
-    /// Keeps name and kind, so that facts about the device can still be displayed.
+    /// Retires a device. Its name and kind are kept, so that facts about the device can still be displayed.
     pub(super) fn apply_device_retired(&mut self, moment: Moment, fact: &message::DeviceRetired) {
         let number = DeviceNumber(fact.device);
         let Some(twin) = self.device(number).map(|device| device.twin.clone()) else { return };

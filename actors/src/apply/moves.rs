@@ -69,7 +69,8 @@ impl ShardState {
         }
     }
 
-    /// Makes recent moves pending again after a restore, since their destinations may have been saved before the arrival.
+    /// Marks recent moves as pending again after a restore, since the destination shard may have been backed up before
+    /// the device arrived.
     pub(super) fn reopen_moves(&mut self, index: LogIndex) {
         let before = self.clone();
         for record in before.name_records(None).filter(|record| record.settled_copy.is_some()) {

@@ -1,4 +1,5 @@
-//! Deletes the pages whose twins are all forgotten. Numbers of twins are never reused, so these would pile up.
+//! Deletes pages in which all twins are forgotten. Twin numbers are never reused, so such pages would otherwise pile
+//! up.
 
 use kvarter_cluster::{PageContent, PageTable};
 
@@ -6,7 +7,7 @@ use crate::state::{commands, items, recent, twins};
 use crate::{DeviceNumber, ShardState};
 
 impl ShardState {
-    /// Checks all pages, so it also finds those from before cluster version 9.
+    /// Deletes unused pages. It checks all pages, so it also finds those that became unused before cluster version 9.
     pub(super) fn apply_pages_freed(&mut self) {
         self.twins = self.without_unused(&self.twins, twins::PER_PAGE);
         self.recent = self.without_unused(&self.recent, recent::PER_PAGE);

@@ -9,14 +9,15 @@ use crate::{AttributeNumber, ShardState, StreamId, message};
 impl ShardState {
     pub(super) fn apply_readings_reported(&mut self, moment: Moment, fact: &message::ReadingsReported) {
         let Some(readings) = &fact.readings else { return };
-        // The slot and the mark of a row, if it changes a twin of its page.
+        // Returns the slot and the mark of the reading in `row`, if that reading changes a twin in `page`.
         let change = |page: &RecentPage, row: usize| {
             let (_, slot) = page::place(readings.device[row], recent::PER_PAGE);
             let mark = ReadingMark(*fact.mark.get(row)?);
             (page.kind(slot).is_some() && !mark.is_imported()).then_some((slot, mark))
         };
         let mut end = 0;
-        // Taking a page for a change costs more than a reading, so successive readings of a page do it once.
+        // Getting a page for writing costs more than applying a reading, so it is done once for consecutive readings of
+        // the same page.
         for devices in readings.device.chunk_by(|one, next| one / recent::PER_PAGE == next / recent::PER_PAGE) {
             let rows = end..end + devices.len();
             end = rows.end;

@@ -24,7 +24,7 @@ impl ShardState {
             ..ServiceRecord::default()
         });
         service.cursor = cursor;
-        // Copied, since slices of the entry would keep the whole entry in memory.
+        // The state is copied, since a slice of the log entry would keep the whole entry in memory.
         if let Some(state) = &fact.state {
             service.state = Bytes::copy_from_slice(state);
         }
@@ -53,7 +53,8 @@ impl ShardState {
         }
     }
 
-    /// Removes a service whose twin was retired, or a fence.
+    /// Removes the record and the items stored under `name`. This is used when a service's twin is retired, and to
+    /// remove a fence.
     pub(super) fn forget_service(&mut self, moment: Moment, name: &str) {
         if let Some(number) = Arc::make_mut(&mut self.service_pages).remove(name) {
             self.services.page_mut(number, moment.index).service = None;
@@ -64,7 +65,7 @@ impl ShardState {
         }
     }
 
-    /// The page of the service `name`, or else the first free one.
+    /// Returns the page number of the service `name`. A new service is assigned the first free page.
     fn service_page(&mut self, name: &str) -> u32 {
         if let Some(number) = self.service_pages.get(name) {
             return *number;

@@ -8,10 +8,10 @@ use crate::state::commands::Moment;
 use crate::state::{Stream, page, streams, twins};
 use crate::{ConnectionNumber, DeviceNumber, ShardState, StreamId, message};
 
-/// Streams to which a device stays attached besides the last one.
+/// Maximum number of streams that a device stays attached to, in addition to its latest stream.
 const EARLIER_SESSIONS_MAX: usize = 7;
 
-/// Names of retired devices per stream.
+/// Maximum number of retired devices whose names a stream remembers.
 const RETIRED_MAX: usize = 1_000;
 
 impl ShardState {
@@ -40,7 +40,8 @@ impl ShardState {
             let Some(twin) = self.twin(number).filter(|twin| !twin.identity.is_retired) else { continue };
             let name = twin.identity.name.clone();
             let others: Vec<_> = twin.sessions().filter(|other| *other != id).collect();
-            // A closed stream attaches its devices again when it is resumed.
+            // The device can be detached from closed streams, since a stream attaches its devices again when it is
+            // resumed.
             let is_kept = |other: &StreamId| fact.keeps_earlier && self.stream(*other).is_some_and(|it| it.is_open);
             let mut earlier: Vec<_> = others.iter().copied().filter(is_kept).collect();
             earlier.drain(..earlier.len().saturating_sub(EARLIER_SESSIONS_MAX));
@@ -103,7 +104,8 @@ impl ShardState {
         self.twins.page_mut(number, index).set_sessions(slot, streams, session_us);
     }
 
-    /// Records in the derived set of `stream` whether `device` is attached to it.
+    /// Adds `device` to, or removes it from, the set of devices attached to `stream`. That set is derived from the
+    /// twins.
     pub(crate) fn set_attached(&mut self, stream: StreamId, device: DeviceNumber, is_attached: bool, index: LogIndex) {
         if self.stream(stream).is_some_and(|stream| stream.devices.contains(&device) != is_attached)
             && let Some(stream) = self.stream_mut(stream, index)
@@ -125,7 +127,7 @@ impl ShardState {
         }
     }
 
-    /// The stream, to be changed. Checks first that it exists, so that an unknown one creates no page.
+    /// Returns the stream for modification. Checks first that it exists, so that an unknown id does not create a page.
     pub(super) fn stream_mut(&mut self, id: StreamId, index: LogIndex) -> Option<&mut Stream> {
         self.stream(id)?;
         self.streams.page_mut(streams::page_of(id), index).streams.get_mut(&id)

@@ -1,4 +1,5 @@
-//! Turns a shard's time back, after clocks that were ahead have been corrected. What was over stays over.
+//! Turns a shard's time back after clocks that were ahead have been corrected. Anything that had already expired stays
+//! expired.
 
 use std::sync::Arc;
 
@@ -15,7 +16,7 @@ use crate::{Class, DeviceNumber, ShardState, DesiredValue};
 
 #[derive(Clone, Copy)]
 struct Correction {
-    /// The shard's time until now.
+    /// The shard's time before the correction.
     wrong_us: i64,
     now_us: i64,
 }
@@ -69,17 +70,18 @@ fn change_pages<P: PageContent>(table: &mut PageTable<P>, index: LogIndex, chang
 }
 
 impl Correction {
-    /// The time of something that has happened.
+    /// Corrects the time of a past event, so that it is not in the future.
     fn past(self, time_us: i64) -> i64 {
         if time_us > self.now_us { self.moved(time_us).min(self.now_us) } else { time_us }
     }
 
-    /// The clock of a device may be a little ahead.
+    /// Corrects the observation time of a reading. A time only slightly in the future is kept, since a device's clock
+    /// may be a little ahead.
     fn observed(self, time_us: i64) -> i64 {
         if Reading::is_ahead(time_us, self.now_us) { self.past(time_us) } else { time_us }
     }
 
-    /// Never zero, which means "none" in stored messages.
+    /// Shifts `time_us` back by the clock error. The result is never zero, since zero means "none" in stored messages.
     fn moved(self, time_us: i64) -> i64 {
         time_us.saturating_sub(self.wrong_us.saturating_sub(self.now_us)).max(1)
     }
@@ -98,7 +100,8 @@ impl Correction {
             corrected.identity.describe(description);
         }
         if twin.identity.class == Class::Record {
-            // Other ends are those of personal values, which the sweep limits to their lifetime.
+            // In a record, only holds are corrected. Other end times belong to personal values, which the sweep limits
+            // to their lifetime.
             let holds = twin.desired_values.all().iter().filter(|desired| desired.set_us != 0);
             holds.for_each(|desired| corrected.desired_values.put(self.of_desired(desired.clone())));
             return corrected;
@@ -116,7 +119,8 @@ impl Correction {
         corrected
     }
 
-    /// A hold from before the wrong time that is still in force keeps its end. Other values keep their remaining time.
+    /// Corrects a desired value. A hold that was set before the clocks went wrong and is still in force keeps its end
+    /// time. Other values keep their remaining duration.
     fn of_desired(self, mut desired: DesiredValue) -> DesiredValue {
         if !(1..=self.now_us).contains(&desired.set_us) || desired.is_over(self.wrong_us) {
             desired.until_us = desired.until_us.map(|until_us| self.moved(until_us));
@@ -131,7 +135,8 @@ impl Correction {
         desired
     }
 
-    /// A hold has ended early if it was set by the right time, and the wrong one ended it before its end.
+    /// Returns the corrected `hold` if it ended early: it was set while the time was still right, and the wrong time
+    /// made it expire before its real end.
     fn if_early(self, hold: ExpiredHold) -> Option<ExpiredHold> {
         let ended_us = self.past(hold.ended_us);
         let is_early = hold.set_us <= self.now_us && ended_us < hold.until_us;
@@ -139,7 +144,8 @@ impl Correction {
         is_early.then_some(ExpiredHold { ended_us, found_early_us, ..hold })
     }
 
-    /// An expected end that was stated during the wrong time keeps its remaining time.
+    /// Corrects the times in `availability`. An expected end of a repair that was entered while the clocks were wrong
+    /// keeps its remaining duration.
     fn correct_availability(self, availability: &mut Availability) {
         availability.changed_us = self.past(availability.changed_us);
         let Some(out) = &mut availability.out_of_service else { return };
@@ -183,7 +189,8 @@ impl Correction {
         }
     }
 
-    /// An open command of the wrong time expires, since its true age is unknown.
+    /// Corrects the times of a command. An open command that was issued while the clocks were wrong expires, since its
+    /// true age is unknown.
     fn correct_command(self, command: &mut CommandRecord) {
         if command.issued_us > self.now_us || command.deadline_us <= self.wrong_us {
             command.deadline_us = command.deadline_us.min(self.now_us);

@@ -1,4 +1,5 @@
-//! Rights for an import: a caller has the permissions that it has for every device of that import.
+//! Authorises access to imports. A caller has a permission for an import if it has that permission for every device in
+//! it.
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
@@ -10,7 +11,8 @@ use crate::message::{self, Failure};
 use crate::state::imports::ImportPage;
 use crate::{DeviceNumber, TwinRef};
 
-/// By former device number. Filled on first use, since that scans all names.
+/// The departures of moved devices, by former device number. The map is built on first use, since building it scans all
+/// names.
 type Departures<'a> = OnceCell<BTreeMap<u32, &'a message::Departure>>;
 
 impl<'a> Authorization<'a> {
@@ -22,7 +24,8 @@ impl<'a> Authorization<'a> {
         imports
     }
 
-    /// Adding a device to a stranger's import could keep its author from undoing it.
+    /// Checks that the caller may add readings to an import. This also needs rights for the devices already in it,
+    /// since adding a device to somebody else's import could keep its author from undoing it.
     pub(super) fn check_extension(self, extend: &message::ExtendImport) -> Result<(), Failure> {
         for reading in extend.readings.iter().chain(&extend.shared_readings) {
             self.twin(&reading.device, Permission::Configure)?;
@@ -36,7 +39,8 @@ impl<'a> Authorization<'a> {
         visible.into_iter().try_for_each(|(_, page)| self.require_for_import(page))
     }
 
-    /// The refusal leaves out the new name, which the caller may not be allowed to read.
+    /// Checks that the caller may undo a change to a device that has moved. The error omits the new name, which the
+    /// caller may not be allowed to read.
     pub(crate) fn check_moved_undo(self, twin: TwinRef<'_>, old_name: &str) -> Result<(), Failure> {
         if self.rights.allows(Permission::Configure, twin.access_target()) {
             return Ok(());
@@ -57,8 +61,11 @@ impl<'a> Authorization<'a> {
         Err(forbidden(text))
     }
 
-    /// A device that was retired long ago has no kind and no labels any more, so its readings need the whole district. In a
-    /// list, a moved device counts as it was when it left. A retired one does not count, since an undo skips it.
+    /// Whether the caller has `permission` for every device of the import.
+    ///
+    /// A device that was retired long ago no longer has a kind or labels, so its readings require the permission for
+    /// the whole district. In an imported list, a moved device is checked as it was when it left, and a retired device
+    /// is ignored, since an undo skips it.
     fn allows_for_import(self, permission: Permission, page: &ImportPage, departures: &Departures<'a>) -> bool {
         let district = format!("{}/", page.import.district);
         if self.rights.allows(permission, Target::without_labels(&district, "")) {

@@ -1,4 +1,4 @@
-//! Who may move a device, and who may learn where it went.
+//! Checks the rights to move a device, and to see where a device has moved.
 
 use std::cell::LazyCell;
 
@@ -9,7 +9,7 @@ use crate::TwinRef;
 use crate::message::{Departure, Failure};
 
 impl<'a> Authorization<'a> {
-    /// The departure from `name`, if the caller could read the twin that has left.
+    /// Returns the record of the move away from `name`, if the caller was allowed to read the twin that moved.
     pub(crate) fn visible_departure(self, name: &str) -> Option<&'a Departure> {
         self.state.departure(name).filter(|departure| self.rights.allows(Permission::Read, departure.access_target()))
     }
@@ -21,7 +21,8 @@ impl<'a> Authorization<'a> {
         failure
     }
 
-    /// Nobody may register a name that a device has left: its connector would create a second twin.
+    /// Refuses to register a name that a device has moved away from. Otherwise the device's connector would create a
+    /// second twin under the old name.
     pub(super) fn check_is_not_forwarded(self, name: &str) -> Result<(), Failure> {
         if self.state.departure(name).is_none() {
             return Ok(());
@@ -40,7 +41,8 @@ impl<'a> Authorization<'a> {
         )))
     }
 
-    /// The caller must be able to read any other twin that has or had a new name, since gateways and history go by names.
+    /// Checks the new name of each move. If another twin has or had that name, the caller must be allowed to read that
+    /// twin, since gateways and history identify devices by name.
     pub(crate) fn check_new_names(self, departures: &[Departure]) -> Vec<Result<(), Failure>> {
         if self.rights.allows_everywhere(Permission::Read) {
             return vec![Ok(()); departures.len()];
@@ -61,8 +63,9 @@ impl<'a> Authorization<'a> {
         if let Some(departure) = self.visible_departure(name) {
             return require(self.rights, Permission::Configure, departure.access_target());
         }
-        // The kind and the labels of a retired twin may be forgotten. And a narrower scope must not tell a free name
-        // from a hidden twin.
+        // A name without a twin needs rights for the whole district, for two reasons. The kind and labels of a retired
+        // twin may be forgotten, and a caller with a narrower scope must not be able to distinguish a free name from a
+        // hidden twin.
         let has_district = self.rights.allows(Permission::Configure, Target::without_labels(name, ""));
         match self.twin(name, Permission::Configure) {
             Err(failure) if failure.is_denial || !has_district => Err(failure),

@@ -18,21 +18,22 @@ use crate::request::RequestKind;
 use crate::shard::{Answer, Refusal, RequestOrigin, Unconfirmed, Work};
 use crate::{Criticality, Reader, ShardState};
 
-/// Entries of one answer, and their approximate size, bytes.
+/// Maximum number of entries in one response to a feed read, and their approximate maximum size in bytes.
 const FEED_ENTRIES_MAX: usize = 256;
 const FEED_BYTES_MAX: usize = 1024 * 1024;
 
-/// Delay for a retry after a full disk: leaderships move within seconds, if another node has disk space.
+/// Retry delay suggested when the disk is full. Leadership moves within seconds if another node has disk space.
 const DISK_FULL_RETRY: Duration = Duration::from_secs(1);
 
-/// This node's answer, if it has one.
+/// The outcome of trying to answer a request on this node.
 #[expect(
     clippy::large_enum_variant,
     reason = "nearly every request is answered: a box would be an allocation for each"
 )]
 pub(crate) enum Here {
     Answered(Reply),
-    /// Not led here, and no replica here is sufficient: certainly not applied. Returns the request.
+    /// This node does not lead the shard and has no replica that can answer, so the request was certainly not applied.
+    /// The request is handed back.
     NotHere(Box<message::ShardRequest>),
 }
 
@@ -60,7 +61,7 @@ impl Inner {
         }
         let Some(led) = self.led.get(shard) else { return Here::NotHere(request) };
         if self.cluster.is_stalled(self.cluster.node()) && self.is_cut_off(shard) {
-            // Raft hangs, and so cannot tell this node that it was deposed.
+            // This node's Raft is stalled, so the node would not notice that it is no longer the leader.
             return Here::NotHere(request);
         }
         let catalog_min = match &request.request {
@@ -95,7 +96,8 @@ impl Inner {
         }
     }
 
-    /// Waits until this node decides registrations by the meta group's documents of `version`, or later ones.
+    /// Waits until this node's catalog, against which registrations are checked, contains the meta group's documents of
+    /// at least `version`.
     async fn catalog_reached(&self, version: u64, deadline: Instant) -> Result<(), Failure> {
         let mut catalog = self.catalog.clone();
         let reached = timeout_at(deadline, catalog.wait_for(|catalog| catalog.documents_version() >= version)).await;
@@ -112,7 +114,7 @@ impl Inner {
     fn read_stale(&self, shard: ShardId, request: &Request, rights: &Rights) -> Option<Reply> {
         let staleness_max = request.properties().staleness_max?;
         let handle = self.cluster.shard(shard)?;
-        // Read before the view is taken, so that the age is an upper bound.
+        // The staleness is read before the view is taken, so that it is an upper bound for the age of the view.
         let age = handle.staleness()?;
         (age <= staleness_max).then(|| self.read(&handle, request, rights, age))
     }
@@ -151,7 +153,7 @@ impl Inner {
         reader.read(request).unwrap_or_else(|| Reply::Failure(Failure::invalid("request", "this is no read")))
     }
 
-    /// Finds what is wrong in a shard. The first call of a leadership reads all its twins.
+    /// Scans a shard for alarm conditions. The first call after becoming leader reads all twins of the shard.
     fn conditions(&self, handle: &ShardHandle, led: &LedShard, read: &message::ReadConditions) -> Reply {
         let (view, catalog) = (handle.view::<ShardState>(), self.catalog.borrow().clone());
         let kept = || led.notes.lock().unwrap_or_else(PoisonError::into_inner);
@@ -203,13 +205,15 @@ pub(super) async fn read_feed(handle: &ShardHandle, read: message::ReadFeed, dea
     let applied = handle.applied();
     if read.only_bounds {
         let first = handle.first_index().0.max(1);
-        // A log that is wholly purged begins after its last entry. A replica that is still being filled knows no bounds.
+        // In a fully purged log, the first index is one past the last entry. A replica that is still receiving its
+        // initial state has no bounds to report.
         let is_filled = applied.0 > 0 && first <= applied.0 + 1;
         let bounds = is_filled.then_some(message::FeedBounds { first, applied: applied.0 });
         return Reply::FeedRead(message::FeedRead { bounds, ..message::FeedRead::default() });
     }
     if applied.0 < read.after {
-        // It would wait for what others already have, and for long if it is still being filled.
+        // This replica is behind the reader. Refuse the read, since it would wait for entries that other replicas
+        // already have, and for a long time if this replica is still receiving its initial state.
         let text = format!("{}: this replica is at {applied}, the reader at {}", handle.id(), read.after);
         return Reply::Failure(Failure::new(FailureReason::NotLeader, text));
     }
@@ -240,7 +244,7 @@ pub(super) async fn read_feed(handle: &ShardHandle, read: message::ReadFeed, dea
     Reply::FeedRead(answer)
 }
 
-/// The failure for a reader of the feed when this replica cannot serve it.
+/// Converts an error of this replica's feed into the failure that the reader gets.
 pub(super) fn failure_of(error: &FeedError) -> Failure {
     let reason = match error {
         FeedError::Gone { .. } => FailureReason::Gone,

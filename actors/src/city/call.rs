@@ -14,29 +14,29 @@ use crate::city::answer::{Here, read_feed};
 use crate::city::{CallContext, FeedBounds, Forwarding, Inner};
 use crate::message::{self, Failure, FailureReason, shard_reply::Reply, shard_request::Request};
 
-/// After a change of the leader, the old one's answer is still awaited for this long, since it may be on its way.
+/// How long to keep waiting for the old leader's answer after a leader change, since that answer may be on its way.
 const DEPOSED_GRACE: Duration = Duration::from_millis(100);
 
-/// How long a call waits while no other replica answers: a connection may just be coming back.
+/// How long a call keeps retrying while no other replica is reachable, since a connection may be about to recover.
 const CUT_OFF_TIMEOUT: Duration = Duration::from_secs(1);
 
 const RETRY_BACKOFF: Backoff = Backoff { first: Duration::from_millis(10), max: Duration::from_millis(500) };
 
-/// The result of an attempt.
+/// The result of one attempt to get a request answered.
 #[expect(
     clippy::large_enum_variant,
     reason = "nearly every attempt is the last: a box would be an allocation for each"
 )]
 enum Attempt {
     Done(Result<Reply, Failure>),
-    /// Certainly not applied, so another attempt is useful.
+    /// The request was certainly not applied, so it can be retried.
     Again(Box<message::ShardRequest>, Failure),
 }
 
 /// Why no replica returned entries of a feed.
 pub(super) struct Unserved {
     pub(super) failure: Failure,
-    /// Most replicas do not have them, and at least one has purged them.
+    /// Whether a majority of the replicas lacks the requested entries, and at least one replica has purged them.
     pub(super) is_gone_at_most: bool,
 }
 
@@ -63,7 +63,8 @@ impl Inner {
         self.route(request, deadline, &context.forwarding, &span).await.inspect_err(|failure| span.fail(failure.code()))
     }
 
-    /// Repeats the request while it is certainly not applied.
+    /// Sends the request to a node that can answer it. Retries until the deadline, as long as the request was certainly
+    /// not applied.
     async fn route(
         &self,
         mut request: Box<message::ShardRequest>,
@@ -98,7 +99,8 @@ impl Inner {
             }
             tokio::select! {
                 () = sleep(delay) => {}
-                // Ask a new leader at once, and soon again if it is not ready yet.
+                // After a leader change, retry at once and reset the backoff, since the new leader may not be ready
+                // yet.
                 () = next_change(leadership.as_mut()) => failures = 0,
             }
             if leader().is_some_and(|now| Some(now) != asked) {
@@ -124,8 +126,8 @@ impl Inner {
         };
         let shard = ShardId(request.shard);
         if self.is_cut_off(shard) {
-            // The node that was the last known leader cannot answer. Asking it would only end in a time-out with an
-            // unknown outcome.
+            // This node is cut off, so the last known leader is unreachable too. Sending the request there would only
+            // end in a timeout with an unknown outcome.
             let text = format!("{shard}: no other replica answers {}", self.cluster.node());
             return Attempt::Again(request, Failure::new(FailureReason::NotLeader, text));
         }
@@ -155,8 +157,8 @@ impl Inner {
         Attempt::Again(request, failure)
     }
 
-    /// Whether no other replica of `shard` answers this node. Unless it leads the shard itself, it then cannot serve
-    /// it.
+    /// Whether this node reaches none of the other replicas of `shard`. In that case, it can serve the shard only if it
+    /// is the leader itself.
     pub(super) fn is_cut_off(&self, shard: ShardId) -> bool {
         let has_others = self.replicas_elsewhere(&self.cluster.meta(), shard).next().is_some();
         has_others && !self.reaches_another(shard)
@@ -166,8 +168,8 @@ impl Inner {
         self.replicas_elsewhere(&self.cluster.meta(), shard).any(|node| self.cluster.is_reachable(node))
     }
 
-    /// Other nodes that may answer: the leader first. Then any replica, for a read that allows staleness, or if this
-    /// node has no replica and so only knows the leader from reports of others.
+    /// Returns the other nodes to try, starting with the leader. The other replicas follow if the request is a read
+    /// that allows staleness, or if this node has no replica and so knows the leader only from other nodes' reports.
     fn candidates(&self, shard: ShardId, is_for_leader: bool) -> Vec<NodeId> {
         let here = self.cluster.node();
         let leader = self.cluster.leader(shard).map(|(node, _)| node).filter(|node| *node != here);
@@ -187,8 +189,8 @@ impl Inner {
             .filter(move |node| *node != here)
     }
 
-    /// Other nodes with a replica of `shard`; first those that answered recently and are not drained. A replica that
-    /// has just been added may be empty, and one that is leaving may be gone.
+    /// Returns the other nodes with a replica of `shard`, starting with those that answered recently and are not
+    /// drained. A replica that was just added may be empty, and a replica that is leaving may already be gone.
     pub(super) fn other_replicas(&self, shard: ShardId) -> Vec<NodeId> {
         let meta = self.cluster.meta();
         let mut nodes: Vec<_> = self.replicas_elsewhere(&meta, shard).collect();
@@ -206,8 +208,8 @@ impl Inner {
         let peer_request = message::PeerRequest { request: Some(envelope) };
         let answer = tokio::select! {
             answer = self.cluster.call(node, peer_request.encode_to_vec().into(), remaining) => answer,
-            // A leader that is suspended or cut off would be awaited until the deadline, although another one has taken
-            // over.
+            // Stop waiting once another node has taken over. Otherwise a call to a suspended or partitioned leader
+            // would wait until the deadline.
             () = self.deposed(shard, node) => Err(CallError::Unknown { node }),
         };
         let Some(message::peer_request::Request::Shard(request)) = peer_request.request else {
@@ -237,8 +239,8 @@ impl Inner {
         }
     }
 
-    /// Sets whether `node`, which may be this one, is drained. `NOT_LEADER`: it was not reached; `UNKNOWN`: it did not
-    /// answer.
+    /// Drains `node`, which may be this node, or ends its draining. Fails with `NOT_LEADER` if the node was not
+    /// reached, and with `UNKNOWN` if it did not answer.
     pub(super) async fn drain(&self, node: NodeId, is_drained: bool, deadline: Duration) -> Result<(), Failure> {
         if node == self.cluster.node() {
             self.cluster.set_drained(is_drained);
@@ -261,7 +263,8 @@ impl Inner {
         }
     }
 
-    /// The entries of the feed that the replicas of `shard` retain together. `NOT_LEADER`: no replica answered.
+    /// Returns the range of feed entries that the replicas of `shard` retain between them. Fails with `NOT_LEADER` if
+    /// no replica answered.
     pub(crate) async fn feed_bounds(&self, shard: ShardId, deadline: Instant) -> Result<FeedBounds, Failure> {
         let read = message::ReadFeed { only_bounds: true, ..message::ReadFeed::default() };
         let mut answers = Vec::new();
@@ -291,7 +294,7 @@ impl Inner {
         self.ask(node, Box::new(message::ShardRequest::new(shard, Request::ReadFeed(read))), deadline).await
     }
 
-    /// Whether the replica on `node` answers, and has not applied the entries after `after` yet.
+    /// Whether the replica on `node` answers and has not yet applied the log up to the index `after`.
     async fn is_behind(&self, node: NodeId, shard: ShardId, after: u64, deadline: Instant) -> bool {
         let read = message::ReadFeed { only_bounds: true, ..message::ReadFeed::default() };
         match self.ask_feed(node, shard, read, deadline).await {
@@ -300,8 +303,8 @@ impl Inner {
         }
     }
 
-    /// Completes when `node` no longer leads `shard` and has had time to send its last answers. Never completes if the
-    /// node did not lead at the start, or without a local replica, which would show the leader.
+    /// Completes when `node` no longer leads `shard` and has had time to send its last answers. Never completes if
+    /// `node` was not the leader at the start, or if there is no local replica through which to observe the leadership.
     async fn deposed(&self, shard: ShardId, node: NodeId) {
         let leadership = self.cluster.shard(shard).map(|handle| handle.leadership());
         let Some(mut leadership) = leadership.filter(|seen| seen.borrow().leader == Some(node)) else {
@@ -314,9 +317,10 @@ impl Inner {
         sleep(DEPOSED_GRACE).await;
     }
 
-    /// Entries of a shard's feed from the first replica that has them, the local one first. `GONE` when no replica can
-    /// have them any more: each has purged them, or is still behind them; `NOT_LEADER` when one that may have them did
-    /// not answer.
+    /// Reads entries of a shard's feed from the first replica that has them, trying the local replica first.
+    ///
+    /// Fails with `GONE` if no replica can serve the entries any more, because each has either purged them or is still
+    /// behind them. Fails with `NOT_LEADER` if a replica that may have them did not answer.
     pub(super) async fn read_feed_anywhere(
         &self,
         shard: ShardId,
@@ -351,7 +355,8 @@ impl Inner {
                 }
             }
         }
-        // If all are behind, they may just have been started.
+        // The entries only count as gone if some replica has purged them. Replicas that are all merely behind may just
+        // have started.
         let Some(gone) = gone else { return Err(Unserved { failure, is_gone_at_most: false }) };
         let mut is_known = true;
         for node in unanswered {
@@ -367,7 +372,7 @@ impl Inner {
     }
 }
 
-/// Never completes without a local replica, or after the node has stopped.
+/// Waits for the next leadership change. Never completes if there is no local replica or the node has stopped.
 async fn next_change(leadership: Option<&mut watch::Receiver<Leadership>>) {
     let Some(leadership) = leadership else { return std::future::pending().await };
     if leadership.changed().await.is_err() {
@@ -382,7 +387,7 @@ fn outcome_of(reply: Reply) -> Result<Reply, Failure> {
     }
 }
 
-/// `None`: the bytes are no reply to a request.
+/// Decodes a peer's reply to a shard request. Returns `None` if the bytes are anything else.
 fn reply_from(bytes: bytes::Bytes) -> Option<Reply> {
     match message::PeerReply::decode(bytes).ok()?.reply? {
         message::peer_reply::Reply::Shard(reply) => reply.reply,

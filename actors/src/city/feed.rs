@@ -1,4 +1,5 @@
-//! A shard's feed on this node: from the local replica while it has the entries, else from others.
+//! Reads a shard's feed on this node: from the local replica while it has the entries, and otherwise from other
+//! replicas.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,7 +13,7 @@ use crate::city::call::Unserved;
 use crate::message::{self, Failure, FailureReason};
 use crate::{ShardState, message::Facts};
 
-/// Entries in one answer.
+/// Maximum number of entries returned by one read of the local replica.
 const ENTRIES_MAX: usize = 256;
 
 /// How long another replica waits for new entries before it returns an empty answer.
@@ -26,10 +27,11 @@ const RETRY_BACKOFF: Backoff = Backoff { first: Duration::from_millis(100), max:
 /// Number of rounds over all replicas before the caller gets an error.
 const ROUNDS_MAX: u32 = 5;
 
-/// An unreachable replica may have what all others have purged. Reading is silent no longer than this.
+/// How long to wait for an unreachable replica, which may still have entries that the others have purged. After this
+/// time, the reader gets the error `GONE`.
 const GONE_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The facts of one entry.
+/// The facts of one log entry, with its index.
 #[derive(Clone, Debug)]
 pub struct FeedEntry {
     pub index: LogIndex,
@@ -42,7 +44,7 @@ impl From<kvarter_cluster::FeedEntry<ShardState>> for FeedEntry {
     }
 }
 
-/// What is retained of a shard's feed.
+/// The range of a shard's feed that is still retained.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FeedBounds {
     /// First retained entry, or the next one if all are purged. From here on, each entry is retained by some replica.
@@ -52,7 +54,7 @@ pub struct FeedBounds {
 }
 
 impl FeedBounds {
-    /// The entries that several replicas retain together: the newest ones without a gap. `None` for none.
+    /// Combines the ranges of several replicas into the newest range without a gap. Returns `None` if `kept` is empty.
     pub(super) fn joined(mut kept: Vec<Self>) -> Option<Self> {
         kept.sort_by_key(|bounds| std::cmp::Reverse(bounds.applied));
         kept.into_iter().reduce(|known, next| {
@@ -67,11 +69,11 @@ pub struct CityFeed {
     inner: Arc<Inner>,
     shard: ShardId,
     position: LogIndex,
-    /// `None`: another replica serves the feed.
+    /// The reader of the local replica, or `None` while another replica serves the feed.
     local: Option<FeedReader<ShardState>>,
     /// The position after which the local log could not be read.
     unreadable: Option<LogIndex>,
-    /// Since when most replicas have reported that the entries are purged.
+    /// Since when a majority of the replicas has been reporting that it lacks the next entries.
     gone_since: Option<Instant>,
 }
 
@@ -80,17 +82,18 @@ impl CityFeed {
         Self { inner, shard, position, local: None, unreadable: None, gone_since: None }
     }
 
-    /// Index up to which everything was returned; also advances over entries without facts.
+    /// The log index up to which all entries have been returned. It also advances over entries without facts.
     pub fn position(&self) -> LogIndex {
-        // The local reader passes such entries while it waits, also in a call that is then cancelled.
+        // The local reader skips entries without facts while it waits, even in a call that is later cancelled, so it
+        // may be ahead of `self.position`.
         self.local.as_ref().map_or(self.position, |reader| reader.position().max(self.position))
     }
 
-    /// The next entries, at least one; waits while there are none. Cancel safe.
+    /// Returns the next entries, waiting until there is at least one. Cancel safe.
     ///
-    /// `GONE`: no replica retains the entries after [`CityFeed::position`], or most do not and the others did not
-    /// answer for half a minute. `NOT_LEADER`: no replica that may have them answers now; the next call continues from
-    /// the same position.
+    /// Fails with `GONE` if no replica retains the entries after [`CityFeed::position`], or if a majority does not and
+    /// the others have not answered for half a minute. Fails with `NOT_LEADER` if no replica that may have the entries
+    /// answers at the moment. In that case, the next call continues from the same position.
     pub async fn next(&mut self) -> Result<Vec<FeedEntry>, Failure> {
         loop {
             self.come_home();
@@ -101,8 +104,8 @@ impl CityFeed {
         }
     }
 
-    /// Returns to the local replica once it has the next entries. One that is still being filled is behind, and a
-    /// damaged one is not read twice at the same position.
+    /// Switches back to the local replica once it has the next entries. A replica that is still catching up is not
+    /// used, and a damaged log is not read twice at the same position.
     fn come_home(&mut self) {
         if self.local.is_some() || self.unreadable == Some(self.position) {
             return;
@@ -135,7 +138,7 @@ impl CityFeed {
         }
     }
 
-    /// Entries from another replica; empty when there were no new ones for a while.
+    /// Reads entries from another replica. Returns an empty list if no new entries arrived for a while.
     async fn next_remote(&mut self) -> Result<Vec<FeedEntry>, Failure> {
         let mut rounds = 0;
         let answer = loop {
@@ -178,7 +181,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_replicas_keep_together_has_no_hole() {
+    fn the_joined_bounds_of_replicas_have_no_gap() {
         let joined = |kept: &[(u64, u64)]| {
             let kept =
                 kept.iter().map(|(first, applied)| FeedBounds { first: LogIndex(*first), applied: LogIndex(*applied) });
@@ -187,7 +190,7 @@ mod tests {
         assert_eq!(joined(&[]), None);
         assert_eq!(joined(&[(40, 98), (30, 100), (45, 99)]), Some((30, 100)));
         assert_eq!(joined(&[(1, 39), (40, 100)]), Some((1, 100)));
-        // The old entries of a replica that was away for long do not close the gap.
+        // A replica that was down for a long time has only old entries. They are left out, since a gap follows them.
         assert_eq!(joined(&[(1, 20), (40, 100)]), Some((40, 100)));
     }
 }

@@ -1,5 +1,5 @@
-//! Keeps a copy of the record `city/forecast` on this node, so that services of all districts can read it, and of
-//! what the [`crate::Explainer`] needs from the district `city`.
+//! Keeps a copy of the record `city/forecast` on this node, so that services of all districts can read it. Also copies
+//! the data that the [`crate::Explainer`] needs from the district `city`.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,12 +20,13 @@ use kvarter_conventions::DKK_PER_EUR;
 const KIND: &str = "forecast";
 const NAME: &str = "city/forecast";
 
-/// Time between two reads of the record, and the age that its copy may have.
+/// Time between two reads of the forecast record. `CONSISTENCY` limits how stale the replica that answers may be.
 const INTERVAL: Duration = Duration::from_secs(5);
 const CONSISTENCY: Option<message::Consistency> = Some(message::Consistency { staleness_max_ms: 10_000 });
 
 impl Inner {
-    /// Publishes the record's content until the city stops. While it cannot be read, the last content stays.
+    /// Keeps publishing the forecast until the city stops. While the record cannot be read, the last forecast stays in
+    /// place.
     pub(super) async fn follow_forecast(self: Arc<Self>, published: watch::Sender<Arc<Forecast>>) {
         let follow = async {
             loop {
@@ -39,7 +40,8 @@ impl Inner {
         self.stop.run_until_cancelled(follow).await;
     }
 
-    /// Also notes the town's currency.
+    /// Reads the forecast record, and passes the town's currency from it to the explainer. Returns `None` if the read
+    /// fails.
     async fn read_forecast(&self) -> Option<Forecast> {
         let read = message::ReadTwin { name: NAME.to_owned(), consistency: CONSISTENCY };
         let twin = match self.read_in_city(Request::ReadTwin(read)).await? {
@@ -77,7 +79,7 @@ impl Inner {
         self.explainer.send_modify(|explainer| Arc::make_mut(explainer).currency = currency);
     }
 
-    /// Notes which services of the city are off or have stopped.
+    /// Records in the explainer which city-wide services are switched off or have stopped.
     async fn read_services(&self) {
         let class = Class::Service as i32 + 1;
         let list = message::ListTwins { district: CITY.into(), class, consistency: CONSISTENCY, ..Default::default() };
@@ -94,7 +96,7 @@ impl Inner {
         });
     }
 
-    /// `None`: the district `city` has no shard yet.
+    /// Sends `read` to the shard of the district `city`. Returns `None` if that district has no shard yet.
     async fn read_in_city(&self, read: Request) -> Option<Result<Reply, message::Failure>> {
         let shard = self.cluster.meta().districts.get(CITY).copied()?;
         let context = CallContext { deadline: INTERVAL, ..CallContext::default() };
@@ -102,7 +104,7 @@ impl Inner {
     }
 }
 
-/// `None` without a code of three letters and a rate. The page does the same.
+/// Returns the currency if `code` has three letters and an exchange rate is known. The web page applies the same rule.
 fn currency(code: &str, per_euro: Option<f64>) -> Option<Currency> {
     let code = code.to_ascii_uppercase();
     let per_euro = per_euro.filter(|rate| *rate > 0.0).or((code == "DKK").then_some(DKK_PER_EUR))?;

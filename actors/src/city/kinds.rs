@@ -1,5 +1,5 @@
-//! The catalog on this node: loads built-in kinds into the meta group, follows all kinds from there, and puts and
-//! removes them.
+//! Maintains the catalog of kinds on this node. Loads the built-in kinds into the meta group, follows the kinds stored
+//! there, and adds, changes and removes kinds.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,17 +23,18 @@ use crate::{Catalog, DocumentError, Kind, KindError, SUMMARY_POLICY, recovery};
 
 const RETRY_BACKOFF: Backoff = Backoff { first: Duration::from_millis(100), max: Duration::from_secs(5) };
 
-/// Attempts to change a kind while others change the catalog too.
+/// Maximum number of attempts to change a kind when concurrent changes of the catalog conflict with it.
 const CHANGE_TRIES_MAX: u32 = 5;
 
 /// Maximum wait until this node sees a change of the meta group.
 const SEEN_MAX: Duration = Duration::from_secs(5);
 
-/// Deadline for asking all shards whether they ever had devices of a kind that is to be corrected.
+/// Deadline for asking all shards whether they ever had devices of a kind, before that kind is replaced by a corrected
+/// one.
 const COUNT_MAX: Duration = Duration::from_secs(2);
 
-/// Loads what is new in the built-in kinds into the meta group. `loaded` gets each cluster version whose kinds this node
-/// sees there. Ends when no higher version would add any, or with `stop`.
+/// Writes new or extended built-in kinds to the meta group. Sends each cluster version to `loaded` once this node sees
+/// the kinds of that version there. Returns when no higher version would add any kinds, or when `stop` is cancelled.
 pub(crate) async fn load_built_in(cluster: Arc<Cluster>, loaded: watch::Sender<u32>, stop: CancellationToken) {
     let built_in = Catalog::built_in();
     let mut changes = cluster.meta_changes();
@@ -48,7 +49,7 @@ pub(crate) async fn load_built_in(cluster: Arc<Cluster>, loaded: watch::Sender<u
             if is_complete {
                 return log_refused(&refused);
             }
-            // Older programs could not read the others.
+            // The remaining additions wait for a higher cluster version, since older releases could not read them.
             match stop.run_until_cancelled(changes.wait_for(|later| later.version() > meta.version())).await {
                 Some(Ok(_)) => continue,
                 Some(Err(_)) | None => return,
@@ -62,7 +63,7 @@ pub(crate) async fn load_built_in(cluster: Arc<Cluster>, loaded: watch::Sender<u
                 tracing::info!(count, "built-in kinds are in the catalog");
                 log_refused(&refused);
             }
-            // Another change was faster, or the cluster is still forming.
+            // A concurrent change came first, or the cluster is still forming.
             Some(Err(error)) => tracing::debug!(%error, "the built-in kinds are not in the catalog yet"),
             None => return,
         }
@@ -81,7 +82,8 @@ fn log_refused(refused: &[DocumentError]) {
     }
 }
 
-/// The catalog in the meta group; with a damaged kind, `None`, and the last valid catalog stays in use.
+/// Builds the catalog from the documents of the meta group. Returns `None` if a kind is damaged, so that the last valid
+/// catalog stays in use.
 pub(crate) fn compile(meta: &MetaView, before: &Catalog) -> Option<Arc<Catalog>> {
     match before.updated(&meta.documents) {
         Ok(catalog) => {
@@ -121,7 +123,8 @@ pub(crate) async fn follow(
     }
 }
 
-/// Replaces the kind `name` by `changed`, which gets the old one. Returns the version of the documents with it.
+/// Replaces the kind `name` with the result of `changed`, which receives the stored kind. Returns the documents version
+/// that includes the change.
 pub(super) async fn change(
     cluster: &Cluster,
     name: &str,
@@ -157,7 +160,8 @@ impl Inner {
         if entries.iter().all(|entry| (1..=known.documents_version()).contains(&entry.facts.documents_version)) {
             return Ok(known);
         }
-        // The entries' own version cannot be awaited: older programs write none, and a restore may have undone it.
+        // Wait for the current documents version rather than that of the entries: older releases record none, and a
+        // restore may have rolled it back.
         let current = self.cluster.read_meta().await.map_err(|error| failure_of(&error))?.documents_version;
         let mut catalog = self.catalog.clone();
         match timeout(SEEN_MAX, catalog.wait_for(|catalog| catalog.documents_version() >= current)).await {
@@ -166,8 +170,8 @@ impl Inner {
         }
     }
 
-    /// Adds `kind`, or extends or corrects the existing one, retired or not. Returns when this node's catalog includes
-    /// it.
+    /// Adds `kind`, or extends or corrects the existing kind of that name, even if it is retired. Returns once this
+    /// node's catalog includes the change.
     pub(super) async fn put_kind(&self, mut kind: Kind) -> Result<Kind, Failure> {
         if kind.name == HOLD_KIND {
             return Err(Failure::invalid("kind", "this name is reserved: run `kvarter cluster upgrade hold`"));
@@ -180,9 +184,9 @@ impl Inner {
             None => {}
         }
         let kind = Kind { is_retired: false, ..kind.check().map_err(invalid)? };
-        // Older programs read a kind with inputs, but would not guard them.
+        // Older releases can read a kind with inputs, but would not apply the guards to them.
         let needed = if kind.inputs.is_empty() { kind.since() } else { kind.since().max(GUARDS_VERSION) };
-        // Nor would they hide personal data.
+        // Older releases would not hide personal data either.
         let needed = if kind.has_personal() { needed.max(ACCESS_VERSION) } else { needed };
         self.require_version(needed)?;
         kind.check_inputs(&known).map_err(invalid)?;
@@ -198,18 +202,18 @@ impl Inner {
         }
         let mut catalog = self.catalog.clone();
         let is_here = |catalog: &Arc<Catalog>| catalog.kind(&kind.name).is_some_and(|known| **known == kind);
-        // It is stored, even if this node does not see it in time.
+        // A timeout is no error: the kind is stored, even if this node does not see it in time.
         drop(timeout(SEEN_MAX, catalog.wait_for(is_here)).await);
         Ok(kind)
     }
 
-    /// Replaces a kind that never had a device with `kind`; otherwise returns `refused`.
+    /// Replaces a kind that never had a device with `kind`. If it has had devices, returns the error `refused`.
     ///
-    /// The old kind is retired meanwhile, so that no devices are registered, but only after all shards have reported
-    /// none. The danger described at [`Self::delete_kind`] exists here too.
+    /// Once all shards have reported that they never had such a device, the old kind is retired so that none can be
+    /// registered, and the shards are asked again. The danger described at [`Self::delete_kind`] applies here too.
     async fn correct_kind(&self, kind: &Kind, refused: Failure) -> Result<(), Failure> {
         let meta = self.cluster.meta();
-        // The program's own services rely on the built-in kinds.
+        // Built-in kinds are never replaced, since the built-in services rely on them.
         if meta.version() < RETIREMENT_VERSION || Catalog::built_in().kind(&kind.name).is_some() {
             return Err(refused);
         }
@@ -217,7 +221,7 @@ impl Inner {
         let is_unused = async |documents_version, retired_or_not| {
             match self.count_devices(&kind.name, documents_version, retired_or_not, &context).await {
                 Ok(counted) => Ok(counted.never_had),
-                // An older program leads a shard, or the kind was put meanwhile.
+                // A node with an older release leads a shard, or the kind was changed in the meantime.
                 Err(failure) if failure.reason() == FailureReason::Conflict => Ok(false),
                 Err(failure) => Err(failure),
             }
@@ -247,21 +251,21 @@ impl Inner {
 
     /// Retires the kind, then counts its devices in every shard, and restores it if there are any.
     ///
-    /// Danger: a node that has not seen the change, and comes to lead a shard after its devices were counted, registers
-    /// devices of the kind until it sees it. After a crash in between, a kind stays retired that may have devices; the
-    /// next removal of it continues.
+    /// Danger: a node that has not yet seen the retirement may become a shard's leader after that shard was counted. It
+    /// then registers devices of the kind until it sees the change. Also, a crash between the steps leaves the kind
+    /// retired although it may have devices. The next attempt to remove the kind continues from there.
     pub(super) async fn delete_kind(&self, name: &str, context: CallContext) -> Result<(), Failure> {
         self.require_version(RETIREMENT_VERSION)?;
         let began = Instant::now();
         let not_found = || Failure::kind_not_found(name);
         let mut found = None;
-        // Written even if it is already retired, since this node's view may be old.
+        // The retirement is written even if the kind already appears retired, since this node's view may be stale.
         let retired_at = change(&self.cluster, name, |old| {
             let kind = found.insert(old.ok_or_else(not_found)?);
             Ok(Kind { is_retired: true, ..kind.clone() })
         })
         .await?;
-        // The rest is for restoring it.
+        // Counting may use three quarters of the deadline. The rest is reserved for restoring the kind.
         let deadline = (context.deadline * 3 / 4).saturating_sub(began.elapsed());
         let context = CallContext { deadline, ..context };
         let counted = self.count_devices(name, retired_at, false, &context).await;
@@ -273,15 +277,16 @@ impl Inner {
                 let in_use = Failure::new(FailureReason::InUse, text);
                 (Err(in_use), change(&self.cluster, name, bring_back).await)
             }
-            // The kind was put meanwhile.
+            // The kind was stored again in the meantime, so there is nothing to restore.
             (Err(failure), _) if failure.reason() == FailureReason::Conflict => return Err(failure),
             (Err(failure), Some(kind)) if !kind.is_retired => {
-                // Fails if the catalog has changed since, because another removal of the kind may have completed.
+                // Restoring the kind is conditional on an unchanged catalog, because a concurrent removal of the kind
+                // may have completed.
                 let document = (kind.document_key(), Some(kind.to_document()));
                 let brought_back = self.cluster.put_documents(vec![document], Some(retired_at)).await;
                 (Err(failure), brought_back.map_err(|error| failure_of(&error)))
             }
-            // It may have been removed long ago.
+            // The kind was already retired, perhaps long ago, so it is not restored.
             (Err(failure), _) => return Err(failure),
         };
         let version = changed.map_err(|error| {
@@ -289,13 +294,13 @@ impl Inner {
             Failure::new(FailureReason::Unknown, text)
         })?;
         let mut catalog = self.catalog.clone();
-        // It is stored, even if this node does not see it in time.
+        // A timeout is no error: the change is stored, even if this node does not see it in time.
         drop(timeout(SEEN_MAX, catalog.wait_for(|catalog| catalog.documents_version() >= version)).await);
         outcome
     }
 
-    /// Counts the kind's devices in all shards, with catalogs of `documents_version` or later. Fails if one shard
-    /// fails.
+    /// Counts the devices of `kind` in all shards. Each shard answers with a catalog of at least `documents_version`.
+    /// Fails if any shard fails.
     async fn count_devices(
         &self,
         kind: &str,
@@ -313,14 +318,14 @@ impl Inner {
                 Err(failure) => failure,
             };
             let reason = match failure.reason() {
-                // A count changes nothing.
+                // A count changes nothing, so an unknown outcome is reported as safe to retry.
                 FailureReason::Unknown => FailureReason::NotLeader,
                 reason => reason,
             };
             let message = format!("the devices of kind `{kind}` were not counted: {}", failure.message);
             Err(Failure { reason: reason.into(), message, ..failure })
         });
-        // One concurrent call per shard.
+        // The shards are asked concurrently, with one call each.
         let counted = self.stop.run_until_cancelled(try_join_all(counts)).await;
         let counted =
             counted.unwrap_or_else(|| Err(Failure::new(FailureReason::NotLeader, "the node is shutting down")))?;
@@ -331,7 +336,7 @@ impl Inner {
     }
 }
 
-/// The failure for callers when the meta group was not changed.
+/// Converts an error of the meta group into the failure that callers get.
 pub(crate) fn failure_of(error: &MetaError) -> Failure {
     let reason = match error {
         MetaError::Unavailable { .. } => FailureReason::NotLeader,

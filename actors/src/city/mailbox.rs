@@ -1,4 +1,5 @@
-//! Receives deliveries on the node of a stream: one bounded mailbox per stream, which checks epoch and deadline.
+//! Receives deliveries on the node that a gateway stream is connected to. Each stream has a bounded mailbox, and
+//! deliveries with an old epoch or an expired deadline are refused.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -8,7 +9,7 @@ use tokio::sync::mpsc;
 
 use crate::{Epoch, StreamId, message};
 
-/// Deliveries that wait for a stream's connection. More are refused as *queue full* and retried later.
+/// Maximum number of deliveries queued for one stream. Further ones are refused as *queue full* and retried later.
 const MAILBOX_DELIVERIES_MAX: usize = 1024;
 
 pub(crate) const WRITTEN: u32 = 1;
@@ -20,14 +21,15 @@ pub(crate) const PAST_DEADLINE: u32 = 5;
 /// Deliveries for one stream, read by its gateway connection. Dropping it removes the stream from this node.
 #[derive(Debug)]
 pub struct StreamMailbox {
-    /// Ends when another mailbox is opened for the stream. Check the deadline again before writing to the connection.
+    /// The queued deliveries. The channel closes when another mailbox is opened for the stream. Check each deadline
+    /// again before writing to the connection.
     pub deliveries: mpsc::Receiver<StreamDelivery>,
 }
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct StreamDelivery {
     pub shard: ShardId,
-    /// Epoch of the shard's leader; devices may store the highest that they have seen.
+    /// Epoch of the shard leader that sent the delivery. Devices may remember the highest epoch that they have seen.
     pub epoch: u64,
     pub delivery: message::Delivery,
 }
@@ -54,12 +56,13 @@ impl Mailboxes {
         StreamMailbox { deliveries }
     }
 
-    /// Those that are connected to this node.
+    /// Returns the streams that are connected to this node.
     pub(crate) fn streams(&self) -> BTreeSet<StreamId> {
         self.lock().streams.iter().filter(|(_, sender)| !sender.is_closed()).map(|(id, _)| *id).collect()
     }
 
-    /// Puts deliveries into the mailboxes of their streams; outcomes as in `DeliveriesReply`.
+    /// Puts deliveries into the mailboxes of their streams. Returns one outcome code per delivery, as defined in
+    /// `DeliveriesReply`.
     pub(crate) fn deliver(&self, deliveries: message::Deliveries, now: Timestamp) -> Vec<u32> {
         let (shard, epoch) = (ShardId(deliveries.shard), Epoch(deliveries.epoch));
         let mut guarded = self.lock();
@@ -140,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn a_full_mailbox_says_so_and_a_dropped_one_is_gone() {
+    fn a_full_mailbox_reports_queue_full_and_a_dropped_one_is_removed() {
         let mailboxes = Mailboxes::default();
         let mailbox = mailboxes.open(StreamId(7));
         let outcomes = mailboxes.deliver(deliveries(1, StreamId(7), &[2_000; MAILBOX_DELIVERIES_MAX + 1]), NOW);

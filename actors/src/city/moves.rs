@@ -1,7 +1,8 @@
 //! Moves devices to other names, also between shards. Start at [`City::move_devices`].
 //!
-//! This file sends the steps, which `decide/departures.rs` and `decide/arrivals.rs` decide. Any node may repeat them at any
-//! time. [`follow_up`] finishes the moves whose callers have failed.
+//! A move consists of several steps. This file sends the requests for them, and `decide/departures.rs` and
+//! `decide/arrivals.rs` decide them. Any node may repeat a step at any time. [`follow_up`] finishes moves whose caller
+//! has failed.
 
 pub(super) mod follow_up;
 
@@ -17,7 +18,8 @@ use crate::message::{self, Arrival, Departure, DeviceMove, Failure, FailureReaso
 use crate::message::{shard_reply::Reply, shard_request::Request};
 use crate::version::DEVICE_MOVES_VERSION;
 
-/// Devices in one step, and the approximate size of their copies. Other requests wait while it is decided.
+/// Maximum number of devices in one step of a move, and the approximate maximum size of their twin copies. Steps are
+/// kept small because the shard's other requests wait while one is decided.
 const STEP_DEVICES_MAX: usize = 250;
 const STEP_BYTES_MAX: usize = 512 * 1024;
 
@@ -25,7 +27,7 @@ const STEP_BYTES_MAX: usize = 512 * 1024;
 struct MoveBatch {
     source: ShardId,
     district: String,
-    /// Of the moves in the caller's list.
+    /// Indexes of these moves in the caller's list.
     indexes: Vec<usize>,
 }
 
@@ -35,16 +37,16 @@ struct Relocation<'a> {
     context: CallContext,
     moves: Vec<DeviceMove>,
     outcomes: Vec<MoveOutcome>,
-    /// As in [`message::CheckArrivals`].
+    /// Number of devices that the moves checked so far will add to each district. See [`message::CheckArrivals`].
     expected: BTreeMap<String, u32>,
 }
 
 impl City {
-    /// Checks all moves, and then makes those that have passed. The outcomes have the order of `moves`. The deadline of
-    /// `context` applies to each step.
+    /// Checks all moves, and then carries out those that passed. The outcomes are in the order of `moves`. The deadline
+    /// of `context` applies to each step.
     ///
-    /// After an error other than `INVALID`, some devices may have moved, and a repeat moves the rest. A move that has
-    /// begun is completed even if the future is dropped.
+    /// After an error other than `INVALID`, some devices may have moved, and repeating the call moves the rest. A move
+    /// that has begun is completed even if the future is dropped.
     pub fn move_devices(
         &self,
         moves: Vec<DeviceMove>,
@@ -69,8 +71,11 @@ impl City {
         })
     }
 
-    /// Lets another device take a former name. `INVALID`: the device that had it is not retired. Its gateway may still use
-    /// the name, and would get the other device's orders. The older names that lead to this one are freed first.
+    /// Frees a device's former name, so that another device can take it. Older names that forward to this name are
+    /// freed first.
+    ///
+    /// Fails with `INVALID` if the device that had the name is not retired, since its gateway may still use the name
+    /// and would get the other device's orders.
     pub fn free_name(&self, name: String, context: CallContext) -> BoxFuture<'_, Result<(), Failure>> {
         Box::pin(async move {
             let shard = self.shard_of(district_of_short(&name)).ok_or_else(|| Failure::device_not_found(&name))?;
@@ -94,7 +99,8 @@ impl City {
             let count = older.iter().rposition(|former| former.name == name).unwrap_or(0);
             older.truncate(count);
         }
-        // A twin that the caller cannot see may be in use.
+        // Look for the twin without the caller's restrictions, since a twin that is hidden from the caller may still be
+        // in use.
         if older.is_empty() || self.follow_name(last_name, unrestricted.clone()).await?.1.is_some() {
             return Ok(());
         }
@@ -113,7 +119,7 @@ impl City {
         Ok(())
     }
 
-    /// Empty if no move has touched the name.
+    /// Reads the shard's record about `name`. The record is empty if the name was never involved in a move.
     async fn read_name(&self, name: &str, context: &CallContext) -> Result<message::NameRecord, Failure> {
         let shard = self.assign_district(district_of_short(name)).await?;
         let read = Request::ReadNames(message::ReadNames { names: vec![name.to_owned()], ..Default::default() });
@@ -123,7 +129,8 @@ impl City {
         }
     }
 
-    /// The last name to which a name leads, and its twin. The caller's rights apply only to the first name.
+    /// Follows the moves from `name`, and returns the last name with its twin, if there is one. The caller's rights
+    /// apply only to the first name.
     async fn follow_name(
         &self,
         name: &str,
@@ -147,7 +154,8 @@ impl City {
         Err(Failure::new(FailureReason::Conflict, format!("`{name}` was moved meanwhile: try again")))
     }
 
-    /// Leaves out the moves from districts that do not exist.
+    /// Groups the moves into batches by source shard and destination district. Moves from districts that do not exist
+    /// are left out.
     fn move_batches(&self, moves: &[DeviceMove]) -> Vec<MoveBatch> {
         let mut groups = BTreeMap::<(ShardId, &str), Vec<usize>>::new();
         for (index, asked) in moves.iter().enumerate() {
@@ -164,7 +172,8 @@ impl City {
         batches
     }
 
-    /// Takes pending departures from `source` to `district`, and settles them. Returns the decisions.
+    /// Sends pending departures to the shard of `district`, and then settles them at the `source` shard. Returns the
+    /// destination's decisions.
     async fn complete_moves(
         &self,
         source: ShardId,
@@ -205,7 +214,8 @@ impl Relocation<'_> {
         if departures.is_empty() {
             return Ok(());
         }
-        // A district that does not exist is empty in every shard.
+        // If the destination district does not exist yet, any shard can check the arrivals, since the district is empty
+        // everywhere.
         let shard = self.city.shard_of(&batch.district).unwrap_or(batch.source);
         let request = Request::CheckArrivals(message::CheckArrivals { departures, expected: self.expected.clone() });
         let checked = self.ask(shard, request).await?;
@@ -224,7 +234,7 @@ impl Relocation<'_> {
         if batch.indexes.is_empty() {
             return Ok(());
         }
-        // No device leaves for a district that cannot be created.
+        // Create the destination district first, so that no device departs for a district that cannot be created.
         self.city.assign_district(&batch.district).await?;
         self.depart(&batch, false).await?;
         batch.indexes.retain(|index| self.outcomes[*index].failure.is_none());
@@ -249,7 +259,8 @@ impl Relocation<'_> {
         Ok(())
     }
 
-    /// Returns the old names of the devices that have arrived. The source's leader may have completed some already.
+    /// Completes the pending moves of `batch`, and returns the old names of the devices that have arrived. The source
+    /// shard's leader may have completed some moves already.
     async fn complete(&self, batch: &MoveBatch) -> Result<BTreeSet<String>, Failure> {
         let context = CallContext { rights: None, criticality: None, ..self.context.clone() };
         let new_names: BTreeMap<&String, &String> =
@@ -281,7 +292,8 @@ impl Relocation<'_> {
     }
 }
 
-/// If a name occurred twice, the result would depend on the order of the steps, and a repeat would move a device again.
+/// Checks that all old and new names are valid and distinct. If a name occurred twice, the result would depend on the
+/// order of the steps, and a retry would move a device again.
 fn check_names(moves: &[DeviceMove]) -> Result<(), Failure> {
     let mut seen = BTreeSet::new();
     for name in moves.iter().flat_map(|asked| [&asked.from, &asked.to]) {

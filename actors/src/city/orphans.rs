@@ -1,6 +1,7 @@
-//! Closes the streams whose end no node has reported: after a restore, or because their node has failed.
+//! Closes orphaned streams: those that a shard still records as open because no node reported their end. This happens
+//! after a restore or a node failure.
 //!
-//! The leader of a shard compares its open streams with those that their nodes serve.
+//! The leader of a shard finds them by comparing its open streams with the streams that their nodes actually serve.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -19,10 +20,10 @@ use crate::{ConnectionNumber, StreamId};
 const ORPHANED_AFTER: Duration = Duration::from_secs(20);
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
 const CALL_DEADLINE: Duration = Duration::from_secs(2);
-/// Per poll, so that the shards keep room for other requests.
+/// Maximum number of streams closed per poll, so that the shards keep capacity for other requests.
 const CLOSES_MAX: usize = 512;
 
-/// A connection that a shard has as open.
+/// A stream connection that a shard records as open.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct OpenConnection {
     shard: ShardId,
@@ -31,12 +32,12 @@ struct OpenConnection {
     number: ConnectionNumber,
 }
 
-/// Since when each connection has been missing at every poll.
+/// For each connection that its node does not serve, the time since which every poll has found it missing.
 #[derive(Default)]
 struct Absences(BTreeMap<OpenConnection, Instant>);
 
 impl Absences {
-    /// Returns the connections to close.
+    /// Records which connections are `missing` now, and returns those that have been missing long enough to be closed.
     fn update(&mut self, missing: &[OpenConnection], now: Instant) -> Vec<OpenConnection> {
         self.0 = missing.iter().map(|open| (*open, self.0.get(open).copied().unwrap_or(now))).collect();
         let due = self.0.iter().filter(|(_, since)| now.duration_since(**since) >= ORPHANED_AFTER);
@@ -51,7 +52,7 @@ impl City {
             let mut absences = Absences::default();
             loop {
                 sleep(POLL_INTERVAL).await;
-                // Earlier programs cannot list their streams.
+                // Nodes with older releases cannot list their streams.
                 if self.cluster().meta().version() >= ORPHANS_VERSION {
                     let missing = self.missing_connections().await;
                     let due = absences.update(&missing, Instant::now());
@@ -84,7 +85,8 @@ impl City {
         by_node
     }
 
-    /// `None`: the node has not answered. It may still serve its streams, which only a new connection would open again.
+    /// Returns the streams that `node` serves, or `None` if it did not answer. Such a node may still serve its streams,
+    /// so they must not be closed: only a new connection would reopen them.
     async fn streams_on(&self, node: NodeId) -> Option<BTreeSet<StreamId>> {
         if node == self.cluster().node() {
             return Some(self.inner.mailboxes.streams());
@@ -99,7 +101,8 @@ impl City {
         Some(served.streams.iter().filter_map(|id| StreamId::from_message(id)).collect())
     }
 
-    /// The shard ignores this if the stream has a later connection. The next poll repeats it after a failure.
+    /// Asks the shard to close an orphaned stream. The shard ignores the request if the stream has reconnected since.
+    /// After a failure, the next poll tries again.
     async fn close_orphan(&self, orphan: OpenConnection) {
         let OpenConnection { shard, stream, node, number } = orphan;
         let close = message::CloseStream { stream: stream.to_message(), node: node.0, connection: number.0 };

@@ -16,11 +16,11 @@ use crate::{Catalog, StreamId};
 /// Longest time for handling a peer's request, regardless of its deadline.
 const REMAINING_MAX: Duration = Duration::from_secs(60);
 
-/// Answers peers: pass it to `Cluster::start`, then to `City::start`. Requests before that are answered with
-/// `NOT_LEADER`.
+/// Answers requests from other nodes. Pass it to `Cluster::start`, and then to `City::start`. Requests that arrive
+/// before the city has started are answered with `NOT_LEADER`.
 #[derive(Clone, Default)]
 pub struct PeerService {
-    /// Weak, since the cluster owns this service and the city owns the cluster.
+    /// The city that answers. The reference is weak, since the cluster owns this service and the city owns the cluster.
     city: Arc<OnceLock<Weak<Inner>>>,
 }
 
@@ -48,7 +48,8 @@ impl PeerService {
                 let remaining = Duration::from_millis(u64::from(request.remaining_ms)).min(REMAINING_MAX);
                 let catalog = Arc::clone(&city.catalog.borrow());
                 let is_behind = catalog.documents_version() < request.documents_version;
-                // The request may name a kind or an attribute that was just added. The peer repeats it.
+                // If this node's catalog is older than the sender's, the request may name a kind or attribute that was
+                // just added. `NOT_LEADER` makes the sender retry.
                 let behind = |cause: &str| {
                     failed(FailureReason::NotLeader, format!("{} has an older catalog: {cause}", city.cluster.node()))
                 };
@@ -83,7 +84,8 @@ impl PeerService {
     }
 }
 
-/// A shard would reject only those devices, and register the others.
+/// Whether `request` registers a device with a kind or property that `catalog` lacks. This must be checked in advance,
+/// since the shard would reject only those devices and register the others.
 fn registers_unknown(request: &message::ShardRequest, catalog: &Catalog) -> bool {
     let Some(message::shard_request::Request::RegisterDevices(register)) = &request.request else { return false };
     register.devices.iter().any(|device| {

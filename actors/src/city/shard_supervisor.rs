@@ -18,16 +18,17 @@ use crate::conditions::Notes;
 use crate::shard::{Admission, Confirmations, Inbox, InboxBounds, ShardActor, ShardContext, ShardMessage};
 use crate::supervision::{ActorState, ActorStatus};
 
-/// Size of the requests that wait at one shard, bytes.
+/// Maximum total size of the requests queued at one shard, in bytes.
 const INBOX_BYTES_MAX: usize = 32 * 1024 * 1024;
 
-/// Well below the default time-out of callers, 3 s: they should be refused before the outcome is unknown.
+/// Maximum time that a request should wait in a shard's inbox. It is well below the callers' default timeout of 3 s, so
+/// that they get a refusal instead of an unknown outcome.
 const INBOX_WAIT_MAX: Duration = Duration::from_secs(1);
 
-/// Time for a stopping shard actor to answer pending requests; the outcome of the others is then unknown.
+/// Time that a stopping shard actor gets to answer pending requests. The outcome of any that remain is unknown.
 const END_MAX: Duration = Duration::from_secs(3);
 
-/// Time for a shard's actors to describe themselves. The reader does so between two turns.
+/// Time that a shard's actors get to report their status. The reader actor can only answer between two of its turns.
 const INSPECT_MAX: Duration = Duration::from_millis(2_500);
 
 /// Delay before an actor that ended by itself is started again in the same leadership.
@@ -38,7 +39,8 @@ const RESTART_BACKOFF: Backoff = Backoff { first: Duration::from_millis(100), ma
 pub(crate) struct LedShard {
     pub(crate) inbox: Inbox,
     pub(crate) confirmations: Confirmations,
-    /// The notes of the last scan for conditions. A scan takes them out, so one that panics leaves none.
+    /// The cached notes of the last scan for conditions. A scan takes them out while it runs, so a scan that panics
+    /// leaves no half-updated notes.
     pub(crate) notes: Arc<Mutex<Notes>>,
     actor: ActorRef<ShardMessage>,
 }
@@ -58,7 +60,7 @@ impl LedShards {
         let shards = self.shards.read().unwrap_or_else(PoisonError::into_inner).clone();
         let statuses = shards.into_iter().map(async |(shard, led)| {
             let (tx, rx) = oneshot::channel();
-            // If the actor has ended, nobody answers.
+            // A send error is ignored: if the actor has ended, no answer arrives, and that case is handled below.
             drop(led.actor.send_message(ShardMessage::Inspect(tx)));
             let answer = timeout(INSPECT_MAX, rx).await.ok().and_then(Result::ok);
             let status = answer.unwrap_or_else(|| ActorStatus {
@@ -88,7 +90,8 @@ impl Inner {
         loop {
             let placed = placements.borrow_and_update().clone();
             for (shard, handle) in &placed {
-                // A replica may have left and returned since the last check.
+                // Compare the handles, since a replica may have been removed from this node and added again since the
+                // last check.
                 if !kept.get(shard).is_some_and(|before| before.is_same(handle)) {
                     self.tasks.spawn(Arc::clone(&self).keep(handle.clone()));
                 }
@@ -101,7 +104,7 @@ impl Inner {
         }
     }
 
-    /// Ends with the replica, or with the city.
+    /// Runs the shard's actor whenever this replica is the leader. Returns when the replica or the city stops.
     async fn keep(self: Arc<Self>, handle: ShardHandle) {
         let mut leadership = handle.leadership();
         let mut failures = 0;
@@ -112,7 +115,8 @@ impl Inner {
                 failures = 0;
                 continue;
             }
-            // An actor whose proposal was refused ends before this node learns that it was deposed.
+            // An actor whose proposal was refused ends before this node learns that it is no longer the leader. So wait
+            // for that before restarting the actor.
             failures += 1;
             let delay = RESTART_BACKOFF.delay(failures, self.cluster.ports().random.next_u64());
             let deposed = timeout(delay, leadership.wait_for(|known| is_over(known, term)));
@@ -125,7 +129,8 @@ impl Inner {
         }
     }
 
-    /// Runs the shard's actor during the leadership of `term`. `true`: it ended before the leadership did.
+    /// Runs the shard's actor during the leadership of `term`. Returns `true` if the actor ended before the leadership
+    /// did.
     async fn lead(
         self: &Arc<Self>,
         handle: &ShardHandle,
@@ -144,7 +149,7 @@ impl Inner {
             stop: stop.clone(),
             _in_use: self.tasks.token(),
         });
-        // It outlives the actor, since an end that hangs would block the next leadership.
+        // The pulse, which detects hangs, outlives the actor, since a hanging shutdown would block the next leadership.
         let pulse = self.cluster.pulse(format!("the actor of {}", handle.id()));
         let (actor, mut ended) = match ShardActor::spawn(None, ShardActor(pulse.clone()), Arc::clone(&ctx)).await {
             Ok(spawned) => spawned,
@@ -179,7 +184,7 @@ fn is_over(known: &Leadership, term: Term) -> bool {
     !known.is_ready || known.term != term
 }
 
-/// Lets the actor answer its pending requests, for a limited time.
+/// Stops the shard's actor. It gets a limited time to answer its pending requests, and is then killed.
 async fn end(actor: &ActorRef<ShardMessage>, mut ended: tokio::task::JoinHandle<()>) {
     let sent = actor.send_message(ShardMessage::Depose);
     if sent.is_err() || timeout(END_MAX, &mut ended).await.is_err() {

@@ -1,5 +1,5 @@
-//! The city's answers when its own code panics, through the public interface. Only this crate knows what makes it
-//! panic. The other tests of this interface are in `tests/city`.
+//! Tests, through the public interface, how the city answers when its own code panics. The test is here because only
+//! this crate knows how to trigger such a panic. The other tests of this interface are in `tests/city`.
 
 use crate::DeviceNumber;
 use crate::decide::poison;
@@ -21,7 +21,7 @@ const LEVEL: u16 = 1;
 const MIDNIGHT_US: i64 = 1_419_120_000_000_000;
 
 #[tokio::test(start_paused = true)]
-async fn a_shard_outlives_what_its_own_code_panics_on() {
+async fn a_shard_survives_input_that_makes_its_code_panic() {
     let mut cluster = TestCity::new(1);
     let (city, shard) = cluster.begin().await;
     let mut gateway = Gateway::open(&city, shard, 7, &[LAMP, NEIGHBOUR]).await;

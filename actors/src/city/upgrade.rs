@@ -1,4 +1,5 @@
-//! The cluster's version on this node: waits for it and its kinds at the start, holds it, and finishes an upgrade.
+//! Handles the cluster version on this node: waits at startup for the version and its built-in kinds, holds an upgrade,
+//! and finishes it.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,12 +13,13 @@ use super::{CallContext, City, Inner, failure_of, kinds};
 use crate::message::{Failure, FailureReason};
 use crate::{Catalog, Kind};
 
-/// After this time, an upgraded node serves with the kinds that it has, since its cluster may lack a quorum.
+/// Maximum wait for the new built-in kinds. After it, an upgraded node serves with the kinds that it has, since its
+/// cluster may lack a quorum.
 const CATALOG_WAIT_MAX: Duration = Duration::from_secs(10);
 
 impl City {
-    /// Returns when this node has the version that all members support, and the built-in kinds of that version. A new
-    /// cluster gets all its kinds in one entry, which is awaited without a limit.
+    /// Returns once this node has the cluster version that all members support, and the built-in kinds of that version.
+    /// A new cluster gets all its kinds in one log entry, which is awaited without a timeout.
     pub fn ready(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             drop(self.catalog().wait_for(|catalog| catalog.kinds().next().is_some()).await);
@@ -34,12 +36,13 @@ impl City {
         })
     }
 
-    /// Ends the hold. If all members answer, returns when this node has the new version and its kinds, or at the
-    /// `deadline`. Idempotent.
+    /// Ends the hold on the cluster version. If all members answer, waits until this node has the new version and its
+    /// kinds, but no longer than `deadline`. Idempotent.
     pub fn finish_upgrade(&self, deadline: Duration) -> BoxFuture<'_, Result<(), Failure>> {
         Box::pin(async move {
             let began = Instant::now();
-            // An older program has stored it as an ordinary kind, so it could have devices.
+            // If an older release stored the hold, it is an ordinary kind, which could have devices. So it is removed
+            // like any other kind.
             let is_current = self.inner.catalog.borrow().current(HOLD_KIND).is_some();
             if is_current {
                 self.delete_kind(HOLD_KIND, CallContext { deadline, ..CallContext::default() }).await?;
@@ -61,12 +64,12 @@ impl Inner {
         Err(Failure::new(FailureReason::NotLeader, refusal("this request", needed, meta.is_version_held())))
     }
 
-    /// Waits until the catalog has `documents_version`, and neither a higher version nor a built-in kind is due.
+    /// Waits until the catalog has `documents_version`, and no version increase or built-in kind is outstanding.
     async fn wait_for_catalog(&self, documents_version: u64, wait_max: Duration) {
-        // These waits fail only when their channel has its last value.
+        // The errors of these waits are ignored, since they only mean that a channel is closed and has its final value.
         let waiting = async {
             if self.cluster.meta().version() < VERSION_MAX {
-                // The answers tell which versions the other nodes support.
+                // Wait until the other nodes answer, since their answers show which versions they support.
                 self.cluster.answering().await;
             }
             let has_risen = |meta: &Arc<MetaView>| {
@@ -86,7 +89,8 @@ impl Inner {
     }
 }
 
-/// It is retired, so no list shows it and no device can have it.
+/// Returns the kind whose presence marks an upgrade as held. It is retired, so that no list shows it and no device can
+/// have it.
 fn hold_kind() -> Kind {
     let yaml = format!("{{name: {HOLD_KIND}, description: '', source: '', attributes: []}}");
     Kind { is_retired: true, ..Kind::from_yaml(&yaml).expect("a kind needs only a name") }

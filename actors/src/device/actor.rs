@@ -11,7 +11,7 @@ pub(crate) struct DeviceMessage {
     pub(crate) ctx: DeviceContext,
 }
 
-/// The intent of a device actor, for its shard.
+/// The message in which a device actor sends its intent to the shard's actor.
 pub(crate) struct DeviceReport {
     pub(crate) device: DeviceNumber,
     pub(crate) intent: Intent,
@@ -21,7 +21,7 @@ pub(crate) struct DeviceActor;
 
 pub(crate) struct Living {
     device: DeviceNumber,
-    /// The shard's actor, its supervisor.
+    /// The shard's actor, which supervises this actor.
     shard: ActorRef<ShardMessage>,
     state: DeviceState,
 }

@@ -1,4 +1,4 @@
-//! What a twin says that its device has to be sent. Pure.
+//! Derives from a twin what has to be sent to its device. Pure.
 
 use crate::decide::{bounded, sets};
 use crate::device::Session;
@@ -10,13 +10,14 @@ use crate::{Priority, TwinRef, DesiredValue};
 /// The pending deliveries of a device according to its twin.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct PendingDeliveries {
-    /// In the order in which they are tried. Empty: not connected.
+    /// The device's open sessions, in the order in which they are tried. Empty if the device is not connected.
     pub(crate) sessions: Vec<Session>,
     /// Open commands, most urgent first.
     pub(crate) commands: Vec<message::CommandDelivery>,
-    /// The values in force, and the releases.
+    /// The desired values in force, and the releases of values that have ended.
     pub(crate) desired: Vec<DeliveredValue>,
-    /// The device does not report some of these values, or a release is not confirmed. Otherwise, one delivery is enough.
+    /// Whether the device's reported values differ from some desired values, or a release is unconfirmed. If not, a
+    /// single delivery is enough.
     pub(crate) is_diverging: bool,
 }
 
@@ -29,9 +30,10 @@ impl PendingDeliveries {
             since_us: record.state_us,
         });
         let mut open: Vec<_> = twin.open_commands().collect();
-        // Stable: commands of equal priority stay in the order of their issue.
+        // The sort is stable, so commands of equal priority stay in the order in which they were issued.
         open.sort_by_key(|command| command.priority);
-        // The old value of such an attribute would undo the command.
+        // Find the attributes that open commands set. Sending the old desired value of such an attribute would undo the
+        // command.
         let commanded = kind.into_iter().flat_map(|kind| open.iter().flat_map(move |it| sets(kind, &it.action)));
         let commanded: Vec<u32> = commanded.map(|(_, attribute)| attribute.number.to_message()).collect();
         let is_due = |desired: &&DesiredValue| !commanded.contains(&desired.attribute.to_message()) || !twin.reports(desired);
@@ -56,7 +58,8 @@ fn command_delivery(command: &message::CommandRecord) -> message::CommandDeliver
     }
 }
 
-/// A value in force, with what its gateway needs to go on without the cluster.
+/// Builds the delivery of a value in force. It includes the values that follow it, so that the gateway can continue
+/// without the cluster.
 fn delivered(twin: TwinRef<'_>, kind: Option<&Kind>, in_force: &DesiredValue) -> DeliveredValue {
     let value = Some(in_force.value.to_message());
     let Some((kind, wanted)) = kind.zip(twin.wanted(in_force)) else {
@@ -67,7 +70,7 @@ fn delivered(twin: TwinRef<'_>, kind: Option<&Kind>, in_force: &DesiredValue) ->
     DeliveredValue { value, following, ..held(twin, kind, wanted) }
 }
 
-/// The values that the shard would put in force after `wanted`, if nobody set or renewed any.
+/// Returns the values that the shard would put in force after `wanted`, if no value were set or renewed.
 fn following(twin: TwinRef<'_>, kind: &Kind, wanted: &DesiredValue) -> Vec<DesiredValue> {
     if wanted.is_kept() {
         return wanted.safe_value(kind).into_iter().collect();
@@ -85,7 +88,7 @@ fn following(twin: TwinRef<'_>, kind: &Kind, wanted: &DesiredValue) -> Vec<Desir
     following
 }
 
-/// A value of the priority array, within the bounds that apply to it.
+/// Converts a desired value of any priority for delivery, limited to the bounds that apply to it.
 fn held(twin: TwinRef<'_>, kind: &Kind, desired: &DesiredValue) -> DeliveredValue {
     let attribute = kind.attribute(desired.attribute);
     let bounded = attribute.and_then(|attribute| bounded(attribute, &desired.value, &twin.twin.desired_values, desired.priority));

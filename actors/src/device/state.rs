@@ -1,7 +1,8 @@
 //! The state of a device's actor: which deliveries were attempted, and when the next attempt is due. Pure.
 //!
-//! The actor gets the [`PendingDeliveries`] of its twin whenever a fact changes the twin, and at the times that it
-//! requested. It stores only attempts and no pending deliveries, so a lost message merely causes a delay.
+//! The actor receives the [`PendingDeliveries`] of its twin whenever a fact changes the twin, and at the wake-up times
+//! that it has requested. It stores only its attempts, not the pending deliveries, so a lost message merely causes a
+//! delay.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -12,13 +13,13 @@ use kvarter_conventions::Backoff;
 use crate::device::PendingDeliveries;
 use crate::{ConnectionNumber, StreamId, message};
 
-/// Time for the device's answer before a delivery is repeated.
+/// How long to wait for the device's answer before a delivery is repeated.
 const ANSWER_BACKOFF: Backoff = Backoff { first: Duration::from_secs(4), max: Duration::from_secs(60) };
 
-/// Pause after a delivery that did not reach the stream.
+/// Delay before retrying a delivery that did not reach the stream.
 const UNWRITTEN_BACKOFF: Backoff = Backoff { first: Duration::from_millis(500), max: Duration::from_secs(10) };
 
-/// The connection of one of the device's streams. A different value means another connection.
+/// Identifies one connection of one of the device's streams. If any field differs, it is a different connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Session {
     pub(crate) stream: StreamId,
@@ -27,25 +28,26 @@ pub(crate) struct Session {
     pub(crate) since_us: i64,
 }
 
-/// The subject of a delivery.
+/// Identifies what a delivery carries, so that its attempts and outcome can be tracked.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Subject {
     Command(String),
     Desired,
-    /// A release of this attribute that the twin does not keep. It is sent once, without the device's actor.
+    /// A release of the attribute with this number that is not stored in the twin. It is sent only once, bypassing the
+    /// device's actor.
     Release(u32),
-    /// The desired values for a further stream of the device. Its outcome starts no other attempt.
+    /// A copy of the desired values for an additional stream of the device. It is not retried, whatever its outcome.
     Copy(StreamId),
 }
 
-/// The result of a delivery at the node of the session.
+/// The result of a delivery, as reported by the node that has the device's session.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Delivered {
-    /// Handed to the stream's connection.
+    /// The delivery was handed to the stream's connection.
     Written,
-    /// The stream is not there, its queue is full, or the node did not answer: may be retried.
+    /// The stream is not on that node, its queue is full, or the node did not answer. The delivery may be retried.
     NotWritten,
-    /// Past its deadline, or from a deposed leader: retrying is useless.
+    /// The delivery was past its deadline or came from a deposed leader, so retrying is useless.
     Refused,
 }
 
@@ -53,26 +55,26 @@ pub(crate) enum Delivered {
 pub(crate) enum DeviceEvent {
     Observed(PendingDeliveries),
     Delivered(Subject, Delivered),
-    /// For drills: the twin has the value that makes the code for this device panic.
+    /// Used by drills: the twin has the special value that makes the device's actor panic.
     Poisoned,
 }
 
-/// Inputs of a step from outside.
+/// The time and randomness for one step. They are passed in so that the state stays pure.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct DeviceContext {
     pub(crate) now: Timestamp,
     pub(crate) random: u64,
 }
 
-/// What the actor requests.
+/// What the device's actor asks its shard to do after a step.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Intent {
-    /// The destination of the deliveries.
+    /// The session to which the deliveries are sent.
     pub(crate) session: Option<Session>,
     pub(crate) deliveries: Vec<(Subject, message::delivery::Delivery)>,
-    /// When to send it its deliveries again, without any fact.
+    /// When the shard should send the actor its pending deliveries again, even if the twin has not changed.
     pub(crate) wake_at: Option<Timestamp>,
-    /// No work is left: the actor may be stopped.
+    /// Whether no work is left, so that the actor may be stopped.
     pub(crate) is_idle: bool,
 }
 
@@ -82,7 +84,7 @@ struct Attempts {
     due_us: i64,
     /// The session of the last attempt.
     session: Option<Session>,
-    /// What was tried, to recognise changed values. Empty for commands, which never change.
+    /// The desired values of the last attempt, kept to detect changes. Empty for commands, which never change.
     desired: Vec<message::DeliveredValue>,
     is_written: bool,
 }
@@ -90,10 +92,10 @@ struct Attempts {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct DeviceState {
     sessions: Vec<Session>,
-    /// Index of the session in use.
+    /// Index in `sessions` of the session in use.
     place: usize,
     attempts: BTreeMap<Subject, Attempts>,
-    /// The last pending deliveries had no command, and no desired value that the device does not report.
+    /// Whether the last pending deliveries contained no command, and the device reported all desired values.
     is_met: bool,
 }
 
@@ -110,7 +112,7 @@ impl DeviceState {
         let next_us = self.attempts.values().map(|attempts| attempts.due_us).min();
         let session = self.session();
         let wake_at = next_us.filter(|due_us| session.is_some() && *due_us < i64::MAX).map(Timestamp);
-        // Opening and attaching a stream starts the actor again.
+        // An actor without a session may stop, since it is started again when a stream is opened or attached.
         let is_idle = session.is_none() || self.is_met && self.attempts.values().all(|attempts| attempts.is_written);
         Intent { session, deliveries, wake_at, is_idle }
     }
@@ -126,7 +128,7 @@ impl DeviceState {
     ) -> Vec<(Subject, message::delivery::Delivery)> {
         if self.sessions != pending.sessions {
             (self.sessions, self.place) = (pending.sessions, 0);
-            // What the old connection may have lost is due at once.
+            // The old connection may have lost deliveries, so all of them are due again at once.
             for attempts in self.attempts.values_mut() {
                 attempts.due_us = 0;
                 attempts.is_written = false;
@@ -147,7 +149,8 @@ impl DeviceState {
             self.attempts.insert(subject, attempts);
         }
         if is_connected && !pending.desired.is_empty() {
-            // Values that the device had and then left are due at once.
+            // Desired values are sent at once if they have changed, or if the device had reached them and now deviates
+            // again.
             let is_same = |known: &Attempts| known.desired == pending.desired && (!pending.is_diverging || !was_met);
             let known = before.remove(&Subject::Desired).filter(is_same);
             let mut attempts =
@@ -169,7 +172,7 @@ impl DeviceState {
         let session = self.session();
         let Some(attempts) = self.attempts.get_mut(subject) else { return };
         if outcome == Delivered::NotWritten && attempts.session == session {
-            // The session's node may have vanished, so use the next one.
+            // The session's node may be gone, so switch to the next session.
             self.place = (self.place + 1) % self.sessions.len().max(1);
         }
         attempts.is_written = outcome == Delivered::Written;
@@ -188,7 +191,8 @@ fn fall_to_poison() -> ! {
 }
 
 impl Attempts {
-    /// Counts as written until the outcome is known.
+    /// Records an attempt. Until its outcome is known, the next attempt is scheduled as if this one had reached the
+    /// stream.
     fn tried(&mut self, session: Option<Session>, ctx: DeviceContext) {
         self.session = session;
         self.count = self.count.saturating_add(1);

@@ -12,7 +12,7 @@ pub struct Holding<'a> {
     pub attribute: &'a Attribute,
     pub value: Value,
     pub origin: Origin,
-    /// The service of the reason has a value for this attribute, in force or not.
+    /// Whether the service being explained has set a value for this attribute, whether or not that value is in force.
     pub(super) is_wanted: bool,
 }
 
@@ -24,28 +24,28 @@ impl Holding<'_> {
 
 #[derive(PartialEq)]
 pub enum Origin {
-    /// The service of the reason.
+    /// The service whose reason is being explained.
     Own,
-    /// Another service, by its kind.
+    /// Another service, identified by its kind.
     Service(String),
     Interlock,
-    /// The kind limits how fast or how often the value changes.
+    /// A limit of the device's kind on how fast or how often the value may change.
     Pace,
     Bound,
     Emergency,
     Operator,
-    /// A schedule of the cluster, as `{district}/{name}`.
+    /// A schedule that the cluster runs, named as `{district}/{name}`.
     NamedSchedule(String),
-    /// A client's own schedule.
+    /// A schedule that a client runs itself.
     Schedule,
     Client,
-    /// Its holder has let go, and the safe state is yet to apply.
+    /// The holder has released the value, and the safe state has not taken over yet.
     Leftover,
     SafeState,
 }
 
 impl Origin {
-    /// For a value that is not the service's own.
+    /// Determines the origin of a desired value that was not set by the service being explained.
     pub(super) fn of(desired: &DesiredValue) -> Self {
         let holder = &desired.holder;
         match desired.priority {

@@ -1,4 +1,4 @@
-//! What a data set must contain, and who may write it.
+//! Checks a write to the record of an open data set: its content, and the caller's rights.
 
 use kvarter_access::{Permission, Rights};
 use kvarter_control::kinds::data_set::{
@@ -17,7 +17,8 @@ pub(super) fn check_rights(rights: &Rights) -> Result<(), String> {
 
 pub(super) fn check(write: &RecordWrite<'_>, catalog: &Catalog) -> Result<(), String> {
     require(write.name.starts_with("city/data-"), "the name of a data set is `city/data-ID`")?;
-    // A value of a second priority, or the end of a hold, would take effect unchecked.
+    // Other priorities and hold times are refused, since they would let another value take effect later without this
+    // check.
     let is_plain = write.patch.is_none_or(|it| it.priority == Priority::Operator.to_message() && it.for_ms == 0);
     require(is_plain, "a data set is written with the priority `operator`, and without a hold time")?;
     let sets_derived = [FRESH.key, UPDATED_AT.key, COUNTS.key].iter().any(|key| write.value(key.name).is_some());
@@ -63,7 +64,7 @@ fn check_selection(write: &RecordWrite<'_>, catalog: &Catalog) -> Result<(), Str
     require(is_whole, "counts cover all districts, and the attribute that the kind names in `counted`")
 }
 
-/// The value after the write.
+/// Returns the value that `attribute` will have after the write.
 fn resulting<'a, T: Type>(write: &RecordWrite<'a>, attribute: Attribute<kinds::DataSet, T>) -> Option<T::Value<'a>> {
     let name = attribute.key.name;
     T::read(write.values.get(name).copied().unwrap_or_else(|| write.stored(name).map(Value::as_ref))?)
@@ -73,7 +74,7 @@ fn text<'a>(write: &RecordWrite<'a>, attribute: Attribute<kinds::DataSet, Text>)
     resulting(write, attribute).unwrap_or_default()
 }
 
-/// Whether it can be part of a URL.
+/// Whether `text` is not empty and can be part of a URL or a mail address.
 fn is_word(text: &str) -> bool {
     !text.is_empty() && !text.contains(|it: char| it.is_whitespace() || it.is_control() || "<>\"{}|^`\\@".contains(it))
 }

@@ -10,7 +10,7 @@ pub(super) fn check(write: &RecordWrite<'_>) -> Result<(), String> {
     if !write.name.starts_with(RECORD_PREFIX) {
         return Err(format!("the name of a rota's record begins with `{RECORD_PREFIX}`"));
     }
-    // A second priority would hide later changes.
+    // Only one priority is allowed, since a value at another priority would hide later changes.
     if write.patch.is_some_and(|patch| patch.priority != Priority::Operator.to_message() || patch.for_ms > 0) {
         return Err("a rota is written with the priority `operator`, and without a hold time".to_owned());
     }

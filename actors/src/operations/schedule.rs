@@ -1,4 +1,5 @@
-//! Checks a write to the record of a schedule, and that its caller may steer and read what the schedule does.
+//! Checks a write to the record of a schedule. The caller must be allowed to steer the schedule's devices and to read
+//! its sensors.
 
 use kvarter_access::{Permission, Rights, Scope};
 use kvarter_control::kinds::schedule::{DOCUMENT, STATUS, Status};
@@ -15,7 +16,7 @@ pub(super) fn check(write: &RecordWrite<'_>, catalog: &Catalog) -> Result<(), St
     if !catalog.knows(SCHEDULES_VERSION) {
         return Err(catalog.refusal("schedules", SCHEDULES_VERSION));
     }
-    // A second priority could hide a document from the check of rights.
+    // Only one priority is allowed, since a document at another priority could escape the check of rights.
     if write.patch.is_some_and(|patch| patch.priority != Priority::Operator.to_message() || patch.for_ms > 0) {
         return Err("a schedule is written with the priority `operator`, and without a hold time".to_owned());
     }
@@ -35,14 +36,15 @@ pub(super) fn check(write: &RecordWrite<'_>, catalog: &Catalog) -> Result<(), St
     Ok(())
 }
 
-/// A document that cannot be read steers nothing, and [`check`] refuses it.
+/// Checks the caller's rights for both the stored and the new document. A document that cannot be parsed is skipped,
+/// since it steers nothing and [`check`] refuses it.
 pub(super) fn check_rights(write: &RecordWrite<'_>, rights: &Rights, state: &ShardState) -> Result<(), String> {
     let stored = write.stored(DOCUMENT.key.name).and_then(Value::text).and_then(|text| Document::parse(text).ok());
     let written = Document::parse(write.text(DOCUMENT.key.name)).ok();
     for document in stored.iter().chain(&written) {
         check_may_schedule(rights, district_of_short(write.name), document)?;
     }
-    // Stopping a schedule tells nothing about its sensors.
+    // Stopping a schedule needs no rights for its sensors, since it reveals nothing about them.
     let is_started = write.text(STATUS.key.name) == Status::Active.name();
     let used = if is_started { written.or(stored) } else { written };
     let conditions = used.iter().flat_map(|document| &document.when);
@@ -50,8 +52,8 @@ pub(super) fn check_rights(write: &RecordWrite<'_>, rights: &Rights, state: &Sha
     sensors.try_for_each(|(sensor, _)| check_may_read(rights, &resolve(&sensor, write.name), state))
 }
 
-/// Whether `rights` allow steering through a schedule of `district`. Devices may be registered or labelled later, so all
-/// possible ones count.
+/// Checks that `rights` allow steering the devices that a schedule of `district` selects. Devices may be registered or
+/// labelled later, so the rights must cover every device that could match.
 pub fn check_may_schedule(rights: &Rights, district: &str, document: &Document) -> Result<(), String> {
     let districts = if district == CITY { Vec::new() } else { vec![district.to_owned()] };
     let scope = Scope { districts, kinds: vec![document.kind.clone()], labels: document.labels.clone() };
@@ -64,7 +66,8 @@ pub fn check_may_schedule(rights: &Rights, district: &str, document: &Document) 
     ))
 }
 
-/// The shard does not know the kind and the labels of a sensor in another one, so there its whole district counts.
+/// Checks that `rights` allow reading `sensor`. A sensor in another shard requires rights for its whole district, since
+/// this shard does not know its kind and labels.
 fn check_may_read(rights: &Rights, sensor: &str, state: &ShardState) -> Result<(), String> {
     let district = Scope { districts: vec![district_of_short(sensor).to_owned()], ..Scope::default() };
     let twin = state.device_named(sensor);

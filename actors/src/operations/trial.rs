@@ -14,7 +14,7 @@ pub(super) fn check(write: &RecordWrite<'_>, catalog: &Catalog, state: &ShardSta
     if !catalog.knows(TRIALS_VERSION) {
         return Err(catalog.refusal("trials", TRIALS_VERSION));
     }
-    // Another priority or an end would leave a value that comes into force later.
+    // Other priorities and hold times are refused, since they would leave a value that comes into force later.
     if write.patch.is_some_and(|patch| patch.priority != Priority::Operator.to_message() || patch.for_ms > 0) {
         return Err("a trial is written with the priority `operator`, and without a hold time".to_owned());
     }
@@ -85,7 +85,8 @@ fn count_meters(plan: &TrialPlan, counter: &Counter, catalog: &Catalog, state: &
     Ok(found.len())
 }
 
-/// A trial switches its service, and shows what its meters count. [`check`] refuses a wrong name or plan.
+/// Checks that the caller may configure the trial's service and read its meters, since a trial switches the service and
+/// reveals the meter readings. An invalid name or plan passes here, because [`check`] refuses it.
 pub(super) fn check_rights(write: &RecordWrite<'_>, rights: &Rights, state: &ShardState) -> Result<(), String> {
     let Some((service, _)) = service_of(write.name) else { return Ok(()) };
     let kind = last_part(&service).replace('-', "_");

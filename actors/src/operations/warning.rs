@@ -1,4 +1,5 @@
-//! Checks a warning by the rules of CAP 1.2, including those that its XML schema cannot express.
+//! Checks a public warning against the Common Alerting Protocol (CAP) 1.2, including the rules that its XML schema
+//! cannot express.
 
 use kvarter_control::playbook::is_cap_token;
 use kvarter_control::{Value, ValueRef};
@@ -20,11 +21,11 @@ const REQUIRED: [&str; 11] = [
     "area",
 ];
 
-/// The time of sending may differ from the cluster's by this much, seconds.
+/// Maximum difference between a warning's `sentAt` and the cluster's time, in seconds.
 const CLOCK_ERROR_S: f64 = 300.0;
 const VALID_DAYS: f64 = 30.0;
 
-/// A warning is registered with all its content and then only expires.
+/// Checks a write to a warning. A warning is registered with all its content, and the only later change is its expiry.
 pub(super) fn check(write: &RecordWrite<'_>, now_s: f64) -> Result<(), String> {
     if write.known.is_some() {
         let is_same = |(name, value): (&&str, &Option<ValueRef<'_>>)| write.stored(name).map(Value::as_ref) == *value;

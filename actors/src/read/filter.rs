@@ -22,7 +22,7 @@ impl<'f> Filter<'f> {
         Self { filter, catalog, search: Search::new(&filter.search) }
     }
 
-    /// An attribute that is not visible counts as one without a value.
+    /// Whether `twin` passes the filter. An attribute for which `is_visible` is false is treated as having no value.
     pub(super) fn matches(&self, twin: TwinRef<'_>, is_visible: impl Fn(AttributeNumber) -> bool) -> bool {
         let message::TwinFilter {
             area,
@@ -38,7 +38,7 @@ impl<'f> Filter<'f> {
             outranked_schedule,
             search: _,
         } = self.filter;
-        // First, since connectors ask often.
+        // This condition is checked first as a fast path, since connectors use it often.
         if *sensor_id_within_s > 0 && !has_sensor_id_within(twin, *sensor_id_within_s) {
             return false;
         }
@@ -79,7 +79,7 @@ fn is_so(desired: &DesiredValue, held: &message::HoldFilter) -> bool {
         && desired.holder.as_str().strip_prefix(&*held.holder).is_some_and(is_rest_of_holder)
 }
 
-/// An unknown comparison never holds.
+/// Whether the `reported` value satisfies `condition`. An unknown comparison operator is never satisfied.
 fn holds(reported: ValueRef<'_>, condition: &message::AttributeCondition) -> bool {
     let Some(wanted) = condition.value.as_ref().and_then(ValueRef::from_message) else { return false };
     let order = order(reported, wanted);
@@ -95,7 +95,7 @@ fn holds(reported: ValueRef<'_>, condition: &message::AttributeCondition) -> boo
     }
 }
 
-/// Only numbers are ordered.
+/// Compares two values as numbers. Returns `None` for other types, which have no order.
 fn order(one: ValueRef<'_>, other: ValueRef<'_>) -> Option<Ordering> {
     match (one, other) {
         (ValueRef::Integer(one), ValueRef::Integer(other)) => Some(one.cmp(&other)),
@@ -129,7 +129,7 @@ mod tests {
         Point { latitude_e7, longitude_e7 }
     }
 
-    /// The comparisons that hold, by number.
+    /// Returns the codes of the comparison operators that are true for the two values.
     fn holding(reported: ValueRef<'_>, wanted: ValueRef<'_>) -> Vec<u32> {
         let condition = |comparison| {
             let value = Some(wanted.to_message());
@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn what_has_no_order_is_equal_or_not() {
+    fn values_without_an_order_only_compare_as_equal_or_unequal() {
         let (open, shut) = (ValueRef::Text("open"), ValueRef::Text("shut"));
         assert_eq!(holding(open, open), [1]);
         assert_eq!(holding(open, shut), [2]);
@@ -169,8 +169,8 @@ mod tests {
     }
 
     #[test]
-    fn a_circle_holds_what_is_near() {
-        // About 265 m apart.
+    fn a_circle_contains_the_points_within_its_radius() {
+        // The two points are about 265 m apart.
         let (hall, station) = (place(561_525_000, 102_034_000), place(561_502_000, 102_044_000));
         let circle = |radius_m| Area::Circle(message::Circle { center: Some(hall.into()), radius_m });
         assert!(!is_in(station, &circle(255.0)) && is_in(station, &circle(275.0)));

@@ -1,6 +1,6 @@
-//! What a map shows of a shard's twins: where they are, and how they are. Pure.
+//! Reads the location and state of a shard's twins for the map. Pure.
 //!
-//! A caller that returns the [`memo`] of its last answer gets only the twins that may have changed.
+//! A caller that sends back the [`memo`] of its last answer gets only the twins that may have changed since.
 
 mod memo;
 
@@ -19,12 +19,12 @@ use crate::state::changes::devices_on;
 use crate::state::{TwinRef, twins};
 use crate::{AttributeNumber, Catalog, Class, DeviceNumber, ValueRef};
 
-/// A device without a known place. It is outside of the Earth.
+/// Placeholder location for a device without a known position. It is outside the range of valid coordinates.
 const NOWHERE: Point = Point { latitude_e7: i32::MAX, longitude_e7: i32::MAX };
 
 const NO_LEVEL: u32 = 255;
 
-/// As `MapState` in the public API.
+/// The state in which a twin is shown. The numbers match `MapState` in the public API.
 #[derive(Clone, Copy)]
 enum State {
     Normal = 1,
@@ -36,13 +36,13 @@ enum State {
     OutOfService = 7,
 }
 
-/// What the map needs of a kind.
+/// The information about a kind that is needed to show its twins on the map.
 struct Shown<'a> {
     kind: &'a Kind,
     rules: KindRules<'a>,
-    /// Where vehicles are now.
+    /// The attribute that holds the current position of a moving device, such as a vehicle.
     place: Option<AttributeNumber>,
-    /// The first attribute with a level.
+    /// The first attribute that can be shown as a level, because it has a range or is an enumeration.
     level: Option<(AttributeNumber, Level<'a>)>,
 }
 
@@ -67,7 +67,7 @@ impl<'a> Shown<'a> {
 }
 
 impl Level<'_> {
-    /// 0 to 100. `None`: it is out of range.
+    /// Returns `value` as a level from 0 to 100, or `None` if it is out of range.
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a share of 100")]
     fn of(&self, value: ValueRef<'_>) -> Option<u32> {
         let share = match self {
@@ -81,11 +81,12 @@ impl Level<'_> {
     }
 }
 
-/// A page of the map, from `request.from` on.
+/// Reads one page of the map, starting at the device number `request.from`.
 pub(super) fn read(reader: &Reader<'_>, request: &ReadMap) -> MapRead {
-    // An empty memo decodes, but belongs to no answer. Without a memo, the answer is only longer.
+    // Empty bytes decode as a memo too, so that case is filtered out. Ignoring an invalid memo is safe: the caller just
+    // gets the full page.
     let memo = MapMemo::decode(request.memo.clone()).ok().filter(|memo| memo.applied > 0);
-    // A page keeps its end, or else the following ones would not fit their memos.
+    // A page must end where it ended before, or else the following pages would no longer match their memos.
     let end = memo.as_ref().and_then(|memo| memo.next);
     let changes = memo.and_then(|memo| Walk::new(reader, request).read_changes(memo));
     changes.unwrap_or_else(|| Walk::new(reader, request).read_all(end))
@@ -97,7 +98,7 @@ struct Walk<'a> {
     request: &'a ReadMap,
     kinds: FnvHashMap<&'a str, Option<Shown<'a>>>,
     gateways: Gateways<'a>,
-    /// Whether a memo can tell when the twins that were shown change.
+    /// Whether a memo is enough to detect later changes of the twins shown. If not, the answer has no memo.
     is_predictable: bool,
     read: MapRead,
 }
@@ -108,7 +109,7 @@ impl<'a> Walk<'a> {
         Self { reader, request, kinds: FnvHashMap::default(), gateways, is_predictable: true, read: MapRead::default() }
     }
 
-    /// Shows as many twins as fit, below the number `end`.
+    /// Reads a full page: as many twins as fit, up to but excluding the device number `end`.
     fn read_all(mut self, end: Option<u32>) -> MapRead {
         let mut memo = MapMemo::default();
         for (scanned, twin) in self.reader.state.devices(DeviceNumber(self.request.from)).enumerate() {
@@ -131,7 +132,8 @@ impl<'a> Walk<'a> {
         self.finish(memo)
     }
 
-    /// Shows the twins on pages that have changed. `None`: others may look different too, or twins have come or gone.
+    /// Reads only the twins in storage pages that have changed since `memo`. Returns `None` if a full read is needed,
+    /// because other twins may be shown differently too, or twins were added or removed.
     fn read_changes(mut self, memo: MapMemo) -> Option<MapRead> {
         let state = self.reader.state;
         let changes = state.changes_after(Some(LogIndex(memo.applied)))?;
@@ -175,7 +177,7 @@ impl<'a> Walk<'a> {
         read
     }
 
-    /// Adds a twin to the answer. `false`: the caller may not read it, or its kind is unknown.
+    /// Adds a twin to the answer. Returns `false` if the caller may not read it or its kind is unknown.
     fn show(&mut self, twin: TwinRef<'a>) -> bool {
         let reader = self.reader;
         if !reader.may_read(twin) {
@@ -196,7 +198,7 @@ impl<'a> Walk<'a> {
             self.is_predictable &= gateway.observe(number, newest_us);
         }
         if kind.class == Class::Service {
-            // Its steps are signs of life, and do not change its twin.
+            // A service's steps count as signs of life but do not change its twin, so a memo would miss them.
             self.is_predictable &= session.is_none() && shown.rules.silent_after_us(twin).is_none();
         }
         let value = |number: AttributeNumber| Some(twin.value(kind.attribute(number)?)?.as_ref());
@@ -250,7 +252,7 @@ fn of_device(
     }
 }
 
-/// Records of alarms and incidents have a severity.
+/// Derives the map state of a record from its status and, for alarms and incidents, its severity.
 fn of_record(twin: TwinRef<'_>, kind: &Kind) -> State {
     let text = |name: &str| twin.value(kind.attribute_named(name)?)?.text();
     if text("status").is_none_or(|status| kind.closed.iter().any(|closed| closed == status)) {

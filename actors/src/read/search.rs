@@ -3,7 +3,7 @@
 use crate::{Attribute, Kind, TwinRef, ValueType};
 
 pub(super) struct Search {
-    /// Folded.
+    /// The search words, normalised by `folded`.
     words: Vec<String>,
 }
 
@@ -28,7 +28,7 @@ impl Search {
     }
 }
 
-/// In lower case, with letters spelt as names of twins spell them.
+/// Converts `text` to lower case, and transliterates letters as in twin names, such as `ø` to `oe`.
 fn folded(text: &str) -> String {
     let mut folded = String::with_capacity(text.len());
     for letter in text.chars().flat_map(char::to_lowercase) {

@@ -1,9 +1,9 @@
-//! Requests for the tests of this crate, also for those in `tests/city`.
+//! Sample requests for the tests of this crate, including those in `tests/city`.
 
 use kvarter_actors::message::{self, shard_request::Request};
 use kvarter_actors::{AttributeNumber, DeviceNumber, Priority, StreamId, ValueRef};
 
-/// 2026-01-01 UTC.
+/// The current time in tests: 2026-01-01 UTC, in microseconds since 1970.
 pub(crate) const NOW_US: i64 = 1_767_225_600 * 1_000_000;
 
 /// A reading: device, attribute, microseconds after [`NOW_US`], value.
@@ -52,7 +52,7 @@ pub(crate) fn submit(stream: u128, previous: u64, sequence: u64, rows: &[Row<'_>
     Request::SubmitReadings(message::SubmitReadings { stream, previous, sequence, readings, ..Default::default() })
 }
 
-/// Each reading has device, attribute, microseconds since 1970 and value.
+/// A request to import readings. Each is given as device, attribute, microseconds since 1970 and value.
 pub(crate) fn import(readings: &[(&str, &str, i64, f64)]) -> Request {
     let readings = readings.iter().map(|&(device, attribute, observed_us, number)| message::ImportedReading {
         after_gap: false,

@@ -1,5 +1,6 @@
-//! The ractor actor around the [`Planner`] of a shard: gives it the view, the time and the answers of other shards, and
-//! commits its steps. They go only to this leadership's own shard actor, so a deposed leader commits none.
+//! The ractor actor around a shard's [`Planner`]. It supplies the planner with the shard's state, the time and the
+//! answers of other shards, and commits the planner's steps. Steps go only to the shard actor of the same leadership,
+//! so a deposed leader commits none.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,27 +19,28 @@ use crate::message::{self, shard_reply::Reply, shard_request::Request};
 use crate::shard::{Answer, Inbox, Refusal, ShardContext, ShardMessage};
 use crate::{CITY, ShardState};
 
-/// Time between two plans, and in a shard without schedules between two looks for one.
+/// Time between two planning turns. A shard without schedules only checks for new ones, every `IDLE_TURN`.
 const TURN: Duration = Duration::from_millis(500);
 const IDLE_TURN: Duration = Duration::from_secs(1);
 
-/// The devices of the city's schedules are counted in other shards at the first interval, and those of new ones at the second.
+/// How often other shards are asked to count the devices of city-wide schedules. New schedules are counted sooner,
+/// after `NEW_COUNT_INTERVAL`.
 const COUNT_INTERVAL: Duration = Duration::from_mins(1);
 const NEW_COUNT_INTERVAL: Duration = Duration::from_secs(2);
 
 pub(crate) struct SchedulerActor;
 
-/// The actor sends it to itself.
+/// The message that the actor sends to itself to start the next turn.
 pub(crate) struct Plan;
 
 pub(crate) struct Scheduling {
     ctx: Arc<ShardContext>,
     inbox: Inbox,
     planner: Planner,
-    /// As in [`PlanContext`].
+    /// When the current planner was started. See [`PlanContext`].
     started: Time,
     now: Time,
-    /// The calls to other shards. They may last several turns, and do not hold up a plan.
+    /// The running calls to other shards. They may last several turns, and planning does not wait for them to finish.
     asking: Option<BoxFuture<'static, Answers>>,
     counted_all: Instant,
     counted_new: Instant,
@@ -81,7 +83,7 @@ impl Actor for SchedulerActor {
 }
 
 impl Scheduling {
-    /// Commits at most one step, and waits for the next turn. The error says why the shard has refused the step.
+    /// Commits at most one step, and waits for the next turn. Returns the shard's error message if it refused the step.
     async fn turn(&mut self) -> Result<(), String> {
         let began = Instant::now();
         self.poll_other_shards().await;
@@ -101,7 +103,8 @@ impl Scheduling {
         Ok(())
     }
 
-    /// Waits at most for one turn, and not at all while devices wait for their values.
+    /// Asks other shards the planner's questions, and passes on their answers. Waits for at most one turn, and not at
+    /// all while devices are still waiting for their scheduled values.
     async fn poll_other_shards(&mut self) {
         if !has_schedules(&self.ctx.city.catalog.borrow()) {
             return;
@@ -134,7 +137,8 @@ impl Scheduling {
         let city = &self.ctx.city;
         let view = self.ctx.handle.view::<ShardState>();
         let catalog = city.catalog.borrow().clone();
-        // The shard would at once end a value whose end its own time has passed.
+        // Never plan with a time before the shard's own, since the shard would at once expire a value whose end is
+        // already past by its time.
         self.now = self.now.max(Time(self.ctx.now().max(view.state.time()).0));
         let ctx = PlanContext {
             state: &view.state,
@@ -161,7 +165,8 @@ impl Scheduling {
         match answer {
             Some(Answer::Reply(Reply::Failure(failure))) => return Err(failure.message),
             Some(Answer::Reply(_)) => {}
-            // The step may be lost. If the leadership goes on, a new planner finds what is missing.
+            // The step may have been lost, so start over. If this node is still the leader, the new planner finds what
+            // is missing.
             Some(Answer::NotLed(_) | Answer::Unknown | Answer::Noted) | None => {
                 self.planner = Planner::default();
                 self.asking = None;

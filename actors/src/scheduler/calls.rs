@@ -1,4 +1,5 @@
-//! Asks other shards the [`Questions`] of a planner. Any recent replica answers, usually the one on this node.
+//! Sends a planner's [`Questions`] to other shards. Any sufficiently fresh replica may answer, usually the one on this
+//! node.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,12 +15,13 @@ use crate::city::CallContext;
 use crate::message::{self, shard_reply::Reply, shard_request::Request};
 use crate::shard::ShardContext;
 
-/// A shard that does not answer delays the answers of the others by this time.
+/// Deadline for one call. An unresponsive shard delays the answers of all other shards by this long.
 const CALL_MAX: Duration = Duration::from_secs(2);
 
 const CONSISTENCY: Option<message::Consistency> = Some(message::Consistency { staleness_max_ms: 2_000 });
 
-/// Sensors or documents in one request. Even the largest fit into a message between nodes.
+/// Maximum number of sensors or documents in one request. Even at their largest, this many fit into a message between
+/// nodes.
 const ITEMS_PER_CALL: usize = 500;
 
 pub(super) async fn ask(ctx: Arc<ShardContext>, questions: Questions) -> Answers {
@@ -43,7 +45,7 @@ async fn read_sensors(ctx: &ShardContext, names: Vec<String>) -> Vec<(String, Op
     for name in names {
         match other_shard(ctx, district_of_short(&name)) {
             Some(shard) => by_shard.entry(shard).or_default().push(name),
-            // The planner asks only for those that its own shard lacks.
+            // The planner only asks for sensors that its own shard lacks, so a sensor in no other shard does not exist.
             None => sensors.push((name, None)),
         }
     }
@@ -62,7 +64,7 @@ async fn read_twins(ctx: &ShardContext, shard: ShardId, names: Vec<String>) -> V
     names.into_iter().map(|name| (name.clone(), twins.remove(&name))).collect()
 }
 
-/// `None` unless all other shards answer.
+/// Counts the devices that each schedule selects in the other shards. Returns `None` unless all of them answer.
 async fn count(
     ctx: &ShardContext,
     schedules: Vec<message::ScheduleContent>,
@@ -80,19 +82,20 @@ async fn count(
             for (total, devices) in totals.iter_mut().zip(counted.devices) {
                 *total += usize::try_from(devices).ok()?;
             }
-            // A local replica answers without waiting, and would keep the thread from other tasks.
+            // A local replica answers without ever suspending, so yield to let other tasks use the thread.
             tokio::task::yield_now().await;
         }
     }
     Some(schedules.into_iter().zip(totals).collect())
 }
 
-/// `None`: the district is in this shard, or in none.
+/// Returns the shard of `district`, or `None` if the district is in this shard or does not exist.
 fn other_shard(ctx: &ShardContext, district: &str) -> Option<ShardId> {
     ctx.city.cluster.meta().districts.get(district).copied().filter(|shard| *shard != ctx.handle.id())
 }
 
-/// A failure changes nothing, and the planner asks again. A shard that keeps failing has the alarm `shard_unchecked`.
+/// Calls another shard. A failure is ignored, since the planner asks again, and a shard that keeps failing raises the
+/// alarm `shard_unchecked`.
 async fn call(ctx: &ShardContext, shard: ShardId, request: Request) -> Option<Reply> {
     let context = CallContext { deadline: CALL_MAX, ..CallContext::default() };
     Box::pin(ctx.city.call(Box::new(message::ShardRequest::new(shard, request)), context)).await.ok()

@@ -1,6 +1,8 @@
-//! What a planner knows of other shards: the schedules of the district `city`, and the sensors of its own schedules. Pure.
+//! A planner's copies of data from other shards: the schedules of the district `city`, and the sensors that its
+//! schedules depend on. Pure.
 //!
-//! A read that fails changes nothing. But an old copy decides no condition, since its sensor may have changed or failed.
+//! A failed read leaves the copies unchanged. However, a stale copy is not used to evaluate conditions, since its
+//! sensor may have changed or failed.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -13,7 +15,7 @@ use kvarter_control::Time;
 use super::PlanContext;
 use crate::{Reader, TwinRef, message};
 
-/// A copy decides conditions for this long after it was read.
+/// Maximum age at which a copy is still used to evaluate conditions.
 const AGE_MAX: Duration = Duration::from_secs(10);
 
 /// A sensor is no longer read when no condition has needed it for this long.
@@ -23,26 +25,26 @@ const UNUSED_MAX: Duration = Duration::from_mins(1);
 pub(super) struct Copies {
     /// The name and the version of each record in `city`, by its number.
     records: BTreeMap<u32, (String, u64)>,
-    /// Index of the state from which they are.
+    /// The log index of the state from which `records` were read.
     applied: u64,
-    /// When they were last complete.
+    /// When `records` were last read completely.
     records_read: Option<Time>,
     sensors: BTreeMap<String, SensorCopy>,
 }
 
 #[derive(Default)]
 struct SensorCopy {
-    /// `None`: it is not registered, or was not read yet.
+    /// The sensor's twin, or `None` if it is not registered or has not been read yet.
     twin: Option<Arc<message::Twin>>,
     read: Option<Time>,
     needed: Time,
 }
 
-/// What is known of a sensor.
+/// The result of looking up a sensor.
 pub(super) enum Sighting {
     Found(Arc<message::Twin>),
     NotRegistered,
-    /// It is not in this shard, and was not read lately.
+    /// The sensor is not in this shard, and there is no recent copy of it.
     Unknown,
 }
 
@@ -51,7 +53,8 @@ impl Copies {
         self.records.iter().map(|(number, (_, version))| (*number, *version)).collect()
     }
 
-    /// Notes an answer, and returns the names of the records that are gone. `None`: it is from a replica that is behind.
+    /// Stores an answer about the schedule records, and returns the names of those that were removed. Returns `None` if
+    /// the answer is from a replica that is behind.
     pub(super) fn note_records(&mut self, read: &message::SchedulesRead, now: Time) -> Option<Vec<String>> {
         if read.applied < self.applied {
             return None;
@@ -66,7 +69,7 @@ impl Copies {
         Some(read.gone.iter().filter_map(|number| self.records.remove(number)).map(|(name, _)| name).collect())
     }
 
-    /// Whether all records of `city` were read once.
+    /// Whether the schedule records of `city` have been read completely at least once.
     pub(super) fn has_records(&self) -> bool {
         self.records_read.is_some()
     }
@@ -75,7 +78,7 @@ impl Copies {
         is_recent(self.records_read, now)
     }
 
-    /// The sensors to read. Forgets those that are no longer needed.
+    /// Returns the names of the sensors to read, and forgets those that are no longer needed.
     pub(super) fn needed_sensors(&mut self, now: Time) -> Vec<String> {
         self.sensors.retain(|_, copy| now.since(copy.needed) < UNUSED_MAX);
         self.sensors.keys().cloned().collect()
@@ -83,7 +86,7 @@ impl Copies {
 
     pub(super) fn note_sensor(&mut self, name: &str, twin: Option<message::Twin>, now: Time) {
         let Some(copy) = self.sensors.get_mut(name) else { return };
-        // A replica that is behind has an earlier twin.
+        // Ignore a twin that is older than the copy, since it comes from a replica that is behind.
         let order = |twin: &message::Twin| (twin.device, twin.version);
         if twin.is_none() || twin.as_ref().map(order) >= copy.twin.as_deref().map(order) {
             copy.twin = twin.map(Arc::new);
@@ -91,13 +94,14 @@ impl Copies {
         }
     }
 
-    /// Changes with each reading of a sensor, in any shard.
+    /// Returns the version of a sensor's twin, in this or another shard. It changes with each reading.
     pub(super) fn sensor_version(&self, name: &str, ctx: &PlanContext<'_>) -> u64 {
         let copied = || Some(self.sensors.get(name)?.twin.as_ref()?.version);
         ctx.state.device_named(name).map(TwinRef::version).or_else(copied).unwrap_or_default()
     }
 
-    /// A sensor of any shard. One that is not in this shard is read from now on.
+    /// Looks up a sensor in this shard or among the copies. A sensor that is not in this shard is read regularly from
+    /// now on.
     pub(super) fn sensor(&mut self, name: &str, ctx: &PlanContext<'_>) -> Sighting {
         let PlanContext { state, catalog, applied, now, .. } = *ctx;
         if let Some(twin) = state.device_named(name) {

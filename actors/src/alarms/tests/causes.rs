@@ -1,4 +1,4 @@
-//! Which alarms have the same cause, and when one has outlasted it.
+//! Tests which alarms are grouped under one cause, and when an alarm that outlasts its cause leaves the group.
 
 use super::*;
 use crate::message::{ConditionSubject, Point};
@@ -24,7 +24,8 @@ fn pump(rule: &str, device: &str, alive_s: i64) -> Condition {
     condition
 }
 
-/// Runs each minute of `minutes` with the conditions that are present then. Returns when which alarm began to stand alone.
+/// Runs the service at each of `minutes` with the faults that are present then. Returns the minute and name of each
+/// alarm when it first appears without a `sameCauseAs`.
 fn play(minutes: impl Iterator<Item = u64>, faults: &[(std::ops::Range<u64>, Condition)]) -> Vec<String> {
     let mut city = City::new();
     let mut alone = Vec::new();
@@ -43,7 +44,7 @@ fn play(minutes: impl Iterator<Item = u64>, faults: &[(std::ops::Range<u64>, Con
 }
 
 #[test]
-fn a_station_without_power_is_one_group_until_all_is_back() {
+fn the_alarms_of_a_station_without_power_form_one_group_until_it_recovers() {
     let faults = [
         (1..60, pump("modbus_unreachable", "a/pump-1", 0)),
         (2..61, pump("modbus_unreachable", "a/pump-2", 0)),
@@ -69,7 +70,7 @@ fn the_alarm_of_a_device_that_is_out_of_service_mutes_no_other() {
 }
 
 #[test]
-fn independent_faults_stand_alone() {
+fn independent_faults_are_not_grouped() {
     let mut both = about("service_problem", "a/flood", "a/pump-1", 0);
     both.subjects.extend(silent("a/gate", 0).subjects);
     let faults = [
@@ -84,7 +85,7 @@ fn independent_faults_stand_alone() {
 }
 
 #[test]
-fn only_devices_at_the_site_of_the_first_follow_it() {
+fn only_devices_at_the_site_of_the_first_alarm_join_its_group() {
     let at = |device, latitude_e7| {
         let mut condition = silent(device, 0);
         condition.subjects[0].location = Some(Point { latitude_e7, longitude_e7: 0 });
@@ -101,7 +102,7 @@ fn a_service_may_notice_a_dead_sensor_first() {
 }
 
 #[test]
-fn after_an_outage_only_the_hourly_sensor_that_stays_silent_stands_alone() {
+fn after_an_outage_only_the_hourly_sensor_that_stays_silent_gets_an_ungrouped_alarm() {
     let hourly = |device| Condition { recovery_s: 5_400, ..silent(device, 0) };
     let mut faults = vec![(200..259, hourly("a/sound")), (200..300, hourly("a/dead"))];
     assert_eq!(play((0..1).chain(200..300), &faults), ["290 city/silent-a-dead"], "of the cluster");
@@ -110,7 +111,7 @@ fn after_an_outage_only_the_hourly_sensor_that_stays_silent_stands_alone() {
 }
 
 #[test]
-fn a_restore_explains_what_has_not_returned_until_it_is_confirmed() {
+fn an_unconfirmed_restore_explains_the_alarms_of_devices_that_have_not_returned() {
     let faults = [
         (0..10, condition("restore_waits", "restore")),
         (0..5, silent("a/lamp", -900)),

@@ -1,5 +1,6 @@
-//! What the leader of a shard does for moves by itself: it completes pending ones, tells gateways the new names, and repeats
-//! its decisions for sources that a restore has set back.
+//! Background work of a shard's leader for device moves. It completes pending moves and notifies gateways of the new
+//! names. After a restore, it also sends its decisions about arrivals to the source shards again, since they may have
+//! been rolled back.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -19,7 +20,7 @@ use crate::{CallContext, City, ShardState, StreamId, recovery};
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const CALL_DEADLINE: Duration = Duration::from_secs(3);
 
-/// Runs until the leadership ends.
+/// Runs the background work for moves until the leadership ends.
 pub(in crate::city) fn run(ctx: Arc<ShardContext>) -> BoxFuture<'static, ()> {
     Box::pin(async move {
         let city = City { inner: Arc::clone(&ctx.city) };
@@ -34,7 +35,7 @@ fn context() -> CallContext {
 
 async fn poll_departures(ctx: &ShardContext, city: &City) {
     let mut announced = Announced::new();
-    // The last state that had nothing to do.
+    // The log index of the last state in which there was nothing to do. Only later changes need to be checked.
     let mut seen = None;
     loop {
         let view = ctx.handle.view::<ShardState>();
@@ -71,10 +72,11 @@ fn departures(state: &ShardState, after: Option<LogIndex>) -> impl Iterator<Item
     state.name_records(after).filter_map(|record| record.departure.as_ref())
 }
 
-/// The devices, each with a stream that needs no further notice.
+/// Pairs of a moved device and a stream that no longer needs to be notified of the move.
 type Announced = BTreeSet<(u32, bytes::Bytes)>;
 
-/// Without a notice, the gateway of a silent device would get no order until its next reading.
+/// Notifies gateways of the new names of moved devices. Without this notice, a device that is not reporting would get
+/// no orders until its next reading.
 async fn announce(ctx: &ShardContext, epoch: u64, due: BTreeMap<NodeId, Vec<Delivery>>, announced: &mut Announced) {
     for (node, notices) in due {
         for notices in notices.chunks(STEP_DEVICES_MAX) {
@@ -92,7 +94,8 @@ async fn announce(ctx: &ShardContext, epoch: u64, due: BTreeMap<NodeId, Vec<Deli
     }
 }
 
-/// A connection that began after a departure gets one too, since the move may still have been pending.
+/// Returns the notices about completed moves that are still to be sent, by node. A stream that reconnected after the
+/// departure gets one too, since the move may still have been pending then.
 fn notices(state: &ShardState, after: Option<LogIndex>, announced: &Announced) -> BTreeMap<NodeId, Vec<Delivery>> {
     let mut notices = BTreeMap::<NodeId, Vec<Delivery>>::new();
     for departure in departures(state, after).filter(|departure| !departure.is_pending()) {
@@ -111,7 +114,8 @@ fn notices(state: &ShardState, after: Option<LogIndex>, announced: &Announced) -
     notices
 }
 
-/// Orders wait until every restored shard has removed its document.
+/// After a restore, settles this shard's arrivals at their source shards again, and then removes the shard's marker
+/// document from the meta group. Orders are held until every restored shard has done so.
 async fn reconcile_restore(ctx: &ShardContext, city: &City) {
     let shard = ctx.handle.id();
     let key = recovery::pending_moves(shard);

@@ -1,4 +1,4 @@
-//! The deliveries of a device actor and their times, without clock and actor.
+//! Tests what a device's actor delivers and when, using its pure state without a clock or an actor.
 
 use kvarter_conventions::time::SECOND_US;
 use proptest::prelude::*;
@@ -44,7 +44,7 @@ fn a_command_is_delivered_once_until_its_answer_is_overdue() {
 }
 
 #[test]
-fn a_new_connection_gets_everything_at_once() {
+fn a_new_connection_gets_all_pending_deliveries_at_once() {
     let mut device = DeviceState::default();
     let open = [command("a", 100 * SECOND_US), command("b", 100 * SECOND_US)];
     assert!(device.step(pending(None, &open), at(0)).deliveries.is_empty());
@@ -53,7 +53,7 @@ fn a_new_connection_gets_everything_at_once() {
 }
 
 #[test]
-fn what_does_not_reach_one_gateway_goes_by_the_next() {
+fn a_delivery_that_does_not_reach_one_gateway_is_sent_through_the_next() {
     let mut device = DeviceState::default();
     let sessions: Vec<_> = [1, 2].into_iter().filter_map(session).collect();
     let open = ["a", "b"].map(|id| command(id, 100 * SECOND_US));
@@ -71,7 +71,7 @@ fn what_does_not_reach_one_gateway_goes_by_the_next() {
 }
 
 #[test]
-fn a_changed_wish_does_not_wait_for_the_answer_to_the_old_one() {
+fn a_changed_desired_value_is_sent_without_waiting_for_the_previous_answer() {
     let mut device = DeviceState::default();
     let level_of = |level| desired(ValueRef::Number(level), 0, true);
     assert_eq!(device.step(level_of(10.0), at(0)).deliveries.len(), 1);
@@ -90,7 +90,7 @@ fn a_refused_delivery_is_not_repeated() {
 }
 
 #[test]
-fn nothing_to_deliver_is_idle() {
+fn an_actor_with_nothing_to_deliver_is_idle() {
     let mut device = DeviceState::default();
     let open = [command("a", 100 * SECOND_US)];
     assert!(!device.step(pending(session(1), &open), at(0)).is_idle);
@@ -98,7 +98,7 @@ fn nothing_to_deliver_is_idle() {
 }
 
 #[test]
-fn a_device_that_is_not_connected_is_idle_whatever_waits_for_it() {
+fn the_actor_of_a_disconnected_device_is_idle_even_with_pending_deliveries() {
     let mut device = DeviceState::default();
     let open = [command("a", 100 * SECOND_US)];
     assert!(device.step(pending(None, &open), at(0)).is_idle);
@@ -138,7 +138,7 @@ proptest! {
 }
 
 #[test]
-fn a_renewed_end_is_delivered_once_although_the_device_has_the_value() {
+fn a_renewed_end_time_is_delivered_once_although_the_device_has_the_value() {
     let mut device = DeviceState::default();
     let renewed = |until_us, is_diverging| desired(ValueRef::Integer(2), until_us, is_diverging);
     let written = || DeviceEvent::Delivered(Subject::Desired, Delivered::Written);

@@ -1,7 +1,9 @@
-//! What a page of the map depended on when it was read. The caller keeps that, and gets only the changes the next time.
+//! A memo records what a page of the map depended on when it was read. The caller sends it back with its next read, and
+//! then gets only the changes.
 //!
-//! The shard keeps nothing, so any replica can answer. Whatever may change devices that have no new facts, such as a
-//! closed stream or a clock that passes a deadline, has the whole page read again.
+//! The shard stores nothing about the caller, so any replica can answer. Some events can change the state of devices
+//! without a new fact about them, such as a stream closing or the clock passing a deadline. After such an event, the
+//! whole page is read again.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +17,7 @@ use crate::{Reader, StreamId};
 pub(super) struct Gateways<'a> {
     state: &'a ShardState,
     now_us: i64,
-    /// How far clocks are behind; the key `None` stands for twins without a gateway.
+    /// How far each gateway's clock is behind, in microseconds. The key `None` stands for twins without a gateway.
     lags_us: BTreeMap<Option<StreamId>, i64>,
     known: BTreeMap<Option<StreamId>, MapGateway>,
 }
@@ -27,7 +29,8 @@ impl<'a> Gateways<'a> {
         Self { state: reader.state, now_us: reader.now.0, lags_us, known: BTreeMap::new() }
     }
 
-    /// Continues with the gateways of a memo. `false`: one has changed the states of its devices since.
+    /// Loads the gateways of a memo. Returns `false` if a gateway has since changed in a way that affects the states of
+    /// its devices.
     pub(super) fn resume(&mut self, gateways: &[MapGateway]) -> bool {
         self.known = gateways.iter().map(|known| (StreamId::from_message(&known.stream), known.clone())).collect();
         self.known.iter().all(|(id, known)| {
@@ -53,7 +56,8 @@ impl<'a> Gateways<'a> {
         })
     }
 
-    /// Counts a twin for its gateway. Its other streams are noted too, since they may become its gateway.
+    /// Adds a twin to the device count of its gateway. The twin's other streams are recorded too, since one of them may
+    /// become its gateway.
     pub(super) fn count(&mut self, twin: TwinRef<'_>) {
         let gateway = twin.session();
         for id in twin.twin.sessions() {
@@ -61,10 +65,11 @@ impl<'a> Gateways<'a> {
         }
     }
 
-    /// For each gateway, how old the newest observation of its devices was when it last sent readings.
+    /// Estimates each gateway's clock lag: the age of its devices' newest observation at the time when it last sent
+    /// readings.
     pub(super) fn clocks(&self) -> Vec<GatewayClock> {
         let clock = |(id, known): (&Option<StreamId>, &MapGateway)| {
-            // A gateway that has only connected again says nothing about its clock.
+            // If a gateway has sent no readings since it reconnected, nothing is known about its clock.
             let sending = id.and_then(|id| self.state.stream(id)).filter(|it| it.is_open && it.used_us > it.state_us);
             let behind_us =
                 sending.zip(known.newest_us).map(|(it, newest_us)| it.used_us.saturating_sub(newest_us).max(0));
@@ -79,7 +84,8 @@ impl<'a> Gateways<'a> {
 }
 
 impl MapGateway {
-    /// Notes a device's newest observation. `false`: it was the newest of all and has gone back, so that one is unknown.
+    /// Records a device's newest observation time. Returns `false` if this device had the gateway's newest observation
+    /// and its time has moved back, so that the gateway's newest time is no longer known.
     pub(super) fn observe(&mut self, device: u32, newest_us: Option<i64>) -> bool {
         if newest_us > self.newest_us {
             self.newest_us = newest_us;
@@ -88,7 +94,8 @@ impl MapGateway {
         self.newest_device != device || self.newest_us == newest_us
     }
 
-    /// Notes the time after which a device is silent, and returns whether the clock is past it.
+    /// Returns whether the clock is past `deadline_us`, after which a device counts as silent. Also records the
+    /// deadline, so that the memo becomes invalid when the answer changes.
     pub(super) fn has_passed(&mut self, deadline_us: i64, clock_us: i64) -> bool {
         let has_passed = clock_us > deadline_us;
         if has_passed {
