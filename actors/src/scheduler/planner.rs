@@ -1,7 +1,9 @@
-//! Compares what the schedules order now with the twins of a shard, and plans the differences in bounded steps. Pure.
+//! Compares the values that the schedules currently demand with the twins of a shard, and plans steps of bounded size
+//! that apply the differences. Pure.
 //!
-//! It examines only the devices of schedules that have changed or switched, and those on changed pages of the state. It
-//! takes each step as applied: after one that may not have been, start a new planner.
+//! The planner examines only the devices of schedules that have changed or switched, and the devices in changed pages
+//! of the state. It assumes that each of its steps is applied. After a step that may not have been applied, start a new
+//! planner.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -20,64 +22,68 @@ use super::selection::{Selection, SelectorIndex};
 use super::tracker::{Directive, Tracker};
 use crate::{CITY, DeviceNumber, Kind, Priority, TwinRef, DesiredValue, message};
 
-/// Devices and reports in one step, and its approximate size in bytes. Other requests wait while it is decided.
+/// Maximum number of devices and reports in one step, and its approximate maximum size in bytes. Steps are kept small
+/// because the shard's other requests wait while one is decided.
 const STEP_PARTS_MAX: usize = 2_000;
 const STEP_BYTES_MAX: usize = 256 * 1024;
 
-/// Renewals in one step. Each starts a device's actor, and must leave room for those that switch.
+/// Maximum number of renewals in one step. Each renewal starts a device actor, and enough actors must remain available
+/// for devices that have to switch.
 const RENEWALS_MAX: usize = 500;
 
-/// A value that ends sooner is renewed as urgently as a switching.
+/// A value that ends within this time is renewed as urgently as a value that has to change.
 const RENEWAL_SLACK_US: i64 = 2 * MINUTE_US;
 
 #[derive(Default)]
 pub(super) struct Planner {
-    /// By the names of their records.
+    /// One tracker per schedule, by the name of the schedule's record.
     trackers: BTreeMap<Arc<str>, Tracker>,
     copies: Copies,
     index: SelectorIndex<Arc<str>>,
     selection: Selection,
-    /// Those by which the schedules were read.
+    /// The kinds with which the schedules were parsed, kept to detect changes of the catalog.
     kinds: Vec<Arc<Kind>>,
-    /// Index of the last state that it has looked at.
+    /// The log index of the last state that the planner has examined.
     seen: Option<LogIndex>,
-    /// Groups, each with values of its label, and single devices, that have to be examined.
+    /// The groups of devices that still have to be examined, each with the wanted values of its label. `unexamined`
+    /// holds single devices.
     unexamined_groups: BTreeMap<Group, BTreeSet<String>>,
     unexamined: Vec<DeviceNumber>,
-    /// What the next steps do, in this order. Reports are first, so that no value precedes the state of its condition.
+    /// The queues of work for the next steps, in order of precedence. Reports come first, so that a device never gets a
+    /// value before the state of the condition behind it is stored.
     reports: BTreeSet<Arc<str>>,
     switchings: BTreeSet<DeviceNumber>,
     renewals: BTreeSet<DeviceNumber>,
 }
 
-/// The devices that a new schedule may select.
+/// A set of devices that a new schedule may select.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Group {
     district: String,
     kind: String,
-    /// `None`: all devices of the kind.
+    /// The label to filter by, or `None` for all devices of the kind.
     label: Option<String>,
 }
 
 /// What a planner needs from other shards.
 pub(super) struct Questions {
-    /// As in [`message::ReadSchedules`].
+    /// The version of each schedule record that the planner already has. See [`message::ReadSchedules`].
     pub(super) known_records: BTreeMap<u32, u64>,
     pub(super) sensors: Vec<String>,
     /// The schedules whose devices are to be counted.
     pub(super) uncounted: Vec<message::ScheduleContent>,
 }
 
-/// Without what could not be read.
+/// The answers of other shards to a planner's questions. Anything that could not be read is left out.
 #[derive(Default)]
 pub(super) struct Answers {
     pub(super) records: Option<message::SchedulesRead>,
-    /// `None`: it is not registered.
+    /// Each sensor's name with its twin, or with `None` if the sensor is not registered.
     pub(super) sensors: Vec<(String, Option<message::Twin>)>,
     pub(super) counts: Vec<(message::ScheduleContent, usize)>,
 }
 
-/// Which devices in other shards are counted.
+/// The schedules whose devices are to be counted in other shards.
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Counting {
     Nothing,
@@ -86,21 +92,21 @@ pub(super) enum Counting {
 }
 
 impl Planner {
-    /// Whether a plan would be empty, since the shard has no schedules and no values of any.
+    /// Whether there is nothing to plan, because the shard has neither schedules nor values set by schedules.
     pub(super) fn is_idle(&self, ctx: &PlanContext<'_>) -> bool {
         let has_work = !self.trackers.is_empty() || !self.unexamined.is_empty() || self.is_behind();
         let has_records = || ctx.state.of_kind(KIND, DeviceNumber(0)).next().is_some();
-        // A device that arrives may bring the values of another shard's schedules.
+        // A device that moves here may bring along values set by another shard's schedules.
         let has_moves = || ctx.state.name_records(self.seen).next().is_some();
         !has_schedules(ctx.catalog) || self.seen.is_some() && !has_work && !has_records() && !has_moves()
     }
 
-    /// Whether the next step should follow at once.
+    /// Whether urgent work is queued, so that the next step should follow at once.
     pub(super) fn is_behind(&self) -> bool {
         !self.reports.is_empty() || !self.switchings.is_empty()
     }
 
-    /// The next step; `None` if all is as it should be.
+    /// Returns the next step, or `None` if all twins already match the schedules.
     pub(super) fn plan(&mut self, ctx: &PlanContext<'_>) -> Option<message::StepSchedules> {
         self.follow_catalog(ctx);
         self.follow_state(ctx);
@@ -147,7 +153,8 @@ impl Planner {
         let had_records = self.copies.has_records();
         let Some(gone) = self.copies.note_records(&read, ctx.now) else { return };
         if self.copies.has_records() != had_records {
-            // Only now can it tell that the holder of a value is gone.
+            // Examine all devices again: only now that the city's schedules are known can the planner see that the
+            // schedule behind a value no longer exists.
             self.seen = None;
         }
         for name in gone {
@@ -170,12 +177,13 @@ impl Planner {
         }
     }
 
-    /// Finds the records and the devices that may have changed.
+    /// Finds the schedule records and the devices that may have changed since the last plan.
     fn follow_state(&mut self, ctx: &PlanContext<'_>) {
         for (number, twin) in ctx.state.twins_changed_after(self.seen.replace(ctx.applied)) {
             let name = &*twin.identity.name;
             if ctx.state.kind_name(twin.identity.kind) == KIND {
-                // A retired record may have a successor of the same name.
+                // Look the record up by name, since a retired record may have been replaced by a new one with the same
+                // name.
                 match ctx.state.device_named(name).filter(|record| record.kind() == KIND) {
                     Some(record) => self.note(stored(record), true, ctx),
                     None => self.forget(name),
@@ -242,7 +250,7 @@ impl Planner {
         devices
     }
 
-    /// Finds the schedules of a device, and queues it if its values differ from theirs.
+    /// Finds the schedules that select a device, and queues the device if its values differ from what they demand.
     fn examine(&mut self, number: DeviceNumber, ctx: &PlanContext<'_>) {
         let device = ctx.state.device(number);
         let schedules = device.map(|device| self.selecting(device)).unwrap_or_default();
@@ -267,7 +275,8 @@ impl Planner {
         names
     }
 
-    /// The values that the device has to get, and the numbers of the attributes that have to be released.
+    /// Returns the values that have to be set on the device, and the numbers of the attributes that have to be
+    /// released.
     fn difference(&self, device: TwinRef<'_>, ctx: &PlanContext<'_>) -> (Vec<DesiredValue>, Vec<u32>) {
         let mut set = self.ordered(device, ctx);
         let mut released = Vec::new();
@@ -281,7 +290,8 @@ impl Planner {
         (set, released)
     }
 
-    /// For each attribute, the value of the schedule with the best rank.
+    /// Returns the values that the schedules demand for the device. For each attribute, the schedule with the best rank
+    /// wins.
     fn ordered(&self, device: TwinRef<'_>, ctx: &PlanContext<'_>) -> Vec<DesiredValue> {
         if device.is_out_of_service() {
             return Vec::new();
@@ -313,7 +323,7 @@ impl Planner {
         desired_values
     }
 
-    /// Whether it is not known what the schedule `holder` orders for the device.
+    /// Whether it is currently unknown what the schedule `holder` demands for the device.
     fn is_undecided(&self, holder: &str, device: TwinRef<'_>, ctx: &PlanContext<'_>) -> bool {
         let Some(tracker) = self.trackers.get(holder) else {
             return district_of_short(holder) == CITY && !ctx.has_city && !self.copies.has_records();

@@ -1,4 +1,4 @@
-//! Reads the records of schedules in a shard's state, for its own planner and for those of other shards.
+//! Reads the schedule records in a shard's state, for the shard's own planner and for the planners of other shards.
 
 use kvarter_control::kinds::Schedule;
 use kvarter_control::kinds::schedule::{CONDITIONS, DOCUMENT, STATUS};
@@ -9,15 +9,17 @@ use crate::{AttributeNumber, CITY, Catalog, DeviceNumber, Reader, TwinRef, messa
 
 pub(super) const KIND: &str = Schedule::NAME;
 
-/// An answer ends when its records reach this size, bytes.
+/// Approximate maximum size of the records in one answer, in bytes.
 const ANSWER_BYTES_MAX: usize = 1 << 20;
 
-/// `false` while the cluster is being upgraded, and where the town has its own kind of this name.
+/// Whether the catalog has the built-in schedule kind. It does not while the cluster is being upgraded, or if the town
+/// has its own kind of that name.
 pub(super) fn has_schedules(catalog: &Catalog) -> bool {
     catalog.kind(KIND).is_some_and(|kind| kind.is_schedule())
 }
 
-/// Takes what people write only from desired values, which the shard has checked, and the rest only from reported ones.
+/// Extracts the content of a schedule record. The status and document, which people write, are taken only from desired
+/// values, since the shard has checked those. The conditions are taken only from reported values.
 pub(super) fn stored(record: TwinRef<'_>) -> message::ScheduleContent {
     let number = |key: AttributeKey| AttributeNumber::from_message(key.number).expect("a built-in attribute");
     let text = |value: Option<&Value>| value.and_then(Value::text).unwrap_or_default().to_owned();

@@ -1,4 +1,4 @@
-//! Finds the schedules that select a device, without looking at all schedules. Pure.
+//! Finds the schedules that select a device, without scanning all schedules. Pure.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -10,7 +10,8 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::{CITY, DeviceNumber, ShardState, TwinRef, message};
 
-/// Finds a schedule by each device that it names, or else by one of its labels, or else by its kind.
+/// An index of schedules. A schedule is indexed by each device that it names. If it names none, it is indexed by one of
+/// its labels, or, without labels, by its kind.
 #[derive(Default)]
 pub(super) struct SelectorIndex<Id> {
     by_key: FnvHashMap<u64, Vec<Id>>,
@@ -20,7 +21,8 @@ impl<Id: Clone + Ord> SelectorIndex<Id> {
     pub(super) fn insert(&mut self, id: &Id, district: &str, document: &Document) {
         let mut keys = keys(district, document);
         if document.devices.is_empty() {
-            // Many schedules may share one label, and differ in another.
+            // Choose the label with the fewest schedules so far, since many schedules may share one label and differ in
+            // another.
             keys.sort_by_key(|key| self.by_key.get(key).map_or(0, Vec::len));
             keys.truncate(1);
         }
@@ -39,7 +41,8 @@ impl<Id: Clone + Ord> SelectorIndex<Id> {
         }
     }
 
-    /// The schedules that may select the device, in order. [`Document::selects`] decides.
+    /// Returns the sorted ids of the schedules that may select the device. Use [`Document::selects`] to check whether
+    /// they really do.
     pub(super) fn candidates(&self, device: TwinRef<'_>) -> Vec<Id> {
         let kind = device.kind();
         let mut keys = vec![hash(&[device.name()])];
@@ -69,7 +72,7 @@ fn hash(parts: &[&str]) -> u64 {
     parts.iter().fold(0, |seed, part| xxh3_64_with_seed(part.as_bytes(), seed))
 }
 
-/// Which schedules select which devices, in both directions. A schedule is the name of its record.
+/// Maps schedules to the devices that they select, and the reverse. A schedule is identified by the name of its record.
 #[derive(Default)]
 pub(super) struct Selection {
     devices: BTreeMap<Arc<str>, BTreeSet<DeviceNumber>>,
@@ -89,7 +92,7 @@ impl Selection {
         self.schedules.get(&device).map_or(&[], Vec::as_slice)
     }
 
-    /// Sets the schedules of a device. Returns those that it had and those that it has, if they differ.
+    /// Sets the schedules that select a device. If they have changed, returns both the old and the new ones.
     pub(super) fn assign(&mut self, device: DeviceNumber, schedules: Vec<Arc<str>>) -> Vec<Arc<str>> {
         if self.schedules_of(device) == schedules.as_slice() {
             return Vec::new();
@@ -113,7 +116,8 @@ impl Selection {
     }
 }
 
-/// A document that cannot be read selects nothing.
+/// Counts the devices in this shard that each schedule document selects. A document that cannot be parsed selects
+/// nothing.
 pub(crate) fn count(state: &ShardState, request: &message::CountScheduled) -> message::ScheduledCounted {
     let documents: Vec<_> = request.documents.iter().map(|text| Document::parse(text).unwrap_or_default()).collect();
     let mut index = SelectorIndex::<usize>::default();

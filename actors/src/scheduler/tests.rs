@@ -1,4 +1,5 @@
-//! What devices get from their schedules. The rules for the records are in `decide/tests/schedules.rs`.
+//! Tests the values that devices get from their schedules. The rules for schedule records are tested in
+//! `decide/tests/schedules.rs`.
 
 mod test_harness;
 mod year;
@@ -27,7 +28,7 @@ fn labelled(name: &str, value: &str) -> message::DeviceRegistration {
 }
 
 #[test]
-fn a_day_has_two_switchings_without_a_release_and_few_entries() {
+fn a_day_switches_twice_without_a_release_and_writes_few_log_entries() {
     let mut town = Town::with("pump");
     town.put(RECORD, DAYTIME);
     let entries_before = town.shards[QUAY].index.0;
@@ -169,7 +170,7 @@ fn a_new_leader_gives_gateways_time_to_connect_before_a_reading_is_too_old() {
 }
 
 #[test]
-fn a_schedule_of_the_city_counts_all_shards_and_goes_on_while_its_record_cannot_be_read() {
+fn a_city_wide_schedule_counts_devices_in_all_shards_and_continues_while_its_record_is_unreadable() {
     let mut town = Town::with("pump");
     town.register(device("hill/pump", "pump"));
     town.put("city/schedule-a", DAYTIME);

@@ -1,4 +1,4 @@
-//! Follows one schedule: what it orders now, when that may change, and what its record reports. Pure.
+//! Tracks one schedule: which values it demands now, when that may change, and what is reported in its record. Pure.
 
 use std::time::Duration;
 
@@ -13,25 +13,28 @@ use super::copies::Copies;
 use super::watch::Watch;
 use crate::{Catalog, message};
 
-/// A value outlasts its next switching by this time, so that the next value replaces it also during a change of the leader.
+/// A value is held this long past the next switching time, so that there is no gap if a leader change delays the next
+/// value.
 const OVERLAP: Duration = Duration::from_mins(1);
 
-/// Values are renewed at these intervals, and held for two of them. The shorter is for values that depend on readings.
+/// Values are renewed at these intervals, and are held for two intervals. `CONDITIONAL_RENEWAL` applies to values that
+/// depend on sensor readings.
 const RENEWAL: Duration = Duration::from_hours(12);
 const CONDITIONAL_RENEWAL: Duration = Duration::from_mins(5);
 
-/// Without a new reading, a condition is evaluated at this interval, since its reading may have become too old.
+/// A condition is evaluated at this interval even without a new reading, since its last reading may have become too
+/// old.
 const CONDITION_INTERVAL: Duration = Duration::from_secs(10);
 
 const NEVER: Time = Time(i64::MAX);
 
-/// What a schedule says about its devices.
+/// What a schedule currently demands for its devices.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Directive {
-    /// Its conditions cannot be evaluated now. Its values stay until their end.
+    /// The schedule's conditions cannot be evaluated at the moment. The current values stay until they expire.
     Undecided,
     HandBack,
-    /// The values of `set` or of `else`.
+    /// Hold the values of the document's `set` (if `is_on`) or `else` section until the given time.
     Hold {
         is_on: bool,
         until: Time,
@@ -40,23 +43,23 @@ pub(super) enum Directive {
 
 pub(super) struct Tracker {
     pub(super) record: message::ScheduleContent,
-    /// Whether the record is in this shard, which then evaluates its conditions and reports.
+    /// Whether the schedule's record is in this shard. Only that shard evaluates the conditions and writes reports.
     pub(super) is_own: bool,
-    /// `None`: it is removed, or no longer fits the catalog.
+    /// The parsed schedule, or `None` if it was removed or is no longer valid for the catalog.
     pub(super) schedule: Option<Schedule>,
-    /// Why it no longer fits.
+    /// Why the schedule is no longer valid for the catalog. Empty if it is valid.
     misfit: String,
     watches: Vec<Watch>,
-    /// The sum of its sensors' versions at the last evaluation.
+    /// The sum of the sensors' twin versions at the last evaluation, used to detect new readings.
     sensor_versions: u64,
     is_open: bool,
-    /// When `is_open` changes, if that is within a day and a half.
+    /// When the schedule's time window (`is_open`) next opens or closes, if that is within a day and a half.
     switching: Option<Time>,
-    /// When those two have to be computed again.
+    /// When `is_open` and `switching` have to be computed again.
     calendar_due: Time,
     due: Time,
     pub(super) directive: Directive,
-    /// The devices that it selects in other shards. `None`: they are not counted yet.
+    /// Number of devices that the schedule selects in other shards, or `None` if they have not been counted yet.
     pub(super) devices_elsewhere: Option<usize>,
 }
 
@@ -87,7 +90,7 @@ impl Tracker {
         }
     }
 
-    /// Takes the states of the conditions that the record's shard has stored.
+    /// Adopts the states of the conditions from `record`, as stored by the shard that owns it.
     pub(super) fn follow(&mut self, record: message::ScheduleContent) {
         if let Some(schedule) = &self.schedule {
             self.watches = Watch::restore(&schedule.document.when, &record);
@@ -96,7 +99,7 @@ impl Tracker {
         self.due = Time(0);
     }
 
-    /// Computes the directive again, if it may have changed. Returns whether its report may have changed.
+    /// Recomputes the directive if it may have changed. Returns whether the schedule's report may have changed.
     pub(super) fn advance(&mut self, copies: &mut Copies, ctx: &PlanContext<'_>) -> bool {
         let versions = self.watches.iter().map(|watch| copies.sensor_version(&watch.sensor, ctx));
         let sensor_versions = if self.is_own { versions.fold(0, u64::wrapping_add) } else { 0 };
@@ -122,7 +125,8 @@ impl Tracker {
         self.calendar_due = after(ctx.now, RENEWAL).min(self.switching.unwrap_or(NEVER));
     }
 
-    /// Also while it is paused or outside of its times, so that it then has the right state. `false`: not all could be evaluated.
+    /// Evaluates the conditions, and returns `false` if some could not be evaluated. This also runs while the schedule
+    /// is paused or outside its time window, so that the states are correct when it resumes.
     fn evaluate(&mut self, copies: &mut Copies, ctx: &PlanContext<'_>) -> bool {
         let mut is_known = true;
         for watch in &mut self.watches {
@@ -132,7 +136,8 @@ impl Tracker {
         is_known
     }
 
-    /// Sets the directive, and when it is due again. `is_known`: the states of the conditions are recent.
+    /// Sets the directive, and the time at which it must be recomputed. `is_known` is whether the states of the
+    /// conditions are up to date.
     fn direct(&mut self, is_known: bool, now: Time) {
         let states = || self.watches.iter().filter_map(|watch| watch.stored);
         let is_known = is_known && states().count() == self.watches.len();
@@ -161,7 +166,8 @@ impl Tracker {
         self.due = self.calendar_due.min(renewal).min(evaluation);
     }
 
-    /// The derived attributes of its record. `devices_here` are those that it selects in this shard.
+    /// Returns the derived attributes for the schedule's record. `devices_here` is the number of devices that it
+    /// selects in this shard.
     pub(super) fn report(&self, devices_here: usize) -> Vec<(&'static str, Value)> {
         let devices = self.devices_elsewhere.map(|elsewhere| devices_here + elsewhere);
         let mut values = vec![schedule::CONDITIONS.with(&self.record.conditions)];
@@ -188,7 +194,7 @@ impl Tracker {
         }
     }
 
-    /// Why it has handed its devices back although it is in use; otherwise empty.
+    /// Returns why the schedule has handed its devices back although it is active, or an empty string if it has not.
     fn problem(&self) -> String {
         if !self.is_active() || self.directive != Directive::HandBack {
             return String::new();
@@ -202,7 +208,8 @@ fn after(time: Time, duration: Duration) -> Time {
     time.plus_seconds(duration.as_secs_f64())
 }
 
-/// It follows from the name and the time alone. So every leader gives a value the same end, and schedules renew at different times.
+/// Returns the next renewal time of the schedule `name`. It depends only on the name and the clock, so every leader
+/// gives a value the same end time, while different schedules renew at different times.
 fn next_renewal(name: &str, interval: Duration, now: Time) -> Time {
     let offset = Duration::from_secs(xxh3_64(name.as_bytes()) % interval.as_secs());
     let last = after(now.plus_seconds(-offset.as_secs_f64()).floor(interval), offset);

@@ -1,4 +1,5 @@
-//! Follows one condition of a schedule, and converts its state to and from the record's list `conditions`. Pure.
+//! Tracks one condition of a schedule, and converts its state to and from the list `conditions` in the schedule's
+//! record. Pure.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -18,18 +19,20 @@ use crate::{AttributeNumber, Kind, message};
 /// After a change of the leader, gateways get this time to connect again before their readings count as too old.
 const RECONNECT_MAX: Duration = Duration::from_secs(30);
 
-/// A sensor whose shard does not answer for this long is not trusted. Values that depend on it are held at least as long.
+/// A sensor is no longer trusted once its shard has not answered for this long. Values that depend on a sensor are held
+/// for at least this long.
 const UNDECIDED_MAX: Duration = Duration::from_mins(4);
 
 pub(super) struct Watch {
-    /// As in the document.
+    /// The condition as written in the schedule's document.
     text: String,
-    /// `{district}/{device}`
+    /// The name of the condition's sensor, as `{district}/{device}`.
     pub(super) sensor: String,
     rule: String,
-    /// `None`: it was never evaluated.
+    /// The result of the last evaluation, or `None` if the condition was never evaluated.
     pub(super) stored: Option<ConditionState>,
-    /// Why its reading is not trusted; empty if it is. Only the record's shard knows that.
+    /// Why the sensor's reading is not trusted, or empty if it is trusted. Only the shard with the schedule's record
+    /// knows this.
     pub(super) fault: String,
     undecided_since: Option<Time>,
 }
@@ -41,7 +44,8 @@ pub(super) struct ConditionState {
 }
 
 impl Watch {
-    /// The conditions `when` of the schedule in `record`, with the states that it has for the same texts.
+    /// Creates a watch for each condition in `when`. A watch continues from the state that `record` has stored for the
+    /// same condition text.
     pub(super) fn restore(when: &[String], record: &message::ScheduleContent) -> Vec<Self> {
         let cells: Vec<Json> = serde_json::from_str(&record.conditions).unwrap_or_default();
         let (rows, _) = cells.as_chunks::<4>();
@@ -54,17 +58,17 @@ impl Watch {
         when.iter().map(watch).collect()
     }
 
-    /// The value of the record's `conditions`.
+    /// Encodes the states of `watches` as the value of the record's attribute `conditions`.
     pub(super) fn encode(watches: &[Self]) -> String {
         let rows = watches.iter().filter_map(|watch| Some(watch.stored?.to_row(&watch.text)));
         Json::Array(rows.flatten().collect()).to_string()
     }
 
-    /// Evaluates the condition. `false`: that is not possible now, and its state stays as it was.
+    /// Evaluates the condition. Returns `false`, and leaves the state unchanged, if that is not possible at the moment.
     pub(super) fn advance(&mut self, copies: &mut Copies, ctx: &PlanContext<'_>) -> bool {
         let before = self.stored.map(|state| state.latch).unwrap_or_default();
         let outcome = match copies.sensor(&self.sensor, ctx) {
-            // Its devices are handed back, but that is no fault to report.
+            // If the sensor is out of service, the schedule hands its devices back, but reports no fault.
             Sighting::Found(twin) if twin.availability.as_ref().is_some_and(|it| it.out_of_service.is_some()) => {
                 Some(Err(String::new()))
             }
@@ -94,14 +98,15 @@ impl Watch {
         let outcome = condition.step(before, &sensor, ctx.now);
         let was_trusted = self.stored.is_some_and(|state| state.is_trusted);
         let may_reconnect = was_trusted && ctx.now.since(ctx.started) < RECONNECT_MAX;
-        // In 1970, no reading is too old.
+        // Evaluating at time 0 disables the check of the reading's age, which shows whether age is the only problem.
         let is_only_old = outcome.is_err() && condition.step(before, &sensor, Time(0)).is_ok();
         if may_reconnect && is_only_old { None } else { Some(outcome) }
     }
 }
 
 impl ConditionState {
-    /// `None`: the row is that of another condition.
+    /// Decodes a row of the record's `conditions`. Returns `None` if the row is invalid or belongs to a condition other
+    /// than `text`.
     fn of_row([condition, is_met, is_trusted, since_s]: &[Json; 4], text: &str) -> Option<Self> {
         if condition.as_str() != Some(text) {
             return None;
@@ -117,7 +122,7 @@ impl ConditionState {
     }
 }
 
-/// A twin as the conditions of schedules see it.
+/// Converts a twin into the sensor on which the conditions of schedules are evaluated.
 pub fn sensor_of<'a>(twin: &'a message::Twin, kind: &'a Kind) -> Sensor<'a> {
     let mut sensor = Sensor { name: &twin.name, kind, reported: BTreeMap::new(), stated: BTreeMap::new() };
     for reported in &twin.reported {
@@ -125,7 +130,7 @@ pub fn sensor_of<'a>(twin: &'a message::Twin, kind: &'a Kind) -> Sensor<'a> {
         let observed = Time(reported.observed_us);
         sensor.reported.insert(number, Reported { value, observed, quality: quality(reported.quality) });
     }
-    // The first value of an attribute is the one in force.
+    // Keep only the first desired value of each attribute, since that is the one in force.
     for desired in twin.desired.iter().filter(|desired| desired.bound == 0) {
         let Some((number, value)) = numbered(desired.attribute, desired.value.as_ref()) else { continue };
         sensor.stated.entry(number).or_insert(value);

@@ -1,8 +1,8 @@
 //! The ractor actor around a city-wide service: regularly reads twins of all shards, lets the service decide, commits its
 //! step, and then delivers its desired values to the districts.
 //!
-//! It runs on the leader of the shard that `placement` names. If two run at once for a moment after a failover or a move,
-//! one of their steps is refused.
+//! The actor runs on the leader of the shard that the module `placement` chooses. After a failover or a change of
+//! placement, two actors may briefly run at once. The step of one of them is then refused.
 
 use std::collections::BTreeMap;
 use std::panic::AssertUnwindSafe;
@@ -38,37 +38,39 @@ use crate::state::desired_values::DesiredValue;
 use crate::version::{DELIVERIES_VERSION, PROBLEMS_VERSION, RECORDS_VERSION};
 use crate::{CITY, Catalog};
 
-/// The first run is earlier, so that a new cluster soon shows results.
+/// Delay before the first run. It does not wait for a full period, so that a new cluster soon shows results.
 const FIRST_INTERVAL: Duration = Duration::from_secs(5);
 
-/// Calls to shards may fail for this long, as during an election, before that is a problem.
+/// Calls to shards may fail for this long, for example during an election, before that is reported as a problem.
 const FAILING_MAX: Duration = Duration::from_secs(30);
 
-/// Time for reading the feed of one shard. What is left is read in the next run.
+/// Time limit for reading the feed of one shard. Remaining entries are read in the next run.
 const READ_MAX: Duration = Duration::from_secs(10);
 
-/// Time for a service's computations between two decisions.
+/// Time limit for a service's computations between two decisions.
 const COMPUTATION_TIME_MAX: Duration = Duration::from_secs(10);
 
-/// Between two runs, local feeds are read at this interval, while even a busy shard still has the entries in memory.
+/// Between two runs, the feeds of local replicas are read at this interval. It is short enough that even a busy shard
+/// still has the entries in memory.
 const LISTEN_INTERVAL: Duration = Duration::from_millis(200);
 
-/// A service with a longer period looks for new settings at this interval, and then runs at once.
+/// A service with a longer period than this checks for new settings at this interval, and runs at once if they have
+/// changed.
 const SETTINGS_INTERVAL: Duration = Duration::from_secs(15);
 
 pub(crate) struct CityActor;
 
-/// The actor sends it to itself.
+/// The message that the actor sends to itself to start the next turn.
 pub(crate) struct NextTurn;
 
-/// The reader of the city's services, while it runs.
+/// The actor that reads the feeds for all city-wide services, or `None` while it is not running.
 type Reader = watch::Receiver<Option<ActorRef<SendBatch>>>;
 
 pub(crate) struct Running {
     ctx: Arc<ShardContext>,
     reader: Reader,
     service: Definition,
-    /// `city/{service}`
+    /// The name of the service's twin: `city/{service}`.
     name: String,
     interval: Duration,
     warnings: Warnings,
@@ -76,23 +78,24 @@ pub(crate) struct Running {
     failing_since: Option<Instant>,
     /// Since when every run has failed to set some desired values, and the latest reason.
     undelivered: Option<(Instant, String)>,
-    /// As it was stored at this position, but with the results of its computations since.
+    /// The service's state as stored at the position `stored`, plus the results of its computations since then.
     memory: CityMemory,
     stored: Option<message::LogPosition>,
-    /// The time of its last decision.
+    /// The time of the service's last decision.
     decided: Time,
-    /// Its next run leaves out the readings since its last step, since one of them may be what it fails on.
+    /// Whether the next run skips the readings since the last step. This is set in quarantine, since one of them may
+    /// cause the failure.
     skips_readings: bool,
-    /// As of the last run.
+    /// The twins whose readings the service processes, by shard, as found in the last run.
     sources: BTreeMap<ShardId, Arc<Sources>>,
-    /// The hash of its settings in the last run.
+    /// The hash of the service's settings in the last run, used to detect changes.
     settings_hash: u64,
 }
 
 impl Actor for CityActor {
     type Msg = NextTurn;
     type State = Running;
-    /// The last: whether it is in quarantine.
+    /// The shard's context, the service, the feed reader, and whether the service is quarantined.
     type Arguments = (Arc<ShardContext>, Definition, Reader, bool);
 
     async fn pre_start(
@@ -151,7 +154,7 @@ impl Running {
             }
             Err(failure) => {
                 span.fail(failure.code());
-                // The next run begins with what is stored.
+                // Discard the progress in memory, so that the next run starts from the stored state.
                 self.stored = None;
                 self.memory.delivery = None;
                 let failing = self.failing_since.get_or_insert_with(Instant::now).elapsed();
@@ -167,7 +170,7 @@ impl Running {
         Ok(())
     }
 
-    /// Processes readings until the next run is due, or its settings have changed.
+    /// Processes readings until the next run is due or the service's settings have changed.
     async fn wait(&mut self) {
         let due = Instant::now() + self.interval;
         self.interval = self.service.period;
@@ -188,26 +191,26 @@ impl Running {
     async fn has_new_settings(&mut self) -> bool {
         let (Some(home), Some(_)) = (self.home(), self.stored) else { return false };
         let mut own = Vec::new();
-        // The next run reports a failure.
+        // An error is ignored here, since the next run reports it.
         let is_listed = list(&self.ctx.city, home, self.service.kind, Listing::Own, &mut own).await.is_ok();
         is_listed && self.hash_settings(&own) != self.settings_hash
     }
 
-    /// `twins` must include its own.
+    /// Returns the hash of the service's settings. `twins` must include the service's own twin.
     fn hash_settings(&self, twins: &[message::Twin]) -> u64 {
         let own = twins.iter().rfind(|twin| twin.name == self.name);
         let desired_values: Vec<DesiredValue> = own.iter().flat_map(|own| &own.desired).filter_map(DesiredValue::from_message).collect();
         settings_hash(desired_values.iter())
     }
 
-    /// Logs why the service cannot run, and writes that to its twin. A service without a twin gets one only for a
-    /// failure of its own, since the city may not need it.
+    /// Logs why the service cannot run, and writes the cause to its twin. If the service has no twin yet, one is
+    /// created only if the service itself is at fault (`is_own`), since the city may not need the service.
     async fn report_failure(&mut self, cause: &str, is_own: bool) {
         self.warnings.note(&self.name, Topic::Failure, cause);
         let Some(home) = self.home() else { return };
         let has_twin = self.has_twin().await.unwrap_or(false);
         if (is_own || has_twin) && self.ctx.city.cluster.meta().version() >= PROBLEMS_VERSION {
-            // If this fails too, the log has the cause, and the next run reports it again.
+            // If this call fails too, the cause is still in the log, and the next run reports it again.
             drop(call(&self.ctx.city, home, failure_report(&self.name, self.service.kind, cause)).await);
         }
     }
@@ -240,7 +243,8 @@ impl Running {
         let mut shard_sources = BTreeMap::new();
         let mut is_needed = false;
         let seen = self.service.seen_by(&*self.memory.controller);
-        // A further kind is named by the town, and may be its own.
+        // Only the kinds that the service itself declares must be the built-in ones. Additional kinds are chosen by the
+        // town, and may be the town's own.
         let is_shadowed = |kind: &String| self.service.sees.contains(kind) && catalog.shadows_built_in(kind);
         let seen: Vec<&str> = seen.iter().filter(|kind| !is_shadowed(kind)).map(String::as_str).collect();
         for shard in city.cluster.meta().shards.keys() {
@@ -256,7 +260,7 @@ impl Running {
             let kept: Vec<&str> =
                 self.service.keeps.iter().copied().filter(|kind| !catalog.shadows_built_in(kind)).collect();
             let found = ShardTwins::current(city, home, &kept).await?;
-            // Work orders may be those of another service.
+            // Work orders do not show that this service is needed, since another service may have created them.
             is_needed |= found.read(&catalog, |twins| twins.iter().any(|twin| twin.kind() != WorkOrder::NAME));
             twins.shards.push(found);
         }
@@ -266,11 +270,13 @@ impl Running {
             let off = services_off(city, &catalog).await?;
             let found = survey(&city.cluster, of_nodes, active, off, |shard, request| call(city, shard, request)).await;
             is_needed |= !found.conditions.is_empty();
-            // A rota needs the setting `escalateAfter` before the first alarm. After a failure, the next run asks again.
+            // A rota also starts the alarm service, since it needs the setting `escalateAfter` before the first alarm.
+            // If the check fails, the next run repeats it.
             is_needed = is_needed || self.home_has(Rota::NAME).await.unwrap_or(false);
             findings = Some(found);
         }
-        // A service that exists goes on, or it would count as gone.
+        // A service that already has a twin keeps running even if it is not needed, or else it would be considered
+        // gone.
         if !is_needed && !self.has_twin().await? {
             return Ok(());
         }
@@ -287,7 +293,8 @@ impl Running {
             alarms.findings.0 = findings;
         }
         twins.look_up(city, self.memory.controller.lookups()).await?;
-        // Positions in the feeds change the stored state in each step. That is spared where readings are optional.
+        // Tracking feed positions changes the stored state in every step. Avoid that if the service's readings are
+        // optional and no twin provides any.
         let are_optional = self.service.reads.iter().all(|key| !self.service.runs_with.contains(&key.kind));
         if are_optional && shard_sources.values().all(Sources::is_empty) {
             shard_sources.clear();
@@ -301,7 +308,7 @@ impl Running {
         let mode = self.mode(&twins.own, &catalog);
         self.settings_hash = self.hash_settings(&twins.own);
         let name = self.name.clone();
-        // Dropping copies takes long, too.
+        // The twins are dropped inside the blocking section, since freeing many copies is slow too.
         let decide =
             || std::mem::take(&mut twins).read(&catalog, &name, |twins| self.decide(twins, mode, &catalog, now));
         let (step, elsewhere) = blocking(decide).await;
@@ -333,20 +340,20 @@ impl Running {
         let mut own = Vec::new();
         list(city, home, self.service.kind, Listing::Own, &mut own).await?;
         if self.mode(&own, catalog) == Mode::Automatic {
-            // If this fails too, the decision that follows finds the same difference, and reports a failure.
+            // If this delivery fails too, the next decision produces the same values and reports the failure.
             drop(deliver(city, &delivery).await);
         }
         Ok(())
     }
 
-    /// `twins` must include its own.
+    /// Returns the service's mode. `twins` must include the service's own twin.
     fn mode(&self, twins: &[message::Twin], catalog: &Catalog) -> Mode {
         let Some(own) = twins.iter().rfind(|twin| twin.name == self.name) else { return Mode::Advise };
         let own = ListedTwins::new(std::slice::from_ref(own), catalog, &self.name);
         Mode::named(Some(ValueRef::Text(own.content(kvarter_control::TwinId(0), Mode::ATTRIBUTE))))
     }
 
-    /// As [`CityMemory::decide`].
+    /// Lets the service decide. Returns its step and its delivery, like [`CityMemory::decide`].
     fn decide(
         &mut self,
         twins: &ListedTwins<'_>,
@@ -409,10 +416,11 @@ impl Running {
     async fn read_feed(&mut self, city: &Inner, shard: ShardId, sources: Sources) -> Result<(), Failure> {
         let end = Instant::now() + READ_MAX;
         let bounds = city.feed_bounds(shard, end).await?;
-        // A new service begins now. Entries that are gone were missed.
+        // A new service starts at the current end of the feed. Entries that were already purged count as missed.
         let known = self.memory.positions.get(&shard.0).copied().unwrap_or(bounds.applied.0);
         let gone = if self.skips_readings { bounds.applied.0 } else { bounds.first.0.saturating_sub(1) };
-        // Before its first step, the log may begin with a snapshot or a backup, which is no fault.
+        // Missing entries before the actor's first step are no fault, since the log may begin with a snapshot or a
+        // backup.
         if known < gone && (self.stored.is_some() || self.skips_readings) {
             self.memory.problems.add_loss(text::MISSED_READINGS, self.ctx.now());
         }
@@ -427,7 +435,7 @@ impl Running {
     async fn listen(&mut self) {
         for (shard, sources) in self.sources.clone() {
             let Some(applied) = self.ctx.city.cluster.shard(shard).map(|handle| handle.applied()) else { continue };
-            // What is left is read in the next run, which also reports a failure.
+            // An error is ignored here. The next run reads the remaining entries, and reports any failure.
             drop(self.read_until(shard, &sources, applied, Instant::now() + LISTEN_INTERVAL).await);
         }
     }
@@ -449,7 +457,7 @@ impl Running {
             let service = self.service.clone();
             let request = SendBatch { service, shard, sources: Arc::clone(sources), after, deadline, reply };
             let reader = self.reader.borrow().clone().ok_or_else(has_ended)?;
-            // A request that cannot be sent is dropped, which ends the wait for its reply.
+            // A send error is ignored: it drops the request, so the wait for the reply below fails.
             drop(reader.send_message(request));
             let Ok(batch) = batch.await else { return Err(has_ended()) };
             self.memory.process(shard, &batch?);

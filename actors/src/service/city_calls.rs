@@ -15,26 +15,26 @@ use crate::service::ListedTwins;
 use crate::version::DELIVERIES_VERSION;
 use crate::{CITY, Catalog, Criticality, Priority};
 
-/// The twins may be this old, so that any replica can answer.
+/// Maximum staleness of listed twins. Allowing some staleness lets any replica answer.
 pub(super) const STALENESS_MAX_MS: u32 = 10_000;
 
 const CALL_MAX: Duration = Duration::from_secs(5);
 
-/// Concurrent requests with single desired values to one shard.
+/// Maximum number of concurrent requests to one shard when desired values are sent one by one.
 const PATCHES_MAX: usize = 32;
 
-/// Twins that one request reads by name. Even the largest fit into its answer.
+/// Maximum number of twins that one request reads by name. Even at their largest, this many fit into the answer.
 const NAMES_PER_CALL: usize = 250;
 
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Listing {
-    /// From any replica, and without closed records.
+    /// Lists possibly stale twins from any replica, without closed records.
     Followed,
-    /// All, as they are now.
+    /// Lists all twins in their current state, including closed records.
     Own,
 }
 
-/// Adds the twins of a kind in a shard; returns the index of the listed state.
+/// Appends the twins of `kind` in `shard` to `twins`. Returns the log index of the state that was listed.
 pub(super) async fn list(
     city: &Inner,
     shard: ShardId,
@@ -45,9 +45,9 @@ pub(super) async fn list(
     list_pages(city, shard, list_request(kind, listing), twins).await
 }
 
-/// An index that includes every change that a shard has acknowledged before the call.
+/// Returns a log index that includes every change that `shard` acknowledged before this call.
 pub(super) async fn confirmed_index(city: &Inner, shard: ShardId) -> Result<LogIndex, Failure> {
-    // No twin has this number, so the leader confirms its state and reads nothing.
+    // No twin has this device number, so the leader only confirms its leadership and lists nothing.
     let request = message::ListTwins { from_device: u32::MAX, ..Default::default() };
     match call(city, shard, Request::ListTwins(request)).await? {
         Reply::TwinsListed(listed) => Ok(LogIndex(listed.applied)),
@@ -79,12 +79,12 @@ async fn list_pages(
             Some(next) => from_device = next,
             None => return Ok(listed.applied),
         }
-        // A local replica answers without waiting, so a long list would keep the thread from other tasks.
+        // A local replica answers without ever suspending, so yield to keep a long list from blocking other tasks.
         tokio::task::yield_now().await;
     }
 }
 
-/// The twins that a service has asked for. One that it names may be in an area, too.
+/// Reads the twins that a service has asked for by name or by area. A twin that matches both is returned twice.
 pub(super) async fn look_up(city: &Inner, lookups: &Lookups) -> Result<Vec<message::Twin>, Failure> {
     let meta = city.cluster.meta();
     let mut twins = Vec::new();
@@ -110,7 +110,7 @@ pub(super) async fn look_up(city: &Inner, lookups: &Lookups) -> Result<Vec<messa
     Ok(twins)
 }
 
-/// The cursor and state of a service.
+/// Reads the stored cursor and state of a service.
 pub(super) async fn read_stored(city: &Inner, home: ShardId, service: &str) -> Result<message::ServiceRead, Failure> {
     match call(city, home, Request::ReadService(message::ReadService { name: service.to_owned() })).await? {
         Reply::ServiceRead(stored) => Ok(stored),
@@ -128,7 +128,7 @@ pub(super) async fn call(city: &Inner, shard: ShardId, request: Request) -> Resu
     city.call(Box::new(message::ShardRequest::new(shard, request)), context).await
 }
 
-/// The kinds of the city-wide services that are off, or have taken no step in another mode since.
+/// Returns the kinds of the city-wide services that are off, or whose last step was taken while they were off.
 pub(super) async fn services_off(city: &Inner, catalog: &Catalog) -> Result<Vec<String>, Failure> {
     let Some(home) = city.cluster.meta().districts.get(CITY).copied() else { return Ok(Vec::new()) };
     let class = Class::Service as i32 + 1;
@@ -148,8 +148,8 @@ pub(super) fn unexpected(shard: ShardId) -> Failure {
     Failure::new(FailureReason::Unknown, format!("{shard} answered with the wrong type"))
 }
 
-/// Sends the desired and derived values of a committed step to their shards, and returns why some were not set. A shard
-/// applies its part at once, only once, and not after a part of a later step.
+/// Sends the desired and derived values of a committed step to their shards. If some were not set, returns the reason.
+/// A shard applies each part of a delivery atomically, at most once, and never after a part of a later step.
 pub(super) async fn deliver(city: &Inner, delivery: &message::StepService) -> Option<String> {
     let meta = city.cluster.meta();
     let mut by_shard = BTreeMap::new();
@@ -174,7 +174,8 @@ pub(super) async fn deliver(city: &Inner, delivery: &message::StepService) -> Op
     join_all(deliveries).await.into_iter().filter_map(Result::err).min()
 }
 
-/// The last of a shard's parts of a delivery, or a new one if that is full.
+/// Returns the last of a shard's `parts` of a delivery. Starts a new part first if there is none or the last one is
+/// full.
 fn part_with_capacity<'a>(
     parts: &'a mut Vec<message::StepService>,
     delivery: &message::StepService,
@@ -204,7 +205,8 @@ async fn deliver_part(city: &Inner, shard: ShardId, part: message::StepService) 
     failures.find(is_lasting_refusal).map_or(Ok(()), |failure| Err(failure.message))
 }
 
-/// For clusters with older programs, which know no deliveries.
+/// Sends desired values one by one. This is the fallback for clusters with older releases, which do not support
+/// deliveries.
 async fn patch_each(city: &Inner, shard: ShardId, part: message::StepService) -> Result<(), String> {
     let set = async |patch: message::PatchDesired| {
         let name = patch.name.clone();
@@ -220,7 +222,7 @@ async fn patch_each(city: &Inner, shard: ShardId, part: message::StepService) ->
     reasons.into_iter().min().map_or(Ok(()), Err)
 }
 
-/// A twin may have been retired since it was listed.
+/// Whether a refusal should be reported. `NOT_FOUND` is not, since the twin may have been retired after it was listed.
 fn is_lasting_refusal(failure: &Failure) -> bool {
     failure.reason() != FailureReason::NotFound
 }

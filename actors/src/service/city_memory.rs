@@ -1,7 +1,7 @@
 //! The stored state of a city-wide service, the readings that it processes, and its decisions. Pure.
 //!
-//! Its state is stored together with the positions up to which it has read the feeds, so a crash loses and repeats no
-//! reading.
+//! The service's state is stored together with the positions up to which it has read the feeds, so that no reading is
+//! lost or processed twice after a crash.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -17,7 +17,8 @@ use crate::service::problems::Problems;
 use crate::service::{FIRST_SHARD, step};
 use crate::{CITY, Catalog, message};
 
-/// Older desired values are not sent again: they are out of date, and shards remember a delivery only for a minute.
+/// Maximum age of a delivery that is sent again. Older desired values are out of date, and shards can only recognise a
+/// repeated delivery for a minute.
 const DELIVERY_AGE_MAX: Duration = Duration::from_secs(50);
 
 #[derive(Clone, PartialEq, Message)]
@@ -28,27 +29,28 @@ struct StoredCityService {
     positions: BTreeMap<u32, u64>,
     #[prost(message, required, tag = "3")]
     problems: Problems,
-    /// Since cluster version 9.
+    /// The last step's delivery, if it may have to be sent again. Stored since cluster version 9.
     #[prost(message, optional, tag = "4")]
     delivery: Option<message::StepService>,
-    /// Since cluster version 10.
+    /// Whether the service has run on a shard other than the first. Stored since cluster version 10.
     #[prost(bool, tag = "5")]
     has_moved: bool,
 }
 
 pub(super) struct CityMemory {
     pub(super) controller: Box<dyn Controller>,
-    /// By shard, the last entry of its feed that the service has processed.
+    /// For each shard, the index of the last feed entry that the service has processed.
     pub(super) positions: BTreeMap<u32, u64>,
     pub(super) problems: Problems,
     /// The desired values of the last step for other districts, unless they are known to have arrived.
     pub(super) delivery: Option<message::StepService>,
-    /// It has taken a step on another shard than the first.
+    /// Whether the service has taken a step on a shard other than the first.
     has_moved: bool,
 }
 
 impl CityMemory {
-    /// Continues from the stored state. One that does not decode is reset, which is a problem for a day.
+    /// Restores the service from its stored state. A state that cannot be decoded is reset, and that is reported as a
+    /// problem for a day.
     pub(super) fn restore(service: &Definition, state: &[u8], now: Timestamp) -> Self {
         let mut memory = Self {
             controller: service.create(),
@@ -71,7 +73,8 @@ impl CityMemory {
         memory
     }
 
-    /// A delivery that does not fit is left out. After a crash, the next decision then finds the same difference.
+    /// Encodes the state for storage. The delivery is left out if it does not fit. After a crash, the next decision
+    /// then produces the same values again.
     pub(super) fn encode(&self) -> Vec<u8> {
         let mut stored = StoredCityService {
             service: self.controller.encode(),
@@ -86,22 +89,23 @@ impl CityMemory {
         stored.encode_to_vec()
     }
 
-    /// Returns whether the leader of `shard` may take the next step. That of the first shard may not once the service has
-    /// moved, even if it has yet to learn of the cluster version that moves it.
+    /// Returns whether the leader of `shard` may take the service's next step. Once the service has moved to another
+    /// shard, the first shard's leader may not, even if it has not yet seen the cluster version that moved the service.
     pub(super) fn claim(&mut self, shard: ShardId) -> bool {
         self.has_moved |= shard != FIRST_SHARD;
         shard != FIRST_SHARD || !self.has_moved
     }
 
-    /// The delivery that may have to be sent again.
+    /// Takes the delivery that may have to be sent again, unless it is too old.
     pub(super) fn take_delivery(&mut self, now: Timestamp) -> Option<message::StepService> {
         self.delivery
             .take()
             .filter(|delivery| Duration::from_micros(now.0.abs_diff(delivery.observed_us)) < DELIVERY_AGE_MAX)
     }
 
-    /// Returns the step without its cursors and state, and its delivery: the desired values for other districts, and all
-    /// derived values. `problem` is reported beside the service's own.
+    /// Lets the service decide. Returns its step, without cursors and state, and its delivery, which holds the desired
+    /// values for other districts and all derived values. `problem` is reported in addition to the service's own
+    /// problems.
     pub(super) fn decide(
         &mut self,
         kind: &str,
@@ -127,7 +131,8 @@ impl CityMemory {
         let (own, mut elsewhere): (Vec<_>, Vec<_>) =
             desired.into_iter().partition(|it| district_of_short(&it.twin) == CITY);
         let refused_elsewhere = step::remove_invalid(&mut elsewhere, ctx.twins, catalog);
-        // In a replay, derived values get the time of the devices, so that they are in the same history as the readings.
+        // When old readings are replayed, derived values get the time of those readings, so that both appear together
+        // in the history.
         let observed_us = if ctx.now.since(input_time) > UNOBSERVED_MAX { input_time.0 } else { now.0 };
         let elsewhere =
             message::StepService { derived: step::derived(derived), observed_us, ..step::with_desired(elsewhere) };
@@ -149,7 +154,8 @@ impl CityMemory {
         self.positions.insert(shard.0, batch.position.0);
         for one in &batch.readings {
             let reading = Reading::new(&one.device, one.key, one.value.as_ref(), one.observed);
-            // Only weekly profiles need the time zone, and they are items.
+            // UTC will do here: only weekly profiles need the time zone, and they are kept in per-twin items, which are
+            // not used here.
             self.controller.on_reading(None, &reading, &TimeZone::UTC);
         }
     }
@@ -160,7 +166,7 @@ mod tests {
     use super::*;
     use crate::alarms::Alarms;
 
-    /// As cluster version 9 stores it: no state of the service, the position 7 in shard 2, and no problem.
+    /// A state as stored by cluster version 9, with an empty service state, position 7 in shard 2, and no problems.
     const OF_VERSION_9: &[u8] = &[0x0a, 0, 0x12, 4, 0x08, 2, 0x10, 7, 0x1a, 0];
 
     #[test]

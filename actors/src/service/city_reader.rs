@@ -1,6 +1,6 @@
-//! The ractor actor around the [`CityRouter`]s: reads each shard's feed once for all services of the city.
+//! The ractor actor around the [`CityRouter`]s. It reads each shard's feed once for all city-wide services.
 //!
-//! A service asks for its next batch when it has processed the last one, so no mailbox grows.
+//! A service asks for its next batch only after it has processed the last one, so mailboxes cannot grow.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,7 +18,8 @@ use crate::shard::ShardContext;
 
 pub(crate) struct CityReader;
 
-/// Asks for a service's readings after the entry `after`. The batch does not advance if none is read until `deadline`.
+/// Requests a service's readings after the log entry `after`. If no entry is read before `deadline`, the batch is empty
+/// and stays at that position.
 pub(crate) struct SendBatch {
     pub(super) service: Definition,
     pub(super) shard: ShardId,
@@ -49,14 +50,15 @@ impl Actor for CityReader {
         feeds: &mut Feeds,
     ) -> Result<(), ActorProcessingErr> {
         let batch = feeds.batch(&request).await;
-        // If the service has ended, its successor asks for the same readings again.
+        // A send error is ignored: if the service's actor has ended, its replacement asks for the same readings again.
         drop(request.reply.send(batch));
         Ok(())
     }
 }
 
 impl Feeds {
-    /// Reads the feed only if it has not been read further for another service.
+    /// Returns the next batch for a service. The feed is read only if no entries are already buffered from a read for
+    /// another service.
     async fn batch(&mut self, request: &SendBatch) -> Result<CityBatch, Failure> {
         let SendBatch { service, shard, sources, after, deadline, .. } = request;
         let router = self.routers.entry(*shard).or_default();

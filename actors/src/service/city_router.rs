@@ -1,4 +1,5 @@
-//! Decodes one shard's facts once for all services of the city, and keeps each one's readings until it takes them. Pure.
+//! Decodes one shard's facts once for all city-wide services, and buffers each service's readings until it takes them.
+//! Pure.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -13,7 +14,8 @@ use crate::message::{self, fact};
 use crate::service::listed_twins::ListedTwin;
 use crate::{AttributeNumber, Catalog, DeviceNumber, Kind};
 
-/// A service that leaves more readings waiting gets no further ones. The log is read again when it asks for them.
+/// Maximum number of readings buffered for one service. Beyond that, buffering stops, and the log is read again when
+/// the service asks for more.
 const BACKLOG_MAX: usize = 250_000;
 
 /// The twins of one shard whose readings are processed.
@@ -23,18 +25,19 @@ pub(super) type Sources = FnvHashMap<DeviceNumber, SourceTwin>;
 pub(crate) struct SourceTwin {
     name: Arc<str>,
     kind: Arc<Kind>,
-    /// Test runs during a repair say nothing about normal operation.
+    /// Whether the twin is under repair. Its readings are then ignored, since test runs do not reflect normal
+    /// operation.
     is_out_of_service: bool,
 }
 
-/// What a service of the city gets from the reader.
+/// A batch of readings that the reader hands to a city-wide service.
 pub(crate) struct CityBatch {
     pub(super) readings: Vec<CityReading>,
-    /// The log is read up to here.
+    /// The log index up to which this batch covers the feed.
     pub(super) position: LogIndex,
 }
 
-/// A good value of an attribute that the service processes.
+/// A reading of good quality, of an attribute that the service processes.
 pub(super) struct CityReading {
     pub(super) device: Arc<str>,
     pub(super) key: AttributeKey,
@@ -44,30 +47,33 @@ pub(super) struct CityReading {
 
 #[derive(Default)]
 pub(super) struct CityRouter {
-    /// Those of all routes, and the twins of their kinds that were registered since.
+    /// The source twins of all routes, plus twins of the same kinds that were registered after the services listed
+    /// them.
     sources: Sources,
-    /// By the service's kind.
+    /// One route per service, by the service's kind.
     routes: BTreeMap<&'static str, Route>,
 }
 
 struct Route {
     service: Definition,
-    /// As the service has last listed them.
+    /// The source twins as the service last listed them.
     listed: Arc<Sources>,
-    /// `readings` are those of the entries after `taken`, up to `read`.
+    /// The log index up to which the service has taken its readings. `readings` holds those after `taken`, up to
+    /// `read`.
     taken: LogIndex,
     read: LogIndex,
     readings: Vec<CityReading>,
 }
 
 impl CityRouter {
-    /// Takes the service's readings after the entry `after`, as far as they are read. From now on it gets further ones.
+    /// Takes the service's buffered readings after the log entry `after`. From now on, the router buffers further
+    /// readings for this service.
     pub(super) fn take(&mut self, service: &Definition, listed: &Arc<Sources>, after: LogIndex) -> CityBatch {
         let known = self.routes.remove(service.kind);
         if known.as_ref().is_none_or(|route| !Arc::ptr_eq(&route.listed, listed)) {
             self.sources.extend(Sources::clone(listed));
         }
-        // A service that was started again continues from its stored position.
+        // A restarted service continues from its stored position. If the buffer does not start there, it is discarded.
         let (readings, position) = match known {
             Some(route) if route.taken == after => (route.readings, route.read),
             _ => (Vec::new(), after),
@@ -78,7 +84,8 @@ impl CityRouter {
         CityBatch { readings, position }
     }
 
-    /// Processes all entries after `after` up to `through`, for the services that would have no gap.
+    /// Buffers the readings of `entries`, which cover the log after `after` up to `through`. Services that have not yet
+    /// read up to `after` are skipped, since they would have a gap.
     pub(super) fn read(&mut self, after: LogIndex, entries: &[FeedEntry], through: LogIndex, catalog: &Catalog) {
         let continues = |route: &&mut Route| route.read >= after && route.readings.len() < BACKLOG_MAX;
         let mut routes: Vec<&mut Route> = self.routes.values_mut().filter(continues).collect();
@@ -119,7 +126,7 @@ fn route(reported: &message::ReadingsReported, index: LogIndex, sources: &Source
     }
 }
 
-/// Those of `twins` whose readings the service processes.
+/// Selects from `twins` those whose readings `service` processes.
 pub(super) fn sources(service: &Definition, twins: &[ListedTwin<'_>], catalog: &Catalog) -> Sources {
     let read = twins.iter().filter(|twin| reads(service, twin.kind()));
     read.flat_map(|twin| source(twin.number().0, twin.name(), twin.kind(), twin.availability(), catalog)).collect()
@@ -184,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn one_pass_serves_all_services_and_one_that_starts_again_repeats_nothing_for_the_others() {
+    fn one_read_serves_all_services_and_restarting_one_repeats_no_readings_for_the_others() {
         let congestion = kvarter_services::all().into_iter().find(|service| service.kind == "congestion").unwrap();
         let mut other = congestion.clone();
         other.kind = "other";
@@ -214,7 +221,7 @@ mod tests {
     }
 
     #[test]
-    fn a_device_of_a_drill_district_is_no_source() {
+    fn readings_of_devices_in_a_drill_district_are_not_routed() {
         let catalog = Catalog::built_in();
         assert!(source(0, "a/road", "traffic_flow_sensor", None, &catalog).is_some());
         assert!(source(0, "drill-0/road", "traffic_flow_sensor", None, &catalog).is_none());

@@ -1,8 +1,9 @@
-//! Gathers the twins for one run of a city-wide service. Those of a local replica are read in place, and the others are
+//! Gathers the twins for one run of a city-wide service. Twins in a local replica are read in place, and the others are
 //! copied from another node. Twins of drill districts are left out.
 //!
-//! A run waits for other nodes, and a view that it held meanwhile would keep every page that changes. So it keeps only the
-//! numbers of local twins, and takes a view while it reads them. They then have their newest values.
+//! A run has to wait for other nodes. Holding a view of the state during that time would keep the old version of every
+//! changed page in memory. So a run keeps only the numbers of local twins, and takes a view just while it reads them.
+//! It therefore sees their newest values.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -20,37 +21,38 @@ use crate::service::city_calls::{Listing, STALENESS_MAX_MS, confirmed_index, lis
 use crate::service::listed_twins::{ListedTwin, ListedTwins};
 use crate::{Catalog, DeviceNumber, ShardState, TwinRef};
 
-/// A local replica may take this long to apply what its leader has, which is several commits. Then twins are copied.
+/// How long to wait for a local replica to catch up with its leader. This is enough for several commits. After it, the
+/// twins are copied from the leader instead.
 const CATCH_UP_MAX: Duration = Duration::from_millis(100);
 
 /// The twins of some kinds in one shard, by kind and then by number.
 pub(super) struct ShardTwins {
     listing: Listing,
-    /// The local replica, if it was current enough. `numbers` are in it, and there are no `copies`.
+    /// The local replica, if it was fresh enough. In that case, `numbers` refer to twins in it, and `copies` is empty.
     replica: Option<ShardHandle>,
     numbers: Vec<DeviceNumber>,
     copies: Vec<message::Twin>,
 }
 
-/// All twins of a run.
+/// All twins that one run of a service reads.
 #[derive(Default)]
 pub(super) struct CityTwins {
     pub(super) shards: Vec<ShardTwins>,
     lookups: Lookups,
     looked_up: Vec<message::Twin>,
-    /// Those of the service's own kind.
+    /// The twins of the service's own kind, which hold its settings.
     pub(super) own: Vec<message::Twin>,
 }
 
 impl ShardTwins {
-    /// As they were some seconds ago at the most, and without closed records.
+    /// Finds the twins of `kinds` in `shard`, without closed records. They may be stale by a few seconds.
     pub(super) async fn followed(city: &Inner, shard: ShardId, kinds: &[&str]) -> Result<Self, Failure> {
         let age_max = Duration::from_millis(STALENESS_MAX_MS.into());
         let is_fresh = |replica: &ShardHandle| replica.staleness().is_some_and(|age| age <= age_max);
         Self::find(city, shard, city.cluster.shard(shard).filter(is_fresh), kinds, Listing::Followed).await
     }
 
-    /// All, with every change that was acknowledged before the call.
+    /// Finds all twins of `kinds` in `shard`, including every change that was acknowledged before the call.
     pub(super) async fn current(city: &Inner, shard: ShardId, kinds: &[&str]) -> Result<Self, Failure> {
         let mut replica = city.cluster.shard(shard).filter(|_| !kinds.is_empty());
         if let Some(local) = &replica {
@@ -76,7 +78,7 @@ impl ShardTwins {
             } else {
                 list(city, shard, kind, listing, &mut found.copies).await?;
             }
-            // Many kinds would keep the thread from other tasks.
+            // Yield after each kind, so that a long list of kinds does not block other tasks.
             tokio::task::yield_now().await;
         }
         Ok(found)
@@ -91,7 +93,7 @@ impl ShardTwins {
         self.replica.as_ref().map(ShardHandle::view)
     }
 
-    /// `state` is that of its replica.
+    /// Returns the twins that were found. `state` must be the state of `self.replica`, if there is one.
     fn twins<'a>(&'a self, state: Option<&'a ShardState>, catalog: &Catalog) -> Vec<ListedTwin<'a>> {
         let skips_closed = self.listing == Listing::Followed;
         let in_place = self.numbers.iter().filter_map(|number| state?.device(*number));
@@ -99,7 +101,7 @@ impl ShardTwins {
         let in_place = without_drills(in_place).map(ListedTwin::InPlace);
         let mut twins: Vec<_> = in_place.chain(without_drills(&self.copies).map(ListedTwin::Copied)).collect();
         if skips_closed {
-            // Older programs have closed records without giving them an end.
+            // Check the status too, since older releases closed records without giving them an end time.
             twins.retain(|twin| !twin.is_closed(catalog));
         }
         twins
@@ -107,14 +109,15 @@ impl ShardTwins {
 }
 
 impl CityTwins {
-    /// Adds the twins that a service has asked for. Those that it names replace the ones of their shards.
+    /// Adds the twins that a service has asked for. A twin that is looked up by name replaces the version listed from
+    /// its shard.
     pub(super) async fn look_up(&mut self, city: &Inner, lookups: Lookups) -> Result<(), Failure> {
         self.looked_up = look_up(city, &lookups).await?;
         self.lookups = lookups;
         Ok(())
     }
 
-    /// `service` is `city/{service}`.
+    /// Calls `work` with all twins of the run. `service` is the name of the service's twin, `city/{service}`.
     pub(super) fn read<T>(&self, catalog: &Catalog, service: &str, work: impl FnOnce(&ListedTwins<'_>) -> T) -> T {
         let views: Vec<_> = self.shards.iter().map(ShardTwins::view).collect();
         let mut twins = Vec::new();

@@ -7,8 +7,8 @@ use kvarter_control::Controller;
 use tokio::runtime::{Handle, RuntimeFlavor};
 use tokio::sync::oneshot;
 
-/// Lets the service compute until it has finished or `time_max` is over, and returns it with the time that it has taken.
-/// Its panic is resumed here. Dropping the future ends the thread within a few milliseconds.
+/// Lets the service compute until it has finished or `time_max` has passed. Returns the service and the time taken. A
+/// panic in the service is resumed in the caller. Dropping the future ends the thread within a few milliseconds.
 pub(super) async fn compute(
     mut controller: Box<dyn Controller>,
     time_max: Duration,
@@ -18,7 +18,8 @@ pub(super) async fn compute(
     if !controller.compute() {
         return Ok((controller, began.elapsed()));
     }
-    // A simulation has one thread. Its time would race ahead while it waited for another.
+    // A simulation runs on one thread, so compute in place. Its simulated clock would race ahead while it waited for
+    // another thread.
     if Handle::current().runtime_flavor() == RuntimeFlavor::CurrentThread {
         while controller.compute() {}
         return Ok((controller, began.elapsed()));
@@ -38,7 +39,8 @@ pub(super) async fn compute(
     }
 }
 
-/// On Linux the niceness belongs to the thread. With this one it gets a tenth of a processor that others want, too.
+/// Lowers the priority of the calling thread, since niceness is per thread on Linux. At niceness 10, the thread gets
+/// about a tenth of a contended CPU.
 #[cfg(target_os = "linux")]
 fn lower_priority() {
     if let Err(error) = rustix::process::nice(10) {
@@ -46,7 +48,7 @@ fn lower_priority() {
     }
 }
 
-/// Elsewhere the niceness belongs to the whole process.
+/// Does nothing, since on other systems the niceness applies to the whole process.
 #[cfg(not(target_os = "linux"))]
 fn lower_priority() {}
 
@@ -57,7 +59,7 @@ mod tests {
 
     use super::*;
 
-    /// The niceness of the thread in each of three parts.
+    /// A test service that computes in three parts, and records its thread's niceness in each.
     #[derive(prost::Message)]
     struct Search {
         #[prost(int32, repeated, tag = "1")]

@@ -1,7 +1,8 @@
 //! The ractor actor around one [`Instance`]: processes the reader's batches, and commits due steps.
 //!
-//! A step that the shard refuses is reported in the service's twin. A panic, or a step with an unknown outcome, ends the
-//! actor, and the reader starts another one from the stored state. It ends normally with the last of its devices.
+//! If the shard refuses a step, that is reported in the service's twin. A panic, or a step with an unknown outcome,
+//! ends the actor, and the reader starts a new one from the stored state. The actor ends normally when the district has
+//! no more devices for the service.
 
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
@@ -29,13 +30,14 @@ use crate::version::PROBLEMS_VERSION;
 /// Pause before a step is submitted again to an overloaded shard.
 const CROWDED_PAUSE: Duration = Duration::from_millis(500);
 
-/// A larger step could not be sent to other nodes.
+/// Maximum size of one step. A larger step could not be sent to other nodes.
 const STEP_BYTES_MAX: usize = 15 << 20;
 
-/// Services with a shorter period, such as signals, do not wait for their turn.
+/// Only services with at least this period wait for the shard's permit to run. Faster ones, such as traffic signals,
+/// run at once.
 const WAITING_PERIOD_MIN: Duration = Duration::from_mins(1);
 
-/// A service that hangs delays the others no longer than this.
+/// Maximum wait for the permit to run, so that a hanging service delays the others by no more than this.
 const TURN_WAIT_MAX: Duration = Duration::from_secs(5);
 
 pub(super) struct DistrictActor;
@@ -44,22 +46,24 @@ pub(super) struct Assignment {
     pub(super) ctx: Arc<ShardContext>,
     pub(super) inbox: Inbox,
     pub(super) definition: Definition,
-    /// `{district}/{service}`
+    /// The name of the service's twin: `{district}/{service}`.
     pub(super) name: String,
-    /// Without a stored cursor, it begins after this entry.
+    /// The log entry after which the service starts reading if it has no stored cursor.
     pub(super) start: LogIndex,
-    /// It then takes no step before it has decided, so that a failing decision does not look like a running service.
+    /// Whether the service is quarantined. If so, it takes no step until it has made a decision, so that a service
+    /// whose decisions keep failing does not appear to be running.
     pub(super) is_quarantined: bool,
-    /// Batches that were sent and are not yet processed.
+    /// Number of batches that were sent to the actor and are not yet processed.
     pub(super) mailbox: Arc<AtomicUsize>,
-    /// One permit for the shard. Periods and settings change in all districts at once, and the decisions would take all
-    /// threads.
+    /// A semaphore with one permit per shard, so that its services decide one at a time. New periods and settings
+    /// affect all districts at once, and their decisions would otherwise occupy all threads.
     pub(super) turn: Arc<Semaphore>,
 }
 
 pub(super) struct Running {
     assignment: Assignment,
-    /// Restored with the first batch, so that a panic in that is reported like any other.
+    /// The running service. It is restored when the first batch arrives, so that a panic while restoring is reported
+    /// like any other.
     instance: Option<Instance>,
     warnings: Warnings,
 }
@@ -96,13 +100,14 @@ impl Actor for DistrictActor {
 }
 
 impl Running {
-    /// Afterwards there is no instance if the service's twin is retired.
+    /// Processes a batch and commits the steps that are due. If that retires the service's twin, `self.instance` is
+    /// `None` afterwards.
     async fn process(&mut self, batch: Batch) -> Result<(), String> {
         let Assignment { ctx, definition, name, start, is_quarantined, turn, .. } = &self.assignment;
         let shard = Arc::clone(ctx);
         let will_run = |instance: &Instance| with_context(&shard, |ctx| instance.will_run(&batch, ctx, shard.now()));
         let will_run = self.instance.as_ref().is_none_or(will_run);
-        // Most batches only bring readings, and cause no step.
+        // Start a span only if the service will run, since most batches only bring readings and cause no step.
         let mut span = will_run.then(|| step::start_span(name));
         let must_wait = will_run && definition.period >= WAITING_PERIOD_MIN;
         let permit = if must_wait { timeout(TURN_WAIT_MAX, turn.acquire()).await.ok() } else { None };
@@ -160,14 +165,15 @@ impl Running {
         let Assignment { ctx, inbox, definition, name, .. } = &self.assignment;
         self.warnings.note(name, Topic::Failure, cause);
         if ctx.city.cluster.meta().version() >= PROBLEMS_VERSION {
-            // The report is refused only if the instance can have no twin. The warning has the reason then.
+            // A refusal is ignored. It only happens if the service cannot have a twin, and the warning logged above has
+            // the cause.
             commit(inbox, &ShardRequest::new(ctx.handle.id(), failure_report(name, definition.kind, cause))).await?;
         }
         Ok(())
     }
 }
 
-/// For drills: see [`crate::CityConfig::poison`].
+/// Panics if a setting of the service has the poison value of a drill. See [`crate::CityConfig::poison`].
 fn panic_if_poisoned(ctx: ServiceContext<'_>, service: &str, poison: Option<f64>) {
     let Some(poison) = poison else { return };
     let Some(twin) = ctx.state.device_named(service) else { return };
@@ -175,13 +181,14 @@ fn panic_if_poisoned(ctx: ServiceContext<'_>, service: &str, poison: Option<f64>
 }
 
 enum CommitOutcome {
-    /// `mistakes`: the refused requests of the service, as text.
+    /// The step is committed. `mistakes` has the error messages for parts of it that the shard refused.
     Committed { mistakes: Vec<String> },
-    /// Certainly not applied, and the same request would be refused again.
+    /// The step was certainly not applied, and would be refused again.
     Refused { cause: String },
 }
 
-/// Commits `request`, as soon as the shard has room for it. After an error, the stored state has to be read again.
+/// Commits `request`, retrying while the shard is overloaded. After an error, the service's stored state has to be read
+/// again.
 async fn commit(inbox: &Inbox, request: &ShardRequest) -> Result<CommitOutcome, String> {
     if request.encoded_len() > STEP_BYTES_MAX {
         let cause = format!("one step may store at most {STEP_BYTES_MAX} bytes; divide the district");
@@ -200,7 +207,7 @@ async fn commit(inbox: &Inbox, request: &ShardRequest) -> Result<CommitOutcome, 
             let mistakes = mistakes.map(|refused| refused.failure.unwrap_or_default().message).collect();
             Ok(CommitOutcome::Committed { mistakes })
         }
-        // The twin that is to be retired is gone already.
+        // The twin that was to be retired is already gone, which counts as success.
         Ok(Answer::Reply(Reply::Failure(failure))) if failure.reason() == FailureReason::NotFound => {
             Ok(CommitOutcome::Committed { mistakes: Vec::new() })
         }

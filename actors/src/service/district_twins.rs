@@ -1,4 +1,4 @@
-//! The twins of one district in a shard's state, as the framework of services reads them.
+//! Gives a service access to the twins of one district in a shard's state.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,11 +12,11 @@ use crate::{Attribute, Catalog, DeviceNumber, Priority, ShardState, TwinRef, set
 /// The devices of a district by kind. Some may be retired by now.
 pub(crate) type Members = BTreeMap<String, BTreeSet<DeviceNumber>>;
 
-/// A twin's id is its number in the shard.
+/// The twins of one district, as a service sees them. A twin's id is its device number in the shard.
 pub(crate) struct DistrictTwins<'a> {
     pub(crate) state: &'a ShardState,
     pub(crate) catalog: &'a Catalog,
-    /// `{district}/{service}`
+    /// The name of the service's twin: `{district}/{service}`.
     pub(crate) service: &'a str,
     pub(crate) members: &'a Members,
 }
@@ -79,7 +79,7 @@ impl Twins for DistrictTwins<'_> {
         let mut desired = Desired::default();
         let Some(attribute) = self.attribute(twin.kind(), attribute) else { return desired };
         let desired_values = twin.desired_values().iter().filter(|it| it.attribute == attribute.number && it.bound == Bound::Exact);
-        // The highest priority is first.
+        // Desired values are sorted by priority, so the first one is in force.
         for exact in desired_values {
             if desired.in_force.is_none() {
                 let reported = twin.reported_attribute(attribute.number);

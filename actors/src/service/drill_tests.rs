@@ -1,4 +1,4 @@
-//! Modes and alarms in a drill district, compared with those in a district of the town.
+//! Tests how service modes and alarms in a drill district differ from those in a normal district.
 
 use kvarter_cluster::Timestamp;
 use kvarter_control::{Mode, Twins as _, ValueRef};
@@ -25,7 +25,7 @@ fn step_steers(shard: &mut TestShard, service: &str) -> bool {
 }
 
 #[test]
-fn a_service_of_a_drill_district_is_automatic_only_while_its_twin_says_so() {
+fn a_service_of_a_drill_district_is_automatic_only_while_that_mode_is_set_on_its_twin() {
     const SERVICE: &str = "drill-0/lighting";
     let mut shard = empty_shard();
     let mut lighting = Kind::clone(shard.catalog.kind("lighting").unwrap());

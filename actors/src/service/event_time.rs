@@ -1,27 +1,33 @@
-//! The time of a district's service: the latest observation of its devices. Pure.
+//! Tracks the event time of a district's service: the time of the latest observation of its devices, rather than the
+//! clock. Pure.
 
 use std::time::Duration;
 
 use kvarter_control::{Time, UNOBSERVED_MAX};
 
-/// A service that is behind decides only once in this much event time, to keep its sums and to learn. It would see later
-/// twins in the periods between, and later decisions would replace theirs.
+/// A service that is catching up decides only once in this much event time, which is enough to keep its totals and to
+/// learn. Deciding in every period would be pointless: the service would see twins from a later time, and later
+/// decisions would replace the results anyway.
 const CATCH_UP: Duration = Duration::from_mins(15);
 
-/// Observations that are older than event time by more than this may mean that time was turned back, as for a replay.
+/// Observations that are more than this much older than event time may mean that time was turned back, for example to
+/// replay old readings.
 const TURNED_BACK: Duration = Duration::from_hours(6);
 
-/// How long all observations must be so old. If event time is the current time, [`UNOBSERVED_MAX`]: clocks may be wrong,
-/// and gateways send stored readings.
+/// How long all observations must be older than `TURNED_BACK` before event time is reset. If event time is close to the
+/// clock, [`UNOBSERVED_MAX`] applies instead, since device clocks may be wrong and gateways may send buffered readings.
 const TURNED_BACK_FOR: Duration = Duration::from_mins(1);
 
-/// Devices whose readings arrive later than this are a replay, whose time stands still without readings.
+/// Readings that arrive with a longer delay than this are treated as a replay. In a replay, event time only advances
+/// with readings.
 const LIVE_DELAY_MAX: Duration = Duration::from_mins(30);
 
-/// When live devices have been silent for this long, time goes on without them, so that their silence is noticed.
+/// When live devices have been silent for this long, event time advances with the clock, so that the service notices
+/// their silence.
 const SILENCE_MAX: Duration = Duration::from_mins(1);
 
-/// A longer step during a silence is a jump of the clock, since no service has such a period.
+/// While the devices are silent, a larger advance of the clock than this counts as a clock jump, since no service has
+/// such a long period.
 const UNCONFIRMED_STEP_MAX: Duration = Duration::from_hours(2);
 
 pub(super) struct EventTime {
@@ -29,20 +35,21 @@ pub(super) struct EventTime {
     observed: Option<Time>,
     /// The beginning of the period of the last decision.
     pub(super) decided: Option<Time>,
-    /// How late the newest reading has arrived; `None` in a replay.
+    /// The delay with which the newest reading arrived, or `None` in a replay.
     pub(super) live_delay: Option<Duration>,
-    /// The clock at the newest reading, or at the start.
+    /// The clock time at which the newest reading arrived. Before the first reading, it is the time at which the
+    /// service started.
     last_arrival: Time,
     /// Since when all observations have been so old that time may have been turned back.
     old_since: Option<Time>,
-    /// An unconfirmed jump of the clock that the devices have not followed.
+    /// The size of an unconfirmed clock jump that the devices have not followed. Event time ignores it.
     skipped: Duration,
 }
 
 /// A period in which the service has to decide.
 pub(super) struct Period {
     pub(super) begin: Time,
-    /// Since the last one; zero if what happened in that time is unknown.
+    /// Time since the previous decided period, or zero if what happened in between is unknown.
     pub(super) elapsed: Duration,
 }
 
@@ -57,7 +64,8 @@ impl EventTime {
             old_since: None,
             skipped: Duration::ZERO,
         };
-        // After a correction of the clocks, the service decides at once.
+        // If the last decision is in the future, the clocks have been corrected. Forget it, so that the service decides
+        // at once.
         if time.decided.take_if(|decided| decided.is_ahead_of(clock)).is_some() {
             time.observed = live_delay.map(|delay| clock.plus_seconds(-delay.as_secs_f64()));
         }
@@ -71,7 +79,7 @@ impl EventTime {
         is_new && self.decided.is_none_or(|decided| begin.since(decided) > CATCH_UP)
     }
 
-    /// `accepted`: when the shard has stored the reading.
+    /// Advances event time for a reading made at `observed`. `accepted` is when the shard stored the reading.
     pub(super) fn observe(&mut self, observed: Time, accepted: Time, clock: Time) {
         if let Some(decided) = self.decided.filter(|decided| decided.since(observed) > TURNED_BACK) {
             let is_current = clock.since(decided) <= TURNED_BACK;
@@ -92,7 +100,8 @@ impl EventTime {
         }
     }
 
-    /// Lets time go on if all live devices are silent. It does not follow a jump of the clock until that is confirmed.
+    /// Advances event time with the clock if all live devices are silent. A clock jump is not followed until it is
+    /// confirmed.
     pub(super) fn pass_silence(&mut self, clock: Time, confirmed: Time) {
         let Some(delay) = self.live_delay else { return };
         if clock.since(self.last_arrival) < SILENCE_MAX {
@@ -108,12 +117,12 @@ impl EventTime {
         self.observed = self.observed.max(Some(passed.plus_seconds(-self.skipped.as_secs_f64())));
     }
 
-    /// The current time, unless it is that of a replay.
+    /// Returns the current event time, or `None` in a replay.
     pub(super) fn live(&self) -> Option<Time> {
         self.live_delay.and(self.observed)
     }
 
-    /// Begins the current period, unless the service has decided in it.
+    /// Starts the current period and returns it, or returns `None` if the service has already decided in it.
     pub(super) fn begin_period(&mut self) -> Option<Period> {
         let begin = self.observed?.floor(self.period);
         if self.decided >= Some(begin) {

@@ -1,5 +1,5 @@
-//! A service in one district: it processes events, and decides. Pure. `stored` has its stored state, and `steps` what it
-//! commits.
+//! An instance of a service in one district, which processes events and makes decisions. Pure. The module `stored` has
+//! its stored state, and `steps` builds the steps that it commits.
 
 mod first_release;
 mod steps;
@@ -25,10 +25,12 @@ use crate::service::trial::{DecidedPeriod, InstanceTrial};
 use crate::service::{ServiceContext, settings_hash, step};
 use crate::{DeviceNumber, setting};
 
-/// Between decisions, the required inputs of live devices are checked at this interval, and those of a replay are not.
+/// Between decisions, the required inputs of live devices are checked at this interval. They are not checked in a
+/// replay.
 const GUARD_INTERVAL: Duration = Duration::from_secs(10);
 
-/// With a shorter period, new settings wait for the next one.
+/// A service whose period is at most this long applies new settings in its next period, instead of deciding again at
+/// once.
 const SETTINGS_WAIT_MAX: Duration = Duration::from_secs(10);
 
 /// What the next step commits.
@@ -40,13 +42,14 @@ struct Pending {
     metrics: BTreeMap<&'static str, Value>,
     items: BTreeSet<TwinId>,
     is_state_changed: bool,
-    /// A period has begun. In the mode `off` the service has not decided in it.
+    /// Whether a period has begun since the last step. This is also set in the mode `off`, in which the service makes
+    /// no decision.
     has_period: bool,
     is_due: bool,
 }
 
 impl Pending {
-    /// Later values replace earlier ones of the same attribute.
+    /// Adds derived values. A new value replaces a pending value of the same attribute.
     fn add_derived(&mut self, derived: BTreeMap<String, Vec<(&'static str, Value)>>) {
         for (twin, values) in derived {
             let pending = self.derived.entry(twin).or_default();
@@ -57,40 +60,41 @@ impl Pending {
 }
 
 pub(super) struct Instance {
-    /// `{district}/{service}`
+    /// The name of the service's twin: `{district}/{service}`.
     name: String,
     definition: Definition,
     pub(super) controller: Box<dyn Controller>,
     members: Arc<Members>,
     time: EventTime,
-    /// Time of the newest imported reading since this instance was created. Derived values are at least as new.
+    /// Time of the newest imported reading since this instance was created. Derived values get at least this timestamp.
     imported: Option<Time>,
-    /// It has processed imported readings since [`Self::finish_import`].
+    /// Whether imported readings were processed since the last call of [`Self::finish_import`].
     is_importing: bool,
-    /// Number of readings so far.
+    /// Number of readings that the service has processed.
     readings: u64,
-    /// The stored cursor, which the next step expects.
+    /// The cursor of the last committed step. The shard accepts the next step only if it still has this cursor.
     stored: Option<LogPosition>,
     stored_at: Time,
-    /// When its inputs were last checked.
+    /// When the service's required inputs were last checked.
     guarded_at: Time,
     /// The last fact that the service has processed.
     seen: LogPosition,
     pending: Pending,
     problems: Problems,
-    /// The shard has refused the last step.
+    /// Whether the last step failed, for example because the shard refused it.
     has_failed: bool,
-    /// The service has reported its status after the last change of its devices.
+    /// Whether the service has reported its status since its devices last changed.
     has_current_status: bool,
-    /// Identifies the settings with which it has last decided.
+    /// Hash of the settings with which the service last decided.
     settings_hash: Option<u64>,
-    /// Its last decision was in a block of the previous control.
+    /// Whether the last decision was in a baseline block of a trial, in which the previous control runs for comparison.
     has_run_baseline: bool,
     trial: InstanceTrial,
 }
 
 impl Instance {
-    /// Whether the service will decide or check its inputs with this batch. All its districts do so at about one time.
+    /// Whether this batch makes the service decide or check its inputs. Its instances in all districts do so at about
+    /// the same time.
     pub(super) fn will_run(&self, batch: &Batch, ctx: ServiceContext<'_>, now: Timestamp) -> bool {
         let has_new_settings = || self.settings_hash.is_some_and(|known| known != self.hash_settings(ctx));
         self.begins_period(batch) || self.is_guard_due(ctx, Time(now.0)) || has_new_settings()
@@ -102,7 +106,8 @@ impl Instance {
         batch.events.iter().any(|(_, event)| matches!(event, Event::Observed { observed, .. } if is_new(*observed)))
     }
 
-    /// Processes a batch, and then lets the service decide for the current period without waiting for the next.
+    /// Processes a batch, and then lets the service decide for the current period without waiting for that period to
+    /// end.
     pub(super) fn process(&mut self, batch: Batch, ctx: ServiceContext<'_>, now: Timestamp) {
         self.members = batch.members;
         for (index, event) in batch.events {
@@ -130,7 +135,8 @@ impl Instance {
             && self.mode(ctx) == Mode::Automatic
     }
 
-    /// Releases devices without waiting for the next decision, if that may be more than a minute away.
+    /// Releases devices whose required inputs have failed, without waiting for the next decision. This only applies to
+    /// services with a period of more than a minute.
     fn guard(&mut self, ctx: ServiceContext<'_>, clock: Time) {
         let Some(now) = self.time.live() else { return };
         if !self.is_guard_due(ctx, clock) {
@@ -153,7 +159,7 @@ impl Instance {
     fn on_event(&mut self, event: Event, ctx: ServiceContext<'_>, now: Timestamp) {
         let clock = Time(now.max(ctx.state.time()).0);
         match event {
-            // The log may still have readings from before a correction of the clocks.
+            // Ignore readings from the future. The log may still contain some from before the clocks were corrected.
             Event::Observed { observed, .. } | Event::Reading { observed, .. } if observed.is_ahead_of(clock) => {}
             Event::Metered { sample, .. } if sample.time.is_ahead_of(clock) => {}
             Event::Observed { observed, accepted } => {
@@ -162,7 +168,7 @@ impl Instance {
                 }
                 self.time.observe(observed, accepted, Time(now.0));
             }
-            // Test runs during a repair say nothing about normal operation.
+            // Ignore the readings of a device under repair, since test runs do not reflect normal operation.
             Event::Reading { device, is_imported: false, .. }
                 if ctx.state.device(device).is_some_and(crate::TwinRef::is_out_of_service) => {}
             Event::Reading { device, key, value, observed, is_imported } => {
@@ -206,7 +212,7 @@ impl Instance {
         self.pending.is_state_changed = true;
     }
 
-    /// Lets the service draw its conclusions from new imported readings. It cannot steer with them.
+    /// Lets the service derive results from newly imported readings. Any desired values that it sets here are ignored.
     fn finish_import(&mut self, ctx: ServiceContext<'_>) {
         if !std::mem::take(&mut self.is_importing) {
             return;
@@ -256,8 +262,9 @@ impl Instance {
         self.pending.add_derived(report);
     }
 
-    /// Decides again in the current period if people have changed the service's settings, or stopped its trial. A copy of
-    /// the service does that, since services learn from each decision, and no period may count twice.
+    /// Decides again in the current period if people have changed the service's settings or stopped its trial. The
+    /// decision is made on a copy of the service, since services learn from each decision and a period must not count
+    /// twice.
     fn apply_settings(&mut self, ctx: ServiceContext<'_>) {
         let Some(now) = self.time.decided else { return };
         if self.definition.period <= SETTINGS_WAIT_MAX || self.has_failed {
@@ -285,7 +292,7 @@ impl Instance {
     fn add_decisions(&mut self, decisions: Decisions) {
         self.problems.set_standing(&decisions.problems);
         self.problems.add_standing(&self.trial.problems(&decisions));
-        // Unstored decisions of earlier periods are replaced by the new ones.
+        // The new decisions replace those of earlier periods that have not been committed yet.
         self.pending.desired = decisions.desired;
         self.pending.records = decisions.records;
         self.pending.add_derived(decisions.derived);
@@ -344,7 +351,7 @@ impl Instance {
         self.time.decided.max(self.imported)
     }
 
-    /// The district has no more devices for the service.
+    /// Whether the district has no more devices for the service.
     pub(super) fn is_over(&self) -> bool {
         !runs_with(&self.definition, &self.members)
     }

@@ -1,4 +1,5 @@
-//! Twins of any shards, as the framework of services reads them. Each is in a local replica, or is a copy.
+//! Gives a city-wide service access to twins of any shard. Each twin is either read in place from a local replica, or
+//! is a copy.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +16,7 @@ pub(super) enum ListedTwin<'a> {
     Copied(&'a message::Twin),
 }
 
-/// A desired value that is no bound.
+/// A desired value that is an exact value rather than an upper or lower bound.
 struct ExactValue<'a> {
     value: Option<ValueRef<'a>>,
     priority: Option<Priority>,
@@ -23,19 +24,19 @@ struct ExactValue<'a> {
     until: Option<Time>,
 }
 
-/// A twin's id is its index in the list.
+/// A list of twins, as a service sees them. A twin's id is its index in the list.
 pub(crate) struct ListedTwins<'a> {
-    /// Each with its kind, if the catalog has that.
+    /// Each twin with its kind, if that kind is in the catalog.
     twins: Vec<(ListedTwin<'a>, Option<&'a Kind>)>,
     catalog: &'a Catalog,
-    /// `city/{service}`
+    /// The name of the service's twin: `city/{service}`.
     service: &'a str,
     by_name: FnvHashMap<&'a str, TwinId>,
     by_kind: BTreeMap<&'a str, Vec<TwinId>>,
 }
 
 impl<'a> ListedTwin<'a> {
-    /// In its shard.
+    /// The twin's device number within its shard.
     pub(super) fn number(self) -> DeviceNumber {
         match self {
             Self::InPlace(twin) => twin.number(),
@@ -64,7 +65,7 @@ impl<'a> ListedTwin<'a> {
         }
     }
 
-    /// Whether it is a record whose status closes it.
+    /// Whether the twin is a record whose status marks it as closed.
     pub(super) fn is_closed(self, catalog: &Catalog) -> bool {
         let Some(kind) = catalog.kind(self.kind()).filter(|kind| !kind.closed.is_empty()) else { return false };
         let status = self.content(kind, "status");
@@ -88,12 +89,13 @@ impl<'a> ListedTwin<'a> {
                 (ValueRef::from_message(reported.value.as_ref()?)?, reported.observed_us, reported.quality)
             }
         };
-        // In a copy, the quality *stale* may hide that the value is out of range.
+        // Check the range again, since a copied twin may have the quality *stale*, which hides that the value is out of
+        // range.
         let quality = if attribute.allows(value) { quality(stored_quality) } else { Quality::OutOfRange };
         Some(Reported { value, observed: Time(observed_us), quality })
     }
 
-    /// The highest priority is first.
+    /// Returns the exact desired values of `attribute`, with the highest priority first.
     fn exact_values(self, attribute: &Attribute) -> impl Iterator<Item = ExactValue<'a>> + use<'a> {
         let number = attribute.number;
         let (in_place, copied) = match self {
@@ -122,7 +124,7 @@ impl<'a> ListedTwins<'a> {
         Self::of(copies.iter().map(ListedTwin::Copied), catalog, service)
     }
 
-    /// If two twins have one name, the later one is found.
+    /// Builds the list. If two twins have the same name, a search by name finds the later one.
     pub(super) fn of(twins: impl IntoIterator<Item = ListedTwin<'a>>, catalog: &'a Catalog, service: &'a str) -> Self {
         let with_kind = |twin: ListedTwin<'a>| (twin, catalog.kind(twin.kind()).map(|kind| &**kind));
         let twins: Vec<_> = twins.into_iter().map(with_kind).collect();
@@ -135,7 +137,7 @@ impl<'a> ListedTwins<'a> {
         Self { twins, catalog, service, by_name, by_kind }
     }
 
-    /// A text in the content of a record, or its default; empty if it has neither.
+    /// Returns the value of a record's text attribute, or its default, or an empty string if there is neither.
     pub(crate) fn content(&self, id: TwinId, attribute: &str) -> &str {
         self.kind(id).map_or("", |kind| self.twin(id).content(kind, attribute))
     }

@@ -1,24 +1,26 @@
-//! Says which shard's leader runs a service of the city. Pure.
+//! Determines which shard's leader runs each city-wide service. Pure.
 //!
-//! All nodes must agree on it, also during an upgrade. So it depends only on the service's kind, the number of shards and
-//! the cluster version, and a change of [`MOVED`] needs a new cluster version.
+//! All nodes must agree on the placement, even during an upgrade. So it depends only on the service's kind, the number
+//! of shards and the cluster version, and a change of [`MOVED`] needs a new cluster version.
 
 use kvarter_cluster::ShardId;
 use kvarter_control::Kind as _;
 use kvarter_control::kinds::{ChargingBudget, CityFigures, Fleet, Ideas, OpenData, Operations, Waste};
 use kvarter_model::version::SPREAD_VERSION;
 
-/// Every city has this shard. It has the reader of the city's services, and all services that are not in [`MOVED`].
+/// The shard that every cluster has. It runs the feed reader for city-wide services, and all such services that are not
+/// in [`MOVED`].
 pub(crate) const FIRST_SHARD: ShardId = ShardId(1);
 
-/// These take the shards after the first in turn, and begin again at the first if there are too few. The two that search
-/// for tours do most of the work, so they are apart with three shards, too. None of these processes readings.
+/// The services that are spread over the shards round-robin, starting with the second shard. The first two plan vehicle
+/// tours and do most of the work, so they are on different shards even with only three. None of these services
+/// processes readings.
 ///
-/// `alarms` is not among them: it reports the failures of shards, so it must not depend on a further one.
+/// `alarms` is not in the list: it reports the failures of shards, so it must not depend on an additional shard.
 const MOVED: [&str; 7] =
     [Waste::NAME, Fleet::NAME, CityFigures::NAME, OpenData::NAME, Operations::NAME, ChargingBudget::NAME, Ideas::NAME];
 
-/// `shards` are those of the cluster, in order.
+/// Returns the shard whose leader runs the service `kind`. `shards` must be all shards of the cluster, in order.
 pub(crate) fn shard_of_service(kind: &str, version: u32, shards: impl Iterator<Item = ShardId> + Clone) -> ShardId {
     if version < SPREAD_VERSION {
         return FIRST_SHARD;
@@ -37,7 +39,7 @@ mod tests {
     }
 
     #[test]
-    fn each_cluster_version_keeps_its_places() {
+    fn the_placement_of_each_cluster_version_never_changes() {
         assert_eq!(placed(9, 27), [1; 8]);
         assert_eq!(placed(10, 1), [1; 8]);
         assert_eq!(placed(10, 3), [2, 3, 1, 2, 3, 1, 2, 1]);

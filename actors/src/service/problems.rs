@@ -23,25 +23,28 @@ const FAILED: &str = "service_failed";
 /// Before cluster version 11, a service's record counted no failures, and its `problem` began with these bytes instead.
 const OLD_FAILURE_MARK: &str = "its steps fail: ";
 
-/// After an outage of the cluster, a program needs a few seconds for its next step.
+/// Delay before an external service that takes no steps raises an alarm. After a cluster outage, its program needs a
+/// few seconds for the next step.
 const SILENCE_DELAY_S: u32 = 15;
 
-/// A loss is over at once, but is reported for a day, so that somebody sees it.
+/// How long a loss of data is reported. A loss is a one-off event, so it is shown for a day to make sure that somebody
+/// sees it.
 const LOSS_SHOWN_US: i64 = DAY_US;
 
-/// Part of a service's stored state, so that a new leader neither ends nor repeats an alarm.
+/// The current problems of a service. They are part of its stored state, so that a leader change neither clears nor
+/// repeats an alarm.
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct Problems {
-    /// What the last tick has reported.
+    /// The ongoing problems that the service reported in its last decision.
     #[prost(string, tag = "1")]
     standing: String,
-    /// Each loss with the end of its report, microseconds since 1970.
+    /// The text of each loss, with the time until which it is reported, in microseconds since 1970.
     #[prost(btree_map = "string, sint64", tag = "2")]
     losses: BTreeMap<String, i64>,
 }
 
 impl Problems {
-    /// Replaces the problems of the previous tick.
+    /// Replaces the ongoing problems with those of the latest decision.
     pub(super) fn set_standing(&mut self, problems: &[String]) {
         self.standing = shortened(problems.join("; "));
     }
@@ -68,7 +71,7 @@ impl Problems {
         self.losses.insert(loss.to_owned(), now.0.saturating_add(LOSS_SHOWN_US));
     }
 
-    /// Decodes stored bytes. If that fails, the result is the default, and the reset of `what` is a loss.
+    /// Decodes stored bytes. If that fails, returns the default and records the reset of `what` as a loss.
     pub(super) fn decode_or_reset<M: Message + Default>(&mut self, what: &str, bytes: &[u8], now: Timestamp) -> M {
         M::decode(bytes).unwrap_or_else(|error| {
             self.add_reset(what, &error, now);
@@ -96,7 +99,7 @@ pub(super) fn failure_report(name: &str, kind: &str, cause: &str) -> Request {
     Request::StepService(Box::new(failed_step(name, kind, cause)))
 }
 
-/// The report that a service cannot take its steps, for this `cause`.
+/// Builds a step which reports that the service is failing because of `cause`.
 pub fn failed_step(name: &str, kind: &str, cause: &str) -> message::StepService {
     let (name, kind) = (name.to_owned(), kind.to_owned());
     let problem = Some(shortened(text::steps_fail(cause)));
@@ -118,7 +121,7 @@ pub(super) fn panic_cause(panic: Box<dyn Any + Send>) -> String {
     format!("its code panicked ({})", crate::decide::panic_text(panic))
 }
 
-/// The conditions for alarms about the twin of a service. A failure comes first.
+/// Returns the alarm conditions of a service's twin. If the service has failed, that condition comes first.
 pub(crate) fn conditions(
     kind: &Kind,
     twin: TwinRef<'_>,
@@ -149,7 +152,8 @@ pub(crate) fn failure(kind: &Kind, twin: TwinRef<'_>, now: Timestamp) -> Option<
     conditions(kind, twin, now).next().filter(|condition| condition.rule == FAILED)
 }
 
-/// For an external service whose program takes no steps. One that only advises is less urgent.
+/// Returns the failure condition for an external service whose program has stopped taking steps. The severity is lower
+/// if the service only advises.
 fn silence(kind: &Kind, twin: TwinRef<'_>, now: Timestamp) -> Option<message::Condition> {
     let record = twin.state.service(twin.name())?;
     if !record.is_silent(now.0) || is_built_in_service(&kind.name) {
@@ -167,7 +171,7 @@ fn silence(kind: &Kind, twin: TwinRef<'_>, now: Timestamp) -> Option<message::Co
     })
 }
 
-/// The external services of a shard, for the tree of its actors.
+/// Returns the statuses of a shard's external services, which are shown in its actor tree.
 pub(crate) fn program_statuses(state: &ShardState, catalog: &Catalog, now: Timestamp) -> Vec<ActorStatus> {
     let status = |record: &ServiceRecord| {
         let twin = state.device_named(&record.name).filter(|twin| !catalog.runs_inside(twin.kind()))?;
@@ -175,7 +179,7 @@ pub(crate) fn program_statuses(state: &ShardState, catalog: &Catalog, now: Times
         let state = match &failure {
             Some(_) if record.program.failures > 0 => ActorState::Restarting,
             Some(_) => ActorState::Stopped,
-            // It is off, and need not run.
+            // A silent service without a failure is switched off. It need not run, so it is not listed.
             None if record.is_silent(now.0) => return None,
             None => ActorState::Running,
         };
@@ -186,7 +190,7 @@ pub(crate) fn program_statuses(state: &ShardState, catalog: &Catalog, now: Times
     state.services().filter_map(status).collect()
 }
 
-/// Cuts a text to the size of the attribute `problem`.
+/// Truncates a text to the maximum size of the attribute `problem`.
 pub(crate) fn shortened(mut text: String) -> String {
     if text.len() > PROBLEM_BYTES_MAX {
         text.truncate(text.floor_char_boundary(PROBLEM_BYTES_MAX - '…'.len_utf8()));

@@ -1,11 +1,12 @@
 //! The ractor actor around [`Router`]: reads a shard's feed, sends batches to the actors of its districts' services, and
 //! supervises them.
 //!
-//! Each turn reads until no more entries arrive. An actor gets a batch when a period begins for it, and else once a second.
-//! A restarted actor gets the entries after its stored cursor again. One in quarantine does not, since one of them may be
-//! what it fails on.
+//! In each turn, the reader reads until no more entries arrive. A service's actor gets a batch when one of its periods
+//! begins, and otherwise once a second. A restarted actor gets the entries after its stored cursor again. A quarantined
+//! actor does not, since one of those entries may cause its failure.
 //!
-//! A replica that began with a snapshot lacks the entries since the last steps. The reader gets those from other replicas.
+//! A replica that was initialised from a snapshot lacks the entries since the services' last steps. The reader fetches
+//! them from other replicas.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -27,22 +28,23 @@ use crate::service::router::{Batch, InstanceId, Router};
 use crate::shard::{Inbox, ShardContext, ShardMessage};
 use crate::supervision::{ActorStatus, Restarts};
 
-/// Entries in one read.
+/// Maximum number of entries in one read of the feed.
 const ENTRIES_MAX: usize = 64;
 
-/// A turn ends after this time. Each actor gets a batch at least this often, so that due steps are stored.
+/// Maximum length of a turn. Each actor gets a batch at least this often, so that due steps are stored.
 const TURN_MAX: Duration = Duration::from_secs(1);
 
-/// Existing entries are read within this time; if there are none, a burst has ended.
+/// If the feed returns no entry within this time, the current burst of entries has ended. It is long enough to read
+/// entries that already exist.
 const BURST_GAP: Duration = Duration::from_millis(10);
 
 /// Longest pause between two reads of the feed. Waking up for each entry would cost more than reading it.
 const PAUSE_MAX: Duration = Duration::from_millis(100);
 
-/// Batches in the mailbox of one actor. Further events wait in the router, and become one batch.
+/// Maximum number of batches in one actor's mailbox. Further events wait in the router and are merged into one batch.
 const MAILBOX_MAX: usize = 2;
 
-/// With this many waiting events, the reader waits for the actors.
+/// When this many events are waiting in the router, the reader pauses until the actors catch up.
 const BACKLOG_MAX: usize = 1_000_000;
 
 /// Deadline for asking the other replicas which entries they have.
@@ -53,7 +55,8 @@ const FETCH_DEADLINE: Duration = Duration::from_secs(15);
 
 pub(crate) enum ReaderMessage {
     Read,
-    /// Adds the reader's children to its entry in the shard's status, which is the last one, and answers.
+    /// Adds the statuses of the reader's children to the shard's status, in which the reader is the last child, and
+    /// replies with the result.
     Inspect(ActorStatus, oneshot::Sender<ActorStatus>),
 }
 
@@ -66,13 +69,13 @@ pub(crate) struct Reading {
     router: Router,
     feed: FeedReader<ShardState>,
     children: BTreeMap<InstanceId, Child>,
-    /// As in [`Assignment`].
+    /// The permit that lets one service of the shard decide at a time. See [`Assignment`].
     turn: Arc<Semaphore>,
     /// When an instance last entered a new period.
     new_period: Instant,
     /// When all actors last got a batch.
     sent_to_all: Instant,
-    /// It has read entries since its start.
+    /// Whether the reader has read any entries since it started.
     has_read: bool,
     /// The last entry that came from another replica.
     fetched: Option<LogIndex>,
@@ -80,7 +83,7 @@ pub(crate) struct Reading {
 
 #[derive(Default)]
 struct Child {
-    /// `None`: it has failed.
+    /// The service's actor, or `None` after a failure until it is restarted.
     actor: Option<ActorRef<Batch>>,
     mailbox: Arc<AtomicUsize>,
     restarts: Restarts,
@@ -134,7 +137,7 @@ impl Actor for ReaderActor {
                 if let Some(own) = shard.children.last_mut() {
                     own.children = reading.statuses();
                 }
-                // The caller may have given up.
+                // A send error is ignored, since the caller may have stopped waiting.
                 drop(reply.send(shard));
             }
         }
@@ -157,7 +160,7 @@ impl Actor for ReaderActor {
 }
 
 impl Reading {
-    /// Reads for one turn. `false`: the replica has stopped.
+    /// Reads the feed for one turn. Returns `false` if the replica has stopped.
     async fn read(&mut self) -> bool {
         if self.router.backlog() >= BACKLOG_MAX {
             sleep(BURST_GAP).await;
@@ -208,17 +211,21 @@ impl Reading {
         self.ctx.city.counters.add_service_time("reader", began.elapsed());
     }
 
-    /// A small part of the shortest period. In a simulation, periods pass quickly, and it waits for each decision.
+    /// Returns the pause between two reads of the feed, which is a small fraction of the shortest service period. It is
+    /// shorter right after a new period has begun, because in a simulation periods pass quickly and the simulator waits
+    /// for each decision.
     fn pause(&self) -> Duration {
         let period = self.children.keys().map(|id| self.router.definition(*id).period).min();
         let pause = period.map_or(PAUSE_MAX, |period| (period / 600).clamp(BURST_GAP, PAUSE_MAX));
         pause.min(self.new_period.elapsed() / 8)
     }
 
-    /// Reads the next entries from another replica, since this one has failed with `error`. Skips what none has.
+    /// Reads the next entries from another replica, after the local one has failed with `error`. Entries that no
+    /// replica has are skipped.
     async fn fetch(&mut self, error: &FeedError) {
         let after = self.feed.position();
-        // A feed would wait long for a replica that is down, while no service decides.
+        // First ask which entries the replicas still have. Reading the feed would wait a long time for a replica that
+        // is down, and no service would decide meanwhile.
         if self.fetched.take() != Some(after)
             && let FeedError::Gone { shard, first } = *error
         {
@@ -231,23 +238,25 @@ impl Reading {
         let mut feed = CityFeed::new(Arc::clone(&self.ctx.city), self.ctx.handle.id(), after);
         match timeout(FETCH_DEADLINE, feed.next()).await {
             Ok(Ok(entries)) => {
-                // The router looks their devices up in the local state.
+                // Wait for the local replica to apply these entries, since the router looks up their devices in the
+                // local state.
                 self.ctx.handle.wait_until_applied(feed.position()).await;
                 self.fetched = Some(feed.position());
                 self.feed = self.ctx.handle.feed(feed.position());
                 self.route(&entries).await;
             }
-            // Some were purged meanwhile. The next attempt finds out how many.
+            // Some entries were purged in the meantime. The next attempt finds out how many.
             Ok(Err(failure)) if failure.reason() == FailureReason::Gone => sleep(PAUSE_MAX).await,
             Ok(Err(_)) | Err(_) => self.skip(error),
         }
     }
 
-    /// Continues after entries that cannot be read now, since they cannot be read after a restart either.
+    /// Skips entries that cannot be read. Restarting the reader would not help, since they would still be unreadable.
     fn skip(&mut self, error: &FeedError) {
         tracing::warn!(shard = %self.ctx.handle.id(), %error, "services skip unreadable entries");
         let (index, is_loss) = match error {
-            // A log that begins with a backup lacks the entries since the last step, which is no fault.
+            // Missing entries before the first read are no loss, since a log that was restored from a backup lacks the
+            // entries since the last step.
             FeedError::Gone { first, .. } => (LogIndex(first.0 - 1), self.has_read),
             _ => (self.ctx.handle.applied(), true),
         };
@@ -277,7 +286,8 @@ impl Reading {
             };
             if child.mailbox.load(Ordering::Relaxed) < MAILBOX_MAX {
                 child.mailbox.fetch_add(1, Ordering::Relaxed);
-                // If the actor has ended, supervision reports it, and its successor gets everything again.
+                // A send error is ignored: if the actor has ended, supervision reports that, and its replacement gets
+                // the events again.
                 drop(actor.send_message(self.router.batch(id)));
             }
         }
@@ -315,14 +325,15 @@ impl Reading {
         };
         let now = self.ctx.now();
         child.restarts.on_start(now);
-        // The task is owned through its link to the reader, which is notified of its end.
+        // The task handle can be dropped, since the actor is linked to the reader, which is notified when it ends.
         match ActorRuntime::spawn_linked_instant(None, DistrictActor, assignment, self.myself.get_cell()) {
             Ok((actor, _task)) => child.actor = Some(actor),
             Err(error) => child.restarts.on_failure(&error.to_string(), now, self.ctx.random()),
         }
     }
 
-    /// `failure`: `None` if the actor has retired its service.
+    /// Handles the end of a service's actor. `failure` is `None` if the actor ended normally after retiring its
+    /// service.
     fn on_end(&mut self, actor: ActorId, failure: Option<&str>) {
         let is_it = |child: &Child| child.actor.as_ref().is_some_and(|known| known.get_id() == actor);
         let Some((id, child)) = self.children.iter_mut().find(|(_, child)| is_it(child)) else { return };
@@ -333,7 +344,8 @@ impl Reading {
             child.restarts.on_failure(reason, self.ctx.now(), self.ctx.random());
             tracing::warn!(service = self.router.name(id), reason, "a service's actor failed");
         } else if !self.router.is_needed(id) {
-            // Otherwise a new device has come meanwhile, and the next turn starts it again.
+            // If the service is still needed, a new device has arrived meanwhile. Its entry then stays, so that the
+            // next turn restarts it.
             self.children.remove(&id);
         }
     }

@@ -1,4 +1,5 @@
-//! Two shards without a cluster, each with its planner, the real decider and the real apply.
+//! A test harness of two shards without a cluster. Each shard has a planner, and uses the real code to decide and apply
+//! requests.
 
 use std::time::Duration;
 
@@ -14,7 +15,7 @@ use crate::scheduler::planner::{Answers, Counting, Planner};
 use crate::scheduler::{PlanContext, count, read};
 use crate::{Catalog, Decider, Limits, Reader, ShardState, StreamId, TwinRef};
 
-/// The district `quay` is in this shard. All others, also `city`, are in the first.
+/// Index of the shard with the district `quay`. All other districts, including `city`, are in shard 0.
 pub(super) const QUAY: usize = 1;
 
 #[derive(Default)]
@@ -30,14 +31,14 @@ pub(super) struct Town {
     pub(super) zone: TimeZone,
     pub(super) now: Time,
     pub(super) shards: [Leader; 2],
-    /// The shards cannot read each other.
+    /// Whether the shards are partitioned, so that they cannot read from each other.
     pub(super) is_split: bool,
-    /// The value in force of `quay/one` after each entry that has changed it.
+    /// The history of the value in force of the device `quay/one`, with one element per log entry that changed it.
     pub(super) values: Vec<Option<f64>>,
 }
 
 impl Town {
-    /// At midnight in UTC, with the device `quay/one`.
+    /// Creates a town at midnight UTC, with the device `quay/one` of the given `kind`.
     pub(super) fn with(kind: &str) -> Self {
         let mut town = Self {
             catalog: Catalog::built_in(),
@@ -100,7 +101,7 @@ impl Town {
         self.pass(Duration::from_secs(1));
     }
 
-    /// Lets the time pass in turns of at most a minute.
+    /// Advances the clock by `time`, running the planners at least once a minute.
     pub(super) fn pass(&mut self, time: Duration) {
         let end = self.now.plus_seconds(time.as_secs_f64());
         while self.now < end {
@@ -109,10 +110,12 @@ impl Town {
         }
     }
 
-    /// Sweeps first, as a shard may, and then commits steps until there are none.
+    /// Runs the shards' sweep first, as can happen in a real shard, and then commits the planners' steps until none is
+    /// left.
     pub(super) fn settle(&mut self) {
         self.sweep();
-        // A sensor of another shard is asked for, read, and then reported to the other planner.
+        // Two rounds are needed: one planner asks for a sensor of the other shard, reads it, and then reports the
+        // result to the other planner.
         for shard in [0, QUAY, 0, QUAY] {
             self.deliver_answers(shard);
             while let Some(step) = self.plan(shard) {
@@ -178,7 +181,7 @@ impl Town {
         work(planner, &ctx)
     }
 
-    /// New leaders have only the pages of the states.
+    /// Simulates a leader change. The new leaders start only from the encoded pages of the shards' states.
     pub(super) fn fail_over(&mut self) {
         let encoded = |page: kvarter_cluster::Page| {
             let mut bytes = Vec::new();
@@ -196,12 +199,12 @@ impl Town {
         self.shards[shard_of(name)].state.device_named(name).unwrap()
     }
 
-    /// The first desired number in force of a device.
+    /// Returns the device's first desired value in force, as a number.
     pub(super) fn value(&self, name: &str) -> Option<f64> {
         self.shards[shard_of(name)].state.device_named(name)?.desired().next()?.value.as_ref().number()
     }
 
-    /// What the scheduler has reported in a record.
+    /// Returns the value that the scheduler has reported for `attribute` of a schedule record.
     pub(super) fn reported(&self, record: &str, attribute: &str) -> Option<Value> {
         let number = self.catalog.kind("schedule")?.attribute_named(attribute)?.number;
         Some(self.twin(record).reported_attribute(number)?.value.to_value())

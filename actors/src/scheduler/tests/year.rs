@@ -1,4 +1,5 @@
-//! A year with both changes of the clock and killed leaders, compared with the switchings of an independent calculation.
+//! Runs schedules for a simulated year, with both daylight saving changes and with killed leaders. The switching times
+//! are compared with an independent calculation.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +13,7 @@ use crate::message::shard_request::Request;
 
 const DOWNTIMES_S: [f64; 4] = [3.0, 45.0, 600.0, 6.0 * 3_600.0];
 
-/// A leader is killed in one of so many turns. Most turns are close to a switching.
+/// On average, a leader is killed once in this many turns. Most turns are close to a switching time.
 const TURNS_PER_KILL: u64 = 16;
 
 #[test]
@@ -31,14 +32,14 @@ struct Year<'a> {
     town: Town,
     /// The times at which the planners get a turn.
     turns: BTreeSet<Time>,
-    /// Since when no leader has finished a turn, after a kill.
+    /// When the leader was killed, if no new leader has finished a turn since.
     down_since: Option<Time>,
     found: Vec<Switching>,
     kills: u32,
 }
 
 impl<'a> Year<'a> {
-    /// With an odd seed, the record is in another shard than its device.
+    /// Sets up the year. With an odd seed, the schedule's record and its device are in different shards.
     fn new(expected: &'a ExpectedYear, seed: u64) -> Self {
         let mut town = Town::with(&expected.document.kind);
         town.zone = expected.zone.clone();
@@ -47,7 +48,7 @@ impl<'a> Year<'a> {
         town.put(record, &expected.document.encode());
         assert_eq!(town.values, [Some(if expected.is_on_before { 100.0 } else { 0.0 })], "{}", expected.name);
 
-        // A switching that is too early shows in the turn before its time.
+        // Add turns just before each expected switching time, so that switching too early is detected.
         let offsets_s: &[f64] = if expected.document.uses_sun() { &[-61.0, -60.0, 0.0, 60.0] } else { &[-1.0, 0.0] };
         let mut turns: BTreeSet<Time> = (YEAR.start.0..YEAR.end.0).step_by(5 * 3_600_000_000).map(Time).collect();
         for switching in &expected.switchings {
@@ -68,7 +69,7 @@ impl<'a> Year<'a> {
         }
     }
 
-    /// The leader's last step is lost, or is applied without an answer.
+    /// Kills the leader. Its last step is either lost, or applied without the planner learning of it.
     fn kill(&mut self, random: u64) {
         let now = self.town.now;
         self.town.deliver_answers(QUAY);
@@ -77,7 +78,8 @@ impl<'a> Year<'a> {
         {
             self.town.ask(QUAY, Request::StepSchedules(step));
         }
-        // Downtime delays one switching. It would hide two, which follow each other, from the comparison.
+        // Limit the downtime so that it delays at most one switching. If it spanned two, they would cancel out and be
+        // missing from the comparison.
         let hidden = self.expected.switchings.get(self.found.len() + 1);
         let latest = hidden.map_or(YEAR.end, |hidden| hidden.time).plus_seconds(-120.0);
         let downtime_s = DOWNTIMES_S[usize::try_from(random / 2 % 4).unwrap()];
@@ -102,12 +104,13 @@ impl<'a> Year<'a> {
 
         let mut values = self.town.values.split_off(1);
         if down_since.is_some_and(|since| now.since(since).as_secs() >= 60) {
-            // The hold may have ended meanwhile, in the gateway too.
+            // Ignore releases after a downtime, since the value may have expired in the meantime, as it would in the
+            // gateway.
             values.retain(Option::is_some);
         }
         for value in values {
             let is_on = value.unwrap_or_else(|| panic!("{}: released at {now:?}", self.expected.name)) > 0.0;
-            // A switching during downtime is due when the leader is back.
+            // A switching that was due during the downtime counts as on time if it happens once the leader is back.
             let due = self.expected.switchings.get(self.found.len()).map_or(now, |due| due.time);
             self.found.push(Switching { time: due.clamp(down_since.unwrap_or(now), now), is_on });
             self.town.values[0] = value;

@@ -1,4 +1,4 @@
-//! Twins that are read in place, compared with the copies that a list returns.
+//! Tests that twins read in place look the same to a service as the copies that a list request returns.
 
 use kvarter_access::Rights;
 use kvarter_control::{TwinId, Twins, ValueRef};
@@ -70,7 +70,7 @@ fn copies(shard: &TestShard, listing: Listing) -> Vec<message::Twin> {
     KINDS.into_iter().flat_map(list).collect()
 }
 
-/// All that a service can learn about the twins.
+/// Returns everything that a service can learn about the twins, as lines of text.
 fn described(found: &ShardTwins, shard: &TestShard) -> Vec<String> {
     let twins = ListedTwins::of(found.twins(Some(&shard.state), &shard.catalog), &shard.catalog, SERVICE);
     let ids: Vec<TwinId> = KINDS.into_iter().flat_map(|kind| twins.of_kind(kind)).collect();
@@ -93,7 +93,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 24, rng_seed: prop::test_runner::RngSeed::Fixed(1), ..Default::default() })]
 
     #[test]
-    fn twins_in_place_equal_their_copies_also_if_they_change_after_they_were_found(
+    fn twins_read_in_place_equal_their_copies_even_if_they_change_after_being_found(
         changes in prop::collection::vec(change(), 1..10),
     ) {
         let mut shard = TestShard::of(kvarter_services::all().remove(0));

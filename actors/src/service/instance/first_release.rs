@@ -1,11 +1,11 @@
 //! Converts the state that the first release stored for its only service, `lighting`. Pure.
 //!
-//! Only the used energy is kept. The saved energy had another definition than the gain, the mode is stored beside the
-//! state, and the rest is read from the twins or learnt again.
+//! Only the energy used is kept. The old value for energy saved was defined differently from today's gain, the mode is
+//! stored outside the state, and the rest is read from the twins or learnt again.
 
 use prost::Message;
 
-/// The only version of [`OldLighting`].
+/// The only format version of [`OldLighting`] that was ever written.
 const FORMAT: u32 = 1;
 
 #[derive(Clone, Copy, PartialEq, Message)]
@@ -16,14 +16,14 @@ struct OldLighting {
     used_kwh: f64,
 }
 
-/// The part of the present state of `lighting` that is filled.
+/// The fields of the current state of `lighting` that the conversion fills.
 #[derive(Clone, Copy, PartialEq, Message)]
 struct NewLighting {
     #[prost(double, tag = "1")]
     used_kwh: f64,
 }
 
-/// The state for the service's controller. `None`: the first release has not written `state`, or it is damaged.
+/// Converts `state` to the current format. Returns `None` if it was not written by the first release or is damaged.
 pub(super) fn convert(state: &[u8]) -> Option<Vec<u8>> {
     let old = OldLighting::decode(state).ok().filter(|old| old.format == FORMAT)?;
     Some(NewLighting { used_kwh: old.used_kwh }.encode_to_vec())

@@ -1,4 +1,4 @@
-//! When an instance takes a step, what that contains, and what follows from its outcome. Pure.
+//! Determines when a service instance commits a step and what the step contains, and handles its outcome. Pure.
 
 use std::time::Duration;
 
@@ -11,16 +11,16 @@ use crate::kind::READINGS_HEARD;
 use crate::message::{self, shard_request::Request};
 use crate::service::step;
 
-/// A changed state without new desired values is stored this long after the last step.
+/// If the state has changed but there are no new desired values, it is stored this long after the last step.
 const CHANGE_INTERVAL: Duration = Duration::from_secs(2);
 
-/// Without changes, a step at this interval shows that the service runs, and how far it has read.
+/// Even without changes, a step is committed at this interval, to show that the service runs and how far it has read.
 const SIGN_INTERVAL: Duration = Duration::from_secs(30);
 
 impl Instance {
-    /// The request that is due at `now`: a step with all changes since the last one, or the retirement of the service's
-    /// twin, which also deletes its stored data. If it is neither committed nor refused, the instance must be created
-    /// again from the shard's state.
+    /// Returns the request that is due at `now`, if any. That is either a step with all changes since the last step, or
+    /// the retirement of the service's twin, which also deletes its stored data. If the outcome of the request is
+    /// unknown, the instance must be created again from the shard's state.
     pub(in crate::service) fn due_request(&mut self, now: Timestamp) -> Option<Request> {
         if self.is_over() {
             return Some(Request::RetireDevice(message::RetireDevice { name: self.name.clone() }));
@@ -30,7 +30,8 @@ impl Instance {
             || self.stored.is_none()
             || (self.pending.is_state_changed && age >= CHANGE_INTERVAL)
             || age >= SIGN_INTERVAL;
-        // After a refusal, a step without a decision would hide the failure and keep old desired values alive.
+        // After a failure, wait for a new decision. A step without one would hide the failure and keep old desired
+        // values alive.
         let may_step = !self.has_failed || self.pending.has_period;
         (is_due && may_step).then(|| Request::StepService(Box::new(self.take_step(now))))
     }
@@ -68,7 +69,7 @@ impl Instance {
         }
     }
 
-    /// The last due step is committed.
+    /// Records that the last step was committed.
     pub(in crate::service) fn on_committed(&mut self, now: Timestamp) {
         self.stored = Some(self.seen);
         self.stored_at = Time(now.0);
@@ -77,7 +78,8 @@ impl Instance {
         self.has_failed = false;
     }
 
-    /// The last step was refused, or its predecessors have failed. Its decisions are dropped; its state is part of the next step.
+    /// Records that the last step was refused, or that earlier actors of this service kept failing. Pending decisions
+    /// are dropped, but the state is stored with the next step.
     pub(in crate::service) fn on_failure(&mut self) {
         self.pending.desired.clear();
         self.pending.derived.clear();

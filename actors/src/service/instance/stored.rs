@@ -22,7 +22,7 @@ use crate::{CITY, Catalog, ShardState, TwinRef};
 /// The stored state of an instance.
 #[derive(Clone, PartialEq, Message)]
 struct StoredInstance {
-    /// Event time of the last decision, microseconds since 1970; 0: none.
+    /// Event time of the last decision in microseconds since 1970, or 0 if there was none.
     #[prost(sint64, tag = "1")]
     decided_us: i64,
     #[prost(bytes = "vec", tag = "2")]
@@ -32,15 +32,15 @@ struct StoredInstance {
     readings: u64,
     #[prost(message, required, tag = "4")]
     problems: Problems,
-    /// As in [`EventTime`].
+    /// The delay with which the newest reading arrived, in seconds. Absent in a replay. See [`EventTime`].
     #[prost(uint64, optional, tag = "5")]
     live_delay_s: Option<u64>,
-    /// Identifies the settings with which it has last decided.
+    /// Hash of the settings with which the service last decided.
     #[prost(fixed64, optional, tag = "6")]
     settings_hash: Option<u64>,
     #[prost(message, optional, tag = "7")]
     trial: Option<Ledger>,
-    /// As in [`Instance`].
+    /// Whether the last decision was in a baseline block of a trial. See [`Instance`].
     #[prost(bool, tag = "8")]
     has_run_baseline: bool,
 }
@@ -52,7 +52,7 @@ struct StoredSettings {
     settings_hash: Option<u64>,
 }
 
-/// Whether the twin is a built-in service of a district whose settings have changed since its last stored decision.
+/// Whether `twin` is a built-in district service whose settings have changed since its last stored decision.
 pub(crate) fn has_new_settings(twin: TwinRef<'_>, state: &ShardState, catalog: &Catalog) -> bool {
     if !catalog.runs_inside(twin.kind()) || district_of_short(twin.name()) == CITY {
         return false;
@@ -62,7 +62,8 @@ pub(crate) fn has_new_settings(twin: TwinRef<'_>, state: &ShardState, catalog: &
 }
 
 impl Instance {
-    /// Continues from the shard's state. Without a stored cursor, it begins after the entry `start`.
+    /// Restores an instance from the shard's state. If no cursor is stored, the instance starts reading after the log
+    /// entry `start`.
     pub(in crate::service) fn new(
         definition: Definition,
         name: String,
@@ -121,7 +122,8 @@ impl Instance {
         }
         instance.problems.correct_times(now);
         instance.pending.items.extend(instance.controller.correct_times(Time(now.0)));
-        // The step that creates the twin must replace the old format.
+        // A state in the first release's format counts as changed, so that the step that creates the twin also rewrites
+        // the state.
         instance.pending.is_state_changed =
             is_of_first_release || cursor.is_none() || instance.problems != stored.problems;
         instance
@@ -135,7 +137,7 @@ impl Instance {
             };
             if self.controller.restore_item(TwinId(device.0), item).is_err() {
                 damaged.push(last_part(twin.name()).to_owned());
-                // The next step overwrites it, so that it is reported once.
+                // Mark the damaged item as changed, so that the next step overwrites it and it is reported only once.
                 self.pending.items.insert(TwinId(device.0));
             }
         }

@@ -1,4 +1,5 @@
-//! Problems from a service's code to the conditions for alarms, with a shard's real core.
+//! Tests how the problems that a service reports become alarm conditions, using a shard's real code to decide and
+//! apply.
 
 use kvarter_control::kinds::{self, Luminaire, lighting, luminaire};
 use kvarter_control::{AttributeKey, Definition, Kind as _, Reading, Scope, Service};
@@ -12,10 +13,10 @@ use crate::service::city_memory::CityMemory;
 use crate::service::test_harness::{SERVICE as NAME, TestShard};
 use crate::version::PROBLEMS_VERSION;
 
-/// A field that announces more bytes than follow.
+/// Invalid protobuf: a field whose length exceeds the remaining bytes.
 const DAMAGED: &[u8] = &[0x12, 0x7f];
 
-/// Acts on the last temperature that a lamp has reported.
+/// A test service whose behaviour is chosen by the last temperature that a lamp has reported.
 #[derive(Clone, PartialEq, Message)]
 struct Scripted {
     #[prost(double, tag = "1")]
@@ -66,7 +67,7 @@ fn act_after(town: &mut TestShard, minutes: i64, what: f64) {
     town.report("lamp", "temperature", what, Timestamp(town.now.0 + minutes * 60_000_000));
 }
 
-/// Rule and text of the conditions about the service.
+/// Returns the rule and text of each alarm condition about the service.
 fn alarms(town: &TestShard) -> Vec<String> {
     let scan = Scan::new(&town.state, &town.catalog, town.now);
     let conditions = scan.finish(&[]).conditions.into_iter().filter(|condition| condition.cause == NAME);
@@ -83,7 +84,7 @@ fn overwrite(town: &mut TestShard, step: message::StepService) {
 }
 
 #[test]
-fn a_limit_is_an_alarm_across_restarts_until_it_is_no_longer_reached() {
+fn a_reached_limit_raises_an_alarm_that_survives_restarts_and_ends_below_the_limit() {
     let mut town = town();
     act(&mut town, AT_LIMIT);
     town.restart();
@@ -140,7 +141,7 @@ fn missed_readings_are_a_problem() {
 }
 
 #[test]
-fn a_refused_step_is_an_alarm_and_no_sign_of_life_and_loses_no_state() {
+fn a_refused_step_raises_an_alarm_is_no_sign_of_life_and_loses_no_state() {
     let mut town = town();
     town.may_fail = true;
     act(&mut town, VALID);
@@ -189,7 +190,7 @@ fn desired_values_beyond_one_step_follow_in_the_next() {
 }
 
 #[test]
-fn problems_are_written_once_every_program_knows_them() {
+fn problems_are_written_only_once_the_cluster_version_supports_them() {
     let mut town = town();
     town.catalog = town.catalog.clone().at(PROBLEMS_VERSION - 1, 1);
     act(&mut town, AT_LIMIT);
@@ -200,7 +201,7 @@ fn problems_are_written_once_every_program_knows_them() {
 }
 
 #[test]
-fn a_stored_kind_without_room_for_the_attribute_stays_valid() {
+fn a_stored_kind_that_cannot_take_the_problem_attribute_stays_valid() {
     for own in ["number: 5, name: note", "number: 10, name: problem", "number: 10, name: note, bytes_max: 16000"] {
         let yaml = format!("name: own\nclass: service\ndescription: d\nsource: s\nattributes: [{{{own}, type: text}}]");
         assert_eq!(Kind::from_yaml(&yaml).unwrap().problem_attribute(), None, "{own}");
