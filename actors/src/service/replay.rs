@@ -1,7 +1,8 @@
-//! Plays recorded readings through one shard, its services and its alarms, on the recording's clock. Pure.
+//! Replays recorded readings through one shard with its services and alarms, using the recording's timestamps as the
+//! clock. Pure.
 //!
-//! It calls the code that a leader's actors call, one part after the other. Deliberately not here: Raft, history,
-//! schedules, and devices that react. `actors/docs/decisions/replay.md` has the reasons.
+//! A replay runs the same code as a leader's actors, but sequentially. Deliberately not here: Raft, history, schedules,
+//! and devices that react. `actors/docs/decisions/replay.md` has the reasons.
 
 mod city_service;
 mod journal;
@@ -29,19 +30,22 @@ use crate::{AttributeNumber, Catalog, DeviceNumber, ShardState, ValueRef};
 pub use journal::{Episode, Journal};
 pub use program::{Advice, Program, Turn};
 
-/// Without readings, a step grows to this share of the gap so far. A stray date then costs little time.
+/// During a gap in the readings, the time step grows to this fraction of the gap so far. A long gap, such as one caused
+/// by a wrong date, is then replayed quickly.
 const GAP_SHARE: f64 = 0.01;
 
-/// Without readings, a district's service that counts no gain runs this often, to notice that its inputs are old.
+/// During a gap in the readings, a district service that counts no gain runs only this often, which is enough to notice
+/// that its inputs are stale.
 const IDLE_PERIOD: Duration = Duration::from_hours(1);
 
-/// Readings in one entry. With the longest texts they stay below its limit.
+/// Maximum number of readings in one log entry. Even with the longest texts, this many stay below the size limit of an
+/// entry.
 const ENTRY_READINGS_MAX: usize = 10_000;
 
-/// What a replay begins with.
+/// The town with which a replay starts.
 pub struct ReplayTown {
     pub catalog: Catalog,
-    /// Without that of alarms.
+    /// The services to run, without the alarm service, which is always added.
     pub services: Vec<Definition>,
     pub time_zone: TimeZone,
     pub devices: Vec<message::DeviceRegistration>,
@@ -52,11 +56,11 @@ pub struct Replay {
     router: Router,
     instances: BTreeMap<InstanceId, Instance>,
     city_router: CityRouter,
-    /// That of alarms is the last.
+    /// The city-wide services. The alarm service comes last.
     city_services: Vec<CityService>,
     external: Option<ExternalService>,
     step: Duration,
-    /// The readings of the current step, which began at their `base_us`.
+    /// The readings of the current step that are not yet submitted. Their `base_us` is the start of the step.
     waiting: message::Readings,
     journal: Journal,
 }
@@ -89,19 +93,22 @@ impl Replay {
         })
     }
 
-    /// Also runs the external service of this kind, in each district with devices for it. Call it before the first reading.
+    /// Adds the external service `kind`, which `program` implements. It runs in each district that has devices for it.
+    /// Call this before the first reading.
     pub fn add_program(&mut self, kind: &str, program: Box<dyn Program>) -> Result<(), Failure> {
         self.external = Some(ExternalService::new(kind, program, &self.shard)?);
         Ok(())
     }
 
-    /// The numbers of an attribute of `{district}/{device}`.
+    /// Returns the device number and the attribute number for an attribute of `device`, which is named as
+    /// `{district}/{device}`.
     pub fn find(&self, device: &str, attribute: &str) -> Option<(DeviceNumber, AttributeNumber)> {
         let twin = self.shard.state.device_named(device)?;
         Some((twin.number(), self.shard.catalog.kind(twin.kind())?.attribute_named(attribute)?.number))
     }
 
-    /// Readings must come in the order of time. Fails if the shard refuses them, or a step of a service.
+    /// Adds a reading to the replay. Readings must be in chronological order. Fails if the shard refuses the readings
+    /// or a service's step.
     pub fn report(
         &mut self,
         device: DeviceNumber,
@@ -125,7 +132,7 @@ impl Replay {
         Ok(())
     }
 
-    /// Returns what has happened, and the twins at the last reading.
+    /// Ends the replay. Returns the journal of what happened, and the shard's state at the last reading.
     pub fn finish(mut self) -> Result<(Journal, ShardState), Failure> {
         self.submit()?;
         self.run()?;
@@ -137,15 +144,16 @@ impl Replay {
         Ok(())
     }
 
-    /// Runs the steps before the `next` reading. The last one is just before it, where the delay of an alarm about the
-    /// previous value has run longest.
+    /// Runs the steps in the gap before the `next` reading. The last step is just before that reading, so that an alarm
+    /// about the previous value gets the longest possible time for its delay.
     fn wait_until(&mut self, next: Time) -> Result<(), Failure> {
         let gap_begin = self.shard.now;
         let end = Time(next.0 - 1);
         while next.since(self.shard.now) > self.step / 2 {
             let step = self.step.max(self.shard.now.since(gap_begin).mul_f64(GAP_SHARE));
             self.shard.now = self.shard.now.plus_seconds(step.as_secs_f64()).min(end);
-            // A program would take two steps at almost the same time.
+            // Skip the external program in the last step, since it would otherwise take two steps at almost the same
+            // time.
             if self.shard.now == end { self.run_built_in()? } else { self.run()? }
         }
         Ok(())

@@ -18,31 +18,33 @@ use crate::reading::{Reading, ReadingMark};
 use crate::service::district_twins::Members;
 use crate::{AttributeNumber, Catalog, DeviceNumber, ShardState, ordinals};
 
-/// An instance that has taken no step for this long, while its shard has committed more entries than this, has been
-/// failing. The log is not read again for it, since all other instances would have to wait.
+/// An instance counts as stalled if it has taken no step for `STALLED_AFTER` while its shard committed more than
+/// `STALLED_ENTRIES_MAX` entries. The log is not read again for a stalled instance, since all other instances would
+/// have to wait.
 const STALLED_AFTER: Duration = Duration::from_mins(10);
 const STALLED_ENTRIES_MAX: u64 = 10_000;
 
-/// Bounds the events that wait only because they begin no period, so that a busy instance gets them in small batches.
+/// A batch is due once this many events are waiting, even if no new period has begun. This keeps the batches of a busy
+/// instance small.
 const WAITING_EVENTS_MAX: usize = 1_000;
 
-/// What an instance gets from the reader.
+/// The events that the reader hands to a service instance in one message.
 pub(crate) struct Batch {
-    /// Each with the index of its entry.
+    /// The events, each with the index of its log entry.
     pub(super) events: Vec<(LogIndex, Event)>,
-    /// The log is read up to here.
+    /// The log position up to which this batch is complete.
     pub(super) position: LogPosition,
     pub(super) members: Arc<Members>,
 }
 
 pub(super) enum Event {
-    /// A device that the service sees has reported something, of any quality. One event stands for all readings of a
-    /// period that follow each other.
+    /// A device that the service sees has reported a reading, of any quality. Consecutive readings in the same period
+    /// produce only one event.
     Observed {
         observed: Time,
         accepted: Time,
     },
-    /// A good value of an attribute that the service processes.
+    /// A reading of good quality, of an attribute that the service processes.
     Reading {
         device: DeviceNumber,
         key: AttributeKey,
@@ -50,7 +52,7 @@ pub(super) enum Event {
         observed: Time,
         is_imported: bool,
     },
-    /// A good value of a counter that the service's trial measures.
+    /// A reading of good quality, of a counter that the service's trial measures.
     Metered {
         device: DeviceNumber,
         attribute: &'static str,
@@ -59,7 +61,7 @@ pub(super) enum Event {
     /// A device was registered, or its properties or desired values have changed.
     Changed,
     Retired(DeviceNumber),
-    /// Entries up to this one could no longer be read.
+    /// The instance has missed the log entries up to this one, because they could not be read or were skipped.
     Missed,
 }
 
@@ -72,16 +74,16 @@ pub(super) struct InstanceId {
 
 pub(super) struct Router {
     services: Vec<Definition>,
-    /// The kinds that services see, each with the indexes of these services.
+    /// The kinds that any service sees, each with the indexes of the services that see it.
     kinds: Vec<(String, Vec<usize>)>,
     districts: Vec<District>,
     district_indexes: BTreeMap<String, usize>,
     /// The indexes of each device's district and kind. Every reading is looked up here.
     devices: FnvHashMap<DeviceNumber, (usize, usize)>,
     meters: TrialMeters,
-    /// The log was read up to here.
+    /// The position up to which the log has been read.
     position: LogPosition,
-    /// Events that are not yet taken.
+    /// Number of events that instances have not taken yet.
     backlog: usize,
     /// Counts how often an instance has entered a new period.
     new_periods: u64,
@@ -90,22 +92,23 @@ pub(super) struct Router {
 struct District {
     name: String,
     members: Arc<Members>,
-    /// By the index of the service.
+    /// The route to each service's instance in this district, indexed like the router's `services`.
     routes: Vec<Option<Route>>,
-    /// By the index of the service: the entry after which it begins without a stored cursor. That entry has registered
-    /// its first device, or has retired its twin.
+    /// For each service, the log entry after which its instance starts if it has no stored cursor. That is the entry
+    /// that registered its first device or retired its twin.
     origins: Vec<LogIndex>,
 }
 
 struct Route {
-    /// It has got the entries up to here.
+    /// The position up to which the instance already has the entries. Only later entries are routed to it.
     after: LogPosition,
     events: Vec<(LogIndex, Event)>,
-    /// That of the last [`Event::Observed`] in `events`.
+    /// The start of the period of the last [`Event::Observed`] in `events`.
     listed_period: Option<Time>,
-    /// That of the last observation, also after its event was taken.
+    /// The start of the period of the last observation. Unlike `listed_period`, it is kept when the events are taken.
     last_period: Option<Time>,
-    /// It is new, or an observation in `events` is of another period than the one before.
+    /// Whether the instance may have to decide, because the route is new or `events` has an observation in a different
+    /// period than the previous one.
     may_decide: bool,
     latest_period: Time,
 }
@@ -129,7 +132,8 @@ impl Route {
 }
 
 impl Router {
-    /// Begins with the shard's state at index `applied`, and goes back to the oldest cursor of its instances.
+    /// Creates a router from the shard's state at index `applied`. It starts reading at the oldest stored cursor of its
+    /// instances.
     pub(super) fn new(services: Vec<Definition>, state: &ShardState, applied: LogIndex) -> Self {
         let mut kinds: BTreeMap<String, Vec<usize>> = BTreeMap::new();
         for (index, service) in services.iter().enumerate() {
@@ -156,7 +160,7 @@ impl Router {
         router
     }
 
-    /// Where to continue reading.
+    /// Returns the log index after which reading continues.
     pub(super) fn position(&self) -> LogIndex {
         LogIndex(self.position.index)
     }
@@ -174,7 +178,8 @@ impl Router {
         self.routes().map(|(id, _)| id).collect()
     }
 
-    /// Those that need a batch now. The events of the others cause no decision, and can wait for the next regular one.
+    /// Returns the instances that need a batch now. The events of the other instances cause no decision, and can wait
+    /// for the next regular batch.
     pub(super) fn due_instances(&self) -> Vec<InstanceId> {
         self.routes().filter(|(_, route)| route.is_due()).map(|(id, _)| id).collect()
     }
@@ -190,7 +195,7 @@ impl Router {
         &self.services[id.service]
     }
 
-    /// `{district}/{service}`
+    /// Returns the name of the instance's twin: `{district}/{service}`.
     pub(super) fn name(&self, id: InstanceId) -> String {
         self.definition(id).twin_name(&self.districts[id.district].name)
     }
@@ -199,7 +204,7 @@ impl Router {
         Arc::clone(&self.districts[id.district].members)
     }
 
-    /// The instance has got the entries up to here.
+    /// Returns the log index up to which the instance already has the entries.
     pub(super) fn seen(&self, id: InstanceId) -> LogIndex {
         self.districts[id.district].routes[id.service]
             .as_ref()
@@ -211,7 +216,8 @@ impl Router {
         runs_with(self.definition(id), &self.districts[id.district].members)
     }
 
-    /// Whether the service, or all devices that would start it, are of the town's own kinds with built-in names.
+    /// Whether the built-in service must not run, because the town has its own kind under the name of the service or
+    /// under the names of all kinds that would start it here.
     pub(super) fn has_only_own_kinds(&self, id: InstanceId, catalog: &Catalog) -> bool {
         let members = &self.districts[id.district].members;
         let mut kinds = self.definition(id).runs_with.iter().filter(|kind| members.contains_key(**kind));
@@ -219,13 +225,13 @@ impl Router {
         self.is_needed(id) && (is_own(&self.definition(id).kind) || kinds.all(is_own))
     }
 
-    /// The instance gets nothing until it is resumed, or a device is registered for it.
+    /// Stops routing events to the instance until it is resumed or a device is registered for it.
     pub(super) fn suspend(&mut self, id: InstanceId) {
         let route = self.districts[id.district].routes[id.service].take();
         self.backlog -= route.map_or(0, |route| route.events.len());
     }
 
-    /// The instance gets everything after its stored cursor, for which [`Self::position`] may go back.
+    /// Routes all entries after the instance's stored cursor to it again. [`Self::position`] may move back for that.
     pub(super) fn resume(&mut self, id: InstanceId, state: &ShardState) {
         // The other instances must not get the same entries again.
         let read = self.position();
@@ -234,7 +240,8 @@ impl Router {
         self.route_from_cursor(id, state, read);
     }
 
-    /// The log was `read` up to this entry, and the instance begins there if it has been failing for long.
+    /// Starts routing at the instance's stored cursor. `read` is the index up to which the log has been read. An
+    /// instance that has been stalled for long starts there instead.
     fn route_from_cursor(&mut self, id: InstanceId, state: &ShardState, read: LogIndex) {
         self.suspend(id);
         let is_far_back = |index: u64| read.0.saturating_sub(index) > STALLED_ENTRIES_MAX;
@@ -255,7 +262,7 @@ impl Router {
         }
     }
 
-    /// The instance gets what follows, and learns that it has missed the rest.
+    /// Resumes the instance at the current position, and notifies it that it has missed the earlier entries.
     pub(super) fn resume_here(&mut self, id: InstanceId) {
         self.suspend(id);
         self.route_with_gap(id, self.position());
@@ -268,9 +275,10 @@ impl Router {
         self.districts[id.district].routes[id.service] = Some(route);
     }
 
-    /// The entries up to `index` cannot be read. `is_loss`: instances that have not seen them report that.
+    /// Skips the unreadable entries up to `index`. If `is_loss` is set, the instances that had not seen them are
+    /// notified that they missed entries.
     pub(super) fn skip_to(&mut self, index: LogIndex, is_loss: bool, state: &ShardState) {
-        // Devices may have come and gone in these entries.
+        // Devices may have been registered or retired in the skipped entries, so update them from the state.
         for twin in state.devices(DeviceNumber(0)) {
             self.add_device(twin.number(), twin.name(), twin.kind(), index);
         }
@@ -295,7 +303,8 @@ impl Router {
             events = std::mem::take(&mut route.events);
             route.listed_period = None;
             route.may_decide = false;
-            // While the log is read again for another instance, this one may still have events from before.
+            // While the log is being read again for another instance, this instance may be ahead of the router's
+            // position.
             if route.after.index > position.index {
                 position = route.after;
             }
@@ -345,7 +354,7 @@ impl Router {
         Some(InstanceId { district: *self.district_indexes.get(district_of_short(name))?, service })
     }
 
-    /// Services that run with its kind begin after the entry `index`.
+    /// Adds a device. Services that start because of it begin reading after the entry `index`.
     fn add_device(&mut self, device: DeviceNumber, name: &str, kind: &str, index: LogIndex) {
         let Ok(kind_index) = self.kinds.binary_search_by(|(known, _)| known.as_str().cmp(kind)) else { return };
         let district_index = self.district_index(district_of_short(name));
@@ -426,7 +435,8 @@ impl Router {
                     // A clock that is ahead must not affect the whole district.
                     let is_ahead = Reading::is_ahead(reading.observed_us, accepted.0);
                     let observed = if is_ahead { accepted } else { Time(reading.observed_us) };
-                    // Services of the city derive values by a clock of their own, which may be ahead of a replay.
+                    // Derived values do not advance event time, since city-wide services date them by their own clock,
+                    // which may be ahead of a replay.
                     let is_observation = !mark.is_imported() && !attribute.derived;
                     if is_observation && route.observe(index, observed, accepted, definition.period) {
                         self.new_periods += 1;
@@ -442,7 +452,7 @@ impl Router {
 }
 
 impl Route {
-    /// Returns whether the observation begins a new period.
+    /// Records an observation, and returns whether it begins a new period.
     fn observe(&mut self, index: LogIndex, observed: Time, accepted: Time, period: Duration) -> bool {
         let begin = observed.floor(period);
         if self.listed_period.replace(begin) != Some(begin) {

@@ -17,7 +17,8 @@ pub(super) fn start_span(service: &str) -> Span {
     span
 }
 
-/// Removes what the cluster's kinds cannot hold. While it is being upgraded, they are those of the older program.
+/// Removes the decisions that the catalog's kinds cannot store. During an upgrade, the cluster still has the kinds of
+/// the older release.
 pub(super) fn fit_to_catalog(decisions: &mut Decisions, service: &Kind, catalog: &Catalog) {
     decisions.metrics.retain(|name, _| service.attribute_named(name).is_some());
     if !catalog.knows(BASELINE_VERSION) {
@@ -28,8 +29,8 @@ pub(super) fn fit_to_catalog(decisions: &mut Decisions, service: &Kind, catalog:
     decisions.desired.retain(|change| !unknown.contains(&change.twin));
 }
 
-/// Removes the values that their shards would refuse, and returns why. So they are also reported while the service only
-/// advises.
+/// Removes the values that their shards would refuse, and returns the reasons. Checking here means that invalid values
+/// are reported even while the service only advises.
 pub(super) fn remove_invalid(changes: &mut Vec<DesiredChange>, twins: &dyn Twins, catalog: &Catalog) -> Vec<String> {
     let refusal = |one: &DesiredChange| {
         let Change::Set { value, .. } = &one.change else { return None };
@@ -42,7 +43,8 @@ pub(super) fn remove_invalid(changes: &mut Vec<DesiredChange>, twins: &dyn Twins
     refusals
 }
 
-/// A step with only these changes. Consecutive ones of one twin are applied at once.
+/// Builds a step that contains only these changes. Consecutive changes of one twin are combined, so that they are
+/// applied atomically.
 pub(super) fn with_desired(changes: impl IntoIterator<Item = DesiredChange>) -> message::StepService {
     let mut step = message::StepService::default();
     for DesiredChange { twin, attribute, change } in changes {
@@ -58,7 +60,7 @@ pub(super) fn with_desired(changes: impl IntoIterator<Item = DesiredChange>) -> 
     step
 }
 
-/// The last patch if it fits, or else a new one.
+/// Returns the last patch if it has the same twin and hold time, and otherwise appends a new one.
 fn patch_of(patches: &mut Vec<PatchDesired>, name: String, for_ms: u64) -> &mut PatchDesired {
     if patches.last().is_none_or(|last| last.name != name || last.for_ms != for_ms) {
         patches.push(PatchDesired { name, for_ms, ..Default::default() });

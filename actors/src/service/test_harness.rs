@@ -1,4 +1,5 @@
-//! Test harness for running services: a shard's real core with the router and one service, without Raft and actors.
+//! Test harness for running services: a shard's real code to decide and apply, with the router and one service, but
+//! without Raft and actors.
 
 use jiff::tz::TimeZone;
 use kvarter_cluster::{LogIndex, ShardId, StateMachine, Timestamp};
@@ -13,7 +14,7 @@ use crate::service::problems::{failure_cause, failure_report};
 use crate::service::router::{InstanceId, Router};
 use crate::{Catalog, Decider, Limits, ShardState, TwinValue};
 
-/// The twin of the service, whose kind must be `lighting`.
+/// The name of the twin of the service under test, whose kind must be `lighting`.
 pub(super) const SERVICE: &str = "a/lighting";
 
 pub(super) struct TestShard {
@@ -24,14 +25,14 @@ pub(super) struct TestShard {
     pub(super) confirmed: Time,
     pub(super) router: Router,
     pub(super) instance: Option<Instance>,
-    /// Steps, and parts of them, may be refused.
+    /// Whether the shard may refuse steps, or parts of them, without failing the test.
     pub(super) may_fail: bool,
     definition: Definition,
     sequence: u64,
 }
 
 impl TestShard {
-    /// A district `a` without devices, whose service only advises.
+    /// Creates a shard with the service `S` in advisory mode, for a district `a` that has no devices yet.
     pub(super) fn new<S: Service>() -> Self {
         Self::of(Definition::of::<S>())
     }
@@ -54,7 +55,7 @@ impl TestShard {
         shard
     }
 
-    /// The same, in automatic mode.
+    /// Like `new`, but the service is in automatic mode.
     pub(super) fn automatic<S: Service>() -> Self {
         let automatic = |kind: &std::sync::Arc<Kind>| {
             let mut kind = Kind::clone(kind);
@@ -99,7 +100,7 @@ impl TestShard {
         self.run();
     }
 
-    /// Reports a value of a device, which the service has yet to read.
+    /// Reports a value of a device without running the service.
     pub(super) fn observe(&mut self, name: &str, attribute: &str, value: f64, observed: Timestamp) {
         let twin = self.state.device_named(&format!("a/{name}")).expect("a device");
         let attribute = self.catalog.kind(twin.kind()).and_then(|kind| kind.attribute_named(attribute));
@@ -155,7 +156,7 @@ impl TestShard {
         self.instance.as_ref().expect("it runs").will_run(&batch, ctx, self.now)
     }
 
-    /// An instance from the stored state.
+    /// Creates an instance from the stored state.
     pub(super) fn restored(&self, id: InstanceId) -> Instance {
         let ctx = ServiceContext::new(&self.state, &self.catalog, &UTC, &NO_FORECAST, self.confirmed);
         let members = self.router.members(id);
@@ -187,7 +188,7 @@ impl TestShard {
         self.instance.as_mut().expect("it runs").controller.service().downcast_ref().expect("its type")
     }
 
-    /// The number that the service has set as desired value.
+    /// Returns the number that the service has set as the desired value of a device's attribute.
     pub(super) fn ordered(&self, name: &str, attribute: &str) -> Option<f64> {
         let twin = self.state.device_named(&format!("a/{name}"))?;
         let number = self.catalog.kind(twin.kind())?.attribute_named(attribute)?.number;
@@ -195,13 +196,13 @@ impl TestShard {
         desired.value.as_ref().number()
     }
 
-    /// A device's first desired number in force, and its holder.
+    /// Returns a device's first desired value in force, as a number, and the holder of that value.
     pub(super) fn in_force(&self, name: &str) -> Option<(f64, &str)> {
         let desired = self.state.device_named(&format!("a/{name}"))?.desired().next()?;
         Some((desired.value.as_ref().number()?, desired.holder.as_str()))
     }
 
-    /// What the service reports about itself.
+    /// Returns the reported value of the attribute `name` of the service's own twin.
     pub(super) fn reported(&self, name: &str) -> Option<TwinValue<'_>> {
         let number = self.catalog.kind("lighting")?.attribute_named(name)?.number;
         Some(self.state.device_named(SERVICE)?.reported_attribute(number)?.value)

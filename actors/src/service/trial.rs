@@ -1,6 +1,7 @@
-//! The trial of one instance: finds its record, lets [`RunningTrial`] count each period, and reports to the record. Pure.
+//! Runs the trial of one service instance: finds the trial's record, lets [`RunningTrial`] count each period, and
+//! reports the results to the record. Pure.
 //!
-//! The ledger is part of the instance's state, so each period and each reading counts once.
+//! The trial's ledger is part of the instance's stored state, so each period and each reading counts exactly once.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -13,13 +14,13 @@ use crate::service::ServiceContext;
 use crate::service::district_twins::{DistrictTwins, Members};
 use crate::{Class, Priority, ShardState, TwinRef, TwinValue, trials};
 
-/// Empty while the service has no active trial.
+/// The active trial of a service instance, if it has one.
 pub(super) struct InstanceTrial(Option<RunningTrial>);
 
 /// A period in which a service has decided, or was off.
 #[derive(Clone, Copy)]
 pub(super) struct DecidedPeriod<'a> {
-    /// `{district}/{service}`
+    /// The name of the service's twin: `{district}/{service}`.
     pub(super) service: &'a str,
     pub(super) definition: &'a Definition,
     /// The twins that the service sees.
@@ -27,7 +28,7 @@ pub(super) struct DecidedPeriod<'a> {
     pub(super) begin: Time,
     pub(super) mode: Mode,
     pub(super) decisions: &'a Decisions,
-    /// The shard has refused the service's last step, so its decisions do not reach the devices.
+    /// Whether the shard refused the service's last step, so that its decisions do not reach the devices.
     pub(super) has_failed: bool,
 }
 
@@ -52,7 +53,7 @@ impl InstanceTrial {
         self.0.is_some()
     }
 
-    /// Whether the previous control has the block at `now`, and nobody has stopped the trial.
+    /// Whether `now` is in a baseline block, in which the previous control runs, and the trial has not been stopped.
     pub(super) fn runs_baseline(&self, now: Time, state: &ShardState) -> bool {
         let Some(trial) = &self.0 else { return false };
         trial.runs_baseline(now) && state.device_named(&trial.ledger.record).is_some_and(trials::is_active)
@@ -66,12 +67,13 @@ impl InstanceTrial {
         }
     }
 
-    /// As in [`RunningTrial::problems`].
+    /// Returns the problems of the running trial, if any. See [`RunningTrial::problems`].
     pub(super) fn problems(&self, decisions: &Decisions) -> Vec<String> {
         self.0.as_ref().map(|trial| trial.problems(decisions)).unwrap_or_default()
     }
 
-    /// Starts, continues or drops the trial. Returns the values that its record does not have yet.
+    /// Counts a period, starting or dropping the trial as needed. Returns the derived values that have to be written to
+    /// the trial's record.
     pub(super) fn count(&mut self, period: DecidedPeriod<'_>, ctx: ServiceContext<'_>) -> Derived {
         let known = self.0.take();
         self.0 = continued(known, period, ctx);
@@ -82,7 +84,7 @@ impl InstanceTrial {
     }
 }
 
-/// The service's active trial, after it has counted the period.
+/// Counts `period` in the service's active trial, and returns that trial. Returns `None` if there is none.
 fn continued(known: Option<RunningTrial>, period: DecidedPeriod<'_>, ctx: ServiceContext<'_>) -> Option<RunningTrial> {
     let ServiceContext { state, catalog, time_zone, forecast, confirmed } = ctx;
     let DecidedPeriod { service, definition, .. } = period;
@@ -107,7 +109,7 @@ fn continued(known: Option<RunningTrial>, period: DecidedPeriod<'_>, ctx: Servic
         runs_baseline: false,
     };
     let mut trial = known.or_else(|| {
-        // A record has its beginning already if the service has lost its state.
+        // If the record already has a start time, the service has lost its state, and the trial keeps that start time.
         let begin_s = stored(record.name(), BEGIN.key.name, ctx).and_then(|begin| begin.as_ref().number());
         let begin = begin_s.map(|seconds| Time::default().plus_seconds(seconds));
         Some(RunningTrial::start(record.name(), trials::plan(record)?, begin, &context, definition.runs_with))
@@ -119,7 +121,8 @@ fn continued(known: Option<RunningTrial>, period: DecidedPeriod<'_>, ctx: Servic
     Some(trial)
 }
 
-/// The meters, and the sources of weather and prices. The router lists only the twins that services see.
+/// Lists the trial's meters and its sources of weather and prices. The router cannot supply them, since it lists only
+/// the twins that services see.
 fn members(plan: &TrialPlan, state: &ShardState) -> Members {
     let mut members = Members::new();
     for kind in RunningTrial::kinds(plan) {
@@ -136,7 +139,7 @@ fn marks(period: DecidedPeriod<'_>, previous_begin: Time, ctx: ServiceContext<'_
     if period.has_failed {
         marks.add(Mark::Released);
     }
-    // After a restore, devices get no values until somebody confirms that.
+    // After a restore, devices get no desired values until an operator confirms the restore.
     if ctx.catalog.holds_orders {
         marks.add(Mark::Interrupted);
     }

@@ -1,4 +1,5 @@
-//! The ractor actor of a shard that this node leads: runs what [`WritePath`] decides, supervises devices and services.
+//! The ractor actor of a shard that this node leads. It carries out the actions that [`WritePath`] returns, and
+//! supervises the actors of devices and services.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -27,7 +28,7 @@ use crate::{Effect, ShardState};
 
 /// Interval at which the shard checks deadlines, expiry, wake-ups and restarts.
 const SWEEP_INTERVAL: Duration = Duration::from_millis(200);
-/// Longest entry of a shard, bytes.
+/// Maximum size of one log entry of a shard, in bytes.
 const PAYLOAD_BYTES_MAX: usize = 1024 * 1024;
 
 pub(crate) enum ShardMessage {
@@ -48,23 +49,24 @@ pub(crate) enum ShardMessage {
     },
 }
 
-/// Its pulse beats with each message, of which a sweep is one.
+/// The actor of a led shard. It beats its pulse on every message, including the regular sweeps, so that a hang can be
+/// detected.
 pub(crate) struct ShardActor(pub(crate) Pulse);
 
 pub(crate) struct Leading {
     ctx: Arc<ShardContext>,
     myself: ActorRef<ShardMessage>,
     write_path: WritePath<ReplyTo>,
-    /// The timer of the open batch.
+    /// The timer that closes the open batch.
     linger: Option<AbortHandle>,
     time: ShardTime,
     /// Counts sweeps that panicked.
     recurrences: Recurrences,
     devices: Devices,
     services: Services,
-    /// The first entry of the leadership is applied, and the actor is not ending.
+    /// Whether the first entry of this leadership has been applied, and the actor is not shutting down.
     is_acting: bool,
-    /// The time of that, microseconds since 1970.
+    /// When the first entry of this leadership was applied, in microseconds since 1970.
     since_us: i64,
 }
 
@@ -158,7 +160,8 @@ impl Leading {
             let (view, catalog) = (self.ctx.handle.view::<ShardState>(), self.ctx.city.catalog.borrow().clone());
             let at = Instant::now();
             if !self.is_acting {
-                // The first entry may turn the time back.
+                // Do not carry the shard's time over until the leadership's first entry is applied, since that entry
+                // may turn the time back.
                 self.time = ShardTime::default();
             }
             let calendar = self.ctx.city.cluster.calendar();
@@ -277,7 +280,7 @@ impl Leading {
     }
 
     fn send_to_self(&self, message: ShardMessage) {
-        // An actor that is ending needs no reminders.
+        // A send error is ignored: it means that the actor is shutting down and no longer needs the message.
         drop(self.myself.send_message(message));
     }
 
@@ -288,7 +291,8 @@ impl Leading {
         })
     }
 
-    /// Runs `work` as a task of this shard and sends its result back, unless the shard is aborted before.
+    /// Runs `work` as a task of this shard, and sends the resulting message to this actor, unless the leadership ends
+    /// first.
     fn later(&self, work: impl Future<Output = ShardMessage> + Send + 'static) -> AbortHandle {
         let (myself, stop) = (self.myself.clone(), self.ctx.stop.clone());
         let task = self.ctx.tasks.spawn(async move {

@@ -1,8 +1,8 @@
-//! Admission to a shard's inbox: limits for requests, bytes and time, with capacity reserved for more critical
-//! requests.
+//! Admission control for a shard's inbox. It limits the number, size and waiting time of requests, and reserves
+//! capacity for the more critical ones.
 //!
-//! [`Bounds::admits`] is the rule, pure; [`Admission`] counts the waiting requests. An admitted request has a
-//! [`Permit`] until its answer.
+//! [`Bounds::admits`] is the pure admission rule, and [`Admission`] counts the waiting requests. An admitted request
+//! holds a [`Permit`] until it is answered.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -13,12 +13,14 @@ use tokio::time::Instant;
 use crate::Criticality;
 use crate::message::{self, shard_request::Request};
 
-/// During a flood of more critical requests, each criticality may still use this fraction of the inbox ...
+/// During a flood of more critical requests, each criticality still gets a minimum share of the inbox: its capacity
+/// divided by this number.
 const MINIMUM_SHARE_DIVISOR: usize = 128;
-/// ... until the oldest request has waited this multiple of [`Bounds::wait_max`].
+/// The minimum share applies only until the oldest request has waited this multiple of [`Bounds::wait_max`].
 const MINIMUM_SHARE_WAITS: u32 = 2;
 
-/// Where a request comes from. A gateway stream sends no readings until its earlier requests have succeeded.
+/// Where a request comes from. Gateway streams are treated separately, since a stream sends no readings until its
+/// earlier requests have succeeded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum RequestOrigin {
     Call,
@@ -45,17 +47,18 @@ impl RequestOrigin {
 pub(crate) struct Bounds {
     pub(crate) requests_max: usize,
     pub(crate) bytes_max: usize,
-    /// Once a request has waited this long, a new one would too, and is refused. Vital ones wait.
+    /// Once the oldest request has waited this long, new requests are refused, since they would wait as long. Vital
+    /// requests are exempt.
     pub(crate) wait_max: Duration,
 }
 
 /// Requests of a shard that wait or are being committed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Waiting {
-    /// By criticality.
+    /// Number of requests of each criticality.
     requests: [usize; Criticality::ALL.len()],
     bytes: usize,
-    /// How long the first of them has waited.
+    /// How long the oldest request has waited.
     longest: Duration,
 }
 
@@ -66,7 +69,8 @@ impl Waiting {
 }
 
 impl Bounds {
-    /// Whether a request of `bytes` may join the `waiting` ones. An empty inbox accepts all within its bounds.
+    /// Whether a request of `bytes` may join the `waiting` requests. An empty inbox accepts any request that fits,
+    /// whatever its criticality.
     fn admits(self, waiting: Waiting, criticality: Criticality, bytes: usize) -> bool {
         let Self { requests_max, bytes_max, wait_max } = self;
         if waiting.requests() == 0 {
@@ -90,7 +94,7 @@ impl Bounds {
     }
 }
 
-/// The admission to one inbox.
+/// Admission control for the inbox of one shard.
 #[derive(Debug)]
 pub(crate) struct Admission {
     bounds: Bounds,
@@ -100,7 +104,8 @@ pub(crate) struct Admission {
 /// Waiting requests, in the order of arrival.
 #[derive(Debug, Default)]
 struct Line {
-    /// Times of arrival; `None` if answered before the first. The first is number `left` of all requests so far.
+    /// The arrival time of each request, or `None` if it has been answered while an older one still waits. `left` is
+    /// the sequence number of the first element.
     came: VecDeque<Option<Instant>>,
     left: u64,
     requests: [usize; Criticality::ALL.len()],
@@ -114,7 +119,7 @@ impl Line {
         Waiting { requests: self.requests, bytes: self.bytes, longest }
     }
 
-    /// The place of a request that arrives `now`.
+    /// Adds a request that arrives `now`, and returns its sequence number.
     fn enter(&mut self, now: Instant, criticality: Criticality, bytes: usize) -> u64 {
         self.came.push_back(Some(now));
         self.requests[criticality as usize] += 1;
@@ -138,7 +143,7 @@ impl Admission {
         Self { bounds, line: Mutex::default() }
     }
 
-    /// `None`: there is no capacity for such a request now. Does not wait.
+    /// Admits a request, or returns `None` if there is no capacity for it now. Does not wait.
     pub(crate) fn admit_from(
         self: &Arc<Self>,
         origin: RequestOrigin,
@@ -148,7 +153,8 @@ impl Admission {
     ) -> Option<Permit> {
         let permit = self.admit(criticality, bytes, now);
         if permit.is_none() && origin == RequestOrigin::Stream && criticality == Criticality::High {
-            // The minimum share of readings is useless to a stream that cannot open again.
+            // Let a stream's other requests use the share of readings too, since that share is useless to a stream that
+            // cannot reopen.
             return self.admit(Criticality::Normal, bytes, now);
         }
         permit
@@ -220,7 +226,7 @@ mod tests {
     }
 
     #[test]
-    fn an_empty_inbox_takes_the_least_critical() {
+    fn an_empty_inbox_admits_even_the_least_critical_request() {
         let (admission, now) = (admission(1, 100), Instant::now());
         let permit = admission.admit(Criticality::Low, 100, now).expect("there is room");
         assert!(admission.admit(Criticality::Vital, 1, now).is_none());
@@ -229,7 +235,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_would_wait_too_long_is_refused_but_for_the_vital() {
+    fn a_request_that_would_wait_too_long_is_refused_unless_it_is_vital() {
         let (admission, begin) = (admission(20, 100), Instant::now());
         let first = admission.admit(Criticality::Low, 1, begin);
         let second = admission.admit(Criticality::Low, 1, begin + WAIT_MAX / 2);
@@ -237,7 +243,7 @@ mod tests {
         let admitted = |now| Criticality::ALL.map(|each| admission.admit(each, 1, now).is_some());
         assert_eq!(admitted(begin + WAIT_MAX * 7 / 10), [false, true, true, true]);
         assert_eq!(admitted(begin + WAIT_MAX * 2), [false, false, false, true]);
-        // The second request is now the first.
+        // Once the first request is answered, the waiting time is measured from the second.
         drop(first);
         assert_eq!(admitted(begin + WAIT_MAX), [true; 4]);
     }
@@ -273,7 +279,7 @@ mod tests {
         /// For any requests to an inbox that is too small for minimum shares, the bounds hold, the counts are correct,
         /// and a refused request is never more critical than an equally large one that would be admitted.
         #[test]
-        fn bounds_hold_and_the_more_critical_is_admitted_where_the_less_critical_is(
+        fn bounds_hold_and_a_higher_criticality_is_admitted_whenever_a_lower_one_is(
             requests_max in 1usize..40,
             bytes_max in 1usize..4_000,
             steps in prop::collection::vec(

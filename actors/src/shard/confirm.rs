@@ -7,7 +7,8 @@ use tokio_util::task::TaskTracker;
 
 use crate::Criticality;
 
-/// Reads that wait for the next ReadIndex, including places for more critical ones; more are refused as overload.
+/// Maximum number of reads that wait for the next ReadIndex, including the capacity reserved for more critical reads.
+/// Further reads are refused as overload.
 const WAITING_MAX: usize = 4_096;
 
 /// Why a read cannot be confirmed.
@@ -33,9 +34,10 @@ impl Confirmations {
                 let mut round = Vec::new();
                 while queue.recv_many(&mut round, WAITING_MAX).await > 0 {
                     let outcome = handle.read_index().await;
-                    // Without a quorum, another node may lead by now.
+                    // A failed ReadIndex is reported as lost leadership, since without a quorum another node may be the
+                    // leader by now.
                     let outcome = outcome.map(|_| ()).map_err(|_unconfirmed| Unconfirmed::NotLeader);
-                    // The reader may have given up.
+                    // Send errors are ignored, since a reader may have stopped waiting.
                     round.drain(..).for_each(|waiter| drop(waiter.send(outcome.clone())));
                 }
             };
@@ -44,7 +46,8 @@ impl Confirmations {
         Self { waiters }
     }
 
-    /// Returns once everything committed before the call is applied here, if this node led then.
+    /// Confirms that this node is the leader, and waits until everything that was committed before the call is applied
+    /// here.
     pub(crate) async fn confirm(&self, criticality: Criticality) -> Result<(), Unconfirmed> {
         if WAITING_MAX - self.waiters.capacity() >= criticality.share_of(WAITING_MAX) {
             return Err(Unconfirmed::Overloaded);

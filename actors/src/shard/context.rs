@@ -20,11 +20,11 @@ use crate::shard::{Inbox, ShardMessage};
 /// Counters for the actors and decisions of this node, for all its shards together.
 #[derive(Debug, Default)]
 pub(crate) struct NodeCounters {
-    /// Device actors that panicked or returned an error.
+    /// Number of device actors that panicked or returned an error.
     pub(crate) failed: AtomicU64,
-    /// Work that panicked while it was decided.
+    /// Number of requests and sweeps that panicked while they were decided.
     pub(crate) defects: AtomicU64,
-    /// Time that each kind of service has computed.
+    /// Total computing time of each kind of service.
     pub(crate) service_times: Mutex<BTreeMap<&'static str, Duration>>,
     /// Devices that are quarantined now.
     pub(crate) quarantined: watch::Sender<BTreeMap<ShardId, BTreeSet<DeviceNumber>>>,
@@ -46,11 +46,11 @@ pub(crate) struct ShardContext {
     pub(crate) term: Term,
     pub(crate) city: Arc<Inner>,
     pub(crate) admission: Arc<Admission>,
-    /// Both belong to this leadership.
+    /// The tasks of this leadership, and the token that stops them when it ends.
     pub(crate) tasks: TaskTracker,
     pub(crate) stop: CancellationToken,
-    /// Killed actors end some time after their supervisor, and keep the stores open. The city's shutdown waits for this
-    /// token, which is the last field to be dropped.
+    /// A token that the city's shutdown waits for. Killed actors end some time after their supervisor, and keep the
+    /// stores open until then. This must be the last field, so that it is dropped last.
     pub(crate) _in_use: TaskTrackerToken,
 }
 

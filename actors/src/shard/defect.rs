@@ -9,24 +9,24 @@ use crate::DeviceNumber;
 use crate::message::shard_request::Request;
 use crate::shard::state::Work;
 
-/// Devices that are named for a batch of readings.
+/// Maximum number of devices that the report of a defect names.
 const DEVICES_MAX: usize = 8;
 /// Time between two reports of recurring defects.
 const RECURRENCES_INTERVAL: Duration = Duration::from_secs(60);
 
-/// Work that panicked while it was decided; displays the work.
+/// Describes work that panicked while it was decided. Its `Display` output names the work.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Defect {
     work: String,
     /// The panic's message; the panic hook logs its location.
     pub(crate) panic: String,
-    /// The first few devices whose readings were rejected because of it, as far as known.
+    /// The first few devices whose readings were rejected because of the defect, as far as they are known.
     pub(crate) devices: Vec<DeviceNumber>,
-    /// It recurs by itself until the due work has changed or the code is fixed.
+    /// Whether the defect recurs by itself, until the work that is due changes or the code is fixed.
     pub(crate) recurs: bool,
 }
 
-/// Counts recurring defects: the first is reported at once, later ones once a minute together.
+/// Limits the reports of recurring defects. The first is reported at once, and later ones are summarised once a minute.
 #[derive(Default)]
 pub(crate) struct Recurrences {
     reported_at: Option<Instant>,
@@ -34,7 +34,7 @@ pub(crate) struct Recurrences {
 }
 
 impl Recurrences {
-    /// Counts one. How many to report now; `None`: later.
+    /// Counts one occurrence. Returns the number of occurrences to report now, or `None` if no report is due.
     pub(crate) fn count(&mut self, now: Instant) -> Option<u64> {
         self.unreported += 1;
         if self.reported_at.is_some_and(|reported_at| now.saturating_duration_since(reported_at) < RECURRENCES_INTERVAL) {
@@ -57,7 +57,7 @@ impl Defect {
         Self { work, panic, devices: Vec::new(), recurs: false }
     }
 
-    /// A panic of a sweep. Commands and streams then expire later.
+    /// Describes a panic in a sweep. Such a panic delays the expiry of commands and streams.
     pub(crate) fn of_sweep(panic: String) -> Self {
         Self { work: "the sweep of what is due".to_owned(), panic, devices: Vec::new(), recurs: true }
     }
@@ -83,7 +83,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_recurs_is_told_at_once_and_then_once_a_minute_with_its_count() {
+    fn a_recurring_defect_is_reported_at_once_and_then_once_a_minute_with_its_count() {
         let (mut recurrences, start) = (Recurrences::default(), Instant::now());
         let counts = (0..700u64).map(|tick| recurrences.count(start + Duration::from_millis(200 * tick)));
         let reports: Vec<_> = (0..700u64).zip(counts).filter_map(|(tick, count)| Some((tick, count?))).collect();

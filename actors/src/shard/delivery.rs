@@ -12,7 +12,7 @@ use crate::shard::ShardContext;
 use crate::shard::outbox::Parcel;
 use crate::{DeviceNumber, Epoch, message};
 
-/// If a node does not answer in time, the device's actor tries again.
+/// Deadline for sending deliveries to another node. If the node does not answer in time, the device's actor retries.
 const CALL_DEADLINE: Duration = Duration::from_secs(2);
 
 /// The result of one delivery.
@@ -36,7 +36,8 @@ impl ShardContext {
         }
         let is_held = self.city.catalog.borrow().holds_orders;
         let outcomes = if is_held {
-            // The devices' actors try again, and so deliver soon after the confirmation.
+            // After a restore, orders are held and nothing is sent. The device actors keep retrying, so they deliver
+            // soon after the restore is confirmed.
             Vec::new()
         } else {
             self.send_deliveries(node, deliveries).await
@@ -57,7 +58,8 @@ impl ShardContext {
             .collect()
     }
 
-    /// The outcomes as in `DeliveriesReply`; none if the node has not answered.
+    /// Sends deliveries to `node`. Returns the outcome codes defined in `DeliveriesReply`, or an empty list if the node
+    /// did not answer.
     pub(crate) async fn send_deliveries(&self, node: NodeId, deliveries: message::Deliveries) -> Vec<u32> {
         if node == self.city.cluster.node() {
             return self.city.mailboxes.deliver(deliveries, self.city.cluster.ports().clock.now());
@@ -75,7 +77,7 @@ impl ShardContext {
     }
 }
 
-/// The span of one attempt, which becomes the parent of the gateway's spans.
+/// Starts the span of one delivery attempt, and makes it the parent of the gateway's spans.
 fn start_span(delivery: &mut message::Delivery) -> Span {
     let traceparent = match &mut delivery.delivery {
         Some(message::delivery::Delivery::Command(command)) => &mut command.traceparent,
@@ -88,7 +90,7 @@ fn start_span(delivery: &mut message::Delivery) -> Span {
     span
 }
 
-/// An outcome in `DeliveriesReply.outcomes`.
+/// Decodes an outcome code from `DeliveriesReply.outcomes`.
 fn outcome_from(outcome: u32) -> Delivered {
     match outcome {
         WRITTEN => Delivered::Written,

@@ -1,7 +1,8 @@
-//! The spans in which device actors wait for their devices: until a command ends, or desired values are reported.
+//! Trace spans for the time in which a device actor waits for its device: until a command ends, or until the device
+//! reports its desired values.
 //!
-//! The shard keeps them, since it sees the readings, and since they outlast the restart of an actor. They have no
-//! children: a span is exported when it ends, so a killed leader loses it.
+//! The shard keeps these spans, since it sees the readings and since they must survive an actor's restart. They have no
+//! child spans, because a span is only exported when it ends, and is lost if the leader is killed.
 
 use std::collections::BTreeMap;
 
@@ -10,25 +11,26 @@ use kvarter_trace::{Span, SpanKind, is_sampled};
 
 use crate::{CommandState, DeviceNumber, ShardState, TwinRef, message};
 
-/// More spans of desired values are checked only at each sweep, so that they do not slow every commit.
+/// Up to this many spans of desired values are checked after every commit. If there are more, they are checked only at
+/// each sweep, so that they do not slow down commits.
 const CHECKED_AT_COMMIT_MAX: usize = 8;
 
 #[derive(Default)]
 pub(super) struct DeviceSpans {
-    /// By device and id.
+    /// The spans of open commands, by device and command id.
     commands: BTreeMap<(DeviceNumber, String), DeviceSpan>,
-    /// With the `traceparent` of their change.
+    /// The span of each device's desired values, with the `traceparent` of the change that set them.
     desired: BTreeMap<DeviceNumber, (String, DeviceSpan)>,
 }
 
 struct DeviceSpan {
     span: Span,
-    /// The name is kept for the log.
+    /// The device's name, kept for log messages.
     device: String,
 }
 
 impl DeviceSpans {
-    /// Starts spans for the sampled work of a device that has none yet.
+    /// Starts a span for each of the device's sampled commands and desired values that has none yet.
     pub(super) fn start(&mut self, twin: TwinRef<'_>, now: Timestamp) {
         let device = twin.number();
         for command in twin.open_commands().filter(|command| is_sampled(&command.traceparent)) {
@@ -45,7 +47,7 @@ impl DeviceSpans {
         }
     }
 
-    /// Empty unless the device has yet to report a traced change.
+    /// Returns the `traceparent` of a traced change that the device has not reported yet, or an empty string.
     pub(super) fn desired_traceparent(&self, device: DeviceNumber) -> &str {
         self.desired.get(&device).map_or("", |(traceparent, _)| traceparent)
     }
@@ -59,7 +61,7 @@ impl DeviceSpans {
         self.all().for_each(|span| span.add_event("leader changed", []));
     }
 
-    /// `state` is `None` if the device has been retired.
+    /// Ends the span of a command with its final `state`, which is `None` if the device has been retired.
     pub(super) fn end_command(&mut self, device: DeviceNumber, id: String, state: Option<CommandState>) {
         let Some(span) = self.commands.remove(&(device, id)) else { return };
         set_outcome(&span, state.map_or("retired", CommandState::name));
@@ -69,7 +71,7 @@ impl DeviceSpans {
         (1..=CHECKED_AT_COMMIT_MAX).contains(&self.desired.len())
     }
 
-    /// Ends the spans of desired values that are reported, or whose trace is over.
+    /// Ends the spans of desired values that the device has reported, or whose trace has expired or been superseded.
     pub(super) fn end_desired(&mut self, state: &ShardState, now: Timestamp) {
         self.desired.retain(|device, (traceparent, span)| {
             let outcome = match state.device(*device) {
@@ -89,7 +91,7 @@ impl DeviceSpans {
     }
 }
 
-/// The next leader starts spans of its own.
+/// Marks the open spans as failed when the leadership ends. The next leader starts its own spans.
 impl Drop for DeviceSpans {
     fn drop(&mut self) {
         self.all().for_each(|span| span.fail("NOT_LEADER"));

@@ -21,15 +21,15 @@ use crate::shard::{ShardContext, ShardMessage};
 use crate::supervision::ActorStatus;
 use crate::{CommandState, DeviceNumber, Epoch, ShardState, StreamId, TwinRef, ValueRef, message};
 
-/// Failed devices that the status of a shard names. It counts the others.
+/// Maximum number of failed devices that a shard's status lists by name. The rest are only counted.
 const FAILED_NAMED_MAX: usize = 100;
 
 /// A command that has ended.
 #[derive(Clone, Copy, Debug)]
 pub struct CommandEnd {
-    /// `succeeded`, `failed`, `expired` or `cancelled`.
+    /// The command's final state: `succeeded`, `failed`, `expired` or `cancelled`.
     pub state: &'static str,
-    /// Time since it was issued.
+    /// Time from issuing the command until it ended.
     pub took: Duration,
 }
 
@@ -42,7 +42,8 @@ pub(crate) struct Devices {
     by_actor: HashMap<ActorId, DeviceNumber>,
     outbox: Outbox,
     spans: DeviceSpans,
-    /// Of this leadership. The view may have a later leader's before this one knows that it is deposed.
+    /// The epoch of this leadership. It is not read from the shard's state, which may show a later leader's epoch
+    /// before this node knows that it is deposed.
     epoch: Epoch,
     /// Failures of actors in this leadership, and the reason for the last one.
     failures: u64,
@@ -74,7 +75,7 @@ impl Devices {
         self.spans.take_over(&view.state, self.ctx.now());
     }
 
-    /// The device has work.
+    /// Notifies the device's actor that it has work, and starts the actor if necessary.
     pub(crate) fn touch(&mut self, device: DeviceNumber) {
         if let Some(twin) = self.ctx.handle.view::<ShardState>().state.device(device) {
             self.spans.start(twin, self.ctx.now());
@@ -89,7 +90,8 @@ impl Devices {
         self.touch_if_present(device);
     }
 
-    /// Reports an ended command to the node's observer, and returns its state. `None`: the device has been retired.
+    /// Reports an ended command to the node's observer. Returns the command's state, or `None` if the device has been
+    /// retired.
     fn measure_command(&self, device: DeviceNumber, id: &str) -> Option<CommandState> {
         let view = self.ctx.handle.view::<ShardState>();
         let twin = view.state.device(device)?;
@@ -114,13 +116,14 @@ impl Devices {
         self.spans.end_desired(&self.ctx.handle.view::<ShardState>().state, self.ctx.now());
     }
 
-    /// Something ended that concerns the device.
+    /// Notifies the device's actor of a change, but does not start an actor for that.
     fn touch_if_present(&mut self, device: DeviceNumber) {
         let actions = self.slots.touch_if_present(device);
         self.run(actions);
     }
 
-    /// Sends a release once. If that gets lost, the device keeps its value until the end that it knows.
+    /// Sends the release of a desired value once, without retries. If it is lost, the device keeps the value until the
+    /// end time that it was given.
     pub(crate) fn send_release(&mut self, device: DeviceNumber, release: message::Release) {
         let view = self.ctx.handle.view::<ShardState>();
         let Some(twin) = view.state.device(device) else { return };
@@ -151,7 +154,7 @@ impl Devices {
         self.run(actions);
     }
 
-    /// `false`: not a device's actor.
+    /// Handles an actor that has stopped. Returns `false` if it was not a device actor.
     pub(crate) fn stopped(&mut self, actor: ActorId) -> bool {
         let Some(device) = self.by_actor.remove(&actor) else { return false };
         let actions = self.slots.stopped(device);
@@ -159,7 +162,7 @@ impl Devices {
         true
     }
 
-    /// `false`: not a device's actor.
+    /// Handles an actor that has failed. Returns `false` if it was not a device actor.
     pub(crate) fn failed(&mut self, actor: ActorId, reason: &str) -> bool {
         let Some(device) = self.by_actor.remove(&actor) else { return false };
         tracing::warn!(shard = %self.ctx.handle.id(), %device, reason, "a device's actor failed");
@@ -209,7 +212,8 @@ impl Devices {
             if let message::delivery::Delivery::Desired(desired) = &mut delivery {
                 self.spans.desired_traceparent(device).clone_into(&mut desired.traceparent);
             }
-            // Without the renewals, another gateway would end the holds that it knows.
+            // Also send the desired values to the device's other gateways that keep holds. Without these renewals, they
+            // would let the holds expire.
             let twin = view.state.device(device).filter(|_| subject == Subject::Desired);
             let keeping = twin.into_iter().flat_map(TwinRef::sessions_keeping_holds);
             for (stream, record) in keeping.filter(|(stream, _)| *stream != session.stream) {
@@ -220,7 +224,7 @@ impl Devices {
         self.flush();
     }
 
-    /// Handles the outcomes at `node`; returns the commands that reached their connection.
+    /// Handles the outcomes of the deliveries sent to `node`. Returns the commands that reached their connection.
     pub(crate) fn sent(&mut self, node: NodeId, outcomes: Vec<DeliveryOutcome>) -> Vec<(DeviceNumber, String)> {
         self.outbox.sent(node);
         let mut written = Vec::new();
@@ -253,7 +257,7 @@ impl Devices {
             match action {
                 SlotAction::Activate(device) => self.activate(device),
                 SlotAction::Observe(device, _) => self.observe(device),
-                // If the actor has ended meanwhile, supervision reports it.
+                // An error is ignored: if the actor has already ended, supervision reports that.
                 SlotAction::Drain(actor) => drop(actor.drain()),
                 SlotAction::Quarantine(device) => {
                     let shard = self.ctx.handle.id();
@@ -269,7 +273,8 @@ impl Devices {
     }
 
     fn activate(&mut self, device: DeviceNumber) {
-        // The task is owned through its link to the shard's actor, which is notified of its end.
+        // The task handle can be dropped, since the actor is linked to the shard's actor, which is notified when it
+        // ends.
         match ActorRuntime::spawn_linked_instant(None, DeviceActor, (device, self.shard.clone()), self.shard.get_cell())
         {
             Ok((actor, _task)) => {
@@ -301,7 +306,8 @@ impl Devices {
 
     fn notify(&self, device: DeviceNumber, event: DeviceEvent) {
         if let Some(actor) = self.slots.actor(device) {
-            // If the actor has ended, supervision reports it, and its successor gets everything.
+            // A send error is ignored: if the actor has ended, supervision reports that, and its replacement gets all
+            // pending deliveries.
             drop(actor.send_message(DeviceMessage { event, ctx: self.device_ctx() }));
         }
     }
@@ -311,7 +317,7 @@ impl Devices {
     }
 }
 
-/// Quarantine ends with the leadership.
+/// Lifts the quarantine of this shard's devices when the leadership ends.
 impl Drop for Devices {
     fn drop(&mut self) {
         let shard = self.ctx.handle.id();

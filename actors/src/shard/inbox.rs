@@ -1,4 +1,4 @@
-//! The inbox of a shard. Permits limit it, since an actor's mailbox has no limit.
+//! The inbox of a shard. Its size is limited by permits, since an actor's mailbox is unbounded.
 //!
 //! A request needs a permit (`shard/admission.rs`) before it enters the mailbox, and returns it with its answer.
 //! Without a permit it is refused at once; there is no queue for permits.
@@ -17,13 +17,13 @@ use crate::shard::actor::ShardMessage;
 use crate::shard::admission::{Admission, Permit, RequestOrigin};
 use crate::shard::state::{Answer, Submission, Work};
 
-/// The receiver of an answer, and the permit that is released with it.
+/// Where to send the answer to a request. It also holds the request's permit, which is released with the answer.
 #[derive(Debug, Default)]
 pub(crate) struct ReplyTo {
-    /// `None`: no caller waits.
+    /// The channel to the caller, or `None` if no caller is waiting.
     sender: Option<oneshot::Sender<Answer>>,
     _permit: Option<Permit>,
-    /// From the mailbox to the answer.
+    /// The trace span that covers the time from entering the mailbox until the answer.
     span: Span,
 }
 
@@ -36,7 +36,7 @@ impl ReplyTo {
             Answer::Reply(_) | Answer::Noted => {}
         }
         if let Some(sender) = self.sender {
-            // The caller may have given up.
+            // A send error is ignored, since the caller may have stopped waiting.
             drop(sender.send(answer));
         }
     }
@@ -45,9 +45,9 @@ impl ReplyTo {
 /// Why a request was not accepted.
 #[derive(Debug)]
 pub(crate) enum Refusal {
-    /// Too many requests wait for one of this criticality.
+    /// The inbox is too full to accept a request of this criticality.
     Overloaded(Criticality),
-    /// The shard's actor is gone; returns the request.
+    /// The shard's actor has ended. The request is handed back.
     NotLed(Box<message::ShardRequest>),
 }
 
@@ -58,12 +58,12 @@ pub(crate) struct Inbox {
 }
 
 impl Inbox {
-    /// All inboxes of one shard must share one `admission`.
+    /// Creates a handle to a shard's inbox. All handles of one shard must share the same `admission`.
     pub(super) fn new(actor: ActorRef<ShardMessage>, admission: Arc<Admission>) -> Self {
         Self { actor, admission }
     }
 
-    /// Requests without an answer so far.
+    /// Returns the number of admitted requests that have not been answered yet.
     pub(crate) fn requests_waiting(&self) -> usize {
         self.admission.waiting(Instant::now()).requests()
     }

@@ -1,5 +1,5 @@
-//! Queues deliveries to the nodes of their sessions. Each node gets one message at a time, and the next one is
-//! collected meanwhile. Pure.
+//! Queues deliveries for the nodes that have the devices' sessions. Only one message per node is in flight at a time,
+//! and the next one is collected meanwhile. Pure.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -8,7 +8,7 @@ use kvarter_cluster::NodeId;
 use crate::device::Subject;
 use crate::{DeviceNumber, message};
 
-/// Deliveries in one message.
+/// Maximum number of deliveries in one message to a node.
 const MESSAGE_DELIVERIES_MAX: usize = 512;
 
 /// A delivery, with its device and subject.
@@ -21,7 +21,8 @@ pub(crate) struct Parcel {
 
 #[derive(Default)]
 struct StreamQueue {
-    /// Bounded by the pending deliveries of device actors: each subject is queued once, in its latest version.
+    /// The queued deliveries. Each device and subject is queued only once, in its latest version, so the queue cannot
+    /// outgrow the pending deliveries of the device actors.
     waiting: BTreeMap<(DeviceNumber, Subject), Parcel>,
     order: VecDeque<(DeviceNumber, Subject)>,
     is_sending: bool,
@@ -51,7 +52,8 @@ impl Outbox {
         self.queues.entry(node).or_default().push(parcel);
     }
 
-    /// What to send now, by node; call [`Outbox::sent`] for each when its outcome is known.
+    /// Takes the next message for each node that has none in flight. Call [`Outbox::sent`] for each of these nodes once
+    /// the outcome is known.
     pub(crate) fn take(&mut self) -> Vec<(NodeId, Vec<Parcel>)> {
         let ready = self.queues.iter_mut().filter(|(_, queue)| !queue.is_sending && !queue.waiting.is_empty());
         ready
@@ -100,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_tried_again_while_it_waits_goes_once_as_it_was_tried_last() {
+    fn a_delivery_that_is_retried_while_queued_is_sent_once_in_its_latest_version() {
         let mut outbox = Outbox::default();
         outbox.push(NodeId(1), parcel(1));
         outbox.take();
@@ -113,7 +115,7 @@ mod tests {
     }
 
     #[test]
-    fn a_long_queue_leaves_in_several_messages() {
+    fn a_long_queue_is_sent_in_several_messages() {
         let mut outbox = Outbox::default();
         (0..1_000).for_each(|device| outbox.push(NodeId(1), parcel(device)));
         let mut seen = Vec::new();

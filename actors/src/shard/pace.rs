@@ -1,47 +1,54 @@
-//! When a shard closes its next batch. Pure.
+//! Decides when a shard closes its next batch of requests. Pure.
 //!
-//! An entry costs more than its content, so work waits for other work, as long as its [`Urgency`] allows. Busy gateway
-//! streams send on a common tick, and their readings become one entry (`actors/docs/decisions/tick.md`). The shard
-//! learns of a tick from these readings, and needs no wall clock for it.
+//! Each log entry has a fixed cost, so a request waits for others to share an entry with, for as long as its
+//! [`Urgency`] allows. All delays are multiples of the *linger*, the configured batching delay.
+//!
+//! Busy gateway streams send their readings at the same moments, called *ticks*, so that the readings of one tick
+//! become one entry (`actors/docs/decisions/tick.md`). The shard detects a tick from the arrival of these readings, and
+//! needs no wall clock.
 
 use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// After a batch of readings, further ones wait for this many lingers.
+/// Length of the rest after a batch of readings, during which further readings wait, as a multiple of the batching
+/// delay (linger).
 const REST_LINGERS: u32 = 5;
 
-/// Lingers between two ticks. Without ticks, readings of a busy stream would wait for two rests.
+/// Time between two ticks, as a multiple of the batching delay (linger). It equals two rests, which is how long the
+/// readings of a busy stream would wait without ticks.
 const TICK_LINGERS: u32 = 2 * REST_LINGERS;
 
-/// After this many ticks in a row, the next one is expected. A simulation in lock step stays below it.
+/// After this many consecutive ticks, the shard expects another one. A simulation that runs in lock step stays below
+/// this number.
 const STEADY_TICKS_MIN: u32 = 5;
 
-/// Time between two ticks. Zero: there are none.
+/// Returns the time between two ticks, at which busy gateway streams send their readings. Zero means that there are no
+/// ticks.
 pub(crate) fn tick_period(linger: Duration) -> Duration {
     linger * TICK_LINGERS
 }
 
-/// What work may wait for. The most urgent work of a batch decides.
+/// How long work may wait in an open batch. The most urgent work in a batch determines when it is closed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Urgency {
-    /// The expected tick.
+    /// The work may wait for the next expected tick.
     Background,
-    /// The end of the rest after the last batch.
+    /// The work may wait until the pause after the last batch has ended.
     Calm,
-    /// The other readings of its tick.
+    /// The work consists of readings sent on a tick, and waits only for the other readings of that tick.
     OnTick,
-    /// Only the linger after a busy batch.
+    /// The work waits only for the short batching delay that follows a busy batch.
     Urgent,
 }
 
-/// What follows a commit, since callers with answers may soon ask again.
+/// The pause after a commit, which lets callers that just got their answers add new requests to the next batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Pause {
     None,
-    /// All work waits briefly.
+    /// All work waits for one batching delay.
     Linger,
-    /// Calm work waits longer, and urgent work not at all.
+    /// Work that is not urgent waits for several batching delays, and urgent work does not wait.
     Rest,
 }
 
@@ -49,27 +56,28 @@ pub(super) struct Pace {
     linger: Duration,
     /// The pause after the last commit, and its end.
     pause: Option<(Pause, Instant)>,
-    /// When the readings of the current tick have had time to arrive.
+    /// When to close the batch of the current tick, after its readings have had time to arrive.
     tick_closes: Option<Instant>,
-    /// When the next tick is overdue.
+    /// The time after which the next tick counts as missed.
     tick_overdue: Option<Instant>,
-    /// Ticks in a row.
+    /// Number of consecutive ticks so far.
     ticks: u32,
 }
 
 impl Pace {
-    /// With a `linger` of zero, nothing waits.
+    /// `linger` is the batching delay. If it is zero, no work waits.
     pub(super) fn new(linger: Duration) -> Self {
         Self { linger, pause: None, tick_closes: None, tick_overdue: None, ticks: 0 }
     }
 
-    /// Readings of a tick have arrived.
+    /// Records that readings sent on a tick have arrived.
     pub(super) fn on_tick(&mut self, now: Instant) {
         if self.tick_closes.is_some() {
             return;
         }
         self.ticks = if self.is_in_step(now) { self.ticks.saturating_add(1) } else { 1 };
-        // Other nodes wake up to a millisecond later, and their requests have to travel.
+        // Leave time for the readings from other nodes, which wake up as much as a millisecond later and send over the
+        // network.
         self.tick_closes = Some(now + self.linger * 3 / 2);
         self.tick_overdue = Some(now + tick_period(self.linger) * 3 / 2);
     }
@@ -86,7 +94,7 @@ impl Pace {
         };
     }
 
-    /// Whether the next tick will probably bring an entry.
+    /// Whether readings will probably arrive on the next tick, so that other work can share their log entry.
     pub(super) fn expects_tick(&self, now: Instant) -> bool {
         self.ticks >= STEADY_TICKS_MIN && self.is_in_step(now)
     }

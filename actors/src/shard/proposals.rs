@@ -14,11 +14,11 @@ use crate::shard::state::Loss;
 /// The outcome of a proposed entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ProposalOutcome {
-    /// Synced on a quorum, and applied here.
+    /// The entry is synced on a quorum, and applied on this node.
     Committed,
-    /// Certainly not applied: another node leads.
+    /// The entry was certainly not applied, because another node is the leader.
     NotLeader,
-    /// Perhaps applied.
+    /// The entry may or may not have been applied.
     Unknown,
 }
 
@@ -41,7 +41,8 @@ pub(crate) struct Proposals {
 }
 
 impl Proposals {
-    /// Calls `observer` for each outcome. Only the first is used; returns whether it is this one.
+    /// Registers `observer` to be called with each outcome. Returns `false`, and ignores it, if an observer is already
+    /// registered.
     pub(crate) fn observe(&self, observer: Observer) -> bool {
         self.observer.set(observer).is_ok()
     }
@@ -50,7 +51,7 @@ impl Proposals {
         self.pending.load(Ordering::Relaxed)
     }
 
-    /// An entry is passed to the log.
+    /// Records that an entry is being proposed, and starts a span for each trace that waits for it.
     pub(crate) fn begin(self: &Arc<Self>, shard: ShardId, traceparents: &[String]) -> PendingProposal {
         let spans =
             traceparents.iter().map(|parent| Span::child_of("raft commit", SpanKind::Internal, parent)).collect();
@@ -59,7 +60,8 @@ impl Proposals {
     }
 }
 
-/// A pending entry. If it is dropped without an outcome, the entry is no longer awaited.
+/// A proposed entry whose outcome is not known yet. Dropping it without an outcome only removes it from the pending
+/// count.
 pub(crate) struct PendingProposal {
     proposals: Arc<Proposals>,
     shard: ShardId,
@@ -100,7 +102,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn each_end_is_told_with_its_time_and_nothing_stays_pending() {
+    async fn each_outcome_is_reported_with_its_duration_and_nothing_stays_pending() {
         let proposals = Arc::new(Proposals::default());
         let (ends_tx, ends) = mpsc::channel();
         assert!(proposals.observe(Box::new(move |end| ends_tx.send((end.shard, end.outcome, end.took)).unwrap())));

@@ -1,5 +1,5 @@
-//! Counts refused requests and sets the times for their retries: one after another, which bounds the cost of refusing
-//! them, however many there are. [`Turns`] is pure.
+//! Counts refused requests, and assigns each a time for its retry. The retries are spaced out, which bounds the cost of
+//! refusing requests however many callers there are. [`Turns`] is pure.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
@@ -10,10 +10,12 @@ use tokio::time::Instant;
 use crate::Criticality;
 use crate::shard::admission::RequestOrigin;
 
-/// Time between two retries of the same origin and criticality. A refusal costs about a tenth of it.
+/// Spacing between the retries of requests with the same origin and criticality. Refusing a request takes about a tenth
+/// of this time.
 const INTERVAL: Duration = Duration::from_millis(1);
 
-/// Longest delay beyond the least one. When all times until then are taken, further retries get random ones in between.
+/// Maximum retry delay on top of the minimum delay. When all slots within this time are taken, further retries get a
+/// random time within it.
 const AWAY_MAX: Duration = Duration::from_secs(5);
 
 /// The refusals of a node since it started.
@@ -21,7 +23,8 @@ const AWAY_MAX: Duration = Duration::from_secs(5);
 pub(crate) struct Refusals {
     counts: [AtomicU64; Criticality::ALL.len()],
     call_turns: Mutex<Turns>,
-    /// Behind a flood of calls, each refusal would cost a stream [`AWAY_MAX`], and its client would soon start over.
+    /// Retry times for gateway streams, kept apart from those for calls. Otherwise, during a flood of calls, each
+    /// refusal would delay a stream by [`AWAY_MAX`], and its client would soon start over.
     stream_turns: Mutex<Turns>,
 }
 
@@ -56,7 +59,7 @@ struct Turns {
 }
 
 impl Turns {
-    /// The delay until the retry of a request that is refused `now`; `random` spreads simultaneous ones.
+    /// Returns the retry delay for a request that is refused `now`. `random` adds jitter.
     fn after(&mut self, criticality: Criticality, now: Instant, random: u64) -> Duration {
         let least = least(criticality);
         let last = &mut self.last[criticality as usize];
@@ -71,7 +74,7 @@ impl Turns {
     }
 }
 
-/// Longer for less critical requests.
+/// Returns the minimum retry delay, which is longer for less critical requests.
 fn least(criticality: Criticality) -> Duration {
     Duration::from_millis(match criticality {
         Criticality::Low => 400,
@@ -86,14 +89,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_refused_come_again_one_after_another() {
+    fn the_retries_of_refused_requests_are_spaced_out() {
         let (mut turns, now) = (Turns::default(), Instant::now());
         let mut after = |now| turns.after(Criticality::High, now, 0);
         let first = after(now);
         let waits: Vec<_> = (0..1_000).map(|_| after(now)).collect();
         assert!(waits.is_sorted());
         assert_eq!(*waits.last().unwrap() - first, INTERVAL * 1_000);
-        // All assigned times are over.
+        // Once all assigned retry times have passed, the delay is back at its minimum.
         assert_eq!(after(now + AWAY_MAX), first);
     }
 
@@ -109,7 +112,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_is_sent_away_for_long() {
+    fn the_retry_delay_is_bounded() {
         let (mut turns, now) = (Turns::default(), Instant::now());
         for random in 0..100_000 {
             for criticality in Criticality::ALL {
@@ -120,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn the_less_critical_come_again_later() {
+    fn less_critical_requests_are_retried_later() {
         let (mut turns, now) = (Turns::default(), Instant::now());
         let waits = Criticality::ALL.map(|each| turns.after(each, now, 0));
         assert!(waits.iter().rev().is_sorted(), "{waits:?}");

@@ -1,5 +1,5 @@
-//! The actors that a shard starts for services: the reader for those of districts, and its share of the services of
-//! the city and their reader. Also the scheduler.
+//! Supervises the actors that a shard runs besides its device actors: the scheduler, the reader for district services,
+//! the city-wide services placed on this shard, and their reader.
 
 use std::sync::Arc;
 
@@ -17,7 +17,7 @@ use crate::shard::{ShardContext, ShardMessage};
 use crate::supervision::{ActorStatus, Restarts};
 use crate::version::PRIORITY_ARRAYS_VERSION;
 
-/// Tells the services of the city where their reader is.
+/// Publishes the address of the feed reader to the city-wide services.
 type ReaderAddress = watch::Sender<Option<ActorRef<SendBatch>>>;
 
 enum Job {
@@ -29,7 +29,7 @@ enum Job {
 
 struct Slot {
     job: Job,
-    /// `None`: not started, or failed.
+    /// The running actor, or `None` if it has not been started or has failed.
     actor: Option<ActorCell>,
     restarts: Restarts,
 }
@@ -38,7 +38,8 @@ pub(crate) struct Services {
     ctx: Arc<ShardContext>,
     shard: ActorRef<ShardMessage>,
     city_reader: ReaderAddress,
-    /// Also for the jobs of other shards, since a new cluster version may move them. The reader for districts is the last.
+    /// One slot per job, including jobs that run on other shards, since a new cluster version may move them here. The
+    /// reader for district services comes last.
     slots: Vec<Slot>,
 }
 
@@ -51,10 +52,11 @@ impl Services {
         Self { ctx, shard, city_reader: watch::Sender::new(None), slots }
     }
 
-    /// Starts the actors that should run and do not, and kills those of services that have moved.
+    /// Starts the actors that should be running here, and kills the actors of services that have moved to another
+    /// shard.
     pub(crate) fn tick(&mut self) {
         let meta = self.ctx.city.cluster.meta();
-        // Older programs do not support the facts of a service's step.
+        // Nodes with older releases cannot apply the facts of a service's step.
         if meta.version() < PRIORITY_ARRAYS_VERSION {
             return;
         }
@@ -74,7 +76,8 @@ impl Services {
         self.note_scheduler(scheduler.and_then(|slot| slot.restarts.lasting_failure(now)));
     }
 
-    /// For its alarm. The scheduler has no twin that could report a failure.
+    /// Publishes the scheduler's lasting failure, from which an alarm is raised. The scheduler has no twin through
+    /// which it could report the failure.
     fn note_scheduler(&self, failure: Option<&str>) {
         let shard = self.ctx.handle.id();
         self.ctx.city.counters.failing_schedulers.send_modify(|failing| {
@@ -103,9 +106,9 @@ impl Services {
         let here = self.slots.iter().filter(|slot| slot.runs_on(self.ctx.handle.id(), &meta));
         let catalog = self.ctx.city.catalog.borrow().clone();
         status.children.extend(program_statuses(&self.ctx.handle.view::<ShardState>().state, &catalog, self.ctx.now()));
-        // The reader's entry must be the last.
+        // The district reader's status must come last, since the reader adds its children to the last entry.
         status.children.extend(here.map(|slot| slot.restarts.status(slot.name(), slot.actor.is_some())));
-        // If an answer gets lost, the caller leaves the shard out.
+        // Send errors are ignored. Without an answer, the caller reports that the shard's actors do not answer.
         match self.slots.last().and_then(|slot| slot.actor.as_ref()) {
             Some(reader) => drop(reader.send_message(ReaderMessage::Inspect(status, reply))),
             None => drop(reply.send(status)),
@@ -133,7 +136,8 @@ impl Slot {
         }
     }
 
-    /// The task is owned through its link to the shard's actor, which is notified of its end.
+    /// Starts the job's actor. The task handle can be dropped, since the actor is linked to the shard's actor, which is
+    /// notified when it ends.
     fn spawn(
         &self,
         ctx: Arc<ShardContext>,

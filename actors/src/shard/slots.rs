@@ -1,11 +1,11 @@
-//! Which devices of a shard have an actor: one slot each, only for those with work. Pure.
+//! Tracks which devices of a shard have an actor. Only devices with work have a slot. Pure.
 //!
 //! ```text
 //!   touch ─► Active ─ idle ─► Passivating ─► (no slot, or Active when it was touched meanwhile)
 //!             ▲ └─ failed ─► Backoff ─ over ─► Active    too many failures ─► Quarantined
 //! ```
-//! Nothing is buffered for an actor that does not exist: it gets all pending deliveries when it starts, so it suffices
-//! to know that the device was touched. Quarantine lasts as long as this node leads the shard.
+//! To *touch* a device means to signal that it may have work. Nothing is buffered for an actor that does not exist,
+//! since it gets all pending deliveries when it starts. Quarantine lasts as long as this node leads the shard.
 
 mod times;
 
@@ -25,7 +25,8 @@ use crate::supervision::ActorState;
 /// An actor without work is kept for this long, since work for a device often comes in pairs.
 const IDLE_MAX_US: i64 = 5 * SECOND_US;
 
-/// Waiting devices that get an actor in one tick. More would keep the node's threads from its connections for too long.
+/// Maximum number of waiting devices that get an actor in one tick. Starting more would keep the node's threads from
+/// serving connections for too long.
 const TICK_ACTIVATIONS_MAX: usize = 2_500;
 
 const RESTART_BACKOFF: Backoff = Backoff { first: Duration::from_secs(1), max: Duration::from_secs(60) };
@@ -36,7 +37,7 @@ const FAILURES_MAX: u32 = 5;
 const FAILURE_WINDOW_US: i64 = 10 * MINUTE_US;
 
 enum Slot<A> {
-    /// The actor may still be starting; its messages wait in its mailbox.
+    /// The device has an actor. If that is still starting, its messages wait in its mailbox.
     Active {
         actor: A,
         permit: OwnedSemaphorePermit,
@@ -45,7 +46,7 @@ enum Slot<A> {
         _permit: OwnedSemaphorePermit,
         is_touched: bool,
     },
-    /// Ended by a wake-up.
+    /// The actor has failed, and is started again at the device's next wake-up time.
     Backoff,
     Quarantined,
 }
@@ -69,17 +70,17 @@ pub(crate) enum SlotAction<A> {
     Quarantine(DeviceNumber),
 }
 
-/// The slot map of one shard. `A` refers to an actor.
+/// The actor slots of one shard's devices. `A` is the type of an actor reference.
 pub(crate) struct Slots<A> {
     slots: BTreeMap<DeviceNumber, Slot<A>>,
     /// Permits for actors, shared by all shards of the node.
     actor_permits: Arc<Semaphore>,
     /// Permits of devices whose actor is about to start.
     granted: BTreeMap<DeviceNumber, OwnedSemaphorePermit>,
-    /// Devices that wait for a permit; at most all of the shard.
+    /// Devices that wait for a permit. The set is bounded only by the number of devices in the shard.
     waiting: BTreeSet<DeviceNumber>,
     wakes: DeviceTimes,
-    /// Since when active actors have had no work.
+    /// For each idle actor, the time since which it has had no work.
     idle: DeviceTimes,
     failures: BTreeMap<DeviceNumber, Failures>,
 }
@@ -97,7 +98,7 @@ impl<A: Clone> Slots<A> {
         }
     }
 
-    /// The devices that wait for a restart or are in quarantine, with their recent failures.
+    /// Returns the devices that wait for a restart or are in quarantine, with the number of their recent failures.
     pub(crate) fn failed_devices(&self) -> impl Iterator<Item = (DeviceNumber, ActorState, u32)> {
         self.slots.iter().filter_map(|(device, slot)| {
             let recent = self.failures.get(device).map(|failures| failures.count);
@@ -109,7 +110,7 @@ impl<A: Clone> Slots<A> {
         })
     }
 
-    /// The device has work for its actor, or may have.
+    /// Signals that the device may have work. Its actor is notified, or started if there is none.
     pub(crate) fn touch(&mut self, device: DeviceNumber) -> Vec<SlotAction<A>> {
         match self.slots.get_mut(&device) {
             Some(Slot::Active { actor, .. }) => {
@@ -125,12 +126,12 @@ impl<A: Clone> Slots<A> {
         }
     }
 
-    /// Something ended that concerns the device. Only relevant for an existing actor.
+    /// Like `touch`, but starts no actor for a device without a slot. This is used when work has ended.
     pub(crate) fn touch_if_present(&mut self, device: DeviceNumber) -> Vec<SlotAction<A>> {
         if self.slots.contains_key(&device) { self.touch(device) } else { Vec::new() }
     }
 
-    /// The device was retired, which ends its quarantine.
+    /// Ends the quarantine of a device that was retired.
     pub(crate) fn release(&mut self, device: DeviceNumber) {
         if let Some(Slot::Quarantined) = self.slots.get(&device) {
             self.slots.remove(&device);
@@ -150,14 +151,15 @@ impl<A: Clone> Slots<A> {
         self.passivate_longest_idle().into_iter().collect()
     }
 
-    /// The actor for [`SlotAction::Activate`] has started. Now send it its pending deliveries.
+    /// Records that the actor requested by [`SlotAction::Activate`] has started. The caller must then send it its
+    /// pending deliveries.
     pub(crate) fn activated(&mut self, device: DeviceNumber, actor: A) {
         if let Some(permit) = self.granted.remove(&device) {
             self.slots.insert(device, Slot::Active { actor, permit });
         }
     }
 
-    /// The actor, if it accepts messages.
+    /// Returns the device's actor, if it is active and accepts messages.
     pub(crate) fn actor(&self, device: DeviceNumber) -> Option<&A> {
         match self.slots.get(&device)? {
             Slot::Active { actor, .. } => Some(actor),
@@ -168,7 +170,7 @@ impl<A: Clone> Slots<A> {
     /// Records the actor's next wake-up, and whether it has work.
     pub(crate) fn reported(&mut self, device: DeviceNumber, wake_at: Option<Timestamp>, is_idle: bool, now: Timestamp) {
         if self.actor(device).is_none() {
-            // A late report of an actor that is stopping.
+            // Ignore a late report from an actor that is already stopping.
             return;
         }
         let idle_since_us = is_idle.then(|| self.idle.of(device).unwrap_or(now.0));
@@ -181,7 +183,7 @@ impl<A: Clone> Slots<A> {
         self.idle.set(device, None);
     }
 
-    /// The actor has stopped as requested.
+    /// Handles a device's actor that has stopped. It is started again if the device got new work meanwhile.
     pub(crate) fn stopped(&mut self, device: DeviceNumber) -> Vec<SlotAction<A>> {
         self.clear_times(device);
         match self.slots.remove(&device) {
@@ -194,7 +196,7 @@ impl<A: Clone> Slots<A> {
         }
     }
 
-    /// The actor panicked or returned an error.
+    /// Handles a device's actor that panicked or returned an error: schedules a restart, or quarantines the device.
     pub(crate) fn failed(&mut self, device: DeviceNumber, now: Timestamp, random: u64) -> Vec<SlotAction<A>> {
         self.clear_times(device);
         self.granted.remove(&device);

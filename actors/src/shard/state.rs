@@ -6,9 +6,9 @@
 //!                 ▲                      └─ no facts ─► Confirm ─► Confirmed ─┘        │
 //!                 └───────── the next batch gathers, and waits as `pace` says ◄────────┘
 //! ```
-//! A leadership starts with a separate entry, `LeadershipBegan`. The same entry follows a proposal with an unknown
-//! outcome: the unknown entry is either before it in the log or was never committed, so once it is applied, deciding is
-//! safe again.
+//! A leadership starts with a separate entry, `LeadershipBegan`. Such an entry is also written after a proposal with an
+//! unknown outcome. The uncertain entry is either before it in the log or will never be committed, so deciding is safe
+//! again once `LeadershipBegan` is applied.
 //!
 //! Work that panics while it is decided does not stop the shard: [`batch`] continues as if that work had never arrived.
 
@@ -31,19 +31,19 @@ mod batch;
 
 use batch::Batch;
 
-/// Delay before a leadership is started again after an unknown outcome.
+/// Delay before `LeadershipBegan` is proposed again after a proposal with an unknown outcome.
 const BEGIN_RETRY: Duration = Duration::from_millis(200);
 
-/// Facts from one sweep. Keeps a batch of expiries short.
+/// Maximum number of facts from one sweep, so that a batch of expiries stays small.
 const SWEEP_FACTS_MAX: usize = 1_000;
 
-/// Interval of the search for devices whose service is gone, and for personal values without an end.
+/// Interval of the search for devices whose service is gone, and for personal data that has no expiry time.
 const ABANDONED_INTERVAL_US: i64 = 10 * SECOND_US;
 
-/// Panics in one batch before it is closed, since each panic causes all previous work to be decided again.
+/// A batch is closed after this many panics, since each panic means that all its previous work is decided again.
 const DEFECTS_MAX: usize = 8;
 
-/// Work for the writer.
+/// A unit of work that the write path decides and commits.
 #[derive(Debug)]
 pub(crate) enum Work {
     Request(Box<message::ShardRequest>),
@@ -55,21 +55,22 @@ pub(crate) enum Work {
 #[derive(Debug)]
 pub(crate) struct Submission<T> {
     pub(crate) work: Work,
-    /// Approximate size of its facts, bytes.
+    /// Approximate size of the facts that the work will produce, in bytes.
     pub(crate) bytes: usize,
     pub(crate) reply_to: T,
 }
 
-/// Each submission gets exactly one answer.
+/// The answer to a submission. Each submission gets exactly one.
 #[expect(clippy::large_enum_variant, reason = "an allocation for each answer would cost more than the copy")]
 #[derive(Debug)]
 pub(crate) enum Answer {
     Reply(Reply),
     /// The deliveries are recorded.
     Noted,
-    /// Certainly not applied: this node does not lead the shard, or no longer, or cannot commit.
+    /// The work was certainly not applied, because this node is not the shard's leader or cannot commit. The work is
+    /// handed back.
     NotLed(Work),
-    /// Perhaps applied.
+    /// The work may or may not have been applied.
     Unknown,
 }
 
@@ -84,32 +85,33 @@ pub(crate) enum Loss {
 pub(crate) enum Event<T> {
     Begin,
     Submitted(Submission<T>),
-    /// The messages that were in the mailbox when the batch started are processed.
+    /// All messages that were in the mailbox when the batch was opened have been processed.
     GatherOver,
     LingerOver,
     Committed(Result<LogIndex, Loss>),
     Confirmed(Result<(), Loss>),
     Sweep,
-    /// Another node leads now, or this one stops.
+    /// Another node is now the leader, or this node is stopping.
     Deposed,
 }
 
 #[derive(Debug)]
 #[expect(clippy::large_enum_variant, reason = "most actions are answers, and a box would be an allocation for each")]
 pub(crate) enum Action<T> {
-    /// Send `GatherOver` to the own mailbox, after the messages in it.
+    /// Send `GatherOver` to the actor's own mailbox, behind the messages that are already in it.
     Gather,
-    /// Send `LingerOver` after this time, instead of an earlier one.
+    /// Send `LingerOver` after this time, cancelling any earlier timer.
     Linger(Duration),
-    /// Propose; send `Committed`.
+    /// Propose `payload` as a log entry, and send `Committed` with the outcome.
     Propose {
         payload: Bytes,
-        /// Other shards propose now, too, and this entry may wait to share a sync with theirs.
+        /// Whether the entry holds the readings of a tick. Other shards then propose too, and it may wait to share a
+        /// disk sync with them.
         is_on_tick: bool,
         /// The sampled traces that wait for the entry.
         traceparents: Vec<String>,
     },
-    /// Confirm leadership; send `Confirmed`.
+    /// Confirm that this node is still the leader, and send `Confirmed` with the outcome.
     Confirm,
     Answer(T, Answer),
     /// Deciding panicked: report it to the operators.
@@ -128,15 +130,16 @@ pub(crate) struct DecisionContext<'a> {
     pub(crate) state: &'a ShardState,
     pub(crate) catalog: &'a Catalog,
     pub(crate) limits: &'a Limits,
-    /// Shard time; the state's time if that is later.
+    /// The shard's current time. If the state's time is later, that is used instead.
     pub(crate) now: Timestamp,
-    /// What was due by this time may be deleted.
+    /// The confirmed time, which is not affected by clock jumps. Only data that was due by this time may be deleted.
     pub(crate) confirmed: Timestamp,
-    /// The cluster's time, if the shard has to return to it. That takes a new leadership.
+    /// The cluster's time, if the shard's time is ahead and must be turned back to it. That requires starting a new
+    /// leadership.
     pub(crate) turns_back_to: Option<Timestamp>,
     /// When this leadership began, microseconds since 1970.
     pub(crate) since_us: i64,
-    /// The steady clock, which affects only batching.
+    /// The time of the monotonic clock, which only affects batching.
     pub(crate) at: Instant,
 }
 
@@ -163,22 +166,22 @@ pub(crate) struct WritePath<T> {
     pace: Pace,
     queue: VecDeque<Submission<T>>,
     queue_bytes: usize,
-    /// The highest of the work in the queue, while the batch is gathered or lingers.
+    /// The highest urgency of the queued work, while a batch is open.
     urgency: Urgency,
     in_flight: Option<Batch<T>>,
-    /// The next entry has only `LeadershipBegan`.
+    /// Whether the next entry must contain `LeadershipBegan` and no other work.
     must_begin: bool,
     is_sweep_due: bool,
     /// Time of the last search for devices whose service is gone.
     searched_us: i64,
     holders: Holders,
-    /// That search has found something that no sweep has ended yet. Otherwise sweeps do not repeat it, since it may read
-    /// all twins.
+    /// Whether the last search for abandoned devices or unlimited personal data found something that no sweep has
+    /// handled yet. Sweeps repeat the search only then, since it may read all twins.
     has_found: bool,
-    /// The last sweep panicked.
+    /// Whether the last sweep panicked.
     has_sweep_failed: bool,
     is_deposed: bool,
-    /// Those of the current step.
+    /// The actions collected during the current call of `step`.
     actions: Vec<Action<T>>,
 }
 
@@ -214,12 +217,13 @@ impl<T> WritePath<T> {
             Event::GatherOver | Event::LingerOver => {}
             Event::Committed(outcome) => self.finish(outcome, ctx),
             Event::Confirmed(outcome) => {
-                // Without facts nothing can have been applied.
+                // The batch had no facts, so after a failed confirmation it was certainly not applied.
                 let outcome = outcome.map(|()| LogIndex::default()).map_err(|_lost| Loss::NotLeader);
                 self.finish(outcome, ctx);
             }
             Event::Sweep if ctx.turns_back_to.is_none() => self.sweep(ctx),
-            // The timers of all actors have the wrong time, so the whole tree starts again.
+            // A shard whose time must be turned back ends like a deposed one. The timers of all its actors are wrong,
+            // so the whole tree has to restart.
             Event::Sweep | Event::Deposed => {
                 self.is_deposed = true;
                 self.end();
@@ -254,7 +258,7 @@ impl<T> WritePath<T> {
         }
     }
 
-    /// Delays the batch as long as `urgency` allows. `false`: it is due.
+    /// Delays the batch for as long as `urgency` allows. Returns `false` if the batch is due now.
     fn linger(&mut self, urgency: Urgency, ctx: &DecisionContext<'_>) -> bool {
         self.urgency = urgency;
         let wait = self.pace.wait(urgency, ctx.at);
@@ -283,7 +287,7 @@ impl<T> WritePath<T> {
         }
     }
 
-    /// Decides waiting work, up to the bound of an entry, and proposes it.
+    /// Closes a batch: decides as much queued work as fits into one log entry, and proposes the result.
     fn close(&mut self, ctx: &DecisionContext<'_>) {
         if self.is_deposed {
             return;
@@ -379,8 +383,8 @@ impl<T> WritePath<T> {
         }
     }
 
-    /// Returns undecided requests. A leader without a quorum may keep its leadership for long, and callers would then
-    /// get an unknown outcome for requests that were never decided.
+    /// Answers the queued requests as not applied. A leader without a quorum may keep its role for a long time, and
+    /// callers would otherwise get an unknown outcome for requests that were never decided.
     fn hand_back_requests(&mut self) {
         let (requests, own): (Vec<_>, Vec<_>) =
             self.queue.drain(..).partition(|submission| matches!(submission.work, Work::Request(_)));
@@ -395,7 +399,7 @@ impl<T> WritePath<T> {
         self.queue_bytes >= self.bounds.payload_bytes_max
     }
 
-    /// Returns undecided work; the pending batch is still answered.
+    /// Hands back all queued work, and ends the write path once the batch in flight has been answered.
     fn end(&mut self) {
         self.queue_bytes = 0;
         for submission in self.queue.drain(..) {
@@ -409,7 +413,7 @@ impl<T> WritePath<T> {
 }
 
 impl<'a> DecisionContext<'a> {
-    /// The same time applies to due work and to decisions.
+    /// Returns the time that is used both to find due work and to decide. It is never before the state's time.
     fn time(&self) -> Timestamp {
         self.now.max(self.state.time())
     }

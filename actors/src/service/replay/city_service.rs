@@ -1,4 +1,4 @@
-//! A service of the city in a replay, where all its twins are in one shard. Pure.
+//! Runs a city-wide service in a replay, where all twins are in one shard. Pure.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,7 +20,8 @@ use crate::{CITY, DeviceNumber, setting};
 pub(super) struct CityService {
     definition: Definition,
     memory: CityMemory,
-    /// Empty, since the router sees each registration.
+    /// The listed source twins. This stays empty, since in a replay the router learns of every twin from its
+    /// registration.
     sources: Arc<Sources>,
     read: LogIndex,
     decided: Time,
@@ -44,7 +45,7 @@ impl CityService {
         let (step, elsewhere) = self.decide(&name, shard.context(), shard.now);
         let expected = shard.state.service(&name).map(|record| record.cursor);
         let cursor = Some(LogPosition { index: shard.applied.0, ordinal: 0 });
-        // Desired values for devices are dropped, since none would follow them.
+        // Desired values for devices are dropped, since recorded devices cannot follow them.
         let step = message::StepService { expected, cursor, derived: elsewhere.derived, ..step };
         shard.ask(Request::StepService(Box::new(step))).map_err(|failure| of_service(&name, failure))?;
         while self.memory.controller.compute() {}

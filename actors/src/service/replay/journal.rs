@@ -1,4 +1,5 @@
-//! Follows the facts of a replay, and notes when alarms, work orders and doubts begin and end. Pure.
+//! Reads the facts of a replay, and records when alarms, work orders and series of doubted readings begin and end.
+//! Pure.
 
 use std::collections::BTreeMap;
 
@@ -9,13 +10,13 @@ use super::Advice;
 use crate::message::{self, fact};
 use crate::{AttributeNumber, Catalog, DeviceNumber, Kind, ShardState, TwinRef, setting};
 
-/// An alarm, a work order, or an unbroken series of doubted readings.
+/// An alarm, a work order, or an unbroken series of readings whose quality is doubted.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Episode {
     pub begin: Time,
-    /// `None`: it has outlasted the recording.
+    /// When the episode ended, or `None` if it lasted beyond the end of the recording.
     pub end: Option<Time>,
-    /// `{district}/{device}`. An alarm may name a service, the gateway or a group instead.
+    /// The affected device, as `{district}/{device}`. An alarm may name a service, the gateway or a group instead.
     pub device: String,
     /// The rule of an alarm, the kind of the service that has ordered work, or the doubted attribute.
     pub cause: String,
@@ -23,25 +24,25 @@ pub struct Episode {
     pub text: String,
     /// The last description of a work order.
     pub last_text: String,
-    /// Empty unless it is an alarm.
+    /// The severity of an alarm. Empty for other episodes.
     pub severity: String,
     /// The number of doubted readings.
     pub readings: usize,
 }
 
-/// Each list is in the order in which its episodes began.
+/// What happened during a replay. Each list is in the order in which its episodes began.
 #[derive(Debug, Default)]
 pub struct Journal {
     pub alarms: Vec<Episode>,
     pub orders: Vec<Episode>,
     pub doubts: Vec<Episode>,
-    /// What an external service would have set, whenever that changed.
+    /// The values that an external service would have set, with one element per change.
     pub advice: Vec<Advice>,
-    /// Readings that the shard has not taken, such as those from before 2000.
+    /// Number of readings that the shard rejected, such as those dated before the year 2000.
     pub rejected: usize,
-    /// By record, the index of its last episode in `alarms` or `orders`.
+    /// For each record, the index of its last episode in `alarms` or `orders`.
     last_of_record: BTreeMap<DeviceNumber, usize>,
-    /// By device and attribute, an index in `doubts`.
+    /// The index in `doubts` of each episode that has not ended, by device and attribute.
     open_doubts: BTreeMap<(DeviceNumber, u32), usize>,
 }
 
@@ -82,7 +83,8 @@ impl Journal {
         }
     }
 
-    /// An alarm is a new one whenever it has to be acknowledged anew.
+    /// Records a change of an alarm. A new episode begins whenever the alarm is raised anew and so needs a new
+    /// acknowledgement.
     fn note_alarm(&mut self, record: TwinRef<'_>, kind: &Kind, now: Time) {
         let raised_s =
             setting::value(kind, Some(record), alarm::RAISED_AT.key.name).and_then(|it| it.as_ref().number());
@@ -129,7 +131,7 @@ impl Journal {
     }
 }
 
-/// `None` for a value that a service has derived.
+/// Starts an episode for a doubted reading. Returns `None` if the value is not a number or was derived by a service.
 fn new_doubt(reading: &crate::Reading<'_>, state: &ShardState, catalog: &Catalog) -> Option<Episode> {
     let (device, kind) = state.identity(reading.device)?;
     let attribute = catalog.kind(kind)?.attribute(AttributeNumber::from_message(reading.attribute)?)?;

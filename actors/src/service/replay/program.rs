@@ -1,4 +1,5 @@
-//! An external service in a replay: it gets a turn in each district, and the shard takes its steps.
+//! Runs an external service in a replay. The service gets a turn in each district, and its steps are applied to the
+//! shard.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -13,17 +14,17 @@ use crate::external_inputs::{self, kinds_seen_by};
 use crate::message::{self, Failure, shard_reply::Reply, shard_request::Request};
 use crate::{Catalog, Class, DeviceNumber, FeedEntry, ShardState};
 
-/// The process that decides for the service.
+/// The external program that makes the service's decisions.
 pub trait Program {
     fn step(&mut self, turn: Turn<'_>) -> Result<message::StepService, Failure>;
 }
 
 pub struct Turn<'a> {
-    /// `{district}/{service}`
+    /// The name of the service's twin: `{district}/{service}`.
     pub name: &'a str,
     pub kind: &'a str,
     pub now: Time,
-    /// Those of all districts since the last turn.
+    /// The log entries since the last turn, for all districts.
     pub entries: &'a [FeedEntry],
     pub inputs: message::TrustedInputsRead,
     pub state: &'a ShardState,
@@ -34,21 +35,21 @@ pub struct Turn<'a> {
 #[derive(Clone, Debug, PartialEq)]
 pub struct Advice {
     pub time: Time,
-    /// `{district}/{device}`
+    /// The name of the device: `{district}/{device}`.
     pub device: String,
     pub attribute: String,
     pub value: Value,
-    /// As a twin stores it; empty without one.
+    /// The service's reason for the value, in the form in which the twin stores it. Empty if there is none.
     pub reason: String,
 }
 
 pub(super) struct ExternalService {
     kind: String,
-    /// Its twin in each district.
+    /// The names of the service's twins, one per district.
     names: Arc<[String]>,
     program: Box<dyn Program>,
     pub(super) unread: Vec<FeedEntry>,
-    /// By device and attribute.
+    /// The value that the service advised last, by device and attribute.
     advised: BTreeMap<(String, String), Value>,
 }
 
@@ -65,7 +66,8 @@ impl ExternalService {
         Ok(Self { kind: kind.to_owned(), names, program, unread: Vec::new(), advised: BTreeMap::new() })
     }
 
-    /// Fails if the program does, or if the shard refuses a part of a step for a mistake of the program.
+    /// Gives the service a turn in each district. Fails if the program fails, or if the shard refuses part of a step
+    /// because of a mistake in the program.
     pub(super) fn run(&mut self, shard: &mut Shard, advice: &mut Vec<Advice>) -> Result<(), Failure> {
         let entries = std::mem::take(&mut self.unread);
         for name in Arc::clone(&self.names).iter() {

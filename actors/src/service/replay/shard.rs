@@ -13,10 +13,11 @@ use crate::{Catalog, Decider, FeedEntry, Limits, ShardState, StreamId};
 
 const STREAM: StreamId = StreamId(1);
 
-/// Longer than any gap in a recording.
+/// Age at which the gateway's stream would expire. It is longer than any gap in a recording, so that this never
+/// happens.
 const STREAM_AGE_MAX: Duration = Duration::from_hours(100 * 365 * 24);
 
-/// The limit of a registration.
+/// Maximum number of devices that one request may register.
 const REQUEST_DEVICES_MAX: usize = 1_000;
 
 static NO_FORECAST: Forecast = Forecast::NONE;
@@ -30,7 +31,7 @@ pub(super) struct Shard {
     pub(super) unread: Vec<FeedEntry>,
     time_zone: TimeZone,
     limits: Limits,
-    /// The number of the gateway's last batch.
+    /// The sequence number of the gateway's last batch of readings.
     sequence: u64,
 }
 
@@ -74,7 +75,7 @@ impl Shard {
         Ok(())
     }
 
-    /// Returns how many of the readings were rejected.
+    /// Submits readings through the gateway, and returns how many of them were rejected.
     pub(super) fn submit(&mut self, readings: message::Readings) -> Result<usize, Failure> {
         self.sequence += 1;
         let reply = self.ask(Request::SubmitReadings(message::SubmitReadings {

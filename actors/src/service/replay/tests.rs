@@ -9,7 +9,7 @@ fn hour(count: u32) -> Time {
     Time(samples::NOW_US).plus_seconds(f64::from(count) * HOUR_S)
 }
 
-/// `north` gives the inflow of that gauge by the hour. The other one is sound.
+/// Replays the given `hours`. `north` returns the inflow at the north gauge for each hour. The other gauge is healthy.
 fn replay(hours: impl Iterator<Item = u32>, north: impl Fn(u32) -> Option<f64>) -> Journal {
     let town = ReplayTown {
         catalog: Catalog::built_in(),
@@ -41,7 +41,7 @@ fn a_sensor_that_fails_twice_has_two_alarms_at_the_times_of_the_recording() {
 }
 
 #[test]
-fn a_frozen_value_is_one_doubt_until_the_sensor_recovers() {
+fn a_frozen_value_is_one_episode_of_doubted_readings_until_the_sensor_recovers() {
     let journal = replay(0..80, |count| if (24..72).contains(&count) { Some(21.5) } else { healthy(count) });
     let [doubt] = &journal.doubts[..] else { panic!("{:?}", journal.doubts) };
     assert_eq!((doubt.device.as_str(), doubt.text.as_str(), doubt.end), ("a/north", "21.5", Some(hour(72))));
@@ -49,14 +49,14 @@ fn a_frozen_value_is_one_doubt_until_the_sensor_recovers() {
 }
 
 #[test]
-fn a_gap_of_ten_years_is_one_alarm() {
+fn a_gap_of_ten_years_raises_one_alarm() {
     let journal = replay((0..24).chain(87_600..87_602), healthy);
     let alarms: Vec<_> = journal.alarms.iter().map(|alarm| (alarm.cause.as_str(), alarm.end)).collect();
     assert_eq!(alarms, [("gateway_silent", Some(hour(87_600)))]);
 }
 
 #[test]
-fn a_meter_that_sticks_raises_one_alarm_also_at_zero() {
+fn a_stuck_meter_raises_one_alarm_even_if_it_is_stuck_at_zero() {
     for (inflow, rule) in [(0.0, "no_inflow"), (21.5, "uncertain")] {
         let journal = replay(0..40, |count| if count < 12 { healthy(count) } else { Some(inflow) });
         assert_eq!(journal.alarms.iter().map(|alarm| alarm.cause.as_str()).collect::<Vec<_>>(), [rule]);

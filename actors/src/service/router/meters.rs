@@ -21,7 +21,7 @@ pub(super) struct TrialMeters {
 }
 
 impl TrialMeters {
-    /// Whether a trial may have begun or ended with this fact, or have got a meter.
+    /// Whether `fact` may have started or ended a trial, or added a meter to one.
     pub(super) fn is_changed_by(&self, fact: &Fact) -> bool {
         match fact {
             Fact::DeviceRegistered(new) => new.kind == KIND || !self.trials.is_empty(),
@@ -52,7 +52,8 @@ impl Router {
         self.meters = meters;
     }
 
-    /// Imported readings do not count: they are older than the meter's last one, and can be undone.
+    /// Routes the readings of meters to their trials. Imported readings are left out, since they are older than the
+    /// meter's last reading and can be undone.
     pub(super) fn route_meters(
         &mut self,
         index: LogIndex,

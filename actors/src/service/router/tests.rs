@@ -1,4 +1,4 @@
-//! When a service takes a step, and what the shard stores of it, with a shard's real core.
+//! Tests when a service takes a step and what the shard stores, using a shard's real code to decide and apply.
 
 mod restarts;
 
@@ -16,7 +16,7 @@ use crate::request::samples;
 use crate::service::step;
 use crate::service::test_harness::{SERVICE, TestShard};
 
-/// Counts its readings, and sets each lamp to the last value that it received.
+/// A test service that counts its readings, and sets each lamp to the last value that it received from that lamp.
 #[derive(Clone, PartialEq, Message)]
 struct Echo {
     #[prost(uint64, tag = "1")]
@@ -35,7 +35,8 @@ struct Level {
     level: f64,
 }
 
-/// With this value the service releases the lamp, and with the next it also sets another safe state.
+/// On a reading of `FAULTY`, the test service releases the lamp. On `FAULTY_WITH_SAFE_STATE`, it also sets a different
+/// safe state.
 const FAULTY: f64 = -10.0;
 const FAULTY_WITH_SAFE_STATE: f64 = -11.0;
 
@@ -82,7 +83,7 @@ fn set_mode(shard: &mut TestShard, mode: &str) {
     shard.ask(samples::patch(SERVICE, "mode", ValueRef::Text(mode), 0));
 }
 
-/// The readings that the stored state has counted.
+/// Returns the number of readings counted in the service's stored state.
 fn kept(shard: &TestShard) -> u64 {
     let mut instance = shard.restored(shard.router.instances()[0]);
     instance.controller.service().downcast_ref::<Echo>().unwrap().readings
@@ -128,7 +129,7 @@ fn an_instance_knows_beforehand_that_it_will_decide_with_new_settings() {
 }
 
 #[test]
-fn a_twin_says_when_the_service_of_its_reason_is_off_or_gone() {
+fn a_twin_shows_when_the_service_that_gave_its_reason_is_off_or_gone() {
     let mut shard = lamp(TestShard::automatic::<Echo>());
     shard.ask(Request::StepService(Box::new(message::StepService {
         name: "city/waste".into(),
@@ -164,7 +165,7 @@ fn a_step_of_a_service_that_was_stopped_meanwhile_steers_nothing() {
 }
 
 #[test]
-fn what_a_person_holds_stands_through_all_that_the_service_wants() {
+fn an_operators_value_overrides_every_value_that_the_service_sets() {
     let mut shard = lamp(TestShard::automatic::<Echo>());
     let hold = samples::desiring("a/lamp", "dimmingLevel", ValueRef::Number(93.0), Priority::Operator);
     shard.ask(Request::PatchDesired(hold));
@@ -179,7 +180,7 @@ fn what_a_person_holds_stands_through_all_that_the_service_wants() {
 }
 
 #[test]
-fn another_actor_of_the_service_makes_a_stale_step_fail() {
+fn a_stale_step_is_refused_after_another_actor_of_the_service_has_stepped() {
     let mut shard = lamp(TestShard::automatic::<Echo>());
     shard.report("lamp", "temperature", 40.0, minute(1));
     let mut old = shard.restored(shard.router.instances()[0]);
@@ -190,7 +191,7 @@ fn another_actor_of_the_service_makes_a_stale_step_fail() {
 }
 
 #[test]
-fn a_lamp_whose_service_is_gone_comes_to_its_safe_state() {
+fn a_lamp_whose_service_is_gone_returns_to_its_safe_state() {
     let mut shard = lamp(TestShard::automatic::<Echo>());
     shard.report("lamp", "temperature", 40.0, minute(1));
     set_mode(&mut shard, "off");
@@ -244,7 +245,7 @@ fn a_failed_input_releases_live_devices_before_the_next_decision() {
 }
 
 #[test]
-fn time_goes_on_when_all_live_devices_are_silent_but_not_in_a_replay() {
+fn event_time_advances_when_all_live_devices_are_silent_but_not_in_a_replay() {
     for (observed, decisions) in [(minute(0), 4), (minute(-60), 1)] {
         let mut shard = lamp(TestShard::automatic::<Echo>());
         shard.report("lamp", "temperature", 40.0, observed);
@@ -335,7 +336,7 @@ fn a_delivery_of_a_city_service_applies_once_and_never_after_a_later_one() {
 }
 
 #[test]
-fn a_service_goes_with_the_last_of_its_devices() {
+fn a_service_is_retired_with_its_last_device() {
     let mut shard = lamp(TestShard::automatic::<Echo>());
     shard.register("cabinet", "cabinet");
     shard.report("lamp", "temperature", 40.0, minute(1));
@@ -349,7 +350,7 @@ fn a_service_goes_with_the_last_of_its_devices() {
 }
 
 #[test]
-fn time_is_turned_back_by_all_devices_and_not_by_some_with_wrong_clocks() {
+fn event_time_goes_back_only_if_all_devices_report_old_times() {
     let mut shard = lamp(TestShard::automatic::<Echo>());
     shard.register("wrong", "luminaire");
     let day = 24 * 60;
@@ -365,8 +366,8 @@ fn time_is_turned_back_by_all_devices_and_not_by_some_with_wrong_clocks() {
         shard.report("lamp", "temperature", 40.0, minute(day + number + 10));
         assert_eq!(decided(&mut shard), period_of(day + number + 10), "the others' time goes on");
     }
-    // Then all replay the previous day, which is accepted after half an hour; and another day, after a minute, since it
-    // was no longer now.
+    // Now all devices replay the previous day, which turns event time back after half an hour. Replaying yet another
+    // day takes only a minute, since event time is no longer close to the clock.
     for (begin, wait) in [(60, 30), (-day, 1)] {
         for number in 0..wait + 5 {
             shard.now = minute(day + 120 + number);
@@ -379,7 +380,7 @@ fn time_is_turned_back_by_all_devices_and_not_by_some_with_wrong_clocks() {
 }
 
 #[test]
-fn a_clock_that_is_ahead_does_not_take_the_district_with_it() {
+fn a_device_clock_that_is_ahead_does_not_advance_the_districts_event_time() {
     let mut shard = lamp(TestShard::automatic::<Echo>());
     shard.register("fast", "luminaire");
     shard.report("lamp", "temperature", 40.0, minute(1));
@@ -432,7 +433,7 @@ proptest::proptest! {
 }
 
 #[test]
-fn devices_of_an_own_kind_with_a_built_in_name_start_no_service() {
+fn devices_of_a_custom_kind_with_a_built_in_name_start_no_service() {
     let shard = lamp(TestShard::new::<Echo>());
     let id = shard.router.instances()[0];
     let own = crate::Kind { name: "luminaire".to_owned(), ..crate::Kind::clone(shard.catalog.kind("pump").unwrap()) };

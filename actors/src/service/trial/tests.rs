@@ -1,4 +1,4 @@
-//! Whole trials with a shard's real core, the router and an instance.
+//! Tests whole trials with the router, a service instance and a shard's real code to decide and apply.
 
 use jiff::tz::TimeZone;
 use kvarter_cluster::Timestamp;
@@ -17,14 +17,14 @@ use crate::service::test_harness::{SERVICE, TestShard};
 
 const RECORD: &str = "a/trial-lighting-1";
 
-/// The first block begins at the first noon, and the last of twelve ends at this hour.
+/// The hours at which the trial begins and ends. It starts at the first noon, and has twelve blocks of one day.
 const BEGIN_H: i64 = 12;
 const END_H: i64 = BEGIN_H + 12 * 24;
 
-/// The lamp draws 10 kW at full light, and the service dims it to 40 %.
+/// The true daily saving: the lamp draws 10 kW at full brightness, and the service dims it to 40 %.
 const GAIN_PER_DAY_KWH: f64 = 6.0 * 24.0;
 
-/// It believes that it saves 5 kW.
+/// A test service that dims the lamp, and estimates its own saving at 5 kW.
 #[derive(Clone, PartialEq, Message)]
 struct Dimmer {
     #[prost(message, required, tag = "1")]
@@ -79,7 +79,7 @@ impl Town {
         Self { shard, hour: 0, count_kwh: 0.0 }
     }
 
-    /// Lets the devices report the next hour. The service has yet to read that.
+    /// Lets the devices report the next hour, without running the service.
     fn report_hour(&mut self) {
         self.hour += 1;
         let other_load_kw = (self.hour * self.hour % 7) as f64 / 10.0;
@@ -118,7 +118,7 @@ impl Town {
         .unwrap()
     }
 
-    /// Runs into the first block of the previous control.
+    /// Runs the trial until one hour into its first baseline block, in which the previous control runs.
     fn run_into_baseline(&mut self) {
         let block = i64::from(self.trial().plan.arm(0) == Arm::Service);
         self.run_until(BEGIN_H + 24 * block + 1);
@@ -164,7 +164,7 @@ fn restarts_of_the_instance_change_no_block_and_no_result() {
 }
 
 #[test]
-fn new_settings_keep_the_control_of_the_block_and_a_stop_ends_it() {
+fn a_baseline_block_continues_with_new_settings_and_ends_when_the_trial_is_stopped() {
     let mut town = Town::new();
     town.run_into_baseline();
     town.set(SERVICE, "minimumLevel", ValueRef::Number(10.0));
@@ -235,7 +235,7 @@ fn a_jump_of_the_clocks_ends_a_trial_only_once_it_is_confirmed() {
 }
 
 #[test]
-fn only_the_pair_in_which_a_lamp_is_taken_out_is_left_out() {
+fn only_the_pair_of_blocks_in_which_a_lamp_is_taken_out_of_service_is_excluded() {
     let mut town = Town::new();
     town.shard.register("spare", "luminaire");
     town.run_until(BEGIN_H + 5);

@@ -1,4 +1,4 @@
-//! Which devices of a shard have an actor: activation, the limit, quarantine.
+//! Tests which devices of a shard have an actor: activation, the limit on actors, and quarantine.
 
 use proptest::prelude::*;
 
@@ -10,7 +10,7 @@ fn slots(capacity: usize) -> Slots<u32> {
     Slots::new(Arc::new(Semaphore::new(capacity)))
 }
 
-/// Starts each requested actor, as actor 1.
+/// Pretends to start each requested actor, using 1 as the actor reference.
 fn spawn(slots: &mut Slots<u32>, actions: &[SlotAction<u32>]) {
     for action in actions {
         if let SlotAction::Activate(device) = action {
@@ -47,7 +47,7 @@ fn an_idle_actor_is_drained_and_comes_back_when_touched_meanwhile() {
 }
 
 #[test]
-fn at_the_cap_the_longest_idle_makes_room() {
+fn at_the_limit_the_actor_that_has_been_idle_longest_is_stopped() {
     let mut slots = slots(2);
     for device in [1, 2] {
         let actions = slots.touch(DeviceNumber(device));
@@ -61,7 +61,7 @@ fn at_the_cap_the_longest_idle_makes_room() {
 }
 
 #[test]
-fn an_actor_that_has_work_again_makes_no_room() {
+fn an_actor_that_has_work_again_is_not_stopped_for_another_device() {
     let mut slots = slots(1);
     let actions = slots.touch(DEVICE);
     spawn(&mut slots, &actions);
@@ -94,7 +94,7 @@ fn many_waiting_devices_get_their_actors_in_several_ticks() {
 }
 
 #[test]
-fn without_an_idle_one_a_device_waits_for_room() {
+fn at_the_limit_a_device_waits_if_no_actor_is_idle() {
     let permits = Arc::new(Semaphore::new(1));
     let (mut here, mut there) = (Slots::<u32>::new(Arc::clone(&permits)), Slots::<u32>::new(permits));
     let actions = here.touch(DeviceNumber(1));
@@ -108,7 +108,7 @@ fn without_an_idle_one_a_device_waits_for_room() {
 }
 
 #[test]
-fn a_device_that_keeps_failing_is_quarantined_alone() {
+fn only_the_device_that_keeps_failing_is_quarantined() {
     let mut slots = slots(10);
     let mut now = Timestamp(0);
     for failure in 1..=FAILURES_MAX {
@@ -131,7 +131,7 @@ fn a_device_that_keeps_failing_is_quarantined_alone() {
 }
 
 #[test]
-fn a_wake_is_an_observation() {
+fn a_wake_up_sends_the_actor_its_pending_deliveries() {
     let mut slots = slots(10);
     let actions = slots.touch(DEVICE);
     spawn(&mut slots, &actions);
@@ -144,7 +144,7 @@ fn a_wake_is_an_observation() {
 proptest! {
     /// With any events, a device never has two actors, the limit holds, and all permits are returned.
     #[test]
-    fn actors_stay_within_the_room(events in prop::collection::vec((0u8..6, 0u32..6, 0i64..4_000_000), 1..200)) {
+    fn the_number_of_actors_stays_within_the_limit(events in prop::collection::vec((0u8..6, 0u32..6, 0i64..4_000_000), 1..200)) {
         const CAPACITY: usize = 3;
         let permits = Arc::new(Semaphore::new(CAPACITY));
         let mut slots: Slots<u32> = Slots::new(Arc::clone(&permits));

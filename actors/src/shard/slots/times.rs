@@ -1,10 +1,11 @@
-//! A time for each of some devices. The earliest is found without a scan, since a shard may have 50,000 actors.
+//! A map from devices to times, which finds the earliest time without a scan. That matters because a shard may have
+//! 50,000 actors.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::DeviceNumber;
 
-/// Microseconds since 1970.
+/// At most one time per device, in microseconds since 1970.
 #[derive(Default)]
 pub(super) struct DeviceTimes {
     ordered: BTreeSet<(i64, DeviceNumber)>,

@@ -32,7 +32,8 @@ fn an_instance_that_restarts_without_a_twin_gets_the_readings_since_its_twin_was
         let [id] = shard.router.instances().try_into().unwrap();
         let retire = |name: &str| Request::RetireDevice(message::RetireDevice { name: name.to_owned() });
         shard.ask(retire(SERVICE));
-        // Its next step conflicts with the retirement, so its actor fails.
+        // Simulate that the instance's actor fails, as it would when its next step conflicts with the retirement of its
+        // twin.
         shard.instance = None;
         shard.router.suspend(id);
         if is_lamp_replaced {
