@@ -132,7 +132,7 @@ pub(crate) struct DecisionContext<'a> {
     pub(crate) limits: &'a Limits,
     /// The shard's current time. If the state's time is later, that is used instead.
     pub(crate) now: Timestamp,
-    /// The confirmed time, which is not affected by clock jumps. Only data that was due by this time may be deleted.
+    /// The confirmed time, which ignores unconfirmed clock jumps. Only data that was due by this time may be deleted.
     pub(crate) confirmed: Timestamp,
     /// The cluster's time, if the shard's time is ahead and must be turned back to it. That requires starting a new
     /// leadership.

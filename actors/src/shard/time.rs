@@ -1,4 +1,4 @@
-//! Shard time while this node leads. Decisions and due times use it.
+//! The clock of a shard that this node leads. It dates decisions and determines what is due.
 
 use std::time::Duration;
 
@@ -6,7 +6,8 @@ use kvarter_cluster::Timestamp;
 use kvarter_conventions::time::SECOND_US;
 use tokio::time::Instant;
 
-/// A shard that is less far ahead lets the cluster's time catch up.
+/// How far a shard's time may be ahead of the cluster's before it is turned back. Below this, the shard waits for the
+/// cluster's time to catch up.
 const AHEAD_MAX_US: i64 = 10 * SECOND_US;
 
 /// Whether a shard's time has to be turned back.
@@ -14,8 +15,9 @@ pub(super) fn is_far_ahead(shard_time: Timestamp, cluster_time: Timestamp) -> bo
     shard_time.0.saturating_sub(cluster_time.0) > AHEAD_MAX_US
 }
 
-/// The cluster's time, unless the log's facts are ahead of it: then shard time continues from theirs at half speed. It
-/// does not go back during a leadership. If it stopped instead, no command would expire.
+/// A shard's clock, which never goes back during a leadership. It normally follows the cluster's time. If the facts in
+/// the log are ahead of that, it continues from their time at half speed until the cluster catches up. It does not
+/// simply stop, because then no command would expire.
 #[derive(Default)]
 pub(super) struct ShardTime {
     /// The last returned time.
@@ -29,7 +31,8 @@ impl ShardTime {
         let went_on =
             self.last.map(|(last, then)| Timestamp(last.0.saturating_add(half(at.saturating_duration_since(then)))));
         let now = wall.max(facts).max(went_on.unwrap_or_default());
-        // Each call may lose a fraction of a microsecond. These must not add up: only a later time is stored.
+        // Store the time only if it has advanced. Each call may round off a fraction of a microsecond, and these losses
+        // must not add up.
         if self.last.is_none_or(|(last, _)| last < now) {
             self.last = Some((now, at));
         }
@@ -50,20 +53,20 @@ mod tests {
     }
 
     #[test]
-    fn where_the_wall_clock_is_ahead_of_the_facts_it_is_the_time() {
+    fn shard_time_follows_a_wall_clock_that_is_ahead_of_the_facts() {
         let (mut time, start) = (ShardTime::default(), Instant::now());
         assert_eq!(time.now(START, Timestamp::default(), start), START);
         assert_eq!(time.now(later(START, 9), START, start + Duration::from_micros(9)), later(START, 9));
     }
 
     #[test]
-    fn facts_ahead_of_the_wall_clock_are_caught_up_with_while_time_goes_on() {
+    fn shard_time_runs_at_half_speed_until_the_wall_clock_catches_up_with_the_facts() {
         let (mut time, start) = (ShardTime::default(), Instant::now());
         let ahead = later(START, HOUR_US);
         let mut facts = ahead;
         for second in 0..=7_200u32 {
             let (passed, at) = (i64::from(second) * 1_000_000, start + Duration::from_secs(second.into()));
-            // As if a fact were written every second.
+            // Feed the result back as the time of the newest fact, as if a fact were written every second.
             facts = time.now(later(START, passed), facts, at);
             assert_eq!(facts, later(ahead, passed / 2));
         }
@@ -73,7 +76,7 @@ mod tests {
     }
 
     #[test]
-    fn a_wall_clock_that_goes_back_takes_nothing_back() {
+    fn shard_time_does_not_go_back_with_the_wall_clock() {
         let (mut time, start) = (ShardTime::default(), Instant::now());
         time.now(START, Timestamp::default(), start);
         let at = |us| start + Duration::from_micros(us);

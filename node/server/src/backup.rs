@@ -1,12 +1,19 @@
 //! Backups of a whole town, and restores. Start at [`take`] and [`Recovery`]. The reasons are in
 //! `node/docs/decisions/backup.md`.
 //!
-//! A backup is a `manifest` that names pieces of each shard's `state`, and lists of `files`: history, the audit log, the
-//! portal's store and settings, from their `sources`. It reuses what the earlier backups of the `inventory` have stored in
-//! the `vault`. `cleanup` removes what `retention` does not keep, unless another backup is `running`. `contents` says what
-//! a backup has and lacks. A restore makes its `choice` on the `timeline` of backups, undoes later changes of `kinds`, takes
-//! over what `later` backups have revoked, also `links` and `repairs`, and fills a node's directory for `staging`.
-//! `town` and `latest` are what the cluster knows of all this.
+//! A backup is a `manifest` that refers to pieces of each shard's `state`, and to lists of `files`. The files are the
+//! history, the audit log, the portal's store and settings, and are copied from their `sources`. Everything is stored
+//! in a `vault`, which is a directory or an object store. A backup reuses what the earlier backups in the `inventory`
+//! have stored there.
+//!
+//! `cleanup` deletes the backups that `retention` does not keep, unless another backup is `running`. `contents`
+//! describes what a backup contains and lacks.
+//!
+//! A restore first makes its `choice` among the backups on the `timeline`. It undoes later changes of `kinds`, and
+//! carries over the revocations of `later` backups, including revoked `links` and ongoing `repairs`. It then writes the
+//! result to a node's directory for `staging`.
+//!
+//! `town` and `latest` hold what the cluster itself knows about its restores and backups.
 
 mod choice;
 mod cleanup;
@@ -44,14 +51,14 @@ pub use retention::Retention;
 pub use take::{Added, TakeOptions, Taken, take};
 pub use vault::Vault;
 
-/// Microseconds since 1970 of a time in RFC 3339.
+/// Parses a time in RFC 3339 format, and returns it in microseconds since 1970.
 pub fn moment(text: &str) -> Result<i64, String> {
     let time = Timestamp::from_str(text)
         .map_err(|_malformed| "a time looks like 2026-12-18T21:30:00Z, or 2026-12-18T22:30:00+01:00".to_owned())?;
     Ok(time.seconds * SECOND_US + i64::from(time.nanos / 1_000))
 }
 
-/// RFC 3339.
+/// Formats microseconds since 1970 as a time in RFC 3339 format.
 pub fn time(micros: i64) -> String {
     crate::api::timestamp(micros).to_string()
 }

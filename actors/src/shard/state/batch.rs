@@ -1,4 +1,4 @@
-//! A batch: work that is decided together. Work that panics while it is decided leaves no changes in it. Pure.
+//! A batch of work that is decided together. Work that panics while it is decided leaves no changes in the batch. Pure.
 
 use kvarter_cluster::LogIndex;
 
@@ -9,42 +9,45 @@ use crate::shard::defect::Defect;
 use crate::shard::pace::{Pause, Urgency};
 use crate::{Criticality, Decider, Decision, DeviceNumber, Effect, Epoch};
 
-/// The result of work.
+/// The result of deciding one unit of work.
 #[expect(clippy::large_enum_variant, reason = "nearly all are of requests")]
 pub(super) enum Verdict {
     Request(Option<Decision>),
     Delivered,
 }
 
-/// Work with its verdict, and the isolation that was needed.
+/// Decided work with its result, and the level of panic isolation that was needed to decide it.
 pub(super) struct Decided {
     work: Work,
     isolation: PanicIsolation,
     verdict: Verdict,
 }
 
-/// Work that is decided together and becomes one entry.
+/// Work that is decided together and becomes one log entry.
 pub(super) struct Batch<T> {
     pub(super) decided: Vec<(T, Decided)>,
     sweeps: bool,
-    /// Its sweep also searches for abandoned values, and for personal ones without an end.
+    /// Whether the batch's sweep also searches for abandoned desired values, and for personal data without an expiry
+    /// time.
     pub(super) searches: bool,
-    /// That sweep was full, so more may be left.
+    /// Whether the searching sweep reached its limit of facts, so that more may be left to do.
     pub(super) is_search_unfinished: bool,
     swept: Vec<Effect>,
     pub(super) begins: Option<Epoch>,
-    /// It has the readings of a tick, and nothing urgent.
+    /// Whether the batch has the readings of a tick, and no urgent work.
     pub(super) is_on_tick: bool,
 }
 
 impl Work {
-    /// Readings need one outcome each, so they are decided with more isolation instead of being refused.
+    /// Whether this work is a batch of readings. Each reading needs its own outcome, so after a panic the readings are
+    /// decided again with more isolation instead of being refused together.
     fn is_readings(&self) -> bool {
         matches!(self, Self::Request(request) if matches!(request.request, Some(Request::SubmitReadings(_))))
     }
 
-    /// Readings of at most normal criticality may be delayed for a larger batch, and so may steps that only store the
-    /// state of a service. Steps of built-in services and records of deliveries also wait for an expected tick.
+    /// Returns how long this work may wait for a larger batch. Readings of at most normal criticality may be delayed,
+    /// and so may steps that only store a service's state. If a tick is expected, steps of built-in services and
+    /// records of deliveries wait for it.
     pub(super) fn urgency(&self, expects_tick: bool) -> Urgency {
         let Self::Request(request) = self else {
             return if expects_tick { Urgency::Background } else { Urgency::Urgent };
@@ -73,15 +76,16 @@ impl Work {
         }
     }
 
-    /// The answer to work that panicked. It changed nothing, whichever node leads, so the answer need not wait for the
-    /// batch.
+    /// Returns the answer to work that panicked. Such work changed nothing, whichever node is the leader, so the answer
+    /// need not wait for the batch to commit.
     fn failed(&self, defect: &Defect) -> Answer {
         match self {
             Self::Request(_) => Answer::Reply(Reply::Failure(message::Failure::new(
                 FailureReason::Defect,
                 format!("{defect}: the code that decides it panicked, and nothing was changed"),
             ))),
-            // The receipt is updated when the device acknowledges it.
+            // Losing the record of a delivery is harmless, since the command's receipt is updated when the device
+            // acknowledges it.
             Self::Delivered(_) => Answer::Noted,
         }
     }
@@ -118,7 +122,8 @@ impl<T> Default for Batch<T> {
 }
 
 impl<T> Batch<T> {
-    /// `false`: the sweep panicked, and is left out. `is_reported`: so did the last one, and panic hooks have reported it.
+    /// Adds a sweep to the batch. Returns `false` if the sweep panicked and was left out. The flag says whether the
+    /// previous sweep panicked too, in which case the panic hooks have already reported it.
     pub(super) fn sweep<'c>(
         &mut self,
         decider: &mut Decider<'c>,
@@ -138,9 +143,10 @@ impl<T> Batch<T> {
         self.sweeps
     }
 
-    /// Decides `work` after the rest of the batch. After a panic it is decided with more isolation, if there is more,
-    /// and otherwise not at all: then it is answered at once, and the batch is as if it had never been there. Returns
-    /// whether it panicked, which is reported once.
+    /// Decides `work` after the rest of the batch, and returns whether it panicked. A panic is reported once.
+    ///
+    /// After a panic, readings are decided again with more isolation, as long as there is a higher level. Otherwise the
+    /// work is answered with a failure at once, and the batch continues as if it had never arrived.
     pub(super) fn decide<'c>(
         &mut self,
         decider: &mut Decider<'c>,
@@ -175,8 +181,8 @@ impl<T> Batch<T> {
         }
     }
 
-    /// A new decider on which the batch is decided again, since the old one has incomplete changes. Deciding is pure,
-    /// so work that did not panic before has the same result.
+    /// Decides the batch again on a new decider, since a panic has left incomplete changes in the old one. Deciding is
+    /// pure, so work that did not panic gets the same result as before.
     fn decide_again<'c>(&mut self, ctx: &DecisionContext<'c>) -> Decider<'c> {
         let mut decider = ctx.decider();
         if self.sweeps {
@@ -188,7 +194,8 @@ impl<T> Batch<T> {
         decider
     }
 
-    /// The pause after its commit. `waiting` is the highest urgency of the work that has arrived meanwhile.
+    /// Returns the pause that follows this batch's commit. `waiting` is the highest urgency of the work that has
+    /// arrived meanwhile.
     pub(super) fn pause(&self, waiting: Option<Urgency>) -> Pause {
         if self.is_calm() && waiting != Some(Urgency::Urgent) {
             Pause::Rest
@@ -199,7 +206,7 @@ impl<T> Batch<T> {
         }
     }
 
-    /// Whether all of its work can wait.
+    /// Whether the batch has work, and none of it is urgent.
     fn is_calm(&self) -> bool {
         let can_wait = |(_, decided): &(T, Decided)| decided.work.urgency(self.is_on_tick) < Urgency::Urgent;
         !self.decided.is_empty() && self.decided.iter().all(can_wait)

@@ -1,4 +1,5 @@
-//! A shard's leadership from its start to its loss, with the real core and without Raft.
+//! Tests a shard's write path from the start of a leadership to its loss, with the real code to decide and apply, but
+//! without Raft.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +18,7 @@ const NODE: NodeId = NodeId(1);
 const LINGER: Duration = Duration::from_millis(2);
 const REST: Duration = Duration::from_millis(10);
 
-/// A shard around the write path. A proposal that is accepted is applied at once.
+/// A test shard around the write path. It applies an accepted proposal at once.
 struct Shard {
     path: WritePath<u64>,
     state: ShardState,
@@ -33,7 +34,7 @@ struct Shard {
     answers: Vec<(u64, Answer)>,
     effects: Vec<Effect>,
     reports: Vec<Defect>,
-    /// The running timer.
+    /// The duration of the batching timer, if one is running.
     timer: Option<Duration>,
     is_gathering: bool,
     has_ended: bool,
@@ -128,7 +129,7 @@ impl Shard {
         self.commit();
     }
 
-    /// Lets the timer end, or without one any pause.
+    /// Advances the time until the batching timer fires. Without a timer, advances it past the longest pause.
     fn linger(&mut self) {
         self.at += self.timer.unwrap_or(REST);
         if self.timer.take().is_some() {
@@ -206,7 +207,7 @@ fn an_idle_shard_commits_at_once_and_a_busy_one_lingers() {
 }
 
 #[test]
-fn readings_rest_together_until_something_comes_that_can_not_wait() {
+fn readings_are_batched_until_urgent_work_arrives() {
     let reading = |sequence| samples::submit(1, sequence - 1, sequence, &[(0, 1, 0, ValueRef::Number(40.0))]);
     let mut shard = Shard::leading();
     shard.submit(1, register(1));
@@ -228,7 +229,7 @@ fn readings_rest_together_until_something_comes_that_can_not_wait() {
 }
 
 #[test]
-fn readings_that_follow_each_other_closely_go_together_and_a_lone_one_at_once() {
+fn readings_in_quick_succession_are_batched_and_a_single_one_is_committed_at_once() {
     let reading = |sequence| samples::submit(1, sequence - 1, sequence, &[(0, 1, 0, ValueRef::Number(40.0))]);
     let mut shard = Shard::leading();
     for (id, request) in [(1, register(1)), (2, Request::OpenStream(samples::opening(1))), (3, reading(1))] {
@@ -276,7 +277,7 @@ fn an_answer_without_facts_waits_for_a_confirmation() {
 }
 
 #[test]
-fn what_a_deposed_leader_did_not_commit_is_handed_back() {
+fn a_deposed_leader_hands_back_its_uncommitted_requests() {
     let mut shard = Shard::leading();
     shard.submit(1, register(1));
     shard.gather();
@@ -289,7 +290,7 @@ fn what_a_deposed_leader_did_not_commit_is_handed_back() {
 }
 
 #[test]
-fn what_is_in_flight_is_answered_after_the_leadership() {
+fn a_batch_in_flight_is_answered_after_the_leadership_has_ended() {
     let mut shard = Shard::leading();
     shard.submit(1, register(1));
     shard.gather();
@@ -301,7 +302,7 @@ fn what_is_in_flight_is_answered_after_the_leadership() {
 }
 
 #[test]
-fn after_an_unknown_outcome_nothing_is_decided_before_a_new_beginning() {
+fn after_an_unknown_outcome_nothing_is_decided_until_leadership_began_is_committed() {
     let mut shard = Shard::leading();
     shard.submit(1, register(1));
     shard.gather();
@@ -311,7 +312,7 @@ fn after_an_unknown_outcome_nothing_is_decided_before_a_new_beginning() {
     shard.submit(2, register(1));
     assert!(shard.proposed.is_none());
     shard.linger();
-    // The entry was in the log after all, before the new `LeadershipBegan`.
+    // The entry with the unknown outcome turns out to be committed, before the new `LeadershipBegan`.
     let beginning = shard.proposed.replace(lost).unwrap();
     shard.apply();
     shard.proposed = Some(beginning);
@@ -387,10 +388,10 @@ fn a_full_sweep_of_abandoned_values_is_followed_by_the_next_at_once() {
 }
 
 #[test]
-fn what_is_due_by_the_time_of_the_facts_is_swept_although_the_clock_is_behind() {
+fn a_sweep_uses_the_time_of_the_newest_fact_if_the_clock_is_behind() {
     let mut shard = Shard::leading();
     let right = shard.now;
-    // A leader whose clock was an hour ahead.
+    // Issue a command under a leader whose clock is an hour ahead.
     shard.now.0 += 3_600_000_000;
     shard.submit(1, register(1));
     shard.submit(2, command(1, "c"));
@@ -425,14 +426,14 @@ fn a_batch_stays_below_its_bound() {
 }
 
 #[test]
-fn what_waits_behind_an_unknown_outcome_is_handed_back() {
+fn requests_queued_behind_an_unknown_outcome_are_handed_back() {
     let mut shard = Shard::leading();
     shard.submit(1, register(1));
     shard.gather();
     shard.submit(2, register(2));
     shard.step(Event::Committed(Err(Loss::Unknown)));
     assert!(matches!(shard.answers.as_slice(), [(1, Answer::Unknown), (2, Answer::NotLed(_))]));
-    // The same while the leadership cannot start again.
+    // Requests are also handed back while `LeadershipBegan` cannot be committed.
     shard.proposed = None;
     shard.linger();
     shard.submit(3, register(3));

@@ -1,7 +1,7 @@
-//! Which backups of a place a restore uses. Pure.
+//! Chooses which of the backups in a vault a restore uses. Pure.
 //!
-//! A place may have backups of several clusters of a town, since each restore begins a new one. Those of earlier releases
-//! may even be of several towns.
+//! A vault may contain backups of several clusters of one town, since each restore starts a new cluster. Backups taken
+//! by earlier releases may even belong to several towns.
 
 use std::collections::BTreeMap;
 
@@ -13,16 +13,18 @@ use super::{time, timeline};
 
 #[derive(Debug)]
 pub(super) struct Choice {
-    /// For each shard, the backup with its state. All are of one cluster.
+    /// For each shard, the backup from which its state is restored. All of them are backups of the same cluster.
     pub(super) shards: BTreeMap<u32, Manifest>,
-    /// The backup of that cluster before the one of the meta group.
+    /// That cluster's last backup before the one chosen for the meta group.
     pub(super) earlier: Option<Manifest>,
-    /// The last backup of each cluster of the town, if it is later than the one of the meta group. Oldest first.
+    /// The last backup of each of the town's clusters, if it is later than the one chosen for the meta group. Oldest
+    /// first.
     pub(super) later: Vec<Manifest>,
 }
 
 impl Choice {
-    /// For the state at `until_us`, or the latest one. Without `town`, that of the last backup before this time.
+    /// Chooses the backups for the state at `until_us`, or for the latest state. If `town` is not given, it is the town
+    /// of the last backup before that time.
     pub(super) fn of(manifests: &[Manifest], town: Option<&str>, until_us: Option<i64>) -> anyhow::Result<Self> {
         ensure!(!manifests.is_empty(), "there is no backup");
         let is_of_town = |manifest: &&Manifest| town.is_none_or(|town| manifest.town().starts_with(town));
@@ -31,7 +33,8 @@ impl Choice {
             bail!("there is no backup of that town, only {}", towns(manifests))
         };
         let before = &of_town[..until_us.map_or(of_town.len(), |until_us| count_until(&of_town, until_us))];
-        // A cluster that waits for its confirmation has not run the town, and may have the wrong state.
+        // Prefer backups of clusters that have run the town. A cluster whose restore was never confirmed may have the
+        // wrong state.
         let Some(newest) = before.iter().rfind(|manifest| !manifest.holds_orders).or(before.last()) else {
             bail!("no backup reaches back that far: the oldest is of {}", time(oldest_us));
         };
@@ -52,12 +55,14 @@ impl Choice {
         Ok(Self { shards, earlier, later })
     }
 
-    /// The backup of the meta group: the first that reaches the wanted time, or else the last.
+    /// Returns the backup from which the meta group is restored: the first one that covers the requested time, or else
+    /// the last one.
     pub(super) fn main(&self) -> &Manifest {
         &self.shards[&ShardId::META.0]
     }
 
-    /// The earliest time to which a restore went back that separates the cluster of `other` from the chosen one.
+    /// Returns the earliest time to which any of the restores went back that separate the cluster of `other` from the
+    /// chosen cluster.
     pub(super) fn parted_us(&self, other: &Manifest) -> Option<i64> {
         let (own, others) = (&self.main().restored_to_us, &other.restored_to_us);
         let shared = own.iter().zip(others).take_while(|(own, other)| own == other).count();
@@ -65,7 +70,8 @@ impl Choice {
     }
 }
 
-/// How many of the backups were taken by `until_us`. The exact date of one chooses it, even if that date is wrong.
+/// Returns how many of the backups had been taken at `until_us`. Giving the exact date of a backup selects that backup,
+/// even if its date is wrong.
 fn count_until(manifests: &[&Manifest], until_us: i64) -> usize {
     let dates_us: Vec<_> = manifests.iter().map(|manifest| manifest.began_us).collect();
     match dates_us.iter().rposition(|date_us| *date_us == until_us) {
@@ -74,9 +80,9 @@ fn count_until(manifests: &[&Manifest], until_us: i64) -> usize {
     }
 }
 
-/// The first of the backups after `until_us` from which a shard's state at that time can be had.
+/// Returns the first backup after `until_us` from which the shard's state at that time can be reconstructed.
 fn first_reaching<'a>(following: &[&'a Manifest], shard: u32, until_us: i64) -> Option<&'a Manifest> {
-    // The meta group only gains districts and kinds, so its next backup has all that the shards need.
+    // The meta group only gains districts and kinds, so its next backup always has everything that the shards need.
     let has_begun = |pieces: &Vec<Piece>| {
         shard == ShardId::META.0 || pieces.first().is_some_and(|state| state.began_us <= until_us)
     };
@@ -89,7 +95,7 @@ pub(super) fn last_of_each_town(manifests: &[Manifest]) -> BTreeMap<&str, &Manif
     manifests.iter().map(|manifest| (manifest.town(), manifest)).collect()
 }
 
-/// The towns, each with what helps to recognise it.
+/// Describes each town by the date and size of its last backup, to help an operator recognise it.
 pub(super) fn towns(manifests: &[Manifest]) -> String {
     let line = |(town, last): (&str, &Manifest)| {
         let bytes: u64 = last.pieces().map(|piece| piece.bytes).sum();
@@ -102,7 +108,7 @@ pub(super) fn towns(manifests: &[Manifest]) -> String {
 mod tests {
     use super::*;
 
-    /// With the meta group, and a state that was last copied in full at `state_us`.
+    /// Returns a backup of the meta group and one shard, whose state was last copied in full at `state_us`.
     fn backup(cluster: &str, began_us: i64, state_us: i64) -> Manifest {
         let mut manifest = Manifest { began_us, ..Manifest::sample(cluster, state_us) };
         manifest.shards.insert(0, Vec::new());
@@ -116,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn a_time_is_reached_by_the_next_backup_unless_that_has_a_newer_state() {
+    fn a_time_is_restored_from_the_next_backup_unless_its_full_state_is_newer() {
         let manifests = [backup("a", 10, 10), backup("a", 20, 10), backup("a", 30, 30), backup("a", 40, 30)];
         assert_eq!(chosen(&manifests, Some(15)), ("a".to_owned(), 20, vec![40]));
         assert_eq!(chosen(&manifests, Some(25)), ("a".to_owned(), 20, vec![40]));

@@ -1,6 +1,7 @@
 //! Deletes the backups that have expired, and the objects that no other backup needs.
 //!
-//! Danger: an object is unneeded only if every manifest and list could be read, and no other backup runs.
+//! Danger: an object may only be considered unneeded if every manifest and file list could be read, and no other backup
+//! is running.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +13,7 @@ use super::inventory::{BackupInventory, foreign_note};
 use super::manifest::{self, MANIFESTS, Manifest};
 use super::{Retention, Vault, running, state};
 
-/// Between two checks for other backups.
+/// Number of objects that are deleted between two checks for other running backups.
 const DELETIONS_AT_ONCE: usize = 16;
 
 const POSTPONED: &str = "warning: the deletion of old backups is left to a later one, since another backup is running, \
@@ -22,11 +23,12 @@ const OVERTAKEN: &str = "warning: another backup was taken during this one, and 
 const UNKNOWN_NEEDS: &str = "warning: the files of expired backups stay until each damaged manifest has expired, or you \
     have deleted it";
 
-/// Which objects are deleted that no backup has in its lists. Finding them reads all lists.
+/// Which of the objects that no backup refers to are deleted. Finding them requires reading all file lists.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Sweep {
     Nothing,
-    /// Those that were not written within a day of this time of the store. Backups of earlier releases set no marker.
+    /// Delete only unreferenced objects that were not written within a day of `store_us`, the time by the store's
+    /// clock. Newer ones may belong to a running backup of an earlier release, which sets no marker.
     Old {
         store_us: i64,
     },
@@ -36,15 +38,16 @@ pub(super) enum Sweep {
 pub(super) struct Cleanup<'a> {
     pub(super) objects: Objects<'a>,
     pub(super) retention: Retention,
-    /// The number of the backup that was just taken, which stays.
+    /// The number of the backup that was just taken. That backup is never deleted.
     pub(super) taken: i64,
-    /// The cluster's confirmed time.
+    /// The cluster's confirmed time, against which the age of backups is measured.
     pub(super) confirmed_us: i64,
     pub(super) sweep: Sweep,
 }
 
 impl Cleanup<'_> {
-    /// Leaves the remaining backups in `inventory`. Returns sentences about what was not deleted.
+    /// Deletes expired backups and unneeded objects, and leaves the remaining backups in `inventory`. Returns messages
+    /// about what could not be deleted.
     pub(super) async fn run(&self, inventory: &mut BackupInventory) -> anyhow::Result<Vec<String>> {
         inventory.refresh(self.objects.vault).await?;
         let known = inventory.numbers().collect();
@@ -76,11 +79,13 @@ impl Cleanup<'_> {
         Ok(notes)
     }
 
-    /// Stops with `false` once there is another backup than the `known` ones, running or finished.
+    /// Deletes the objects `names`. Stops and returns `false` as soon as it finds a running backup, or a finished one
+    /// that is not in `known`.
     async fn delete(&self, names: Vec<String>, known: &BTreeSet<i64>) -> anyhow::Result<bool> {
         let vault = self.objects.vault;
         for names in names.chunks(DELETIONS_AT_ONCE) {
-            // In this order, since a backup removes its marker after it has written its manifest.
+            // Check the markers before the manifests. A backup removes its marker only after writing its manifest, so
+            // it cannot be missed by both checks.
             if running::is_any_running(vault).await? {
                 return Ok(false);
             }
@@ -93,7 +98,7 @@ impl Cleanup<'_> {
         Ok(true)
     }
 
-    /// The objects that none of the `kept` backups names, also those of interrupted ones.
+    /// Finds the objects that none of the `kept` backups refers to, including those left by interrupted backups.
     async fn find_unnamed(&self, kept: &[Manifest], notes: &mut Vec<String>) -> anyhow::Result<Vec<String>> {
         let mut needed = pieces(kept);
         let mut folders: BTreeSet<_> =

@@ -1,4 +1,4 @@
-//! What a backup has and what it lacks, part by part. Pure.
+//! Describes what a backup contains and what it lacks, part by part. Pure.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -18,7 +18,8 @@ pub struct Contents {
     pub time_us: i64,
     /// The time of the town's oldest backup.
     pub oldest_us: i64,
-    /// Those whose backups are in the same place, each with its last one. Nothing removes them.
+    /// The other towns with backups in the same vault, each with the time of its last backup. These backups are never
+    /// deleted.
     pub other_towns: Vec<(String, i64)>,
     pub is_encrypted: bool,
     /// The size of all parts together.
@@ -29,7 +30,7 @@ pub struct Contents {
 #[derive(Clone, Debug, Serialize)]
 pub struct PartContents {
     pub name: &'static str,
-    /// Nothing of it is missing that a town needs.
+    /// Whether this part has everything that a restored town needs.
     #[serde(rename = "complete")]
     pub is_complete: bool,
     pub text: String,
@@ -58,7 +59,7 @@ const NAMED: [Named; 3] = [
     },
 ];
 
-/// `manifests` are all of the vault.
+/// Describes the backup `manifest`. `manifests` are all backups in the vault.
 pub(super) fn of(
     vault: &Vault,
     manifests: &[Manifest],
@@ -108,7 +109,7 @@ impl Named {
         if store.failure.is_some() && store.named.is_empty() {
             return PartContents { name: self.name, is_complete: false, text: "unknown".to_owned() };
         }
-        // A file that was deleted on purpose is not missed.
+        // A file that was deleted on purpose has a tombstone, and does not count as missing.
         let paths = store.files.iter().map(|file| portal_store::erased_by(&file.path).unwrap_or(&file.path));
         let paths: BTreeSet<&str> = paths.collect();
         let named: Vec<_> = store.named.iter().filter(|path| (self.is_one)(path)).collect();

@@ -1,7 +1,8 @@
-//! The files of a backup: a list for each part, and the objects with their content.
+//! Stores the files of a backup: a file list for each part of the backup, and objects with the files' content.
 //!
-//! An object's name follows from what the list says of its file. So a backup stores only what the vault lacks, also after
-//! it was interrupted. Each object ends with a digest, which finds damage where there is no key.
+//! An object's name is derived from the file's path, length and version. So a backup stores only the objects that the
+//! vault lacks, even after an interrupted backup. Each object ends with a digest, which detects damage even if the
+//! vault is not encrypted.
 
 use std::collections::BTreeMap;
 use std::fmt::{Display, Write as _};
@@ -16,9 +17,11 @@ use serde::{Deserialize, Serialize};
 
 use super::Vault;
 
-/// Files that are copied at the same time. With the largest file, this bounds the memory.
+/// Number of files that are copied concurrently. Together with the size of the largest file, this bounds the memory
+/// use.
 const FILES_AT_ONCE: usize = 4;
-/// Files of the audit log grow, and each backup stores the last chunk of such a file again.
+/// Audit log files are stored in chunks of this size. These files grow, and each backup then has to store only the last
+/// chunk again.
 const AUDIT_CHUNK_BYTES: u64 = 256 << 10;
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(5);
 
@@ -34,23 +37,23 @@ pub(super) enum Part {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(super) struct FileList {
     pub(super) files: Vec<File>,
-    /// The files of the portal's store that the state names.
+    /// The files in the portal's store that the cluster's state refers to.
     #[serde(default)]
     pub(super) named: Vec<String>,
-    /// Why the part could not be read. The files are then those of the backup before.
+    /// Why this part could not be read. In that case, `files` are those of the previous backup.
     pub(super) failure: Option<String>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(super) struct File {
-    /// Relative, with `/` between its parts.
+    /// The file's relative path, with `/` as separator.
     pub(super) path: String,
     pub(super) bytes: u64,
-    /// Tells contents apart that may have the same path and length.
+    /// Distinguishes different contents that have the same path and length.
     pub(super) version: String,
 }
 
-/// Shows a line about long work from time to time.
+/// Shows an occasional progress line during long-running work.
 pub struct Progress {
     show: fn(&str),
     shown: Mutex<Instant>,
@@ -74,7 +77,8 @@ impl Part {
         }
     }
 
-    /// Stored objects depend on these names.
+    /// Returns the letter that identifies the part in object names. It must not change, since stored backups depend on
+    /// it.
     fn key(self) -> &'static str {
         match self {
             Self::History => "h",
@@ -99,7 +103,7 @@ impl Progress {
     }
 }
 
-/// 128 bits, in hexadecimal.
+/// Returns the first 128 bits of the SHA-256 digest of `bytes`, in hexadecimal.
 pub(super) fn short_digest(bytes: impl AsRef<[u8]>) -> String {
     digest(&SHA256, bytes.as_ref()).as_ref()[..16].iter().fold(String::new(), |mut text, byte| {
         write!(text, "{byte:02x}").expect("a text grows");
@@ -125,13 +129,13 @@ impl<'a> Objects<'a> {
         })
     }
 
-    /// All objects, each with the length of its content.
+    /// Lists all of the town's stored objects, each with the length of its content.
     pub(super) async fn stored(self) -> anyhow::Result<BTreeMap<String, u64>> {
         let lengths = self.vault.lengths(&self.folder()).await?.into_iter();
         Ok(lengths.map(|(name, bytes)| (name, bytes.saturating_sub(SHA256_OUTPUT_LEN as u64))).collect())
     }
 
-    /// Whether some list can be read, which shows that the place is this town's, and that the key is right.
+    /// Whether any file list can be read. If so, the vault has backups of this town, and the key is correct.
     pub(super) async fn has_readable_list(self) -> anyhow::Result<bool> {
         for name in self.vault.list(&self.folder()).await?.iter().filter(|name| name.contains("/list-")) {
             if self.list(name).await.is_ok() {
@@ -141,17 +145,18 @@ impl<'a> Objects<'a> {
         Ok(false)
     }
 
-    /// The names of the objects of all its files.
+    /// Returns the names of the objects of all files in `list`.
     pub(super) fn of_list(self, part: Part, list: &FileList) -> Vec<String> {
         list.files.iter().flat_map(|file| self.of_file(part, file)).map(|(name, _)| name).collect()
     }
 
-    /// The beginning of the names of all objects that a path ever had.
+    /// Returns the name prefix that the objects of all versions of `path` share.
     pub(super) fn prefix(self, part: Part, path: &str) -> String {
         format!("{}/{}{}-", self.folder(), part.key(), short_digest(path))
     }
 
-    /// The objects of a file, each with its bytes in it. An empty file has none.
+    /// Returns the names of a file's objects, each with the byte range of the file that it holds. An empty file has no
+    /// objects.
     pub(super) fn of_file(self, part: Part, file: &File) -> Vec<(String, Range<u64>)> {
         let prefix = self.prefix(part, &file.path);
         let chunk_bytes = if part == Part::Audit { AUDIT_CHUNK_BYTES } else { file.bytes.max(1) };
@@ -163,8 +168,8 @@ impl<'a> Objects<'a> {
         (0..file.bytes.div_ceil(chunk_bytes)).map(chunk).collect()
     }
 
-    /// Stores the objects of `files` that are not `stored` with their length. `read` gets `None` for a file that has
-    /// vanished. Returns the other files, and the number of bytes that were added.
+    /// Stores the objects of `files`, except those that `stored` already has with the right length. `read` returns
+    /// `None` for a file that has vanished. Returns the files that still exist, and the number of bytes added.
     pub(super) async fn store(
         self,
         part: Part,
@@ -193,7 +198,8 @@ impl<'a> Objects<'a> {
         Ok((files, added.iter().sum()))
     }
 
-    /// Each file with its content, or with `None` if that is missing or damaged. An error: the vault does not work.
+    /// Reads each file. Its content is `None` if it is missing or damaged. An error means that the vault itself is not
+    /// working.
     pub(super) fn read(
         self,
         part: Part,
@@ -215,7 +221,8 @@ impl<'a> Objects<'a> {
         stream::iter(files.into_iter().enumerate()).map(read).buffered(FILES_AT_ONCE)
     }
 
-    /// Returns its name, which follows from its content. A stored list of that name may be damaged, and is replaced.
+    /// Stores a file list and returns its name, which is derived from its content. An existing list of that name is
+    /// overwritten, since it may be damaged.
     pub(super) async fn put_list(self, list: &FileList) -> anyhow::Result<String> {
         let content = serde_json::to_vec(list)?;
         let name = format!("{}/list-{}", self.folder(), short_digest(&content));
@@ -227,7 +234,8 @@ impl<'a> Objects<'a> {
         serde_json::from_slice(&self.get(name).await?).with_context(|| format!("{name} in {}", self.vault))
     }
 
-    /// The lists of a manifest. One that is missing or damaged has no files, and says so.
+    /// Reads the file lists of a manifest. A missing or damaged list is returned without files, and with the reason in
+    /// `failure`.
     pub(super) async fn lists(self, names: &BTreeMap<Part, String>) -> anyhow::Result<BTreeMap<Part, FileList>> {
         let mut lists = BTreeMap::new();
         for (part, name) in names {
@@ -260,7 +268,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_growing_file_costs_its_last_chunk_and_damage_is_found_without_a_key() {
+    async fn only_the_last_chunk_of_a_growing_file_is_stored_again_and_damage_is_found_without_a_key() {
         let directory = tempfile::tempdir().unwrap();
         let vault = Vault::open_plain(directory.path().to_str().unwrap()).unwrap();
         let objects = Objects { vault: &vault, town: "t", progress: &Progress::new(|_| {}) };

@@ -1,33 +1,33 @@
-//! The backups of a place: the manifests that can be read, and the other files among them.
+//! Lists the backups in a vault: readable manifests, damaged ones, and unrelated files in the manifest folder.
 
 use super::Vault;
 use super::manifest::{self, MANIFESTS, Manifest};
 
 #[derive(Default)]
 pub(super) struct BackupInventory {
-    /// In the order in which they were taken.
+    /// The readable manifests, in the order in which the backups were taken.
     pub(super) manifests: Vec<Manifest>,
-    /// In the same order.
+    /// The backups whose manifests cannot be read, in the order in which they were taken.
     pub(super) damaged: Vec<DamagedBackup>,
-    /// Files whose names no manifest has.
+    /// Files in the manifest folder whose names are not those of manifests.
     foreign: Vec<String>,
 }
 
 pub(super) struct DamagedBackup {
-    /// See [`Manifest::number`].
+    /// The backup's number, which gives its order. See [`Manifest::number`].
     pub(super) number: i64,
     pub(super) error: anyhow::Error,
 }
 
 impl BackupInventory {
-    /// An error: the vault does not work.
+    /// Reads all manifests. Fails only if the vault itself is not working.
     pub(super) async fn read(vault: &Vault) -> anyhow::Result<Self> {
         let mut inventory = Self::default();
         inventory.refresh(vault).await?;
         Ok(inventory)
     }
 
-    /// Reads only the manifests that it does not have yet.
+    /// Updates the inventory, reading only the manifests that are not known yet.
     pub(super) async fn refresh(&mut self, vault: &Vault) -> anyhow::Result<()> {
         let known = std::mem::take(self).manifests;
         for name in vault.list(MANIFESTS).await? {
@@ -48,12 +48,12 @@ impl BackupInventory {
         Ok(())
     }
 
-    /// Of all backups, damaged or not.
+    /// Returns the numbers of all backups, including damaged ones.
     pub(super) fn numbers(&self) -> impl Iterator<Item = i64> {
         self.manifests.iter().map(Manifest::number).chain(self.damaged.iter().map(|damaged| damaged.number))
     }
 
-    /// A sentence for each file that is no sound manifest.
+    /// Returns a message for each damaged manifest and each unrelated file.
     pub(super) fn notes(&self) -> Vec<String> {
         let damaged = self
             .damaged
@@ -63,7 +63,7 @@ impl BackupInventory {
     }
 }
 
-/// Whether the place has a backup, sound or not.
+/// Whether the vault has any backup, even a damaged one.
 pub async fn has_backups(vault: &Vault) -> anyhow::Result<bool> {
     Ok(vault.list(MANIFESTS).await?.iter().any(|name| manifest::number_of(name).is_some()))
 }

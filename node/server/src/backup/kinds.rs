@@ -1,4 +1,5 @@
-//! The kinds of a restore to a time between two backups: those of the second, without the later changes. Pure.
+//! Reconstructs the kinds for a restore to a time between two backups, by taking the kinds of the later backup and
+//! undoing the changes made after that time. Pure.
 
 use std::ops::RangeInclusive;
 
@@ -14,8 +15,9 @@ use super::time;
 /// The document that changes when a new release extends the built-in kinds.
 const BUILT_IN: &str = "built-in-kinds";
 
-/// Undoes the changes after `until_us` in `documents`. `earlier` are those of the backup before, and `between_us` is the
-/// time from that backup to this one. Returns a sentence for each kind that may not be as at that time.
+/// Undoes the changes of kinds after `until_us` in `documents`. `earlier` are the documents of the previous backup, and
+/// `between_us` is the time span between the two backups. Returns a warning for each kind that may differ from what it
+/// was at `until_us`.
 pub(super) fn go_back(
     documents: &mut Documents,
     earlier: &Documents,
@@ -53,8 +55,8 @@ pub(super) fn go_back(
     Ok(sentences)
 }
 
-/// The `documents` of a backup without the changes of kinds that it copied although they are after `until_us`.
-/// `copying_us` is the time that the backup took. The result is a baseline for [`go_back`].
+/// Returns a backup's `documents` without the changes of kinds that were made after `until_us` but while the backup was
+/// being copied. `copying_us` is the time span of that copying. The result serves as the earlier state for [`go_back`].
 pub(super) fn baseline(documents: &Documents, copying_us: &RangeInclusive<i64>, until_us: i64) -> Documents {
     let mut baseline = documents.clone();
     let mut recorded = KindChanges::of(documents);
@@ -75,7 +77,8 @@ enum PastKind {
 }
 
 impl PastKind {
-    /// `changes` have led from `first` to `last`, but some may be missing.
+    /// Determines what a kind was at `until_us`. `changes` led from its version `first` to its version `last`, but some
+    /// changes may not have been recorded.
     fn of(first: Option<&Bytes>, changes: &[&KindChange], last: &Bytes, until_us: i64) -> Self {
         let count = changes.iter().rposition(|change| change.time_us <= until_us).map_or(0, |index| index + 1);
         let (done, later) = changes.split_at(count);
@@ -88,7 +91,8 @@ impl PastKind {
     }
 }
 
-/// Later erasures are repeated only in attributes that are personal.
+/// Whether going back to the `past` kind would unmark a personal attribute. That must not happen, since later erasures
+/// are repeated only for personal attributes.
 fn reveals_personal_data(key: &str, past: &[u8], later: &[u8]) -> anyhow::Result<bool> {
     let past = Kind::from_document(key, past)?;
     let later = Kind::from_document(key, later)?;
@@ -112,14 +116,14 @@ mod tests {
         documents.clone().into_iter().chain(writes.into_iter().map(|(key, it)| (key, it.unwrap()))).collect()
     }
 
-    /// The backups are of the times 10 and 40.
+    /// Restores the kind as of `until_us`, from backups taken at the times 10 and 40. Returns it with the warnings.
     fn restored(earlier: &Documents, mut next: Documents, until_us: i64) -> (Bytes, String) {
         let sentences = go_back(&mut next, earlier, &(10..=40), until_us).unwrap();
         (next[KEY].clone(), sentences.concat())
     }
 
     #[test]
-    fn a_restore_has_the_kind_of_its_time_also_if_no_backup_has_that() {
+    fn a_restore_has_the_kind_of_its_time_even_if_no_backup_was_taken_with_that_version() {
         let earlier = changed(&Documents::new(), "first", 999);
         let next = changed(&changed(&earlier, "guarded", 20), "mistaken", 30);
         for (until_us, expected) in [(15, "first"), (25, "guarded"), (35, "mistaken")] {
@@ -128,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn a_kind_that_cannot_go_back_is_named() {
+    fn a_kind_that_cannot_be_set_back_causes_a_warning() {
         let none = Documents::new();
         let first = changed(&none, "first", 5);
         let cases = [

@@ -1,6 +1,8 @@
-//! What a restore takes from other backups than its own: revocations and erasures hold, and later grants do not.
+//! Applies what a restore learns from other backups: later revocations and erasures stay in force, while later grants
+//! do not.
 //!
-//! Pure and deterministic, since each node computes it for itself. The rules for roles are in `kvarter-access`.
+//! This is pure and deterministic, since each node computes it independently. The rules for roles are in
+//! `kvarter-access`.
 
 use std::collections::BTreeMap;
 
@@ -15,14 +17,14 @@ use crate::access;
 use crate::access::erasures::{self, Erasures};
 use crate::api::timestamp;
 
-/// Sentences about single roles and credentials.
+/// Maximum number of messages about individual roles and credentials in the restore plan.
 const LISTED_MAX: usize = 16;
-/// An erasure is listed before the shards have done it. This is more than that takes, with the error of the clocks.
+/// Upper bound for the time between recording an erasure and the shards carrying it out, including clock errors.
 const ERASURE_MAX_US: i64 = 10 * MINUTE_US;
 
 const ADMIN_LOST: &str = "warning: no admin remains in the stored roles. Unless the nodes' settings have one, add \
     `access.grants = [\"admin=client:NAME\"]` for a client with a certificate";
-/// As in a town that `kvarter setup` has made.
+/// The message for a town whose admins are only in the node settings, as is the case after `kvarter setup`.
 const ADMIN_IN_SETTINGS: &str = "a restored town takes its admins from the nodes' setting `access.grants`";
 
 pub(crate) type Documents = BTreeMap<String, Bytes>;
@@ -30,15 +32,16 @@ pub(crate) type Documents = BTreeMap<String, Bytes>;
 /// The meta group's documents in another backup of the same town.
 pub(super) struct OtherBackup {
     pub(super) began_us: i64,
-    /// `Some` if its cluster was itself restored after `until_us`: the earliest time to which it went back.
+    /// If this backup's cluster was itself restored after the chosen time, the earliest time to which it went back.
     pub(super) restored_to_us: Option<i64>,
     pub(super) documents: Documents,
 }
 
-/// Makes `documents`, from the first backup at or after `until_us` or else the last one, those of the restored cluster.
-/// `earlier` is the backup before that one, and `later` has the last later backup of each cluster, oldest first.
+/// Turns `documents` into the meta group's documents for the restored cluster. They must come from the first backup at
+/// or after `until_us`, or else from the last backup. `earlier` is the backup before that one. `later` has the last of
+/// the later backups of each cluster, oldest first.
 ///
-/// Returns sentences for the plan that `kvarter restore` prints.
+/// Returns messages for the plan that `kvarter restore` prints.
 pub(super) fn carry_over(
     documents: &mut Documents,
     until_us: Option<i64>,
@@ -50,7 +53,7 @@ pub(super) fn carry_over(
     let mut erasures = read_erasures(documents)?;
     let mut erased = merge(&mut erasures, &mut policy, later)?;
     let mut sentences = Vec::new();
-    // Also the latest state has later backups, if a restore was not confirmed.
+    // Even a restore of the latest state can have later backups: those of a restore that was never confirmed.
     if let Some(until_us) = until_us.or(later.first().map(|backup| backup.began_us)) {
         let earlier = earlier.map(|backup| read_policy(&backup.documents)).transpose()?;
         let later = later.iter().map(later_policy).collect::<anyhow::Result<Vec<_>>>()?;
@@ -63,7 +66,8 @@ pub(super) fn carry_over(
         sentences.push(format!("and {more} more: see `kvarter role list` and `kvarter client list` afterwards"));
     }
 
-    // Shards are backed up before the meta group, and may come from the backup before.
+    // Repeat the erasures since the previous backup, because shards are backed up before the meta group and may come
+    // from that backup.
     let applied_us = earlier.map_or(i64::MIN, |backup| backup.began_us - ERASURE_MAX_US);
     erasures.repeat_after_us = Some(erasures.repeat_after_us.map_or(applied_us, |after_us| after_us.min(applied_us)));
     sentences.extend(describe(&erasures, until_us));
@@ -83,7 +87,8 @@ pub(super) fn carry_over(
     Ok(sentences)
 }
 
-/// See [`Policy::correct_dates`]. `saved` are the documents of `backup`.
+/// Corrects the dates of the roles in `documents` with the help of `saved`, the documents of `backup`. See
+/// [`Policy::correct_dates`].
 pub(super) fn correct_dates(documents: &mut Documents, saved: &Documents, backup: &Manifest) -> anyhow::Result<()> {
     let saved = read_policy(saved)?;
     let before = read_policy(documents)?;
@@ -95,7 +100,8 @@ pub(super) fn correct_dates(documents: &mut Documents, saved: &Documents, backup
     Ok(())
 }
 
-/// Adds the erasures of `later`, and erases their people: a cluster that had gone back may have known them only by name.
+/// Adds the erasures of the `later` backups, and erases the people concerned from `policy`. That is needed because a
+/// cluster that was restored to an earlier time may have known these people only by name.
 fn merge(erasures: &mut Erasures, policy: &mut Policy, later: &[OtherBackup]) -> anyhow::Result<Vec<String>> {
     let mut sentences = Vec::new();
     for backup in later {
@@ -165,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn erasures_since_the_backup_before_are_repeated_also_those_of_a_cluster_that_did_not_know_the_person() {
+    fn erasures_since_the_previous_backup_are_repeated_even_from_a_cluster_that_did_not_know_the_person() {
         let [old, own, later] = [1, 9, 20].map(|hour| PastErasure::of_text(ANNA, 7, hour * HOUR_US));
         let mut policy = Policy::initial();
         let anna = policy.enrol(&Subject::Person(ANNA.to_owned()), 1);
@@ -185,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn what_an_unconfirmed_restore_has_revoked_is_not_in_the_latest_state() {
+    fn a_role_revoked_after_an_unconfirmed_restore_stays_revoked() {
         let leaked = Binding { subject: "client:leaked".to_owned(), granted_us: HOUR_US, ..Binding::default() };
         let policy = Policy { bindings: vec![leaked], ..Policy::default() };
         let theirs = documents(&Policy::default(), &[], None);

@@ -10,10 +10,10 @@ use prost_types::Timestamp;
 
 use crate::api::{microseconds, timestamp};
 
-/// Name among the meta group's documents. It and [`BACKUP_FAILED`] have a `google.protobuf.Timestamp`, and
-/// [`BACKUP_LACKS`] has a line for each part.
+/// The key of the meta group's document with the time of the latest backup. Like [`BACKUP_FAILED`], it holds a
+/// `google.protobuf.Timestamp`. [`BACKUP_LACKS`] holds one line per missing part.
 const LATEST: &str = "backup/latest";
-/// When a restore was last rehearsed, in the same form.
+/// The key of the document with the time at which a restore was last rehearsed, also as a timestamp.
 const REHEARSED: &str = "backup/rehearsed";
 
 /// When the latest known backup began, microseconds since 1970.
@@ -21,7 +21,7 @@ pub(crate) fn latest_us(meta: &MetaView) -> Option<i64> {
     time_us(meta, LATEST)
 }
 
-/// When a later backup has failed.
+/// Returns the time of a backup that failed after the latest successful one, in microseconds since 1970.
 pub(crate) fn failed_us(meta: &MetaView) -> Option<i64> {
     time_us(meta, BACKUP_FAILED)
 }
@@ -43,8 +43,8 @@ fn time_us(meta: &MetaView, document: &str) -> Option<i64> {
         .map(microseconds)
 }
 
-/// Records a rehearsal, or the outcome of a backup. One that began before the latest backup changes nothing, and a time
-/// in the future counts as now. A latest backup that is dated in the future is replaced.
+/// Records a rehearsal, or the outcome of a backup. A report that began before the latest backup is ignored, unless
+/// that backup is dated in the future. A start time in the future counts as now.
 pub(crate) async fn note(cluster: &Cluster, outcome: &NoteBackupRequest) -> Result<(), MetaError> {
     let now_us = cluster.ports().clock.now().0;
     let began_us = outcome.begin_time.map_or(now_us, microseconds).min(now_us);

@@ -1,5 +1,5 @@
-//! The links of drivers and crews that a restored cluster revokes again. A document of the meta group, with a name on each
-//! line.
+//! Lists the access links of drivers and crews that a restored cluster has to revoke again. The list is a document of
+//! the meta group, with one name per line.
 
 use std::collections::BTreeSet;
 
@@ -8,9 +8,10 @@ use super::manifest::Manifest;
 
 const DOCUMENT: &str = "revoked-links";
 
-/// Lists the links that any backup of the `town` knows as revoked.
+/// Stores in `documents` the names of all links that any backup of the `town` records as revoked.
 pub(super) fn store_revoked(manifests: &[Manifest], town: &str, documents: &mut Documents) {
-    // A restore to the wrong time revokes the links whose authors had no role yet.
+    // Ignore the backups of unconfirmed restores: a restore to the wrong time revokes links whose authors had no role
+    // yet at that time.
     let trusted = manifests.iter().filter(|manifest| manifest.town() == town && !manifest.is_unconfirmed);
     let names: BTreeSet<&str> = trusted.flat_map(|manifest| &manifest.revoked_links).map(String::as_str).collect();
     documents.insert(DOCUMENT.to_owned(), Vec::from_iter(names).join("\n").into());

@@ -1,5 +1,5 @@
-//! The manifest of one backup. Fields are only added, so the manifests of earlier releases read as backups of the state
-//! alone.
+//! The manifest of one backup. Fields are only ever added, so a manifest of an earlier release can be read as a backup
+//! that has only the shards' state.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +14,8 @@ use crate::api::microseconds;
 
 const FORMAT: u32 = 1;
 pub(super) const MANIFESTS: &str = "manifests";
-/// Earlier releases did not note how long they took to copy the state. This is more.
+/// Upper bound for the time that a backup needs to copy the state. It is assumed for backups of earlier releases, which
+/// did not record that time.
 const COPYING_MAX_US: i64 = 10 * MINUTE_US;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -22,56 +23,59 @@ pub(super) struct Manifest {
     pub(super) format: u32,
     /// Id of the cluster, as in `ClusterStatus.cluster`.
     pub(super) cluster: String,
-    /// See [`Manifest::number`]. A manifest that has it also has a checksum.
+    /// The backup's number: see [`Manifest::number`]. Earlier releases wrote none. A manifest with a number also has a
+    /// checksum.
     pub(super) number: Option<i64>,
-    /// When it began by the cluster's time, microseconds since 1970. It may be wrong, and so gives no order.
+    /// When the backup began by the cluster's clock, in microseconds since 1970. The clock may be wrong, so this does
+    /// not order backups.
     pub(super) began_us: i64,
-    /// The state of each shard, followed by the entries applied after it.
+    /// The pieces of each shard: first its full state, then the log entries applied after that.
     pub(super) shards: BTreeMap<u32, Vec<Piece>>,
-    /// See [`Manifest::town`].
+    /// The id of the town. Earlier releases wrote none: see [`Manifest::town`].
     pub(super) town: Option<String>,
-    /// The times to which the restores went back that have led to the cluster.
+    /// For each restore that led to this cluster, the time to which it went back.
     #[serde(default)]
     pub(super) restored_to_us: Vec<i64>,
-    /// Nobody had confirmed the last of them.
+    /// Whether the cluster's last restore was still unconfirmed when the backup was taken.
     #[serde(default)]
     pub(super) is_unconfirmed: bool,
-    /// The cluster waited for that confirmation, and did not run the town yet.
+    /// Whether the cluster was holding all orders until its restore was confirmed, and so had not run the town yet.
     #[serde(default)]
     pub(super) holds_orders: bool,
     pub(super) devices: Option<u64>,
-    /// They stay revoked in a restore to any time.
+    /// The revoked access links. They stay revoked in a restore to any time.
     #[serde(default)]
     pub(super) revoked_links: Vec<String>,
     /// The devices that were out of service, as `repairs::list` encodes them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) repairs: Vec<String>,
-    /// Lets a restored cluster warn of clients' certificates that end.
+    /// The recorded uses of client certificates, so that a restored cluster can warn of certificates that are about to
+    /// expire.
     #[serde(default)]
     pub(super) certificate_uses: String,
-    /// The names of the objects with the lists of files.
+    /// The name of the object with the file list of each part.
     #[serde(default)]
     pub(super) lists: BTreeMap<Part, String>,
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Piece {
-    /// Name in the vault.
+    /// The name of the piece's object in the vault.
     pub(super) name: String,
     pub(super) bytes: u64,
-    /// Index of the last entry that it contains.
+    /// Index of the last log entry that the piece contains.
     pub(super) last: u64,
-    /// Start of the backup that took this piece, microseconds since 1970. A state shows no time after that, except what
-    /// the backup itself took.
+    /// When the backup that stored this piece began, in microseconds since 1970. The piece contains nothing later,
+    /// except for what happened while that backup was running.
     pub(super) began_us: i64,
-    /// See [`Piece::copied_us`].
+    /// When the piece had been copied. Earlier releases did not record this: see [`Piece::copied_us`].
     pub(super) copied_us: Option<i64>,
-    /// Of its content. Earlier releases wrote none.
+    /// Checksum of the piece's content. Earlier releases wrote none.
     pub(super) checksum: Option<String>,
 }
 
 impl Piece {
-    /// A time at which it had been copied, by the clock of `began_us`.
+    /// Returns a time by which the piece had been copied, on the same clock as `began_us`.
     pub(super) fn copied_us(&self) -> i64 {
         self.copied_us.unwrap_or(self.began_us.saturating_add(COPYING_MAX_US))
     }
@@ -91,22 +95,22 @@ pub(super) fn name_of(number: i64) -> String {
     format!("{MANIFESTS}/{number:020}.json")
 }
 
-/// `None`: no manifest has such a name.
+/// Returns the backup number in a manifest's file name, or `None` if `name` is not the name of a manifest.
 pub(super) fn number_of(name: &str) -> Option<i64> {
     let number = name.strip_prefix(MANIFESTS)?.strip_prefix('/')?.strip_suffix(".json")?.parse().ok()?;
     (name_of(number) == name).then_some(number)
 }
 
-/// The first line of a manifest, which opens its JSON object.
+/// Returns the first line of a manifest, which opens the JSON object and holds the checksum of all other lines.
 fn checksum_line(other_lines: &str) -> String {
     format!("{{ \"checksum\": \"{}\",", short_digest(other_lines))
 }
 
 impl Manifest {
-    /// One without pieces and lists, which follows the backup with `last_number`.
+    /// Creates a manifest without pieces and file lists, numbered after the backup with `last_number`.
     pub(super) fn new(status: &ClusterStatus, began_us: i64, last_number: Option<i64>) -> Self {
         let number = match last_number {
-            // The microseconds keep two backups apart that follow the same one.
+            // Adding the microseconds gives different numbers to two backups that follow the same one.
             Some(last) if last >= began_us => last.saturating_add(1 + began_us.rem_euclid(SECOND_US)),
             _ => began_us,
         };
@@ -124,7 +128,7 @@ impl Manifest {
         }
     }
 
-    /// `None`: it was deleted meanwhile.
+    /// Reads and checks a manifest. Returns `None` if it has been deleted in the meantime.
     pub(super) async fn read(vault: &Vault, name: &str) -> anyhow::Result<Option<Self>> {
         let Some(content) = vault.get_if_present(name).await? else { return Ok(None) };
         let manifest = Self::decode(&content).with_context(|| format!("{name} cannot be read{}", vault.hint()))?;
@@ -147,7 +151,8 @@ impl Manifest {
         Ok(format!("{}\n{other_lines}", checksum_line(other_lines)).into_bytes())
     }
 
-    /// Orders the backups of a place. It is `began_us`, unless an earlier backup has a higher number.
+    /// Returns the number that orders the backups in a vault. It equals `began_us`, unless an earlier backup already
+    /// had a higher number.
     pub(super) fn number(&self) -> i64 {
         self.number.unwrap_or(self.began_us)
     }
@@ -156,7 +161,7 @@ impl Manifest {
         name_of(self.number())
     }
 
-    /// A time at which it had copied the state of all shards.
+    /// Returns a time by which this backup had copied the state of all shards.
     pub(super) fn copied_us(&self) -> i64 {
         self.pieces().map(Piece::copied_us).fold(self.began_us, i64::max)
     }
@@ -172,7 +177,7 @@ impl Manifest {
 
 #[cfg(test)]
 impl Manifest {
-    /// A backup of the town `t`, with one shard whose state it has copied in full.
+    /// Returns a sample backup of the town `t`, with the full state of one shard.
     pub(super) fn sample(cluster: &str, began_us: i64) -> Self {
         let shards = [(1, vec![Piece { began_us, ..Piece::default() }])].into();
         Self {
@@ -202,7 +207,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_changed_piece_is_named_and_so_is_a_truncated_one_of_an_earlier_release() {
+    async fn a_changed_piece_and_a_truncated_piece_of_an_earlier_release_are_reported_as_damaged() {
         let vault = Vault::open_plain("memory:///").unwrap();
         for (checksum, damaged) in [(Some(short_digest("2.345")), "4.690"), (None, "")] {
             let piece = Piece { name: "shard-1/a".to_owned(), bytes: 5, checksum, ..Piece::default() };
@@ -214,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn a_backup_follows_one_that_is_dated_in_the_future() {
+    fn a_new_backup_is_numbered_after_one_that_is_dated_in_the_future() {
         let number = |began_us, last| Manifest::new(&ClusterStatus::default(), began_us, Some(last)).number();
         assert_eq!(number(20, 10), 20);
         assert!(number(20, 999) > 999 && number(20, 999) != number(21, 999));

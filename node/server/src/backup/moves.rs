@@ -1,5 +1,5 @@
-//! Shards are saved one after the other, so a device can move in between. A restored cluster reconciles one such move,
-//! and a backup fails if a device has made two.
+//! Shards are backed up one after the other, so a device can move between shards during a backup. A restored cluster
+//! can reconcile one such move. If a device has moved twice, the backup fails.
 
 use std::time::Duration;
 
@@ -8,17 +8,18 @@ use kvarter_actors::recovery::has_pending_moves;
 use kvarter_cluster::Cluster;
 use tokio::time::timeout;
 
-/// Less than the default deadline of a call.
+/// How long to wait for moves to be reconciled. It is shorter than the default deadline of a call.
 const RECONCILIATION_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Returns false after a timeout.
+/// Waits until a restored cluster has reconciled its device moves. Returns `false` after a timeout.
 pub(crate) async fn wait_until_reconciled(cluster: &Cluster) -> bool {
     let mut changes = cluster.meta_changes();
     let reconciled = async { changes.wait_for(|meta| !has_pending_moves(meta)).await.is_ok() };
     timeout(RECONCILIATION_TIMEOUT, reconciled).await.unwrap_or(false)
 }
 
-/// Ignores a time in the future, so that a wrong clock cannot stop all backups.
+/// Fails if a device that has moved again arrived during the backup. An arrival in the future is ignored, so that a
+/// wrong clock cannot block all backups.
 pub(super) fn check_none_moved_twice(arrival_us: i64, began_us: i64, elapsed: Duration) -> anyhow::Result<()> {
     let after_begin = u64::try_from(arrival_us.saturating_sub(began_us)).map(Duration::from_micros);
     let is_during_backup = after_begin.is_ok_and(|after_begin| after_begin <= elapsed);

@@ -1,6 +1,7 @@
-//! One restore: what it will bring back. `recovery/destinations.rs` writes it.
+//! Plans one restore and reads what it will bring back. `recovery/destinations.rs` writes the result.
 //!
-//! Each node makes its own, so all that reaches its replicas follows from the backups and from [`Wanted`] alone.
+//! Each node computes the restore independently, so everything that reaches its replicas must depend only on the
+//! backups and on [`Wanted`].
 
 mod destinations;
 
@@ -32,12 +33,12 @@ use crate::{access, history};
 
 #[derive(Clone, Debug, Default)]
 pub struct Wanted {
-    /// `None`: the latest state.
+    /// The time to restore, in microseconds since 1970, or `None` for the latest state.
     pub until_us: Option<i64>,
-    /// The beginning of a town's id. `None`: the town of the last backup before that time.
+    /// A prefix of the town's id. With `None`, the town of the last backup before `until_us` is restored.
     pub town: Option<String>,
     pub holds_orders: bool,
-    /// The id for a copy that nothing of the real town is to accept.
+    /// A new town id, for restoring a copy that nothing in the real town should accept.
     pub new_town: Option<String>,
 }
 
@@ -49,13 +50,13 @@ pub struct Recovery {
     choice: Choice,
     lists: BTreeMap<Part, FileList>,
     town: Town,
-    /// The backup of the meta group, as the new cluster gets it, but without `town`.
+    /// The encoded meta group as the new cluster will get it, except that `town` is not yet stored in it.
     meta: Bytes,
     catalog: Catalog,
     notes: Vec<String>,
-    /// A state was read whose entries are dated after their backup.
+    /// Whether any state that was read has entries dated after their backup, which means that a clock was wrong.
     has_wrong_dates: bool,
-    /// Every client with a certificate will be an admin.
+    /// Whether the restored roles make every client with a certificate an admin.
     pub is_open_to_certificates: bool,
 }
 
@@ -64,13 +65,13 @@ pub struct Recovery {
 pub struct RestoredShard {
     pub shard: u32,
     pub bytes: u64,
-    /// When the backup used for this shard began. It also contains entries applied since, as far as they were
-    /// requested.
+    /// When the backup used for this shard began. The restored state also contains later entries from that backup, as
+    /// far as the requested time includes them.
     pub began_us: i64,
 }
 
 impl Recovery {
-    /// Chooses the backups, and reads their lists and the meta group.
+    /// Chooses the backups, and reads their file lists and the meta group.
     pub async fn open(vault: Vault, wanted: Wanted, progress: Progress) -> anyhow::Result<Self> {
         let mut inventory = BackupInventory::read(&vault).await?;
         check_latest(&inventory, &wanted)?;
@@ -94,7 +95,8 @@ impl Recovery {
             Some(earlier) => format!("the backup after that of {}", time(earlier.began_us)),
             None => "the first backup".to_owned(),
         })?;
-        // Also the entries after the wanted time are read with it.
+        // Build the catalog before going back in time, since it is also needed to read the entries after the requested
+        // time.
         let catalog = Catalog::default().updated(&meta.documents)?;
         if let Some(until_us) = wanted.until_us {
             notes.extend(go_back(&mut meta.documents, &choice, earlier.as_ref(), until_us)?);
@@ -131,7 +133,7 @@ impl Recovery {
         })
     }
 
-    /// Damaged files count only once they were read.
+    /// Describes what the restore contains. Damaged files are only taken into account once they have been read.
     pub fn contents(&self) -> Contents {
         let contents = contents::of(&self.vault, &self.manifests, self.choice.main(), &self.lists);
         Contents { time_us: state_us(&self.choice, self.wanted.until_us), ..contents }
@@ -142,12 +144,12 @@ impl Recovery {
         self.choice.later.last().unwrap_or(self.choice.main()).began_us
     }
 
-    /// The towns of the place, if it has backups of several.
+    /// Describes the towns in the vault, if it has backups of more than one.
     pub fn several_towns(&self) -> Option<String> {
         (choice::last_of_each_town(&self.manifests).len() > 1).then(|| choice::towns(&self.manifests))
     }
 
-    /// What else somebody should know before the restore, in sentences.
+    /// Returns the notes and warnings that an operator should read before the restore.
     pub fn notes(&self) -> Vec<String> {
         let main = self.choice.main();
         let state_us = state_us(&self.choice, self.wanted.until_us);
@@ -184,7 +186,7 @@ impl Recovery {
         self.lists.values().any(|list| list.failure.is_some())
     }
 
-    /// Whether the portal's store had more than the name of its town.
+    /// Whether the portal's store had any files besides the one that names its town.
     pub fn has_portal_files(&self) -> bool {
         self.portal_files().iter().any(|file| file.path != TOWN)
     }
@@ -201,7 +203,7 @@ impl Recovery {
         self.choice.shards.iter().map(restored).collect()
     }
 
-    /// Reads and checks the state, without which there is no restore.
+    /// Reads and checks the state of all shards, without which a restore is impossible.
     pub async fn verify_state(&mut self) -> anyhow::Result<()> {
         for shard in self.choice.shards.keys() {
             let state = self.state(*shard).await?;
@@ -210,7 +212,7 @@ impl Recovery {
         Ok(())
     }
 
-    /// Reads and checks everything.
+    /// Reads and checks the state and all files of the restore.
     pub async fn verify(&mut self) -> anyhow::Result<()> {
         self.verify_state().await?;
         for part in [Part::History, Part::Audit, Part::Portal, Part::Settings] {
@@ -232,7 +234,7 @@ impl Recovery {
         self.lists.get(&part).map(|list| list.files.clone()).unwrap_or_default()
     }
 
-    /// Without those that have a tombstone.
+    /// Returns the files of the portal's store, except those that a tombstone marks as deleted.
     fn portal_files(&self) -> Vec<File> {
         let mut files = self.files(Part::Portal);
         let erased: BTreeSet<_> =
@@ -241,7 +243,7 @@ impl Recovery {
         files
     }
 
-    /// A damaged file is noted, and stops no other.
+    /// Reads `files` and calls `each` with their content. A damaged file is recorded and skipped.
     async fn each_file(
         &mut self,
         part: Part,
@@ -278,7 +280,8 @@ impl Recovery {
     }
 }
 
-/// The latest state must not silently be an older one.
+/// Fails if the latest state was requested but the latest backup is damaged, so that an older state is never restored
+/// silently.
 fn check_latest(inventory: &BackupInventory, wanted: &Wanted) -> anyhow::Result<()> {
     let Some(DamagedBackup { number, error }) = inventory.damaged.last() else { return Ok(()) };
     let is_of_town = |it: &&Manifest| wanted.town.as_ref().is_none_or(|town| it.town().starts_with(town));
@@ -292,7 +295,8 @@ fn check_latest(inventory: &BackupInventory, wanted: &Wanted) -> anyhow::Result<
     Ok(())
 }
 
-/// Gives `documents` the kinds of `until_us`, and the dates by which their roles can go back. Returns warnings.
+/// Sets the kinds in `documents` back to `until_us`, and corrects the dates of the roles so that they can be set back
+/// too. Returns warnings.
 fn go_back(
     documents: &mut Documents,
     choice: &Choice,
@@ -325,7 +329,7 @@ async fn read_meta(vault: &Vault, manifest: &Manifest) -> anyhow::Result<MetaBac
     Ok(MetaBackup::decode(state::read(vault, ShardId::META.0, pieces, None).await?.bytes)?)
 }
 
-/// The backups before and after the chosen one.
+/// Reads the meta group's documents from the backups before and after the chosen one.
 async fn read_others(vault: &Vault, choice: &Choice) -> Result<(Option<OtherBackup>, Vec<OtherBackup>), DamagedBackup> {
     let mut others = Vec::new();
     for manifest in choice.earlier.iter().chain(&choice.later) {
@@ -339,14 +343,15 @@ async fn read_others(vault: &Vault, choice: &Choice) -> Result<(Option<OtherBack
     let later = others.split_off(usize::from(choice.earlier.is_some()));
     let mut earlier = others.pop();
     let following_us = later.iter().map(|later| later.began_us).fold(choice.main().began_us, i64::min);
-    // Its date says which erasures need no repeating. A wrong one must rule out none.
+    // The earlier backup's date determines which erasures need not be repeated. If that date is evidently wrong, repeat
+    // them all.
     if let Some(earlier) = earlier.as_mut().filter(|earlier| earlier.began_us > following_us) {
         earlier.began_us = 0;
     }
     Ok((earlier, later))
 }
 
-/// The history of each shard is that of the backup with its state.
+/// Reads the file lists for a restore. Each shard's history comes from the same backup as its state.
 async fn read_lists(
     objects: Objects<'_>,
     choice: &Choice,
@@ -376,7 +381,8 @@ fn is_of_shard(file: &File, shard: u32) -> bool {
     Path::new(&file.path).starts_with(history::folder(ShardId(shard)))
 }
 
-/// The audit log, the portal's store and settings do not go back in time. So a later copy makes up for one that failed.
+/// Adds the audit log, the portal's store and the settings of a later backup, since these are not set back in time. A
+/// later copy also makes up for one that failed.
 fn add_later(lists: &mut BTreeMap<Part, FileList>, mut later: BTreeMap<Part, FileList>) {
     lists.extend(later.remove_entry(&Part::Settings).filter(|(_, settings)| settings.failure.is_none()));
     for part in [Part::Audit, Part::Portal] {

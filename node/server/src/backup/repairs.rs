@@ -1,5 +1,6 @@
-//! A repair goes on although the cluster goes back in time. Each backup lists the devices that are out of service, and a
-//! restored cluster takes those of the latest backup out again before it sends any order. It puts none back.
+//! Keeps devices under repair out of service across a restore, since the repair continues in the real world. Each
+//! backup lists the devices that are out of service. Before a restored cluster sends any order, it takes the devices
+//! listed in the latest backup out of service again. It never puts a device back in service.
 
 use std::time::Duration;
 
@@ -24,7 +25,8 @@ use crate::api::call_context::own_context;
 const REQUESTS_AT_ONCE: usize = 50;
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
 
-/// One line of text for each device of a shard that is out of service, or has yet to be taken out again.
+/// Encodes one line of text for each of a shard's devices that is out of service, or still has to be taken out again
+/// after a restore.
 pub(crate) fn list(city: &City, state: &ShardState) -> Vec<String> {
     let mut repairs = pending(city).unwrap_or_default();
     repairs.retain(|repair| names_of(repair).any(|name| state.device_named(name).is_some()));
@@ -37,7 +39,7 @@ fn pending(city: &City) -> Option<Vec<RepeatRepair>> {
     Some(String::from_utf8_lossy(&lines).lines().filter_map(decode).collect())
 }
 
-/// The oldest first.
+/// Returns all names that the device has had, oldest first.
 fn names_of(repair: &RepeatRepair) -> impl Iterator<Item = &String> {
     repair.former_names.iter().chain([&repair.name])
 }
@@ -46,10 +48,11 @@ fn decode(line: &str) -> Option<RepeatRepair> {
     RepeatRepair::decode(STANDARD.decode(line).ok()?.as_slice()).ok()
 }
 
-/// Adds the repairs of the `town` to the documents of a cluster with this `version`. Returns sentences for the plan.
+/// Adds the town's ongoing repairs to the documents of a restored cluster with this `version`. Returns messages for the
+/// restore plan.
 pub(super) fn carry_over(manifests: &[Manifest], town: &str, version: u32, documents: &mut Documents) -> Vec<String> {
     documents.remove(PENDING_REPAIRS);
-    // A backup without a count of devices has failed to list them.
+    // Skip backups without a device count: they failed to list the devices, and so do not know the repairs either.
     let knows_repairs = |it: &&Manifest| it.town() == town && !it.holds_orders && it.devices.is_some();
     let Some(latest) = manifests.iter().rfind(knows_repairs) else { return Vec::new() };
     let names: Vec<String> = latest.repairs.iter().filter_map(|line| Some(decode(line)?.name)).collect();
@@ -72,7 +75,8 @@ pub(super) fn carry_over(manifests: &[Manifest], town: &str, version: u32, docum
     }
 }
 
-/// Returns when no repair is pending. Every node does this, which does no harm.
+/// Takes the devices with pending repairs out of service again, retrying until that succeeds. Every node runs this,
+/// which is harmless.
 pub(crate) async fn repeat(city: City) {
     let mut logged = String::new();
     while let Err(error) = repeat_all(&city).await {
@@ -94,7 +98,8 @@ pub(crate) async fn repeat_all(city: &City) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Tries every name of the device, the oldest first, so that a move which the restore has interrupted is awaited.
+/// Takes one device out of service again. Tries all its names, oldest first, in order to wait for a move that the
+/// restore has interrupted.
 async fn repeat_one(city: &City, repair: &RepeatRepair) -> anyhow::Result<()> {
     let mut is_found = false;
     for name in names_of(repair) {
@@ -116,11 +121,11 @@ async fn repeat_one(city: &City, repair: &RepeatRepair) -> anyhow::Result<()> {
 mod tests {
     use super::*;
 
-    /// Only the name `a/pump`, as cluster version 11 lists it.
+    /// An encoded repair with only the device name `a/pump`, as cluster version 11 writes it.
     const PUMP: &str = "CgZhL3B1bXA=";
 
     #[test]
-    fn the_last_backup_that_has_listed_the_running_town_counts() {
+    fn repairs_come_from_the_last_backup_that_listed_the_devices_of_the_running_town() {
         let listed = |began_us| Manifest { devices: Some(1), ..Manifest::sample("a", began_us) };
         let manifests = [
             Manifest { repairs: vec![PUMP.to_owned()], ..listed(1) },

@@ -1,4 +1,4 @@
-//! Which backups have expired. Another town's backups never do. Pure.
+//! Determines which backups have expired. The backups of other towns never expire. Pure.
 
 use std::collections::BTreeSet;
 
@@ -7,24 +7,25 @@ use kvarter_conventions::time::DAY_US;
 use super::inventory::BackupInventory;
 use super::manifest::Manifest;
 
-/// Every backup of this time is kept, and before it the last one of each day.
+/// All backups up to this age are kept. Of older ones, only the last backup of each day is kept.
 const ALL_KEPT_US: i64 = 2 * DAY_US;
 
 #[derive(Clone, Copy, Debug)]
 pub struct Retention {
-    /// How far the town can go back.
+    /// Number of days for which backups are kept, and thus how far back the town can be restored.
     pub days: u32,
     /// If set, only this many of the present cluster's backups are kept, whatever their age.
     pub count: Option<usize>,
 }
 
 impl Retention {
-    /// The numbers of the backups of `town` that are not kept at the cluster's confirmed time.
+    /// Returns the numbers of the backups of `town` that have expired at the cluster's confirmed time.
     pub(super) fn expired(self, inventory: &BackupInventory, town: &str, confirmed_us: i64) -> BTreeSet<i64> {
         let of_town: Vec<_> = inventory.manifests.iter().filter(|manifest| manifest.town() == town).collect();
         let Some((newest, earlier)) = of_town.split_last() else { return BTreeSet::new() };
         let mut expired = self.expired_before(newest, earlier, confirmed_us);
-        // A damaged manifest does not say whose it is.
+        // Damaged backups expire only if all readable ones belong to this town, since a damaged manifest does not
+        // reveal its town.
         if of_town.len() == inventory.manifests.len() && !newest.is_unconfirmed {
             let oldest = of_town.iter().find(|manifest| !expired.contains(&manifest.number())).unwrap_or(newest);
             let older = inventory.damaged.iter().map(|damaged| damaged.number).filter(|it| *it < oldest.number());
@@ -40,7 +41,8 @@ impl Retention {
         let mut own_count = 1;
         let mut date_us = newest.began_us;
         for manifest in earlier.iter().rev() {
-            // One that is dated in the future is at least as old as the next one.
+            // A backup that is dated in the future is treated as having the date of the next backup, since it is at
+            // least that old.
             let is_ahead = manifest.began_us > newest.began_us;
             if !is_ahead {
                 date_us = manifest.began_us;
@@ -50,7 +52,8 @@ impl Retention {
             let is_last_of_day = seen_days.insert((&manifest.cluster, day(manifest)));
             let is_kept = match self.count {
                 Some(count) if is_own => own_count <= count,
-                // An unconfirmed restore may be the wrong one.
+                // While a restore is unconfirmed, keep the backups of earlier clusters, since it may turn out to be the
+                // wrong restore.
                 _ if newest.is_unconfirmed && !is_own => true,
                 _ if self.is_beyond(date_us, confirmed_us) => {
                     beyond.extend((is_last_of_day && !is_ahead).then_some(*manifest));
@@ -62,7 +65,8 @@ impl Retention {
                 expired.insert(manifest.number());
             }
         }
-        // One more has the state at the beginning of the span.
+        // Also keep the newest backup from before the retention period, since it is needed to restore the start of that
+        // period.
         if let Some(last) = beyond.iter().max_by_key(|manifest| manifest.began_us)
             && self.days > 0
             && self.count.is_none()
@@ -72,13 +76,14 @@ impl Retention {
         expired
     }
 
-    /// Zero days are an order to erase, which needs no clock.
+    /// Whether `date_us` is older than the retention period. A retention of zero days is an order to erase, and so
+    /// applies regardless of the clock.
     fn is_beyond(self, date_us: i64, confirmed_us: i64) -> bool {
         self.days == 0 || confirmed_us.saturating_sub(date_us) > i64::from(self.days).saturating_mul(DAY_US)
     }
 }
 
-/// In UTC.
+/// Returns the day on which a backup began, counted from 1970 in UTC.
 pub(super) fn day(manifest: &Manifest) -> i64 {
     manifest.began_us.div_euclid(DAY_US)
 }
@@ -103,7 +108,7 @@ mod tests {
         manifests.retain(|manifest| !expired.contains(&manifest.number()));
     }
 
-    /// Of backups that were taken in this order, and have these days as their dates.
+    /// Takes backups dated on `days`, in that order, and returns the days of those that are kept.
     fn kept_days(days: &[i64], retention: Retention, confirmed_day: i64) -> Vec<i64> {
         let backup = |(number, day)| Manifest { number: Some(number), ..Manifest::sample("a", day * DAY_US) };
         let mut manifests = (0..).zip(days.iter().copied()).map(backup).collect();

@@ -1,5 +1,5 @@
-//! The markers by which backups in one place know of each other. Nothing is deleted while a backup runs, since no
-//! manifest names the objects that it has stored or reuses.
+//! Marker objects through which concurrent backups to one vault know of each other. Nothing is deleted while a backup
+//! is running, since no manifest refers to its objects yet.
 //!
 //! A marker's age is measured against another marker, so only the store's clock is involved.
 
@@ -18,7 +18,7 @@ use super::files::{is_digest, short_digest};
 
 const FOLDER: &str = "running";
 const RENEWAL_INTERVAL: Duration = Duration::from_secs(30);
-/// An older marker is of a backup that was killed, or hangs.
+/// A marker that has not been renewed for this long belongs to a backup that was killed or hangs.
 const ABANDONED_US: u64 = 5 * MINUTE_US.unsigned_abs();
 
 pub(super) struct Marker<'a> {
@@ -46,16 +46,18 @@ impl<'a> Marker<'a> {
     async fn keep_renewing(&self) -> Infallible {
         loop {
             let renewed = Instant::now();
-            // Only the work wakes this task. With a timer, a backup that hangs would look alive.
+            // There is deliberately no timer here: only progress of the work wakes this task. Otherwise a hanging
+            // backup would look alive.
             poll_fn(|_| if renewed.elapsed() < RENEWAL_INTERVAL { Poll::Pending } else { Poll::Ready(()) }).await;
-            // A backup that has lost objects for lack of its marker notices that before it writes its manifest.
+            // A failure is only logged. If objects get deleted because the marker has lapsed, the backup notices that
+            // before it writes its manifest.
             if let Err(error) = self.vault.put(&self.name, Vec::new()).await {
                 tracing::warn!(%error, "the marker of a running backup was not renewed");
             }
         }
     }
 
-    /// Also removes abandoned markers. Returns the time by the store's clock.
+    /// Removes this marker and any abandoned ones. Returns the current time by the store's clock.
     pub(super) async fn remove(self) -> anyhow::Result<i64> {
         self.vault.put(&self.name, Vec::new()).await?;
         let markers = self.vault.objects(FOLDER).await?;

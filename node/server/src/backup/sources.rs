@@ -1,4 +1,4 @@
-//! Copies the files of each part of a backup from where they are: nodes, the portal's store, and this machine.
+//! Copies the files of each part of a backup from their sources: the nodes, the portal's store, and the local machine.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -19,31 +19,31 @@ use super::files::{File, Objects, Part, Progress, short_digest};
 use super::state::is_gone;
 use crate::history;
 
-/// Settings are small. A larger file shows that a wrong directory was named.
+/// Maximum size of a settings file. Settings are small, so a larger file means that the wrong directory was named.
 const SETTINGS_FILE_BYTES_MAX: u64 = 256 << 20;
-/// A node reads the footer of each file of history when it starts.
+/// How long to wait for nodes that have just started and are still reading the footers of their history files.
 const OPENING_MAX: Duration = Duration::from_mins(5);
 const OPENING_PAUSE: Duration = Duration::from_millis(500);
-/// Each pass over a shard's files copies only what the one before it has missed.
+/// Maximum number of passes over a shard's history files. Each pass copies only what the previous one missed.
 const HISTORY_PASSES: usize = 10;
 
 pub(super) struct Copier<'a> {
     pub(super) objects: Objects<'a>,
-    /// The objects that need not be stored again, with their lengths.
+    /// The objects that are already in the vault and need not be stored again, with their lengths.
     pub(super) stored: BTreeMap<String, u64>,
     pub(super) added_bytes: u64,
 }
 
-/// What a replica has of a shard.
+/// The files and other data that a shard's replicas list for a backup.
 pub(super) struct Listing {
     pub(super) shard: u32,
-    /// The one that has most of the history comes first.
+    /// Clients for the shard's replicas. The replica with the most history comes first.
     replicas: Vec<Client>,
     pub(super) listed: ListBackupFilesResponse,
 }
 
 impl Listing {
-    /// Waits while all replicas are still opening their files, as they are after a start.
+    /// Asks the replicas for their lists. Waits while all of them are still opening their files after a start.
     pub(super) async fn of(shard: u32, mut replicas: Vec<Client>, progress: &Progress) -> anyhow::Result<Self> {
         let deadline = Instant::now() + OPENING_MAX;
         let (answers, failure) = loop {
@@ -66,7 +66,7 @@ impl Listing {
                 .map(|(first, last)| last - first + 1)
                 .sum()
         };
-        // Of equals, the leader counts, whose records are the newest.
+        // Choose the replica with the most history. A tie goes to the leader, whose records are the newest.
         let Some((index, listed)) = answers.rev().max_by_key(|(_, listed)| entries(listed)) else {
             let cause = failure.unwrap_or_default();
             bail!("no node lists the files of {}, which earlier releases cannot: {cause}", ShardId(shard));
@@ -85,7 +85,8 @@ impl Copier<'_> {
         Ok(all)
     }
 
-    /// A file that expires during the copy is merged into a new file of sums, which only the next list has.
+    /// Copies a shard's history files. This may take several passes, since a file that expires during the copy is
+    /// merged into a new summary file, which only the next listing shows.
     async fn history_of_shard(&mut self, listing: &Listing, cluster: &str) -> anyhow::Result<Vec<File>> {
         let Listing { shard, replicas, .. } = listing;
         for _ in 0..HISTORY_PASSES {
@@ -94,12 +95,14 @@ impl Copier<'_> {
                 name: name.to_owned(),
                 ..ReadBackupFileRequest::default()
             };
-            // In this order, the files reach up to the unwritten rows, also if the hour ends meanwhile.
+            // Read the unwritten rows before listing the files, so that there is no gap between them even if the hour
+            // ends in between.
             let (unwritten, rows) = read(&replicas[0], request("")).await?;
             let listed = replicas[0].backup_files(Some(*shard)).await?;
             let end = range(Path::new(&unwritten)).map_or(u64::MAX, |(first, _)| first);
             let mut files: Vec<_> = listed.files.into_iter().map(|file| (file.name, file.bytes)).collect();
-            // Sums that reach into the unwritten rows would be left out with all their earlier entries.
+            // Start over if a summary file overlaps the unwritten rows, since leaving it out would lose all its earlier
+            // entries.
             let is_split = |name: &str| range(Path::new(name)).is_some_and(|(first, last)| first < end && end <= last);
             if files.iter().any(|(name, _)| is_split(name)) {
                 continue;
@@ -125,7 +128,7 @@ impl Copier<'_> {
         bail!("the files of {} expire faster than they are copied: raise `history.bytes`", ShardId(*shard))
     }
 
-    /// Each node has the files of all.
+    /// Copies the audit log. One node is enough, since each node has the audit files of all nodes.
     pub(super) async fn audit(&mut self, node: &Client) -> anyhow::Result<Vec<File>> {
         let listed = node.backup_files(None).await?.files.into_iter();
         let files = listed.map(|file| File { path: file.name, bytes: file.bytes, version: String::new() }).collect();
@@ -138,7 +141,8 @@ impl Copier<'_> {
         self.copy(Part::Audit, files, content).await
     }
 
-    /// All of the store but the keys of open votes, with which the holder of a backup could read ballots.
+    /// Copies the portal's store, except for the keys of open votes, with which anyone who has the backup could read
+    /// the ballots.
     pub(super) async fn portal_store(&mut self, place: &str) -> anyhow::Result<Vec<File>> {
         ensure!(place.contains("://") || Path::new(place).is_dir(), "there is no directory {place}");
         let store = Vault::open_plain(place)?;
@@ -151,7 +155,8 @@ impl Copier<'_> {
                 bail!("the portal's store is not {place}, but {below} in it");
             }
             if !is_key_of_vote(Path::new(&object.name)) {
-                // The times of empty files are no content, and could tell when somebody voted.
+                // The modification time of an empty file is not recorded. It is not needed to detect changes, and could
+                // reveal when somebody voted.
                 let version = if object.bytes == 0 { String::new() } else { object.modified_us.to_string() };
                 files.push(File { path: object.name, bytes: object.bytes, version });
             }
@@ -159,7 +164,7 @@ impl Copier<'_> {
         self.copy(Part::Portal, files, async |file: &File, _whole| store.get_if_present(&file.path).await).await
     }
 
-    /// Files, and all files below directories, by their absolute paths.
+    /// Copies the given files, and all files below the given directories, under their absolute paths.
     pub(super) async fn settings(&mut self, paths: &[PathBuf]) -> anyhow::Result<Vec<File>> {
         let mut files = Vec::new();
         for path in paths {
@@ -181,21 +186,23 @@ impl Copier<'_> {
     }
 }
 
-/// The town to which a portal's store belongs. `None`: it does not say.
+/// Returns the id of the town to which a portal's store belongs, or `None` if the store does not record one.
 pub(super) async fn town_of(store: &Vault) -> anyhow::Result<Option<String>> {
     Ok(store.get_if_present(TOWN).await?.map(|town| String::from_utf8_lossy(&town).trim().to_owned()))
 }
 
-/// `above` are the directories that have led here, since a link may lead back to one of them.
+/// Collects the settings files at or below `path`. `above` are the directories that led here, which are tracked because
+/// a symbolic link may point back to one of them.
 fn find_settings(path: &Path, above: &mut Vec<PathBuf>, files: &mut Vec<File>) -> anyhow::Result<()> {
     let named = || path.display().to_string();
     let metadata = std::fs::metadata(path).with_context(named)?;
     let real = path.canonicalize()?;
     if metadata.is_dir() && !above.contains(&real) {
         let mut entries = std::fs::read_dir(path).with_context(named)?.collect::<Result<Vec<_>, _>>()?;
-        // A link may lead nowhere.
+        // Skip dangling symbolic links.
         entries.retain(|entry| !matches!(entry.path().try_exists(), Ok(false)));
-        // In a volume of Kubernetes, each file is a link into a directory whose name changes.
+        // In a Kubernetes volume, each file is a link into a hidden directory whose name changes. Skip those
+        // directories.
         if path.join("..data").is_symlink() {
             entries.retain(|entry| !entry.file_name().as_encoded_bytes().starts_with(b".."));
         }
@@ -220,7 +227,7 @@ fn is_key_of_vote(path: &Path) -> bool {
         && path.parent().is_some_and(|it| it.ends_with(VOTES))
 }
 
-/// `None`: each of the nodes says that it no longer has the file.
+/// Reads a file from the first of `nodes` that has it. Returns `None` if all of them report that the file is gone.
 async fn read_of_any(nodes: &[Client], request: ReadBackupFileRequest) -> anyhow::Result<Option<Vec<u8>>> {
     let mut outcome = Ok(None);
     for node in nodes {
@@ -233,7 +240,7 @@ async fn read_of_any(nodes: &[Client], request: ReadBackupFileRequest) -> anyhow
     outcome
 }
 
-/// The name and the content.
+/// Reads a file from `node`, and returns its name and content.
 async fn read(node: &Client, request: ReadBackupFileRequest) -> anyhow::Result<(String, Vec<u8>)> {
     let mut parts = node.read_backup_file(request).await?;
     let (mut name, mut content) = (String::new(), Vec::new());

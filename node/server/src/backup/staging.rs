@@ -1,7 +1,8 @@
-//! A backup in a node's data directory, from which the node forms a new cluster.
+//! Stages a restored backup in a node's data directory, from which the node then forms a new cluster.
 //!
-//! It is written to `restored.part`, and renamed to `restored` when it is whole. A node does not start beside an
-//! unfinished one, since it would form an empty cluster. When the node has taken it over, the directory is emptied.
+//! The backup is written to `restored.part`, which is renamed to `restored` when it is complete. A node refuses to
+//! start while `restored.part` exists, since it would form an empty cluster. Once the node has taken over the data,
+//! `restored` is emptied.
 
 use std::fs::{self, DirBuilder, File, TryLockError};
 use std::io::{self, Write as _};
@@ -19,22 +20,22 @@ use crate::history;
 
 const WHOLE: &str = "restored";
 const UNFINISHED: &str = "restored.part";
-/// Has [`Town::origin`].
+/// The name of the file that identifies the staged restore by its [`Town::origin`].
 const ORIGIN: &str = "origin";
-/// Here, and in the data directory.
+/// The names of the history and audit directories, both in the staging area and in the data directory.
 pub(super) const HISTORY: &str = "history";
 pub(super) const AUDIT: &str = "audit";
 const IDENTITY: &str = "identity.json";
-/// How the names begin of what a node writes to its data directory.
+/// The name prefixes of everything that a node writes to its data directory.
 const NODE_DATA: [&str; 8] = [IDENTITY, "log", "state", HISTORY, AUDIT, "ballast", Uses::FILE, "used-links"];
 
-/// An unfinished backup in a data directory.
+/// A restore that is still being written to a data directory.
 pub(super) struct Staging {
     data_dir: PathBuf,
 }
 
 impl Staging {
-    /// Keeps what an earlier attempt at the same restore has written.
+    /// Starts staging the restore `origin`. Files from an earlier attempt at the same restore are kept.
     pub(super) fn begin(data_dir: &Path, origin: &str) -> anyhow::Result<Self> {
         let (whole, unfinished) = (data_dir.join(WHOLE), data_dir.join(UNFINISHED));
         if whole.exists() && !unfinished.exists() {
@@ -64,7 +65,7 @@ impl Staging {
     }
 }
 
-/// The file is whole or absent, and only its owner can read it.
+/// Writes a file atomically, so that it is either complete or absent. Only its owner can read it.
 pub(super) fn write_file(path: &Path, content: &[u8]) -> anyhow::Result<()> {
     let write = || {
         DirBuilder::new().recursive(true).mode(0o700).create(path.parent().unwrap_or(path))?;
@@ -77,7 +78,8 @@ pub(super) fn write_file(path: &Path, content: &[u8]) -> anyhow::Result<()> {
     write().with_context(|| path.display().to_string())
 }
 
-/// Syncs directories, and gives what root has written to the `owner` of the data directory.
+/// Recursively syncs directories, and changes the ownership of files that root has written to the `owner` of the data
+/// directory.
 fn settle(path: &Path, owner: &fs::Metadata) -> io::Result<()> {
     let metadata = fs::symlink_metadata(path)?;
     if metadata.uid() == 0 && owner.uid() != 0 {
@@ -104,7 +106,7 @@ pub(super) fn check(data_dir: &Path, replaces: bool) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Moves a node's data into a new directory below `data_dir`, and returns that. `None`: there was none.
+/// Moves a node's data into a new directory below `data_dir`. Returns that directory, or `None` if there was no data.
 pub(super) fn move_aside(data_dir: &Path, now_us: i64) -> anyhow::Result<Option<PathBuf>> {
     check(data_dir, true)?;
     let names = node_data(data_dir)?;
@@ -127,8 +129,8 @@ fn node_data(data_dir: &Path) -> io::Result<Vec<String>> {
     Ok(names)
 }
 
-/// Returns the directory of the backup with which a new cluster begins, if there is one. Fetches that of
-/// `cluster.restore_from`, unless that was done before.
+/// Returns the directory of the staged backup from which a new cluster starts, if there is one. If
+/// `cluster.restore_from` is set, that backup is fetched first, unless this was done before.
 pub(crate) async fn prepare(config: &Config) -> anyhow::Result<Option<PathBuf>> {
     let data_dir = &config.data_dir;
     let (whole, unfinished) = (data_dir.join(WHOLE), data_dir.join(UNFINISHED));
@@ -144,7 +146,7 @@ pub(crate) async fn prepare(config: &Config) -> anyhow::Result<Option<PathBuf>> 
     } else if !whole.exists() {
         Box::pin(fetch(config)).await.context("`cluster.restore_from`")?;
     }
-    // These are opened before the cluster starts.
+    // Move the audit log and the certificate uses into place now, since they are opened before the cluster starts.
     for name in [AUDIT, Uses::FILE] {
         if whole.join(name).exists() && !data_dir.join(IDENTITY).exists() && !data_dir.join(name).exists() {
             fs::rename(whole.join(name), data_dir.join(name))?;
@@ -166,8 +168,8 @@ async fn fetch(config: &Config) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Takes over the history of this node's replicas, once they have their state, and deletes the rest. The empty directory
-/// stays, so that the backup is not fetched again.
+/// Once this node's replicas have their state, moves their history into place and deletes the rest of the staged
+/// backup. The empty directory stays, so that the backup is not fetched again.
 pub(crate) fn finish(data_dir: &Path, cluster: &Cluster) -> anyhow::Result<()> {
     let whole = data_dir.join(WHOLE);
     let meta = cluster.meta();
@@ -202,7 +204,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_restore_continues_its_own_attempt_and_keeps_what_it_replaces() {
+    fn a_restore_resumes_its_earlier_attempt_and_keeps_the_data_that_it_replaces() {
         let directory = tempfile::tempdir().unwrap();
         let data_dir = directory.path();
         for name in [IDENTITY, "node.toml"] {

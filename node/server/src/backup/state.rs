@@ -1,5 +1,5 @@
-//! The state of a shard in a backup: takes its pieces from the cluster, and reads them up to a time.
-//! `kvarter_cluster::Backup` defines their content.
+//! Backs up the state of a shard as a series of pieces: a full state, followed by log entries. Also reads the pieces
+//! back up to a given time. `kvarter_cluster::Backup` defines their content.
 
 use std::collections::BTreeSet;
 
@@ -21,25 +21,26 @@ use super::{Vault, time, timeline};
 use crate::history::rows;
 
 pub(super) const FOLDER_PREFIX: &str = "shard-";
-/// A state is reused for a day, so that later backups do not have what was erased since.
+/// A full state is reused for at most a day, so that erased data eventually disappears from new backups.
 const REUSED_MAX_US: i64 = DAY_US;
-/// Entries up to this size never cause a new state, however short the old one is.
+/// Up to this many bytes of log entries are added to a full state without taking a new one, however small that state
+/// is.
 const BEHIND_BYTES: u64 = 64 << 20;
-/// The entries of a file of history are of one hour, unless it was merged.
+/// The time span of the entries in one history file, unless the file was merged.
 const FILE_SPAN_MAX_US: i64 = HOUR_US;
-/// The times of two sound nodes differ by less.
+/// Upper bound for the clock difference between two healthy nodes.
 const SKEW_MAX_US: i64 = 2_000_000;
 
 /// A shard's state at some time, as a node restores it.
 pub(super) struct State {
     pub(super) bytes: Bytes,
     pub(super) end: LogIndex,
-    /// Some entries are dated after the backup that copied them.
+    /// Whether some entries are dated after the backup that copied them, which means that a clock was wrong.
     pub(super) has_wrong_dates: bool,
     shard: ShardId,
-    /// The entry at which the state was copied in full. Only the entries after it are known.
+    /// The log index at which the state was copied in full. Individual entries are only known after it.
     copied: LogIndex,
-    /// With the entries that were cut off.
+    /// The complete backup of the shard, including the entries after the requested time.
     whole: Bytes,
 }
 
@@ -62,8 +63,8 @@ pub(super) fn replicas(client: &Client, status: &ClusterStatus, shard: &ShardSta
     Ok(nodes.into_iter().map(|node| client.only(&node.api_address)).collect::<Result<_, _>>()?)
 }
 
-/// Stores what is new since the `earlier` pieces, or else the whole state. Returns the pieces of the new backup.
-/// The cluster was `asked` for its time, and answered `now_us`.
+/// Stores what is new since the `earlier` pieces, or the full state if they cannot be reused. Returns the pieces of the
+/// new backup. `now_us` is the cluster's time, and `asked` is the instant at which it was requested.
 pub(super) async fn take(
     vault: &Vault,
     replicas: &[Client],
@@ -101,8 +102,9 @@ pub(super) async fn take(
     Ok(pieces)
 }
 
-/// Whether the next backup only adds to these pieces: until the entries after a state are as long as the state, or
-/// the state is old. It never builds on a piece without a checksum, or on one that is dated in the future.
+/// Whether the next backup can just append to these pieces. It takes a full state instead if the appended entries have
+/// outgrown the state, or the state is too old. It never builds on a piece that has no checksum or is dated in the
+/// future.
 fn goes_on(shard: u32, pieces: &[Piece], now_us: i64) -> bool {
     let behind: u64 = pieces.iter().skip(1).map(|piece| piece.bytes).sum();
     let is_reused = |state: &Piece| behind <= state.bytes.max(BEHIND_BYTES) && now_us - state.began_us < REUSED_MAX_US;
@@ -110,7 +112,8 @@ fn goes_on(shard: u32, pieces: &[Piece], now_us: i64) -> bool {
     shard != ShardId::META.0 && pieces.first().is_some_and(is_reused) && pieces.iter().all(is_trusted)
 }
 
-/// The first answer of a replica, or else the first error.
+/// Fetches a shard's state, or its entries after `after`, from the first replica that answers. If none does, returns
+/// the first error.
 async fn fetch(replicas: &[Client], shard: u32, after: Option<u64>) -> anyhow::Result<(u64, Vec<u8>)> {
     let mut failed = None;
     for replica in replicas {
@@ -164,7 +167,7 @@ struct EntryDates {
 }
 
 impl EntryDates {
-    /// An entry that is dated after its copy has the date of its backup.
+    /// Adds the date of an entry. An entry that is dated after it was copied gets the date of its backup instead.
     fn push(&mut self, piece: &Piece, time_us: i64) {
         let is_wrong = time_us > piece.copied_us().saturating_add(SKEW_MAX_US);
         self.has_wrong |= is_wrong;
@@ -173,7 +176,8 @@ impl EntryDates {
 }
 
 impl State {
-    /// What takes the rows of the entries after `until_us` out of the file of history that begins at `first`.
+    /// Returns the cut that removes the rows of entries after `until_us` from the history file that begins at the index
+    /// `first`.
     pub(super) fn cut_of_history(
         &self,
         until_us: i64,
@@ -183,9 +187,9 @@ impl State {
     ) -> anyhow::Result<Cut> {
         let begin_us = file.first_committed_us.unwrap_or(until_us).min(until_us) - FILE_SPAN_MAX_US;
         let times_us = begin_us..=file.committed_us.max(until_us + FILE_SPAN_MAX_US);
-        // The later entries are not applied, since one of them may be the cause of the restore.
+        // The entries after `until_us` are not applied, since one of them may be the reason for the restore.
         let state: ShardState = backup_state(&self.bytes, self.shard)?;
-        // Adds the rows near that time to a draft, and returns the ids of the imports.
+        // Adds the rows of the entries close to `until_us` to a draft, and returns the ids of the imports in `entries`.
         let scan = |entries: &Bytes, mut draft: Option<&mut Draft>| {
             let mut imports = BTreeSet::new();
             each_entry(entries, |facts| {

@@ -1,4 +1,5 @@
-//! Takes one backup: the state, then the files of each part, then the manifest, with which it begins to exist.
+//! Takes one backup. It stores the state, then the files of each part, and finally the manifest. The backup only exists
+//! once its manifest is written.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -24,10 +25,10 @@ use crate::api::microseconds;
 
 pub struct TakeOptions {
     pub retention: Retention,
-    /// Reuse nothing of earlier backups.
+    /// Whether to take a full backup, which reuses nothing from earlier backups.
     pub is_whole: bool,
     pub portal_store: Option<String>,
-    /// Files and directories with settings.
+    /// Files and directories with settings to include in the backup.
     pub included: Vec<PathBuf>,
 }
 
@@ -36,7 +37,7 @@ pub struct Taken {
     pub added: Added,
     /// Whether a part that was asked for could not be read.
     pub has_failed_part: bool,
-    /// Sentences about damaged and foreign files, and about what was not deleted.
+    /// Messages about damaged and foreign files, and about what could not be deleted.
     pub notes: Vec<String>,
 }
 
@@ -53,7 +54,7 @@ pub struct Added {
 struct StoredBackup {
     manifest: Manifest,
     lists: BTreeMap<Part, FileList>,
-    /// The backups before it.
+    /// The backups that the vault had before this one.
     inventory: BackupInventory,
     /// The cluster's confirmed time.
     confirmed_us: i64,
@@ -61,8 +62,8 @@ struct StoredBackup {
     notes: Vec<String>,
 }
 
-/// Takes a backup, and removes those that are no longer to be kept. `local_us` is the time of this machine, which dates
-/// the backup only if the nodes are of an earlier release.
+/// Takes a backup, and deletes the backups that have expired. `local_us` is this machine's time, which is used as the
+/// backup's date only if the nodes run an earlier release.
 pub async fn take(
     client: &Client,
     vault: &Vault,
@@ -124,7 +125,7 @@ async fn store(
     let before = inventory.manifests.iter().rfind(|before| before.cluster == status.cluster);
     let reused = if options.is_whole { None } else { before };
 
-    // The meta group is last, so that it has every district and kind of the shards.
+    // The meta group is copied last, so that it has every district and kind that the shards refer to.
     let mut shards = BTreeMap::new();
     for shard in status.shards.iter().rev() {
         let replicas = state::replicas(client, &status, shard)?;
@@ -158,7 +159,8 @@ async fn store(
     Ok(StoredBackup { manifest, lists, inventory, confirmed_us, added, notes })
 }
 
-/// The last list of each part that can be read. `notes` gets the later ones.
+/// Returns the latest readable file list of each part. Adds a warning to `notes` for each newer list that is
+/// unreadable.
 async fn earlier_lists(
     objects: Objects<'_>,
     manifests: &[Manifest],
@@ -169,7 +171,8 @@ async fn earlier_lists(
     let mut tried = BTreeSet::new();
     let of_town = manifests.iter().rev().filter(|manifest| manifest.town() == objects.town);
     let (own, others): (Vec<_>, Vec<_>) = of_town.partition(|manifest| manifest.cluster == cluster);
-    // A restored cluster has the store of the one before it, also if that is not filled yet.
+    // A restored cluster inherits the portal's store of the previous cluster, even if the store has not been refilled
+    // yet.
     let stores = others.iter().filter_map(|manifest| manifest.lists.get_key_value(&Part::Portal));
     for (part, name) in own.iter().flat_map(|manifest| &manifest.lists).chain(stores) {
         if lists.contains_key(part) || !tried.insert((part, name)) {
@@ -184,7 +187,8 @@ async fn earlier_lists(
     Ok(lists)
 }
 
-/// A backup of an earlier release deletes without regard to markers.
+/// Checks that all objects of the backup still exist. A concurrent backup of an earlier release ignores markers, and
+/// may have deleted some.
 async fn check_presence(
     objects: Objects<'_>,
     manifest: &Manifest,
@@ -202,7 +206,8 @@ async fn check_presence(
     Ok(())
 }
 
-/// With a wrong key, all manifests look damaged, and a backup would overwrite objects that they need.
+/// Fails if the key seems to be wrong. With a wrong key, all manifests look damaged, and the backup would overwrite
+/// objects that they need.
 async fn check_key(objects: Objects<'_>, inventory: &BackupInventory) -> anyhow::Result<()> {
     if let Some(damaged) = inventory.damaged.last()
         && inventory.manifests.is_empty()
@@ -227,8 +232,8 @@ fn check_place(vault: &Vault, manifests: &[Manifest], next: &Manifest) -> anyhow
     Ok(())
 }
 
-/// A part that fails keeps its `earlier` files, and stops no other. `shards` has the replicas of each.
-/// The backup began at `asked`.
+/// Copies the files of all parts, and returns their lists. A part that fails keeps its `earlier` files and does not
+/// stop the others. `shards` has the replicas of each shard, and `asked` is when the backup began.
 async fn copy_files(
     copier: &mut Copier<'_>,
     manifest: &mut Manifest,
@@ -281,7 +286,8 @@ async fn copy_files(
     Ok(copied.into_iter().map(list).collect())
 }
 
-/// Adds the `earlier` files of history that fit between two of these. The nodes' copies may be damaged.
+/// Adds those `earlier` history files that fill a gap between two of `files`, since the nodes may have lost their
+/// copies to damage.
 fn with_gaps_filled(mut files: Vec<File>, earlier: &[File]) -> Vec<File> {
     let entries = |file: &File| range(Path::new(&file.path)).unwrap_or_default();
     let fits = |file: &&File| {
@@ -296,7 +302,8 @@ fn with_gaps_filled(mut files: Vec<File>, earlier: &[File]) -> Vec<File> {
     files
 }
 
-/// Adds the `earlier` files that the state still needs, or their tombstones. The store may have been lost.
+/// Adds the `earlier` files of the portal's store that have vanished but that the state still refers to, and all
+/// earlier tombstones. The store may have been lost.
 fn with_vanished(mut files: Vec<File>, earlier: &[File], named: &[String]) -> Vec<File> {
     let named: BTreeSet<&str> = named.iter().map(String::as_str).collect();
     let present: BTreeSet<String> = files.iter().map(|file| file.path.clone()).collect();
@@ -309,7 +316,7 @@ fn with_vanished(mut files: Vec<File>, earlier: &[File], named: &[String]) -> Ve
     files
 }
 
-/// Deletes the sealed keys that a portal has destroyed, whichever backups have them.
+/// Deletes the sealed vote keys that a portal has destroyed from all backups.
 async fn remove_destroyed_keys(objects: Objects<'_>, store: &FileList) -> anyhow::Result<()> {
     let erased = store.files.iter().filter_map(|file| portal_store::erased_by(&file.path));
     let keys = erased.filter(|path| portal_store::vote_extension(path) == Some(VOTE_SEALED_KEY));
@@ -340,7 +347,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_of_history_that_the_nodes_have_lost_stays_but_one_that_they_have_pruned_does_not() {
+    fn a_history_file_that_the_nodes_lost_stays_in_the_backup_but_a_pruned_one_does_not() {
         let files = |ranges: &[(u64, u64)]| -> Vec<File> {
             let file = |range| File { path: format!("s/{}", kvarter_history::file_name(range)), ..File::default() };
             ranges.iter().copied().map(file).collect()
@@ -350,7 +357,7 @@ mod tests {
     }
 
     #[test]
-    fn a_place_takes_a_restored_cluster_of_its_town_and_no_other_town() {
+    fn a_vault_accepts_backups_of_a_restored_cluster_of_its_town_but_not_of_another_town() {
         let directory = tempfile::tempdir().unwrap();
         let vault = Vault::open_plain(directory.path().to_str().unwrap()).unwrap();
         let released = Manifest { town: None, ..Manifest::sample("t", 1) };
@@ -361,7 +368,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_place_whose_only_manifest_is_damaged_takes_backups_with_its_key_alone() {
+    async fn a_vault_whose_only_manifest_is_damaged_accepts_backups_only_with_its_key() {
         let directory = tempfile::tempdir().unwrap();
         let place = directory.path().to_str().unwrap();
         let key = directory.path().join("key");

@@ -1,11 +1,13 @@
-//! Finds a time among backups or log entries, whose order is certain but whose dates may come from wrong clocks. Pure.
+//! Locates a point in time in a sequence of backups or log entries, whose order is certain but whose dates may come
+//! from wrong clocks. Pure.
 
 use kvarter_conventions::time::DAY_US;
 
-/// How many of the events with these dates had happened at `until_us`.
+/// Returns how many of the events with these dates had happened at `until_us`.
 ///
-/// Clocks that were set back pass a time more than once. The last pass counts, since it has the corrected time, unless
-/// its date is more than a day before that of another pass: then the clocks were behind.
+/// A clock that was set back passes the same time more than once. The last pass is used, since it has the corrected
+/// time. The exception is a pass whose date is more than a day before that of another pass, which means that the clocks
+/// were behind.
 pub(super) fn count_until(dates_us: &[i64], until_us: i64) -> usize {
     let is_due = |index: usize| dates_us.get(index).is_some_and(|date_us| *date_us <= until_us);
     let mut passes = (0..dates_us.len()).filter(|index| is_due(*index) && !is_due(index + 1));

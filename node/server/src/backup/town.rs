@@ -1,5 +1,5 @@
-//! The town to which a cluster belongs, and the restores that have led to it. A document of the meta group, which only a
-//! restored cluster has.
+//! Records the town to which a cluster belongs, and the restores that led to the cluster. This is a document of the
+//! meta group, which only a restored cluster has.
 
 use std::collections::BTreeMap;
 
@@ -13,20 +13,21 @@ use prost::Message;
 use crate::api::timestamp;
 
 const DOCUMENT: &str = "town";
-/// More than the elections in the life of a shard. Epochs stay below 2^53, which JSON keeps exact.
+/// How much the first epoch grows per second of the restore's time. It exceeds the number of elections in a shard's
+/// lifetime, while epochs stay below 2^53, which JSON represents exactly.
 const EPOCHS_PER_SECOND: u64 = 1 << 20;
 
 #[derive(Clone, PartialEq, Message)]
 pub(crate) struct Town {
     #[prost(string, tag = "1")]
     pub(super) id: String,
-    /// The oldest first.
+    /// The restores that led to this cluster, oldest first.
     #[prost(message, repeated, tag = "2")]
     pub(crate) restores: Vec<Restore>,
-    /// Tells the last restore from one of another backup or time.
+    /// A digest that distinguishes the last restore from restores of other backups or times.
     #[prost(string, tag = "3")]
     pub(super) origin: String,
-    /// The oldest first. Restores of earlier releases added none.
+    /// The clusters from which this one was restored, oldest first. Restores by earlier releases did not record theirs.
     #[prost(message, repeated, tag = "4")]
     pub(crate) ancestors: Vec<Ancestor>,
 }
@@ -36,7 +37,7 @@ pub(crate) struct Town {
 pub(crate) struct Ancestor {
     #[prost(string, tag = "1")]
     pub(crate) cluster: String,
-    /// The last restored entry of each shard.
+    /// The index of the last restored log entry of each shard.
     #[prost(btree_map = "uint32, uint64", tag = "2")]
     pub(crate) ends: BTreeMap<u32, u64>,
 }
@@ -47,15 +48,15 @@ impl Town {
         decoded.inspect_err(|error| tracing::error!(%error, "the record of the town is damaged")).unwrap_or_default()
     }
 
-    /// Is added to the epochs that gateways get. A restored shard goes on from the epoch in its backup, and a gateway that
-    /// has seen a later one would ignore it.
+    /// Returns the offset that is added to the epochs sent to gateways. A restored shard continues from the epoch in
+    /// its backup, so without the offset, a gateway that has seen a later epoch would ignore it.
     pub(crate) fn first_epoch(&self) -> u64 {
         let times = self.restores.iter().flat_map(|restore| [restore.state_time, restore.confirm_time]).flatten();
         let latest_s = times.map(|time| time.seconds.unsigned_abs()).max().unwrap_or_default();
         (latest_s + self.restores.len() as u64) * EPOCHS_PER_SECOND
     }
 
-    /// Makes these the documents of a cluster that waits for the confirmation of the last restore.
+    /// Stores this record in `documents`, and marks the cluster as waiting for the confirmation of its last restore.
     pub(super) fn store_in(&self, documents: &mut BTreeMap<String, Bytes>) {
         for of_earlier_cluster in [ORDERS_HELD, BACKUP_FAILED, BACKUP_LACKS, KindChanges::DOCUMENT] {
             documents.remove(of_earlier_cluster);
@@ -69,7 +70,8 @@ impl Town {
     }
 }
 
-/// A cluster that was never restored gives the town its own id. Empty before it is formed.
+/// Returns the town's id, which is the cluster's own id unless the cluster was restored. It is empty until the cluster
+/// is formed.
 pub(crate) fn id(meta: &MetaView) -> String {
     let Town { id, .. } = Town::of(&meta.documents);
     match meta.cluster {
@@ -78,7 +80,8 @@ pub(crate) fn id(meta: &MetaView) -> String {
     }
 }
 
-/// Ends the waiting, and returns the last restore. `None`: there was none.
+/// Confirms a restore, so that the cluster stops waiting. Returns the last restore, or `None` if the cluster was never
+/// restored.
 pub(crate) async fn confirm(cluster: &Cluster) -> Result<Option<Restore>, MetaError> {
     let meta = cluster.meta();
     let mut town = Town::of(&meta.documents);
@@ -97,7 +100,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn epochs_grow_with_each_restore_that_steers_also_if_it_goes_back_further() {
+    fn epochs_grow_with_each_restore_that_sends_orders_even_if_it_goes_back_further() {
         let first_epoch = |state_s: i64, confirm_s: Option<i64>| {
             let time = |seconds| timestamp(seconds * 1_000_000);
             let restore =

@@ -11,7 +11,7 @@ const LEVEL: AttributeNumber = AttributeNumber(1);
 const STREAM: StreamId = StreamId(1);
 const LAMPS: u32 = 3;
 
-/// A row of readings: device, offset, value.
+/// A reading: device number, time offset in microseconds, and value.
 type Row = (u32, i64, f64);
 
 fn part(stream: StreamId, sequence: u64, rows: &[Row]) -> Request {
@@ -27,7 +27,7 @@ fn step(service: &str) -> Work {
 }
 
 impl Shard {
-    /// A leading shard with lamps 0 to 2 and an open stream.
+    /// Creates a leading shard with the lamps 0 to 2 and an open stream.
     fn with_lamps() -> Self {
         let mut shard = Self::leading();
         for lamp in 0..LAMPS {
@@ -70,7 +70,8 @@ impl Shard {
         }
     }
 
-    /// Has what no decision could create: a stream on which every batch panics.
+    /// Creates a shard with a stream on which every batch of readings panics. The fact is applied directly, since no
+    /// request could create such a stream.
     fn with_poisoned_stream() -> Self {
         let mut shard = Self::with_lamps();
         let stream = StreamId(poison::STREAM).to_message();
@@ -85,7 +86,7 @@ impl Shard {
 }
 
 #[test]
-fn a_part_that_can_not_be_packed_is_rejected_whole_and_the_stream_goes_on() {
+fn readings_that_panic_when_packed_are_all_rejected_and_the_stream_continues() {
     let mut shard = Shard::with_lamps();
     shard.submit(1, part(STREAM, 1, &[(0, 0, 10.0), (1, 0, poison::VALUE_OF_PART), (9, 0, 1.0)]));
     shard.submit(2, part(STREAM, 2, &[(0, 0, 10.0)]));
@@ -99,7 +100,7 @@ fn a_part_that_can_not_be_packed_is_rejected_whole_and_the_stream_goes_on() {
 }
 
 #[test]
-fn a_part_that_can_not_even_be_rejected_is_answered_as_not_applied() {
+fn readings_that_panic_even_when_rejected_are_answered_as_not_applied() {
     let mut shard = Shard::with_poisoned_stream();
     shard.submit(1, part(StreamId(poison::STREAM), 1, &[(0, 0, 10.0)]));
     shard.submit(2, part(STREAM, 1, &[(0, 0, 10.0)]));
@@ -110,7 +111,7 @@ fn a_part_that_can_not_even_be_rejected_is_answered_as_not_applied() {
 }
 
 #[test]
-fn a_sweep_that_panics_holds_up_nobody() {
+fn a_sweep_that_panics_blocks_no_request() {
     let mut shard = Shard::with_poisoned_stream();
     shard.now.0 += 2 * 24 * 3_600 * 1_000_000;
     shard.step(Event::Sweep);
@@ -122,7 +123,7 @@ fn a_sweep_that_panics_holds_up_nobody() {
 }
 
 #[test]
-fn a_step_that_panics_ends_its_service_alone() {
+fn a_step_that_panics_fails_only_its_own_service() {
     let mut shard = Shard::with_lamps();
     shard.submit_work(1, step("a/poison"));
     shard.submit_work(2, step("a/lighting"));
@@ -132,7 +133,7 @@ fn a_step_that_panics_ends_its_service_alone() {
 }
 
 #[test]
-fn however_much_panics_all_else_is_answered() {
+fn other_requests_are_answered_however_many_requests_panic() {
     let mut shard = Shard::with_lamps();
     for id in 0..20 * DEFECTS_MAX as u64 {
         let name = if id % 2 == 0 { poison::WORD.to_owned() } else { format!("c{}", id % 5) };
@@ -165,7 +166,7 @@ fn valid() -> impl Strategy<Value = ValidWork> {
     ]
 }
 
-/// A reading that is often repeated, and sometimes belongs to no device.
+/// Generates readings that are often duplicates, and sometimes refer to a device that does not exist.
 fn row() -> impl Strategy<Value = Row> {
     (0u32..LAMPS + 1, 0i64..12, (1u8..3).prop_map(f64::from))
 }
@@ -225,9 +226,10 @@ proptest! {
         }
     }
 
-    /// A batch of readings of which some panic has the same result as without them, and rejects each of them.
+    /// Readings that panic are rejected individually. The rest of their batch has the same result as it would without
+    /// them.
     #[test]
-    fn readings_that_panic_are_rejected_alone(parts in vec(vec((row(), any::<bool>()), 0..10), 1..5)) {
+    fn only_the_readings_that_panic_are_rejected(parts in vec(vec((row(), any::<bool>()), 0..10), 1..5)) {
         let (mut with, mut without) = (Shard::with_lamps(), Shard::with_lamps());
         for (sequence, rows) in (1..).zip(&parts) {
             let spoil = |((device, offset_us, level), is_poison): &(Row, bool)| {
@@ -246,7 +248,8 @@ proptest! {
             let (mut outcomes, mut rejections) = (valid.outcomes.iter().copied(), valid.rejections.iter().copied());
             let mut expected = (Vec::new(), Vec::new());
             for ((device, ..), is_poison) in rows.iter().map(|(row, is_poison)| (*row, *is_poison)) {
-                // The device is looked up before its code runs.
+                // A poisoned reading of an unknown device does not panic, since it is rejected when the device is
+                // looked up.
                 let is_defect = is_poison && device < LAMPS;
                 let outcome = if is_poison { 4 } else { outcomes.next().unwrap() };
                 expected.0.push(outcome);

@@ -1,4 +1,4 @@
-//! Requests, timers and lost outcomes in any order.
+//! Tests the write path with requests, timers and lost outcomes in random order.
 
 use proptest::prelude::*;
 

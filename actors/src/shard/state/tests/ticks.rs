@@ -22,7 +22,8 @@ fn step_of(caller: &str) -> Work {
     Work::Request(Box::new(request))
 }
 
-/// A shard with a lamp and streams 1 and 2, just after it has committed the last of `ticks` ticks of stream 1.
+/// Returns a shard with a lamp and the streams 1 and 2, just after it has committed readings of stream 1 on `ticks`
+/// consecutive ticks.
 fn after_ticks(ticks: u64) -> Shard {
     let mut shard = Shard::leading();
     shard.submit(0, register(1));
@@ -72,7 +73,7 @@ fn a_command_waits_neither_for_a_tick_nor_for_a_shared_sync() {
 }
 
 #[test]
-fn a_client_that_is_not_on_the_tick_waits_only_for_the_rest() {
+fn readings_that_are_not_on_a_tick_wait_only_for_the_pause_after_the_last_batch() {
     let mut shard = after_ticks(5);
     shard.submit(1, readings(2, 1));
     assert_eq!(shard.timer, Some(REST));
@@ -92,7 +93,7 @@ fn a_step_of_a_built_in_service_joins_an_expected_tick() {
 }
 
 #[test]
-fn a_step_does_not_wait_if_it_is_a_clients_or_no_tick_is_expected() {
+fn a_step_does_not_wait_if_it_comes_from_a_client_or_no_tick_is_expected() {
     for (ticks, silence, caller) in [(5, LINGER, "client:own"), (4, LINGER, ""), (5, TICK * 2, "")] {
         let mut shard = after_ticks(ticks);
         shard.at += silence;

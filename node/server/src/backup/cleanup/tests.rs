@@ -1,4 +1,4 @@
-//! Deleting in a directory with damaged files, foreign files and other backups.
+//! Tests the deletion of old backups in a directory that has damaged files, foreign files and concurrent backups.
 
 use std::time::SystemTime;
 
@@ -27,7 +27,7 @@ impl TestPlace {
         Objects { vault: &self.vault, town: "t", progress: &self.progress }
     }
 
-    /// Stores four objects: a piece, a photo, its list and the manifest.
+    /// Stores a backup of four objects: a piece of state, a photo, the file list and the manifest.
     async fn back_up(&self, began_us: i64) -> Manifest {
         let piece = Piece { name: format!("shard-1/{began_us:020}-7"), ..Piece::default() };
         self.vault.put(&piece.name, vec![1]).await.unwrap();
@@ -51,7 +51,7 @@ impl TestPlace {
         Cleanup { objects: self.objects(), retention, taken: 2, confirmed_us: 2, sweep: Sweep::All }
     }
 
-    /// The number of remaining objects, and all notes.
+    /// Runs a cleanup that keeps `days` days. Returns the number of remaining objects, and all messages.
     async fn clean(&self, days: u32) -> (usize, String) {
         let mut inventory = BackupInventory::default();
         let mut notes = self.cleanup(days).run(&mut inventory).await.unwrap();
@@ -61,7 +61,7 @@ impl TestPlace {
 }
 
 #[tokio::test]
-async fn a_damaged_manifest_or_list_is_named_and_its_objects_stay_until_it_expires() {
+async fn a_damaged_manifest_or_list_is_reported_and_its_objects_stay_until_it_expires() {
     let names: [fn(&Manifest) -> String; 2] = [Manifest::name, |manifest| manifest.lists[&Part::Portal].clone()];
     for name in names {
         let place = TestPlace::new();
@@ -75,7 +75,7 @@ async fn a_damaged_manifest_or_list_is_named_and_its_objects_stay_until_it_expir
 }
 
 #[tokio::test]
-async fn foreign_files_are_named_and_stay() {
+async fn foreign_files_are_reported_and_not_deleted() {
     let place = TestPlace::new();
     place.back_up(1).await;
     place.back_up(2).await;

@@ -23,17 +23,19 @@ use crate::backup::{Vault, time};
 use crate::history;
 
 impl Recovery {
-    /// Refuses a data directory that is in use, and one with data unless that is to be moved aside.
+    /// Refuses a data directory that a node is using. Also refuses one that has data, unless `replaces` allows moving
+    /// that aside.
     pub fn check_node(data_dir: &Path, replaces: bool) -> anyhow::Result<()> {
         staging::check(data_dir, replaces)
     }
 
-    /// Keeps a node from starting before it is filled. With other empty nodes, it would form an empty cluster.
+    /// Keeps the node from starting until its directory is filled. Otherwise it could form an empty cluster with other
+    /// empty nodes.
     pub fn reserve_node(&self, data_dir: &Path) -> anyhow::Result<()> {
         Staging::begin(data_dir, &self.town.origin).map(drop)
     }
 
-    /// Lets the node of `data_dir` start from this state. It can be repeated, also after it was interrupted.
+    /// Writes the restored state to the staging area in `data_dir`. This can be repeated, even after an interruption.
     pub(in crate::backup) async fn stage(&mut self, data_dir: &Path) -> anyhow::Result<Staging> {
         let staging = Staging::begin(data_dir, &self.town.origin)?;
         let mut ancestor = Ancestor { cluster: self.choice.main().cluster.clone(), ends: BTreeMap::new() };
@@ -60,7 +62,8 @@ impl Recovery {
         Ok(staging)
     }
 
-    /// Lets a stopped node start from this state. Returns where its earlier data is now, if it had any.
+    /// Prepares a stopped node to start from the restored state. Returns the directory to which its earlier data was
+    /// moved, if it had any.
     pub async fn fill_node(&mut self, data_dir: &Path, now_us: i64) -> anyhow::Result<Option<std::path::PathBuf>> {
         let staging = self.stage(data_dir).await?;
         let replaced = staging::move_aside(data_dir, now_us)?;
@@ -68,7 +71,8 @@ impl Recovery {
         Ok(replaced)
     }
 
-    /// The files up to the end of the state. The last one is made to reach the entry at which the restored log begins.
+    /// Stages a shard's history files up to the end of the restored state. The last file is cut if necessary, and
+    /// renamed so that it reaches the entry at which the restored log begins.
     async fn stage_history(&mut self, staging: &Staging, shard: u32, state: &State) -> anyhow::Result<()> {
         let manifest = &self.choice.shards[&shard];
         let cut_us = self.wanted.until_us.filter(|until_us| *until_us <= manifest.began_us);
@@ -77,7 +81,8 @@ impl Recovery {
         let entries = |file: &File| range(Path::new(&file.path)).unwrap_or_default();
         let mut files = self.files(Part::History);
         files.retain(|file| is_of_shard(file, shard) && entries(file).0 <= state.end.0);
-        // After a failure the list is an older one, and what follows it is a gap.
+        // If copying the history failed, the list comes from an older backup. Its last file is then not extended, since
+        // a real gap follows it.
         let last = files.pop_if(|last| is_whole || entries(last).1 >= state.end.0);
         let path = |file: &File| format!("{HISTORY}/{}", file.path);
         files.retain(|file| !staging.has(&path(file)));
@@ -97,7 +102,7 @@ impl Recovery {
         .await
     }
 
-    /// Refuses the store of another town, unless it is empty or `replaces`.
+    /// Refuses a portal store that belongs to another town, unless it is empty or `replaces` is set.
     pub async fn check_portal_store(&self, place: &str, replaces: bool) -> anyhow::Result<()> {
         if replaces || !(place.contains("://") || Path::new(place).exists()) {
             return Ok(());
@@ -111,11 +116,11 @@ impl Recovery {
         Ok(())
     }
 
-    /// Adds the files that the store lacks, unless they were deleted on purpose. It deletes nothing.
+    /// Adds the files that the portal's store lacks, except those that were deleted on purpose. Deletes nothing.
     pub async fn fill_portal_store(&mut self, place: &str) -> anyhow::Result<()> {
         if !place.contains("://") {
             std::fs::create_dir_all(place).with_context(|| place.to_owned())?;
-            // It will have the keys of votes.
+            // Only the owner may read this directory, since it will hold the keys of votes.
             DirBuilder::new().recursive(true).mode(0o700).create(Path::new(place).join(VOTES))?;
         }
         let store = Vault::open_plain(place)?;
@@ -136,7 +141,7 @@ impl Recovery {
         Ok(())
     }
 
-    /// Writes each file below `directory`, under the path that it had. Only the owner can read them.
+    /// Writes each settings file below `directory`, under its original path. Only the owner can read the files.
     pub async fn fill_settings(&mut self, directory: &Path) -> anyhow::Result<()> {
         if !self.lists.contains_key(&Part::Settings) {
             let town = self.choice.main().town();
