@@ -1,9 +1,12 @@
 //! Keeps the history of the shards that have a replica on this node, and answers queries.
 //!
-//! `kvarter_history` has the files. For each [`Replica`], `recorder` follows the log, `upkeep` merges and ends old files,
-//! and `repair` verifies and replaces them. `query` finds a replica that answers, `lookup` searches its files, and `pages`
-//! reads many series. `peers` calls other nodes, `uploads` copies files to an object store, and `backup` gives them to
-//! `kvarter backup`. `sums` and `policy` say what outlives the readings. `moved` joins the names of moved devices.
+//! The crate `kvarter_history` implements the files. Each [`Replica`] runs three tasks: `recorder` follows the log,
+//! `upkeep` merges and expires old files, and `repair` verifies and replaces them.
+//!
+//! `query` finds a replica that can answer, `lookup` searches its files, `pages` reads many series, and `moved` joins
+//! the history of a moved device across its names. `peers` calls other nodes, `uploads` copies files to an object
+//! store, and `backup` provides them to `kvarter backup`. `sums` and `policy` define what is kept after the readings
+//! have expired.
 
 mod answer;
 mod backup;
@@ -43,12 +46,13 @@ use tokio_util::sync::CancellationToken;
 
 use crate::config::History as Settings;
 
-/// Pause after a failure.
+/// Delay before a failed operation is retried.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 /// Pause before a directory that could not be opened is tried again.
 const REOPEN_PAUSE: Duration = Duration::from_secs(30);
 
-/// Such a thread gets a tenth of the time that another one gets on the same processor.
+/// Niceness of the threads for background work. Such a thread gets about a tenth of the CPU time of a normal thread
+/// that it competes with.
 #[cfg(target_os = "linux")]
 const BACKGROUND_NICENESS: i32 = 10;
 
@@ -59,18 +63,19 @@ pub(crate) struct History(Arc<Inner>);
 struct Inner {
     dir: PathBuf,
     settings: Settings,
-    /// For titles and reasons in answers.
+    /// The languages in which answers give titles and reasons.
     languages: Languages,
     replicas: Mutex<BTreeMap<ShardId, Arc<Replica>>>,
-    /// A permit for each search that may run.
+    /// Limits the number of concurrent searches.
     searches: Arc<Semaphore>,
-    /// A search of many series needs one of these too, so that exports leave room for the page.
+    /// A search of many series needs one of these permits too, so that exports leave capacity for the queries of the
+    /// web page.
     long_searches: Semaphore,
     /// Only one long series of a moved device is collected in memory at a time.
     long_joins: Semaphore,
-    /// The first of the latest copies to an object store, if all have failed since.
+    /// Since when all copies to the object store have been failing, or `None` if the last one succeeded.
     failing_since: Mutex<Option<Instant>>,
-    /// The place for those copies belongs to another town.
+    /// Whether the destination for copies of history belongs to another town.
     is_place_foreign: std::sync::atomic::AtomicBool,
 }
 
@@ -90,7 +95,7 @@ impl History {
         }))
     }
 
-    /// Follows the shards that have a replica here, until `stop`.
+    /// Records the history of every shard that has a replica on this node, until `stop` is cancelled.
     pub(crate) async fn keep(self, city: City, stop: CancellationToken) {
         if self.0.settings.days == 0 {
             return;
@@ -98,7 +103,7 @@ impl History {
         let mut shards = city.cluster().shards();
         let (mut tasks, mut recorders) = (JoinSet::new(), BTreeMap::<ShardId, AbortHandle>::new());
         loop {
-            // One that has ended, in whatever way, goes on from its files.
+            // A recorder that has ended, for whatever reason, is started again below and continues from its files.
             recorders.retain(|_, recorder| !recorder.is_finished());
             self.0.replicas.lock().retain(|shard, _| recorders.contains_key(shard));
             let here: Vec<ShardId> =
@@ -121,22 +126,23 @@ impl History {
         self.close();
     }
 
-    /// Releases the replicas. They hold the city, whose cluster holds this history through `PeerRouter`.
+    /// Drops the replicas, to break a reference cycle: they hold the city, whose cluster holds this history through its
+    /// handler for peer requests.
     pub(crate) fn close(&self) {
         self.0.replicas.lock().clear();
     }
 
-    /// Whether a damaged file has not been replaced.
+    /// Whether any history file is damaged and has not been replaced yet.
     pub(crate) fn has_damaged_files(&self) -> bool {
         self.0.replicas.lock().values().any(|replica| replica.has_damaged_files())
     }
 
-    /// Whether a shard's files are deleted for lack of room before `history.days`, or soon will be.
+    /// Whether any shard's files are being deleted before `history.days` for lack of space, or soon will be.
     pub(crate) fn lacks_space(&self) -> bool {
         self.replicas().iter().any(|replica| replica.store().outgrows(self.bounds(replica)))
     }
 
-    /// Whether a shard's hours are reduced to days for lack of room.
+    /// Whether any shard's hourly summaries are reduced to daily ones early, for lack of space.
     pub(crate) fn summaries_lack_space(&self) -> bool {
         self.replicas().iter().any(|replica| {
             let confirmed_us = replica.city.cluster().confirmed_time().0;
@@ -163,7 +169,8 @@ impl History {
         Some(Arc::new(Replica::new(city.clone(), shard, store)))
     }
 
-    /// Ends when the shard has no replica here any more.
+    /// Records, repairs and maintains the history of one replica. Returns when the shard no longer has a replica on
+    /// this node.
     async fn keep_replica(self, replica: Arc<Replica>) {
         tokio::select! {
             _ended = self.record(&replica) => {}
@@ -182,22 +189,22 @@ impl History {
     }
 }
 
-/// Runs `work` on a thread for blocking work. `None`: it panicked, or the node stops.
+/// Runs `work` on a thread for blocking work. Returns `None` if it panicked or the node is stopping.
 ///
-/// A simulated node runs it at once, since a second thread would change the order of its tasks from run to run.
+/// A simulated node runs the work in place, since a second thread would make the order of its tasks nondeterministic.
 async fn run_blocking<T: Send + 'static>(city: &City, work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
     if city.cluster().ports().storage.blocks() { spawn_blocking(work).await.ok() } else { Some(work()) }
 }
 
-/// Like [`run_blocking`], on a thread that gives way to the node's other work when the processors are busy.
+/// Like [`run_blocking`], but on a low-priority thread, which yields to the node's other work when the CPUs are busy.
 async fn in_background<T: Send + 'static>(city: &City, work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
     if !city.cluster().ports().storage.blocks() {
         return Some(work());
     }
-    // A thread cannot raise its priority again, so one of the pool will not do.
+    // Use a new thread rather than one from the pool, since a thread cannot raise its priority again.
     let on_own_thread = move || {
         let lowered = move || {
-            // Only on Linux has each thread a priority of its own. If it cannot be set, the work is still done.
+            // Priorities are per thread only on Linux. If lowering it fails, the work is done anyway.
             #[cfg(target_os = "linux")]
             rustix::process::nice(BACKGROUND_NICENESS).ok();
             work()
@@ -207,7 +214,7 @@ async fn in_background<T: Send + 'static>(city: &City, work: impl FnOnce() -> T 
     spawn_blocking(on_own_thread).await.ok()?
 }
 
-/// The directory with the files of a shard, here and in an object store.
+/// Returns the name of the directory with a shard's history files, both on a node and in an object store.
 pub(crate) fn folder(shard: ShardId) -> String {
     format!("shard-{:05}", shard.0)
 }

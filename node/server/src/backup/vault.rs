@@ -1,4 +1,5 @@
-//! Stores backups in a directory or an object store, encrypted if there is a key; history too, never encrypted.
+//! A vault is a directory or an object store in which backups are kept, encrypted if there is a key. It is also used
+//! for copies of history, which are never encrypted.
 
 mod directory;
 
@@ -18,24 +19,25 @@ use ring::digest::{SHA256, digest};
 use ring::rand::{SecureRandom, SystemRandom};
 use url::Url;
 
-/// Environment variable with the key, an alternative to a file.
+/// The environment variable that can hold the encryption key, as an alternative to a key file.
 const KEY_VARIABLE: &str = "KVARTER_BACKUP_KEY";
-/// Shorter keys can be guessed.
+/// Minimum length of the encryption key, since shorter keys can be guessed.
 const KEY_BYTES_MIN: usize = 32;
-/// Longer objects are sent and fetched in parts of this size, because the store's client limits the time of a request,
-/// whatever its length.
+/// Larger objects are uploaded and downloaded in parts of this size, because the object store client applies the same
+/// timeout to every request, whatever its size.
 const PART_BYTES: usize = 8 << 20;
-/// Limit of one request; `AWS_TIMEOUT` and the like override it. A part takes that long at 30 kB/s.
+/// Timeout of one request to an object store. `AWS_TIMEOUT` and similar variables override it. It is enough to transfer
+/// one part at 30 kB/s.
 const REQUEST_TIMEOUT: (&str, &str) = ("timeout", "5m");
 /// The error number of a disk that cannot read a sector.
 const EIO: i32 = 5;
 
-/// Objects by name. Each is stored entirely or not at all.
+/// A store of named objects, in a directory or an object store. Each object is written atomically.
 pub struct Vault {
     place: String,
     store: Box<dyn ObjectStore>,
     directory: Name,
-    /// `None`: it is an object store.
+    /// The vault's directory, or `None` if the vault is in an object store.
     local: Option<PathBuf>,
     key: Option<LessSafeKey>,
 }
@@ -48,8 +50,9 @@ pub(super) struct Object {
 }
 
 impl Vault {
-    /// `place` is a directory, which is created if missing, or a URL such as `s3://bucket/backups`. Other settings of
-    /// an object store, such as `AWS_ENDPOINT`, come from the environment. So may the key.
+    /// Opens the vault at `place`, which is a directory or a URL such as `s3://bucket/backups`. A missing directory is
+    /// created. Other settings of an object store, such as `AWS_ENDPOINT`, come from the environment, and so does the
+    /// key if there is no `key_file`.
     pub fn open(place: &str, key_file: Option<&Path>) -> anyhow::Result<Self> {
         let secret = match key_file {
             Some(file) => Some(std::fs::read(file).with_context(|| file.display().to_string())?),
@@ -59,7 +62,7 @@ impl Vault {
         Ok(Self { key, ..Self::open_plain(place)? })
     }
 
-    /// Like [`Vault::open`], but never encrypted, for what other programs read.
+    /// Like [`Vault::open`], but without encryption, for data that other programs read.
     pub(crate) fn open_plain(place: &str) -> anyhow::Result<Self> {
         Self::connect(place, std::env::vars())
     }
@@ -76,7 +79,7 @@ impl Vault {
         let timeout = (REQUEST_TIMEOUT.0.to_owned(), REQUEST_TIMEOUT.1.to_owned());
         let options = iter::once(timeout).chain(variables);
         let (store, directory) = object_store::parse_url_opts(&url, options).with_context(|| place.to_owned())?;
-        // Later backups build on these files, so they must survive a power cut.
+        // Sync local files, since later backups build on them and they must survive a power cut.
         let store = if url.scheme() == "file" { Box::new(LocalFileSystem::new().with_fsync(true)) } else { store };
         let local = if url.scheme() == "file" { url.to_file_path().ok() } else { None };
         Ok(Self { place: place.to_owned(), store, directory, local, key: None })
@@ -86,7 +89,7 @@ impl Vault {
         self.key.is_some()
     }
 
-    /// Whether the store itself has failed, rather than that one object is missing or damaged.
+    /// Whether `error` means that the store as a whole has failed, rather than that one object is missing or damaged.
     pub(super) fn is_out_of_order(error: &anyhow::Error) -> bool {
         let mut causes = error.chain().filter_map(|cause| cause.downcast_ref::<io::Error>());
         let is_bad_sector = causes.any(|cause| cause.raw_os_error() == Some(EIO));
@@ -94,7 +97,7 @@ impl Vault {
             && error.downcast_ref().is_some_and(|error| !matches!(error, &object_store::Error::NotFound { .. }))
     }
 
-    /// What to try when something in it cannot be read.
+    /// Returns a hint to append to the error message when an object cannot be read.
     pub(super) fn hint(&self) -> &'static str {
         if self.key.is_some() { "" } else { ": if the backup is encrypted, name its key with --key-file" }
     }
@@ -103,7 +106,7 @@ impl Vault {
         name.split('/').filter(|part| !part.is_empty()).fold(self.directory.clone(), |path, part| path.join(part))
     }
 
-    /// Names below `folder`, sorted.
+    /// Returns the sorted names of the objects below `folder`.
     pub async fn list(&self, folder: &str) -> anyhow::Result<Vec<String>> {
         Ok(self.objects(folder).await?.into_iter().map(|object| object.name).collect())
     }
@@ -129,7 +132,8 @@ impl Vault {
             let objects = self.store.list(Some(&self.name(folder))).map_ok(object).try_collect::<Vec<_>>().await;
             objects.with_context(|| self.place.clone())?
         };
-        // The consoles of object stores mark a folder with an object of its name.
+        // Leave out the object with the folder's own name, which the web consoles of object stores create to mark a
+        // folder.
         objects.retain(|object| object.name != folder);
         objects.sort_by(|one, other| one.name.cmp(&other.name));
         Ok(objects)
@@ -157,7 +161,8 @@ impl Vault {
         let parts = (0..bytes.len()).step_by(PART_BYTES);
         for part in parts.map(|begin| bytes.slice(begin..bytes.len().min(begin + PART_BYTES))) {
             if let Err(error) = upload.put_part(part.into()).await {
-                // The store may keep uploaded parts, but they are no object.
+                // A failed abort is ignored: the store may then keep the uploaded parts, but they do not form an
+                // object.
                 upload.abort().await.ok();
                 return Err(error);
             }
@@ -200,7 +205,7 @@ impl Vault {
         }
     }
 
-    /// Also succeeds if it is already gone.
+    /// Deletes an object. Also succeeds if it does not exist.
     pub async fn delete(&self, name: &str) -> anyhow::Result<()> {
         match self.store.delete(&self.name(name)).await {
             Err(object_store::Error::NotFound { .. }) => Ok(()),

@@ -13,10 +13,11 @@ use kvarter_history::{Aggregation, Event, Found, Gap, Point, Row, State, Value};
 use crate::api::{attribute_to_public, microseconds, timestamp};
 use crate::wording::Wording;
 
-/// Without an attribute, numbers get their mean and texts their last value.
+/// Returns how the values of `attribute` are aggregated. If the attribute is unknown, numbers get their mean and texts
+/// their last value.
 pub(super) fn aggregation(attribute: Option<&Attribute>) -> Aggregation {
     let Some(attribute) = attribute else { return Aggregation::Mean };
-    // Such values hardly repeat, and the long ones would fill the answer.
+    // Composite values are not aggregated as states, since they rarely repeat and long ones would fill the answer.
     let is_composite = matches!(attribute.value_type, ValueType::Point | ValueType::List | ValueType::Geometry);
     match attribute.summary() {
         Summary::Mean => Aggregation::Mean,
@@ -29,7 +30,8 @@ pub(super) fn aggregation(attribute: Option<&Attribute>) -> Aggregation {
     }
 }
 
-/// The attribute with the summary that history uses, also if its kind leaves that to the default.
+/// Converts an attribute for the public API, with the summary that history actually uses, even if the kind leaves that
+/// to the default.
 pub(crate) fn with_summary(attribute: &Attribute) -> v1::Attribute {
     v1::Attribute { summary: attribute.summary().name().to_owned(), ..attribute_to_public(attribute) }
 }
@@ -49,7 +51,7 @@ pub(super) fn history(found: &Found, attribute: Option<&Attribute>, begins_us: O
     }
 }
 
-/// Adds the sentences to the history of a reason.
+/// Adds readable sentences to each point in the history of a service's reason.
 pub(super) fn add_sentences(history: &mut TwinHistory, found: &Found, catalog: &Catalog, wording: &Wording) {
     let points = history.initial.iter_mut().chain(&mut history.points);
     for (public, point) in points.zip(found.initial.iter().chain(&found.points)) {
@@ -61,7 +63,8 @@ pub(super) fn add_sentences(history: &mut TwinHistory, found: &Found, catalog: &
     }
 }
 
-/// Adds why values may be missing. A damaged file is a failure, since an operator has to decide about it.
+/// Adds warnings about values that may be missing. A damaged file causes a failure instead, since an operator has to
+/// decide what to do about it.
 pub(super) fn with_warnings(
     mut history: TwinHistory,
     gaps: &[Gap],
@@ -121,7 +124,7 @@ fn event(row: &Row) -> HistoryEvent {
     }
 }
 
-/// The rows that [`history`] has made these events of.
+/// Converts events back into rows. This is the inverse of the conversion in [`history`].
 pub(super) fn rows(events: Vec<HistoryEvent>) -> Vec<Row> {
     let row = |event: HistoryEvent| {
         let value = match event.value.and_then(|value| value.kind) {
@@ -133,7 +136,7 @@ pub(super) fn rows(events: Vec<HistoryEvent>) -> Vec<Row> {
             time_us: microseconds(event.time?),
             event: Event::ALL.into_iter().find(|known| known.name() == event.event)?,
             value,
-            // The default needs no memory.
+            // The default `Arc` for an empty name needs no allocation.
             who: if event.who.is_empty() { Arc::default() } else { event.who.into() },
         })
     };

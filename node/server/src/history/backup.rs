@@ -1,4 +1,4 @@
-//! What a backup reads of this node's history: its files, and the rows after them.
+//! Provides this node's history to backups: its files, and the rows that are not written to a file yet.
 
 use std::sync::Arc;
 
@@ -12,11 +12,11 @@ use super::query::catch_up;
 use super::replica::Replica;
 use super::{History, RETRY_PAUSE, run_blocking};
 
-/// Pauses for which a backup waits while a file is being written.
+/// Maximum number of attempts, with a pause between them, while a backup waits for a history file to be written.
 const WRITE_PAUSES_MAX: usize = 30;
 
 impl History {
-    /// The names and lengths of a shard's files. `None`: its history is not here, or not yet.
+    /// Returns the names and lengths of a shard's files, or `None` if its history is not on this node or not open yet.
     pub(crate) fn files(&self, shard: ShardId) -> Option<Vec<(String, u64)>> {
         if self.0.settings.days == 0 {
             return Some(Vec::new());
@@ -24,7 +24,7 @@ impl History {
         Some(self.replica(shard)?.store().files())
     }
 
-    /// The verified content of a file. `None`: it is no longer kept.
+    /// Returns the verified content of a file, or `None` if the file is no longer kept.
     pub(crate) async fn file(&self, shard: ShardId, name: &str) -> anyhow::Result<Option<Vec<u8>>> {
         let replica = self.replica(shard).context("its shard has left this node")?;
         if replica.store().path(name).is_none() {
@@ -34,7 +34,8 @@ impl History {
         Ok(Some(spawn_blocking(move || std::fs::read(path)).await??))
     }
 
-    /// The name and content that a file would have with all entries after the last one. `None`: there are none.
+    /// Encodes the rows after the last file as if they were a file, and returns its name and content. Returns `None` if
+    /// there are no such entries.
     pub(crate) async fn unwritten(&self, shard: ShardId) -> anyhow::Result<Option<(String, Vec<u8>)>> {
         let Some(replica) = self.replica(shard) else { return Ok(None) };
         let draft = current_draft(&replica).await.context("history is behind the log, or cannot be written")?;
@@ -47,7 +48,8 @@ impl History {
     }
 }
 
-/// A copy of the draft, once it has all that this node has applied, and files have all before it.
+/// Returns a copy of the draft (the rows in memory), once it has everything that this node has applied and all earlier
+/// rows are in files.
 async fn current_draft(replica: &Arc<Replica>) -> Option<Draft> {
     for _ in 0..WRITE_PAUSES_MAX {
         if catch_up(replica).await != Some(false) {

@@ -1,4 +1,5 @@
-//! Runs a query on the files of one replica, with what the catalog and the shard know about each series. It blocks.
+//! Runs a query on the files of one replica, using what the catalog and the shard know about each series. This does
+//! blocking I/O.
 
 use std::sync::Arc;
 
@@ -20,13 +21,14 @@ use super::{HistoryQuery, WantedSeries, answer, sums};
 use crate::api::timestamp;
 use crate::wording::Wording;
 
-/// An answer gets no further series beyond this size. One series has at most 12 MiB, and a message between nodes 16.
+/// Once an answer exceeds this size, no further series is added. One series has at most 12 MiB, so the answer fits into
+/// the 16 MiB of a message between nodes.
 const ANSWER_BYTES_ENOUGH: usize = 4 << 20;
 
 pub(super) enum LookupOutcome {
-    /// For the first series, each with the gaps that may have rows of it.
+    /// The histories of as many of the first series as fit, each with the gaps in which rows of it may be missing.
     Found(Vec<(TwinHistory, Vec<Gap>)>),
-    /// The span reaches a retired twin with this name, which the caller may not read.
+    /// The time span includes a retired twin with this name, whose history the caller may not read.
     Forbidden(String),
 }
 
@@ -35,9 +37,9 @@ pub(super) struct Lookup<'a> {
     query: &'a HistoryQuery,
     languages: Languages,
     is_cancelled: &'a dyn Fn() -> bool,
-    /// In the order of their names.
+    /// The series to search, sorted by name.
     series: Vec<Series<'a>>,
-    /// For each series, the rows that are in no file.
+    /// For each series, the rows that are not written to a file yet.
     recent: Vec<Vec<Row>>,
     store: SegmentStore,
     gaps: Vec<Gap>,
@@ -53,7 +55,7 @@ pub(super) struct Subject<'a> {
     kind: Option<&'a Kind>,
     attribute: Option<&'a Attribute>,
     is_registered: bool,
-    /// It has the sums of a service.
+    /// Whether the series belongs to a service and is kept as daily sums after its readings expire.
     is_lasting: bool,
 }
 
@@ -108,7 +110,8 @@ impl<'a> Lookup<'a> {
         Ok(self.answers(&subjects, found))
     }
 
-    /// The rows of moved twins under one of their names: without their moves, and without the rows of other twins.
+    /// Returns the rows that moved twins have under one of their names. The rows that record the moves are left out,
+    /// and so are the rows of other twins that had that name.
     fn excerpts(&self) -> Result<LookupOutcome, SearchError> {
         let wanted = &self.query.many;
         let subjects: Vec<_> = wanted.iter().map(|series| Subject::of(series, &self.catalog)).collect();
@@ -162,8 +165,8 @@ impl<'a> Lookup<'a> {
         self.catalog.kind(&self.replica.registration(device)?.0).map(AsRef::as_ref)
     }
 
-    /// For each series, the kinds of the twins with its name that were retired in the span or after it. Finding them reads
-    /// files, so they are left out where they cannot matter.
+    /// Returns, for each series, the kinds of the twins with the same name that were retired during or after the
+    /// queried span. Finding them requires reading files, so series for which they cannot matter are skipped.
     fn retired_kinds(&self, registered: &[Option<&Kind>]) -> Result<Vec<Vec<String>>, SearchError> {
         let personal: Vec<&str> = self
             .catalog
@@ -183,7 +186,8 @@ impl<'a> Lookup<'a> {
         Ok(self.retirements(&indexes, self.query.from_us)?.iter().map(kinds).collect())
     }
 
-    /// For each series, the retirements of its name from `from_us` on. Only those with these `indexes` are searched.
+    /// Returns, for each series, the rows that record a retirement of its name from `from_us` on. Only the series with
+    /// these `indexes` are searched.
     fn retirements(&self, indexes: &[usize], from_us: i64) -> Result<Vec<Vec<Row>>, SearchError> {
         let devices: Vec<_> = indexes.iter().map(|index| Series { attribute: "", ..self.series[*index] }).collect();
         let recent: Vec<_> = indexes
@@ -202,8 +206,9 @@ impl<'a> Lookup<'a> {
         Ok(retirements)
     }
 
-    /// The attribute is that of the registered device, or else of a retired one with its name. One that is personal comes
-    /// first, since the rows of all these devices are found together.
+    /// Finds the attribute of a series in the kind of the registered device, or else in the kinds of retired devices
+    /// with the same name. A personal attribute takes precedence, since a search returns the rows of all these devices
+    /// together.
     fn subject<'b>(&'b self, series: Series<'b>, registered: Option<&'b Kind>, retired: &[String]) -> Subject<'b> {
         let kinds =
             registered.into_iter().chain(retired.iter().filter_map(|kind| self.catalog.kind(kind).map(AsRef::as_ref)));
@@ -234,7 +239,8 @@ impl<'a> Lookup<'a> {
     fn answer(&self, subject: &Subject<'_>, found: &Found, recent: &[Row], extent: &Extent) -> (TwinHistory, Vec<Gap>) {
         let recent_us = recent.iter().map(|row| row.time_us).filter(|time_us| is_dated(*time_us));
         let begins_us = recent_us.chain(extent.begins_us).min();
-        // A caller that asks for many registered twins knows their kinds.
+        // When many registered twins are queried, the attribute's description is left out, since the caller already
+        // knows their kinds.
         let is_described = !self.query.device.is_empty() || !subject.is_registered;
         let described = subject.kind.filter(|_| is_described).map(|kind| translated(kind, self.languages));
         let described = described.as_ref().and_then(|kind| kind.attribute_named(subject.series.attribute));
@@ -251,7 +257,8 @@ impl<'a> Lookup<'a> {
         let mut gaps = self.gaps.clone();
         if subject.is_lasting {
             if let Some(sums_us) = &extent.sums_us {
-                // Imported readings may be older than the sums, but say nothing about what is left of a service's values.
+                // Do not use the start of all history here: imported readings may be older than the sums, but do not
+                // show how far back a service's values go.
                 let found_us = found.initial.iter().chain(&found.points).map(|point| point.time_us);
                 let dated_us = found_us.filter(|time_us| is_dated(*time_us));
                 history.first_time = Some(timestamp(dated_us.fold(*sums_us.start(), i64::min)));
@@ -262,7 +269,8 @@ impl<'a> Lookup<'a> {
             let starts_us = [&extent.hours_us, &extent.days_us].into_iter().flatten().map(|times_us| *times_us.start());
             history.first_time = starts_us.chain(begins_us).min().map(timestamp);
             history.hours_until_time = until(&extent.hours_us);
-            // Old readings that were imported lately are not among those files.
+            // Report that only daily values are left, unless the result has all hours. That happens for old readings
+            // that were imported recently, and so are not in the daily files.
             if !found.has_all_hours {
                 history.sums_until_time = until(&extent.days_us);
             }
@@ -278,7 +286,7 @@ impl<'a> Lookup<'a> {
 }
 
 impl<'a> Subject<'a> {
-    /// That of a registered device, under any of its names.
+    /// Returns the subject for a series of a registered device, under its current or a former name.
     pub(super) fn of(wanted: &'a WantedSeries, catalog: &'a Catalog) -> Self {
         let series = Series { device: &wanted.device, attribute: &wanted.attribute };
         let kind: Option<&Kind> = catalog.kind(&wanted.kind).map(AsRef::as_ref);
@@ -298,7 +306,8 @@ impl<'a> Subject<'a> {
 
     pub(super) fn find(&self, query: &HistoryQuery, now_us: i64, search: Search<'_>) -> Result<Found, SearchError> {
         let Subject { attribute, is_lasting, .. } = *self;
-        // Files from before the attribute was personal may have values.
+        // Return nothing for a personal attribute, since files written before it was marked as personal may still have
+        // values.
         if attribute.is_some_and(Attribute::is_personal) {
             return Ok(Found::default());
         }
@@ -327,7 +336,7 @@ impl<'a> Subject<'a> {
         }
     }
 
-    /// Whether a service or a connector keeps the count.
+    /// Whether the series is counted by a service or a connector, rather than by a meter.
     fn is_of_program(&self) -> bool {
         self.is_lasting
             || self.kind.is_some_and(|kind| kind.class == Class::Service || kind.name == connector::STATUS.key.kind)
@@ -336,7 +345,7 @@ impl<'a> Subject<'a> {
 
 type Times = Option<std::ops::RangeInclusive<i64>>;
 
-/// The times that the files of a shelf cover. Each takes a look at all files, so a query asks once.
+/// The time ranges that a replica's files cover. Computing each range scans all files, so a query does it only once.
 struct Extent {
     begins_us: Option<i64>,
     expired_us: Option<i64>,

@@ -1,5 +1,6 @@
-//! Reads the history of devices that have moved. Files have rows by name, so a replica of each name's shard sends an
-//! excerpt, and this node searches the excerpts together.
+//! Reads the history of devices that have moved. Files store rows by device name, and a device's names may be in
+//! different shards. So a replica of each name's shard sends an excerpt with the relevant rows, and this node searches
+//! the excerpts together.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -18,19 +19,19 @@ use super::{History, HistoryQuery, WantedSeries, answer, run_blocking};
 use crate::api::{microseconds, status, timestamp};
 use crate::wording::Wording;
 
-/// Series whose excerpts are read together.
+/// Maximum number of series whose excerpts are read together as one group.
 const GROUP_SERIES_MAX: usize = 1_024;
-/// Memory for the first pages of their excerpts. Beyond it, the group is divided.
+/// Memory limit for the first pages of a group's excerpts. If it is exceeded, the group is made smaller.
 const GROUP_BYTES_MAX: usize = 32 << 20;
-/// Memory for the rows of one series: about 4,700,000 numbers.
+/// Memory limit for the rows of one series, which is enough for about 4,700,000 numbers.
 const SERIES_BYTES_MAX: usize = 256 << 20;
-/// A device's clock may be ahead, so its former name can have readings from after the move.
+/// How long after a move a device's former name may still have readings, since the device's clock may be ahead.
 const CLOCK_MARGIN_US: i64 = HOUR_US;
 
-/// A name that a twin had.
+/// A name that a twin had, and the time at which it got that name.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, prost::Message)]
 pub(crate) struct Tenure {
-    /// `{district}/{device}`
+    /// The name, as `{district}/{device}`.
     #[prost(string, tag = "1")]
     pub(crate) device: String,
     #[prost(int64, tag = "2")]
@@ -50,7 +51,7 @@ impl WantedSeries {
             && Subject::of(self, catalog).earliest_us(query) < self.registered_us.saturating_add(CLOCK_MARGIN_US)
     }
 
-    /// One series for each name, the oldest first.
+    /// Splits this series into one series for each name that the twin has had, oldest first.
     fn by_name(&self, is_only_for_current: bool) -> Vec<Self> {
         let present = Tenure { device: self.device.clone(), since_us: self.registered_us };
         let mut all: Vec<Self> = Vec::new();
@@ -75,7 +76,7 @@ struct Excerpt {
     shard: ShardId,
     series: WantedSeries,
     rows: Vec<Row>,
-    /// The answer without its rows.
+    /// The rest of the replica's answer, such as warnings and time bounds, without the rows.
     remarks: TwinHistory,
 }
 
@@ -99,14 +100,14 @@ struct MovedSeries {
     city: City,
     query: HistoryQuery,
     waiting: VecDeque<WantedSeries>,
-    /// For the first of those that wait: the first page under each name.
+    /// For the first few series in `waiting`, the first page of the excerpt under each of their names.
     begun: VecDeque<Vec<Excerpt>>,
     group_size: usize,
 }
 
 impl History {
-    /// One history for each of the `series` of a shard, which must be sorted by their names. It includes the rows under
-    /// their former names. Dropping the stream ends the searches.
+    /// Streams one history for each of the `series` of a shard, including the rows under their former names. The series
+    /// must be sorted by name. Dropping the stream ends the searches.
     pub(crate) fn read_many(
         &self,
         city: &City,
@@ -159,7 +160,8 @@ impl MovedSeries {
         joined.map(Some).map_err(|error| status::limit(error.to_string()))
     }
 
-    /// Reads the first pages for a group, in one pass for each shard. If they are too large, it only shrinks the group.
+    /// Reads the first pages for the next group of series, in one pass per shard. If the pages are too large, it
+    /// discards them and makes the group smaller for the next attempt.
     async fn begin_group(&mut self) -> Result<(), Status> {
         let size = self.group_size.min(self.waiting.len());
         let mut group: VecDeque<Vec<Excerpt>> = std::iter::repeat_with(Vec::new).take(size).collect();
@@ -185,7 +187,7 @@ impl MovedSeries {
         Ok(())
     }
 
-    /// All names of the first `size` series, each with the index of its series.
+    /// Returns all names of the first `size` waiting series by shard, each with the index of its series.
     fn names_by_shard(&self, size: usize) -> Result<BTreeMap<ShardId, Vec<(WantedSeries, usize)>>, Status> {
         let mut by_shard = BTreeMap::<_, Vec<_>>::new();
         for (index, series) in self.waiting.iter().take(size).enumerate() {
@@ -235,7 +237,8 @@ impl MovedSeries {
     }
 }
 
-/// Answers a query from excerpts. A raw answer ends where the first of them does.
+/// Answers a query from the excerpts of one series. If an excerpt has further pages, a raw answer ends where the
+/// earliest such excerpt ends.
 fn join(
     series: &WantedSeries,
     mut excerpts: Vec<Excerpt>,

@@ -1,4 +1,5 @@
-//! Reads any number of series of one shard, as a sequence of queries of bounded size. Any replica may answer each.
+//! Reads any number of series of one shard, as a sequence of queries of bounded size. Each query may be answered by any
+//! replica.
 
 use std::ops::Range;
 
@@ -14,33 +15,35 @@ use tonic::Status;
 use super::{History, HistoryQuery, WantedSeries};
 use crate::api::status;
 
-/// Points in the answer to one query, which take about 7 MB of memory.
+/// Maximum number of points in the answer to one query. They take about 7 MB of memory.
 const POINTS_MAX: usize = 24_000;
-/// Each query opens all files of the span, so it should have many series.
+/// Maximum number of series in one query. It is large because each query has to open all files of the time span.
 const SERIES_MAX: usize = 2_048;
-/// The size of a raw answer is not known beforehand, and the series that do not fit are asked for again.
+/// Maximum number of series in one query for raw readings. It is smaller because the size of such an answer is not
+/// known in advance, and series that do not fit must be requested again.
 const RAW_SERIES_MAX: usize = 256;
-/// Fewer series are not divided among the queries that run at once.
+/// Up to this many series are read with one query, rather than split among concurrent queries.
 const SERIES_MIN: usize = 256;
 pub(super) const QUERIES_AT_ONCE: usize = 2;
 
-/// The indexes of the series that were asked for, and the histories of the first of them.
+/// The indexes of the series that one query asked for, and the histories of as many of them as fit into its answer.
 type Page = Result<(Range<usize>, Vec<TwinHistory>), Status>;
 
 struct Pages {
     history: History,
     city: City,
     shard: ShardId,
-    /// Without series.
+    /// The template for each query, without any series.
     query: HistoryQuery,
     series: Vec<WantedSeries>,
-    /// The series before this one have been asked for.
+    /// The index in `series` of the first series that has not been requested yet.
     asked: usize,
     running: FuturesOrdered<BoxFuture<'static, Page>>,
 }
 
 impl History {
-    /// One history for each of the `series`, which must be sorted by their names. Dropping the stream ends the searches.
+    /// Streams one history for each of the `series`, which must be sorted by name. Dropping the stream ends the
+    /// searches.
     pub(super) fn read_pages(
         &self,
         city: &City,
@@ -89,7 +92,8 @@ impl Pages {
         let page = async move {
             let mut answer = history.query(&city, shard, &query).await;
             if answer.is_none() && query.excerpt_from_us.is_none() {
-                // Nodes of earlier versions answer only for one series.
+                // Fall back to a query for the first series only, since nodes with earlier releases answer only for one
+                // series.
                 let WantedSeries { device, attribute, .. } = query.many[0].clone();
                 answer =
                     history.query(&city, shard, &HistoryQuery { device, attribute, many: Vec::new(), ..query }).await;
@@ -97,7 +101,8 @@ impl Pages {
             let histories = answer.ok_or_else(|| status::no_replica(shard))?;
             Ok((indexes, histories.map_err(|failure| status::of_failure(&failure))?))
         };
-        // Without a task, the search of a caller that stops reading would not be polled, and never release its permit.
+        // Run the query as a task. Otherwise it would not be polled while the caller is not reading, and would never
+        // release its permit.
         let mut task = JoinSet::new();
         task.spawn(page);
         async move { task.join_all().await.remove(0) }.boxed()

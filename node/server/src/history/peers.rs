@@ -15,31 +15,33 @@ use prost::Message;
 use super::query::Answer;
 use super::{History, HistoryQuery, run_blocking};
 
-/// Bytes in one answer.
+/// Maximum number of bytes of a file in one answer.
 const PART_BYTES: u64 = 1 << 20;
 const DEADLINE: Duration = Duration::from_secs(10);
 
-/// Begins with [`crate::peer_router::HISTORY_TAG`].
+/// A history request to another node. Its encoding begins with [`crate::door::HISTORY_TAG`], by which the receiver
+/// recognises it.
 #[derive(Clone, PartialEq, Message)]
 struct Request {
     #[prost(message, required, tag = "4")]
     wanted: Wanted,
 }
 
-/// The names of all files of a shard, a part of one of them, or the answer to a query.
+/// What a request asks for: the names of all files of a shard, a part of one file, or the answer to a query.
 #[derive(Clone, PartialEq, Message)]
 struct Wanted {
     #[prost(uint32, tag = "1")]
     shard: u32,
-    /// Empty: all names.
+    /// The name of the file to read. If it is empty, the names of all files are requested.
     #[prost(string, tag = "2")]
     name: String,
     #[prost(uint64, tag = "3")]
     offset: u64,
-    /// Programs before cluster version 9 ignore it, and send names.
+    /// A query for one series. Releases before cluster version 9 ignore it, and answer with the file names.
     #[prost(message, optional, tag = "4")]
     query: Option<HistoryQuery>,
-    /// One with many series. Programs before cluster version 11 ignore it, and would misread it as `query`.
+    /// A query for many series. It has its own field because releases before cluster version 11 would misread it in
+    /// `query`.
     #[prost(message, optional, tag = "5")]
     query_of_many: Option<HistoryQuery>,
 }
@@ -48,7 +50,7 @@ struct Wanted {
 struct Reply {
     #[prost(string, repeated, tag = "4")]
     names: Vec<String>,
-    /// Empty at the end of the file.
+    /// The requested part of a file. Empty at the end of the file.
     #[prost(bytes = "bytes", tag = "5")]
     content: Bytes,
     #[prost(message, repeated, tag = "6")]
@@ -91,7 +93,8 @@ impl History {
     }
 }
 
-/// The other nodes with a replica of the shard, those that answer probes first.
+/// Returns the other nodes with a replica of the shard, sorted by round-trip time. Nodes that do not answer probes come
+/// last.
 pub(super) fn others(city: &City, shard: ShardId) -> Vec<NodeId> {
     let (cluster, meta) = (city.cluster(), city.cluster().meta());
     let replicas = meta.shards.get(&shard).into_iter().flat_map(|shard| &shard.replicas);
@@ -100,12 +103,13 @@ pub(super) fn others(city: &City, shard: ShardId) -> Vec<NodeId> {
     others
 }
 
-/// The names of another node's files, in the order of the log. `None`: the node does not answer.
+/// Returns the names of another node's files in log order, or `None` if the node does not answer.
 pub(super) async fn names(city: &City, node: NodeId, shard: ShardId) -> Option<Vec<String>> {
     Some(call(city, node, Wanted { shard: shard.0, ..Wanted::default() }).await?.names)
 }
 
-/// The verified content of another node's file. `None`: the node does not answer, or has no sound file of this name.
+/// Fetches and verifies another node's file. Returns `None` if the node does not answer or has no intact file of this
+/// name.
 pub(super) async fn fetch(city: &City, node: NodeId, shard: ShardId, name: &str) -> Option<Bytes> {
     let mut file = Vec::new();
     loop {
@@ -118,7 +122,8 @@ pub(super) async fn fetch(city: &City, node: NodeId, shard: ShardId, name: &str)
     }
 }
 
-/// Another node's answer from its own files. `None`: it does not answer, or keeps no history of the shard.
+/// Lets another node answer a query from its own files. Returns `None` if it does not answer or has no history of the
+/// shard.
 pub(super) async fn query(city: &City, node: NodeId, shard: ShardId, query: HistoryQuery) -> Option<Answer> {
     let mut wanted = Wanted { shard: shard.0, ..Wanted::default() };
     let field = if query.many.is_empty() { &mut wanted.query } else { &mut wanted.query_of_many };

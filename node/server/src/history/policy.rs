@@ -1,4 +1,5 @@
-//! Which devices keep summaries when their readings expire. A document of the meta group.
+//! The policy for which devices keep summaries when their readings expire. It is stored as a document of the meta
+//! group.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,18 +10,22 @@ use kvarter_cluster::MetaView;
 use kvarter_conventions::InDistrict as _;
 use prost::Message;
 
-/// A new town begins with an empty document. An upgraded one has none, and keeps no summaries until an admin says so.
+/// Which devices keep summaries. A new town starts with an empty document, which enables them. An upgraded town has no
+/// document, and keeps no summaries until an admin enables them.
 #[derive(Clone, PartialEq, Message)]
 pub(crate) struct SummaryPolicy {
     #[prost(bool, tag = "1")]
     pub(crate) is_off: bool,
-    /// The selected ones of kinds about people, as `{district}/{device}`; sorted.
+    /// The devices that an admin has selected to keep summaries although their kind is about people. Sorted, and named
+    /// as `{district}/{device}`.
     #[prost(string, repeated, tag = "2")]
     pub(crate) devices: Vec<String>,
-    /// Rises whenever summaries are to be deleted. So a missing or damaged document deletes none.
+    /// A counter that rises whenever summaries have to be deleted. Only such a rise deletes any, so a missing or
+    /// damaged document cannot.
     #[prost(uint64, tag = "3")]
     pub(crate) revision: u64,
-    /// Those that an admin has removed, of any kind; sorted. The kind of a retired one may be unknown.
+    /// The devices that an admin has excluded from summaries, sorted by name. They may be of any kind, since the kind
+    /// of a retired device may be unknown.
     #[prost(string, repeated, tag = "4")]
     pub(crate) excluded: Vec<String>,
 }
@@ -32,7 +37,7 @@ impl SummaryPolicy {
         decoded.unwrap_or(Self { is_off: true, ..Self::default() })
     }
 
-    /// Whether a device of this kind keeps summaries, if any does.
+    /// Whether this device keeps summaries, provided that summaries are not switched off.
     pub(super) fn includes(&self, kind: &Kind, device: &str) -> bool {
         let is_real_device = kind.class == Class::Device && device.counts_for_town();
         is_real_device && !self.excludes(device) && (!kind.is_about_people() || has(&self.devices, device))
@@ -42,7 +47,8 @@ impl SummaryPolicy {
         has(&self.excluded, device)
     }
 
-    /// The policy in which each new name is treated like the old one. That stays, since earlier summaries have it.
+    /// Returns the policy in which each moved device's new name is treated like its old name. The old name stays
+    /// listed, since earlier summaries are stored under it.
     pub(crate) fn after_moves(&self, moves: &[DeviceMove]) -> Self {
         let extended = |names: &[String]| {
             let added = moves.iter().filter(|it| has(names, &it.from)).map(|it| &it.to);
@@ -51,7 +57,8 @@ impl SummaryPolicy {
         Self { devices: extended(&self.devices), excluded: extended(&self.excluded), ..*self }
     }
 
-    /// The policy after a change. `add` says of each device whether it is about people. `remove` wins over it.
+    /// Returns the policy after a change. `add` maps each added device to whether its kind is about people. A device
+    /// that is also in `remove` is removed.
     pub(crate) fn changed(&self, is_off: bool, add: &BTreeMap<String, bool>, remove: &BTreeSet<String>) -> Self {
         let selected = add.iter().filter(|(_, is_about_people)| **is_about_people).map(|(device, _)| device);
         let devices: BTreeSet<_> =
@@ -68,8 +75,8 @@ fn has(sorted: &[String], device: &str) -> bool {
     sorted.binary_search_by(|known| known.as_str().cmp(device)).is_ok()
 }
 
-/// Whether it is a number that devices measure, and not about a person. A mean of directions cannot be joined with
-/// another one.
+/// Whether `attribute` can have summaries: it must be a number that devices measure, and not personal. Directions are
+/// excluded, since their means cannot be combined.
 pub(super) fn is_measured(attribute: &Attribute) -> bool {
     let is_number = matches!(attribute.value_type, ValueType::Number | ValueType::Integer) && !attribute.time;
     let has_mean_or_use = !matches!(attribute.summary(), Summary::State | Summary::Balance | Summary::Direction);

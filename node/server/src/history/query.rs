@@ -15,17 +15,17 @@ use super::lookup::{Lookup, LookupOutcome};
 use super::replica::{Progress, Replica};
 use super::{History, Tenure, answer, in_background, peers, run_blocking};
 
-/// Searches that run on a node at the same time.
+/// Maximum number of searches that run on a node at the same time.
 pub(super) const SEARCHES_MAX: usize = 4;
-/// A query that gets no turn in this time is refused.
+/// A query is refused if it has to wait longer than this for a search permit.
 const QUEUE_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a query waits for the recorder to reach the entries that the node has applied.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// A checked request. Nodes send it to each other.
+/// A validated history query. Nodes also forward it to each other.
 #[derive(Clone, PartialEq, prost::Message)]
 pub(crate) struct HistoryQuery {
-    /// `{district}/{device}`
+    /// The name of the device: `{district}/{device}`.
     #[prost(string, tag = "1")]
     pub(crate) device: String,
     #[prost(string, tag = "2")]
@@ -38,48 +38,51 @@ pub(crate) struct HistoryQuery {
     pub(crate) points_max: u32,
     #[prost(bool, tag = "6")]
     pub(crate) is_raw: bool,
-    /// None, or rising from `from_us` to `until_us`.
+    /// The borders of the periods to summarise, ascending from `from_us` to `until_us`. Empty if no periods were
+    /// requested.
     #[prost(int64, repeated, tag = "7")]
     pub(crate) borders_us: Vec<i64>,
-    /// The caller may read the twin that has this name now, but perhaps not an earlier one. Since cluster version 9.
+    /// Whether the caller may read only the twin that has this name now, and perhaps not an earlier one. Since cluster
+    /// version 9.
     #[prost(bool, tag = "8")]
     pub(crate) is_only_for_current: bool,
-    /// Instead of `device` and `attribute`, sorted by their names. They get no events. Since cluster version 11.
+    /// The series to read instead of `device` and `attribute`, sorted by name. Their answers have no events. Since
+    /// cluster version 11.
     #[prost(message, repeated, tag = "9")]
     pub(crate) many: Vec<WantedSeries>,
-    /// Asks for the rows of `many` that the answer needs, from this time on, as events. With `device`, they include the
-    /// other events. Since cluster version 11.
+    /// If set, requests an excerpt: the rows of `many` that the answer needs, from this time on, returned as events. If
+    /// `device` is set too, the excerpt also includes the device's other events. Since cluster version 11.
     #[prost(int64, optional, tag = "20")]
     pub(crate) excerpt_from_us: Option<i64>,
 }
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, prost::Message)]
 pub(crate) struct WantedSeries {
-    /// `{district}/{device}`
+    /// The name of the device: `{district}/{device}`.
     #[prost(string, tag = "1")]
     pub(crate) device: String,
     #[prost(string, tag = "2")]
     pub(crate) attribute: String,
-    /// No twin of this name was retired after this time. The highest number if that is not known. For an excerpt: when
-    /// the twin first got the name, so that later retirements are its moves.
+    /// A time after which no twin of this name was retired, or `i64::MAX` if that is unknown. In a request for an
+    /// excerpt, it is when the twin first got this name, so that any later retirement is one of its moves.
     #[prost(int64, tag = "3")]
     pub(crate) registered_us: i64,
     #[prost(string, tag = "20")]
     pub(crate) kind: String,
-    /// Oldest first.
+    /// The names that the twin had before it moved, oldest first.
     #[prost(message, repeated, tag = "21")]
     pub(crate) former_names: Vec<Tenure>,
-    /// An excerpt includes the retired twins that had the name before.
+    /// Whether an excerpt also includes the rows of retired twins that had this name before.
     #[prost(bool, tag = "22")]
     pub(crate) has_predecessors: bool,
 }
 
-/// The histories of the first series, at least one.
+/// The histories of as many of the first series as fit into the answer, and at least one.
 pub(super) type Answer = Result<Vec<TwinHistory>, Failure>;
 
 impl History {
-    /// The first complete answer of any replica, otherwise one with warnings, otherwise a failure. `None`: no replica
-    /// answers.
+    /// Asks the replicas in turn, and returns the first complete answer. If there is none, an answer with warnings is
+    /// preferred to a failure. Returns `None` if no replica answers.
     pub(crate) async fn query(&self, city: &City, shard: ShardId, query: &HistoryQuery) -> Option<Answer> {
         let mut best = self.query_here(shard, query).await;
         for node in peers::others(city, shard) {
@@ -94,7 +97,7 @@ impl History {
         best
     }
 
-    /// `None`: this node has no history of the shard.
+    /// Answers a query from this node's files. Returns `None` if this node has no history of the shard.
     pub(super) async fn query_here(&self, shard: ShardId, query: &HistoryQuery) -> Option<Answer> {
         let replica = self.replica(shard)?;
         let is_current = catch_up(&replica).await?;
@@ -120,7 +123,8 @@ impl History {
                 }
                 Err(SearchError::File(error)) => {
                     replica.verified(&error.name()).await;
-                    // A file that is damaged, merged or deleted has left the shelf now, and the next search knows that.
+                    // If the file was damaged, merged or deleted, it is no longer listed and the search is repeated. If
+                    // it is still listed, the error is permanent.
                     if replica.store().path(&error.name()).is_some() {
                         let text = format!("{node} cannot read its history: {error}");
                         return Some(Err(Failure::new(FailureReason::Gone, text)));
@@ -131,7 +135,8 @@ impl History {
         }
     }
 
-    /// Waits for its turn, and fails if it gets none. Dropping the future ends the search.
+    /// Runs a search once it gets a permit, and fails if none becomes free in time. Dropping the future ends the
+    /// search.
     async fn search(
         &self,
         replica: &Arc<Replica>,
@@ -170,11 +175,12 @@ fn quality(answer: &Answer) -> (bool, bool) {
     (is_final(answer), answer.is_ok())
 }
 
-/// Waits until history has what this node has applied, so that a client finds what it has just reported. Returns whether
-/// it has; `None` if the replica is gone or still empty.
+/// Waits until history has recorded everything that this node has applied, so that a client finds the readings that it
+/// has just reported. Returns `false` after a timeout, and `None` if the replica is gone or still empty.
 pub(super) async fn catch_up(replica: &Replica) -> Option<bool> {
     let view = replica.city.view(replica.shard).filter(|view| view.applied.0 > 0)?;
-    // The last entries may have no facts; the recorder never sees those.
+    // Compare the time as well as the index, since the last entries may have no facts, and the recorder never sees such
+    // entries.
     let is_current = |progress: &Progress| progress.index >= view.applied.0 || progress.time_us == view.state.time().0;
     let mut progress = replica.progress.subscribe();
     replica.query_waits.notify_one();

@@ -14,16 +14,16 @@ use super::{History, RETRY_PAUSE, rows};
 
 /// Pause between two reads of a log. Waking for each entry would cost more than reading it.
 const READ_PAUSE: Duration = Duration::from_millis(100);
-/// For asking what is left of a log.
+/// Deadline for asking the replicas which log entries they still have.
 pub(super) const BOUNDS_DEADLINE: Duration = Duration::from_secs(5);
 /// A shard without an entry for this long is idle.
 const IDLE: Duration = Duration::from_secs(20);
-/// An idle shard writes its file this long after the hour. By then, all replicas have the hour's last entry.
+/// An idle shard writes its file this long after the full hour. By then, all replicas have the hour's last entry.
 const HOUR_DELAY_US: i64 = 10_000_000;
 
 impl History {
-    /// Follows the log. Ends when the replica is gone, or a file could not be written for a reason that is no error of
-    /// the disk.
+    /// Follows the shard's log and records its rows. Returns when the replica is gone, or when writing a file fails for
+    /// a reason other than a disk error.
     pub(super) async fn record(&self, replica: &Arc<Replica>) -> Option<()> {
         let Replica { city, shard, .. } = &**replica;
         let mut feed = city.feed(*shard, LogIndex(replica.contents.lock().draft.last()));
@@ -31,14 +31,15 @@ impl History {
             match timeout(IDLE, feed.next()).await {
                 Ok(Ok(entries)) => {
                     self.add_entries(replica, &entries).await?;
-                    // One read of the log's files returns less than a busy shard commits during a pause.
+                    // Pause only after catching up, since one read of the log returns less than a busy shard commits
+                    // during a pause.
                     if feed.position() >= city.cluster().shard(*shard)?.applied() {
                         timeout(READ_PAUSE, replica.query_waits.notified()).await.ok();
                     } else {
                         tokio::task::yield_now().await;
                     }
                 }
-                // The first start, or a node that was away for longer than the logs are kept.
+                // Entries are gone on the first start, or when this node was down for longer than the logs are kept.
                 Ok(Err(failure)) if failure.reason() == FailureReason::Gone => {
                     match city.feed_bounds(*shard, BOUNDS_DEADLINE).await {
                         Ok(bounds) => {
@@ -64,7 +65,7 @@ impl History {
 
     async fn add_entries(&self, replica: &Arc<Replica>, entries: &[FeedEntry]) -> Option<()> {
         let Some(last) = entries.last() else { return Some(()) };
-        // Names of new devices are known once their registration is applied.
+        // Wait until these entries are applied here, since the names of new devices are only known from then on.
         while replica.city.view(replica.shard)?.applied < last.index {
             sleep(READ_PAUSE).await;
         }
@@ -81,7 +82,8 @@ impl History {
             if replica.contents.lock().draft.is_full(entry.facts.time_us, self.0.settings.file_rows) {
                 self.write_file(replica).await?;
             }
-            // Not kept while a file is written, since pages that change meanwhile would be copied.
+            // Take a new view for each entry. Holding one while a file is written would force copies of all pages that
+            // change meanwhile.
             let view = replica.city.view(replica.shard)?;
             let mut contents = replica.contents.lock();
             rows::add(&mut contents.draft, &entry.facts, &view.state, &catalog);
@@ -91,7 +93,8 @@ impl History {
         Some(())
     }
 
-    /// Continues after an entry, since those before it are gone. They become a gap between two files.
+    /// Continues recording after the entry `after`, since the earlier entries are gone. They become a gap between two
+    /// files.
     async fn skip(&self, replica: &Arc<Replica>, after: u64) -> Option<()> {
         if !replica.contents.lock().draft.is_empty() {
             self.write_file(replica).await?;
@@ -106,7 +109,7 @@ impl History {
         Some(())
     }
 
-    /// Writes the draft to a file, again and again until it succeeds.
+    /// Writes the draft (the rows in memory) to a file, retrying until that succeeds.
     async fn write_file(&self, replica: &Arc<Replica>) -> Option<()> {
         let full = {
             let mut contents = replica.contents.lock();

@@ -13,13 +13,14 @@ use tokio::time::{sleep, timeout};
 use super::peers;
 use super::replica::Replica;
 
-/// Between attempts to fill a gap that no replica could fill.
+/// Delay between attempts to fill a gap that no replica could fill so far.
 const REPAIR_BACKOFF: Backoff = Backoff { first: Duration::from_millis(500), max: Duration::from_secs(60) };
-/// Between two files, so that verifying leaves the disk to the log.
+/// Pause between verifying two files, so that the Raft log keeps most of the disk's bandwidth.
 const SCRUB_PAUSE: Duration = Duration::from_millis(200);
 const SCRUB_INTERVAL: Duration = Duration::from_hours(24);
 
-/// Verifies all files now and then daily, so that damage is found while another replica has a sound copy. Never ends.
+/// Verifies all files at the start and then daily, so that damage is found while another replica still has an intact
+/// copy. Never returns.
 pub(super) async fn scrub(replica: &Arc<Replica>) {
     loop {
         for name in replica.store().names() {
@@ -30,7 +31,7 @@ pub(super) async fn scrub(replica: &Arc<Replica>) {
     }
 }
 
-/// Copies what other replicas have and this one lacks. Never ends.
+/// Copies the files that this replica lacks from other replicas. Never returns.
 pub(super) async fn fill_gaps(replica: &Arc<Replica>) {
     let mut attempts = 0;
     loop {
@@ -66,10 +67,10 @@ async fn repair(replica: &Arc<Replica>) {
     }
 }
 
-/// Copies those of a node's files that fill gaps.
+/// Copies those of the files `names` from `node` that fill gaps in this replica's history.
 async fn copy_lacking(replica: &Arc<Replica>, node: NodeId, names: &[String]) -> anyhow::Result<()> {
     let draft_first = replica.contents.lock().draft_first();
-    // Newest first, so that an interrupted copy leaves one gap.
+    // Copy the newest files first, so that an interrupted copy leaves only one gap.
     for set in replica.store().lacks(names, draft_first).into_iter().rev() {
         for name in set.clone() {
             let content = peers::fetch(&replica.city, node, replica.shard, &name).await;
@@ -77,7 +78,8 @@ async fn copy_lacking(replica: &Arc<Replica>, node: NodeId, names: &[String]) ->
             replica.change_store(move |store| store.stage(&name, &content)).await.context("the node stops")??;
         }
         tracing::info!(shard = %replica.shard, %node, files = ?set, "copied history");
-        // Own files may have been merged meanwhile, with entries that the set lacks.
+        // Check again which files are needed, since this replica's files may meanwhile have been merged to cover
+        // entries that the copied set lacks.
         let install = move |store: &mut SegmentStore| store.install(&store.lacks(&set, draft_first).concat());
         replica.change_store(install).await.context("the node stops")??;
     }

@@ -15,16 +15,17 @@ pub(super) struct Replica {
     pub(super) city: City,
     pub(super) shard: ShardId,
     pub(super) contents: Mutex<Contents>,
-    /// Held while the directory changes, so that `contents` is never locked during I/O.
+    /// A lock that is held while files in the directory are changed, so that `contents` need not be locked during I/O.
     directory: Mutex<()>,
     pub(super) progress: watch::Sender<Progress>,
-    /// Ends the recorder's pause.
+    /// Notified when a query is waiting, to end the recorder's pause.
     pub(super) query_waits: Notify,
-    /// Ends the pause between two repairs.
+    /// Notified when the files have changed, to end the pause between two repair attempts.
     pub(super) files_changed: Notify,
 }
 
-/// Files, a draft that is being written to the next one, and the rows after it.
+/// All history of a replica: its files, a `full` draft that is being written to the next file, and the `draft` that
+/// collects newer rows in memory.
 pub(super) struct Contents {
     pub(super) store: SegmentStore,
     pub(super) full: Option<Arc<Draft>>,
@@ -66,12 +67,13 @@ impl Replica {
         Some((twin.kind().to_owned(), twin.registered_us()))
     }
 
-    /// `None`: the replica is gone.
+    /// Returns the imports that were undone in this shard, or `None` if the replica is gone.
     pub(super) fn undone_imports(&self) -> Option<UndoneImports> {
         Some(UndoneImports(self.city.view(self.shard)?.state.undone_imports()))
     }
 
-    /// Changes the files on a thread for blocking work. `None`: `change` panicked, or the node stops.
+    /// Changes the replica's files on a thread for blocking work. Returns `None` if `change` panicked or the node is
+    /// stopping.
     pub(super) async fn change_store<T: Send + 'static>(
         self: &Arc<Self>,
         change: impl FnOnce(&mut SegmentStore) -> T + Send + 'static,
@@ -87,7 +89,7 @@ impl Replica {
         changed.await
     }
 
-    /// Verifies a file and returns its path. `None`: it is damaged, unreadable or gone.
+    /// Verifies a file and returns its path. Returns `None` if the file is damaged, unreadable or gone.
     pub(super) async fn verified(self: &Arc<Self>, name: &str) -> Option<Arc<Path>> {
         let name = name.to_owned();
         let verified = self.change_store(move |store| store.verify(&name).map(|()| store.path(&name))).await?;
@@ -100,7 +102,7 @@ impl Replica {
 }
 
 impl Contents {
-    /// The first entry that is in memory.
+    /// Returns the index of the first log entry whose rows are still in memory.
     pub(super) fn draft_first(&self) -> u64 {
         self.full.as_deref().unwrap_or(&self.draft).first()
     }
@@ -109,12 +111,12 @@ impl Contents {
         self.store.gaps(self.draft_first())
     }
 
-    /// The rows of a series that are in no file.
+    /// Returns the rows of a series that are not written to a file yet.
     pub(super) fn recent(&self, series: Series<'_>) -> Vec<Row> {
         self.drafts().flat_map(|draft| draft.find(series)).collect()
     }
 
-    /// The same for each of the sorted `series`, with only readings and retirements.
+    /// Returns the unwritten rows of each of the sorted `series`. Only readings and retirements are included.
     pub(super) fn recent_of_many(&self, series: &[Series<'_>]) -> Vec<Vec<Row>> {
         let mut rows = vec![Vec::new(); series.len()];
         self.drafts().for_each(|draft| draft.find_many(series, &mut rows));

@@ -1,4 +1,4 @@
-//! What history has of a fact: nothing of personal attributes, and no renewals of the leases of parts. Pure.
+//! Converts facts into history rows. Personal attributes and the lease renewals of edge parts are left out. Pure.
 
 use std::borrow::Cow;
 
@@ -9,7 +9,7 @@ use kvarter_records::parts::RENEWED;
 
 /// Adds the rows of an entry.
 pub(crate) fn add(draft: &mut Draft, facts: &message::Facts, state: &ShardState, catalog: &Catalog) {
-    // The import of the next fact's readings.
+    // The id of the import to which the next fact's readings belong, if any.
     let mut next_import = None;
     for message::Fact { fact, caller } in &facts.facts {
         match fact {
@@ -35,7 +35,8 @@ pub(crate) fn add(draft: &mut Draft, facts: &message::Facts, state: &ShardState,
                 }
             }
             Some(Logged::DesiredChanged(changed)) => {
-                // The draft may have the series from before its attribute became personal.
+                // Check for personal attributes here too, since the draft may have created the series before its
+                // attribute became personal.
                 let kind = state.identity(DeviceNumber(changed.device)).and_then(|(_, kind)| catalog.kind(kind));
                 let set = changed.set.iter().filter(|desired| !kind.is_some_and(|kind| kind.is_personal(desired.attribute)));
                 let set = set.map(|desired| (Event::Desired, desired));

@@ -1,5 +1,5 @@
-//! Which series outlive history: as sums by day, all that a monthly report reads of the twins of services, and as
-//! summaries, what devices measure. Pure.
+//! Defines which series are kept in reduced form after their readings expire. The values of services that a monthly
+//! report needs are kept as daily sums, and the measurements of devices are kept as summaries. Pure.
 
 use jiff::Timestamp;
 use kvarter_actors::{Attribute, CITY, Catalog, Class, Kind, READINGS_HEARD, TimeZone, completeness_of};
@@ -13,7 +13,8 @@ use super::policy::{SummaryPolicy, is_measured};
 
 const RETIREMENTS: Lasting = Lasting { aggregation: Aggregation::State, range: f64::MIN..=f64::MAX };
 
-/// A service's twin is known by its name, so that a retired one counts too.
+/// Returns how a series of a service is kept as daily sums, or `None` if it is not. The service is recognised by its
+/// twin's name, so that retired services are included.
 pub(super) fn lasting(catalog: &Catalog, series: Series<'_>) -> Option<Lasting> {
     let (district, service) = series.device.split_once('/')?;
     let kind = catalog.kind(&service.replace('-', "_")).filter(|kind| kind.class == Class::Service)?;
@@ -30,7 +31,7 @@ pub(super) fn lasting(catalog: &Catalog, series: Series<'_>) -> Option<Lasting> 
     is_lasting.then(|| of_attribute(attribute))
 }
 
-/// For a series of a device of this kind, while summaries are kept.
+/// Returns how a series of a device of this `kind` is summarised while summaries are enabled, or `None` if it is not.
 pub(super) fn measured(policy: &SummaryPolicy, kind: &Kind, series: Series<'_>) -> Measured {
     if !policy.includes(kind, series.device) {
         return None;
@@ -47,13 +48,14 @@ fn of_attribute(attribute: &Attribute) -> Lasting {
     Lasting { aggregation: aggregation(Some(attribute)), range }
 }
 
-/// Local days since 1970.
+/// Returns the number of the local day of `time_us`, counted from 1970.
 pub(super) fn day_of(zone: &TimeZone, time_us: i64) -> i64 {
     let time = Timestamp::from_microsecond(time_us).unwrap_or(Timestamp::UNIX_EPOCH);
     (time.as_second() + i64::from(zone.to_offset(time).seconds())).div_euclid(DAY_S)
 }
 
-/// Hours that begin when local ones do. The hour that occurs twice has two numbers.
+/// Returns the number of the hour of `time_us`, with hours aligned to local time. The hour that repeats when daylight
+/// saving time ends gets two different numbers.
 pub(super) fn hour_of(zone: &TimeZone, time_us: i64) -> i64 {
     let time = Timestamp::from_microsecond(time_us).unwrap_or(Timestamp::UNIX_EPOCH);
     (time.as_second() + i64::from(zone.to_offset(time).seconds()) % HOUR_S).div_euclid(HOUR_S)
@@ -64,7 +66,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn gains_and_indicators_last_and_other_values_do_not() {
+    fn only_gains_and_indicators_are_kept_as_daily_sums() {
         let catalog = Catalog::built_in();
         let of = |device, attribute| lasting(&catalog, Series { device, attribute }).map(|it| it.aggregation);
         assert_eq!(of("quay/water-supply", "possibleGainCo2"), Some(Aggregation::Balance));

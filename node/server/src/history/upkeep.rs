@@ -1,4 +1,4 @@
-//! Ends and merges the old files of a replica, and shares the node's room among its shards.
+//! Expires and merges the old history files of a replica, and divides the node's space for history among its shards.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,11 +13,12 @@ use super::recorder::BOUNDS_DEADLINE;
 use super::replica::Replica;
 use super::{History, in_background, sums};
 
-/// Between two looks for work.
+/// Time between two checks for files to expire or merge.
 const PAUSE: Duration = Duration::from_secs(30);
 
 impl History {
-    /// Never ends. The recorder prunes too, since a busy shard can fill its room within a pause.
+    /// Regularly prunes and merges the replica's files. Never returns. The recorder prunes too, since a busy shard can
+    /// fill its space between two checks.
     pub(super) async fn keep_up(&self, replica: &Arc<Replica>) {
         let mut meta = replica.city.cluster().meta_changes();
         loop {
@@ -25,7 +26,8 @@ impl History {
             if timeout(PAUSE, meta.wait_for(|meta| meta.documents_version != seen)).await.is_ok_and(|it| it.is_err()) {
                 sleep(PAUSE).await;
             }
-            // The kinds of devices decide which summaries stay.
+            // Wait until the shard's state has caught up with the files, since the kinds of its devices decide which
+            // summaries are kept.
             if replica.city.view(replica.shard).is_none_or(|view| view.applied.0 < replica.store().last()) {
                 continue;
             }
@@ -36,11 +38,13 @@ impl History {
         }
     }
 
-    /// Blocks. `shelf` is that of the replica, while it is being changed.
+    /// Expires the files that exceed the limits of age or size. This does blocking I/O, and must be called with the
+    /// replica's files while they are locked for a change.
     pub(super) fn prune(&self, replica: &Replica, store: &mut SegmentStore) {
         let bounds = self.bounds(replica);
         let meta = replica.city.cluster().meta();
-        // An older program would read sums as readings, and delete them. Sums that exist already are continued.
+        // While an upgrade is held, do not start writing sums, since an older release would read them as readings and
+        // delete them. Sums that already exist are continued.
         let is_held_before_sums = meta.is_version_held() && meta.version() < SUMS_VERSION;
         let pruned = if is_held_before_sums && store.expired_us().is_none() {
             Some(store.prune_without_sums(bounds))
@@ -58,8 +62,9 @@ impl History {
         }
     }
 
-    /// Readings are merged when the log has lost them, so that a restore seldom has to cut a merged file. They must be in
-    /// `history.copy_to` first, or a merged file would repeat a part of what is there.
+    /// Returns the last log index whose readings may be merged. Readings are merged only after the log has purged them,
+    /// so that a restore seldom has to cut a merged file. They must also have been copied to `history.copy_to`, or a
+    /// merged file would duplicate part of what is there.
     async fn last_to_merge(&self, replica: &Replica) -> u64 {
         let city = &replica.city;
         let unlimited = MergeLimits { entry: u64::MAX, bytes: self.0.settings.bytes };
@@ -76,7 +81,8 @@ impl History {
         self.last_copied(replica).await.map_or(entry, |copied| copied.min(entry))
     }
 
-    /// Returns whether it has replaced files. `entry` is the last one whose readings may be merged.
+    /// Performs the next merge, and returns whether it replaced any files. `entry` is the last log index whose readings
+    /// may be merged.
     async fn merge_next(&self, replica: &Arc<Replica>, entry: u64) -> Option<bool> {
         let (history, own) = (self.clone(), Arc::clone(replica));
         let prepared = in_background(&replica.city, move || {
@@ -97,7 +103,8 @@ impl History {
         Some(completed.is_ok())
     }
 
-    /// Calls `work` with what outlives the readings of the replica. `None`: the replica is gone.
+    /// Calls `work` with the rules for the sums and summaries that outlive the replica's readings. Returns `None` if
+    /// the replica is gone.
     pub(super) fn with_sums<T>(&self, replica: &Replica, work: impl FnOnce(Sums<'_>) -> T) -> Option<T> {
         let city = &replica.city;
         let settings = &self.0.settings;
@@ -129,18 +136,18 @@ impl History {
         }
     }
 
-    /// The replica's part of `total`. `used` says how much of that a shelf takes.
+    /// Returns the replica's share of `total` bytes. `used` returns how many of those bytes a replica's files take.
     fn quota(&self, replica: &Replica, total: u64, used: fn(&SegmentStore) -> u64) -> u64 {
         let others = self.replicas().into_iter().filter(|other| other.shard != replica.shard);
         let others: Vec<u64> = others.map(|other| used(&other.store())).collect();
-        // The log needs the disk more.
+        // History may take only half of the free disk space, since the Raft log needs it more.
         let disk_share = replica.city.cluster().disk().borrow().free_bytes / 2 / (others.len() as u64 + 1);
         share(total, others).min(used(&replica.store()) + disk_share)
     }
 }
 
-/// What the `others` leave of `total`. None of them counts with more than an equal share, so a busy shard takes the room
-/// that quiet ones do not need, and gives it back as they grow.
+/// Returns how much of `total` is left by the `others`, none of which is counted with more than an equal share. So a
+/// busy shard can use the space that quiet shards do not need, and gives it back as they grow.
 fn share(total: u64, mut others: Vec<u64>) -> u64 {
     others.sort_unstable();
     let mut left = total;

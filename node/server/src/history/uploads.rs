@@ -1,8 +1,8 @@
-//! Copies finished files of history to a directory or an object store. The leader of a shard does it, so the store has
-//! each range of the log once, and not once for each replica.
+//! Copies finished history files to a directory or an object store. Only the leader of a shard does this, so the store
+//! has each range of the log once, rather than once per replica.
 //!
-//! The names of the files in the store say where to continue, so nothing else has to be remembered. An empty file in
-//! `towns` says whose the store is.
+//! The names of the files in the store show where to continue, so no other state is needed. An empty file in the folder
+//! `towns` records which town the store belongs to.
 
 mod inherited;
 
@@ -24,42 +24,46 @@ use super::{History, folder, peers};
 use crate::backup::Vault;
 use crate::backup::town::{self, Town};
 
-/// Pause between two looks for new files, and after a failure.
+/// Pause between two checks for new files, and after a failure.
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
-/// Nobody has to know of shorter failures: what is missing is copied later.
+/// Copying must fail for this long before that is reported. Shorter failures do not matter, since missing files are
+/// copied later.
 const FAILING_MAX: Duration = Duration::from_secs(10 * 60);
-/// Between two checks for duplicates. The cluster from which this one was restored may still upload a file each hour.
+/// Time between two checks for duplicate files. They can appear because the cluster from which this one was restored
+/// may still upload a file each hour.
 const SWEEP_PAUSE: Duration = Duration::from_hours(1);
 
 const TOWNS: &str = "towns";
 
-/// The last entry of a shard that is in the store, as this node knows it since it leads the shard in a term.
+/// For each shard, the last log index that is in the store, with the term of this node's leadership in which that was
+/// determined.
 type Copied = BTreeMap<ShardId, (Term, u64)>;
 
 impl History {
-    /// Whether copies have failed for so long that somebody should look.
+    /// Whether copying has been failing for so long that an operator should investigate.
     pub(crate) fn is_copying_late(&self) -> bool {
         self.0.failing_since.lock().is_some_and(|since| since.elapsed() > FAILING_MAX)
     }
 
-    /// The complaint of a node that copies nothing, since the place is another town's.
+    /// Returns the alarm text if this node copies no history because the destination belongs to another town.
     pub(crate) fn refusal_to_copy(&self) -> Option<String> {
         self.0.is_place_foreign.load(Ordering::Relaxed).then(|| alarm_text::HISTORY_OF_OTHER_TOWN.to_owned())
     }
 
-    /// The last entry of the replica's shard that is in the store; 0 if that is not known. `None`: nothing is copied.
+    /// Returns the last log index of the replica's shard that is in the store, or 0 if that is unknown. Returns `None`
+    /// if copying is not configured.
     pub(super) async fn last_copied(&self, replica: &Replica) -> Option<u64> {
         let place = Some(self.0.settings.copy_to.clone()).filter(|place| !place.is_empty())?;
         let listed = async {
             let id = replica.city.cluster().meta().cluster?;
             let store = spawn_blocking(move || Vault::open_plain(&place)).await.ok()?.ok()?;
-            // The leader reports a store that fails.
+            // An error is ignored here, since the leader's uploads report a failing store.
             store.list(&format!("{:032x}/{}", id.0, folder(replica.shard))).await.ok()
         };
         Some(listed.await.map_or(0, |names| last_of(&names)))
     }
 
-    /// Copies new files, if the settings name a place for them.
+    /// Keeps copying new files, if the settings name a destination in `copy_to`.
     pub(crate) async fn upload(self, city: City) {
         let place = &self.0.settings.copy_to;
         if place.is_empty() || self.0.settings.days == 0 {
@@ -96,7 +100,8 @@ impl History {
         }
     }
 
-    /// Copies what the store lacks of the shards that this node leads. Returns the first error, after it has tried all.
+    /// Copies the files that the store lacks, for all shards that this node leads. Tries every shard, and then returns
+    /// the first error.
     async fn upload_new(&self, city: &City, store: &mut Option<Vault>, copied: &mut Copied) -> anyhow::Result<()> {
         let cluster = city.cluster();
         let id = cluster.meta().cluster.context("the cluster is not formed yet")?;
@@ -119,7 +124,7 @@ impl History {
             let Some((_, term)) = cluster.leader(shard).filter(|(leader, _)| *leader == cluster.node()) else {
                 continue;
             };
-            // Another cluster, such as one that began with a backup of this one, has another folder.
+            // Each cluster has its own folder, even a cluster that was restored from a backup of this one.
             let folder = format!("{id}/{}", folder(shard));
             let uploaded = async {
                 let mut last = match copied.get(&shard) {
@@ -138,8 +143,8 @@ impl History {
         outcome
     }
 
-    /// Completes the folders of the clusters from which this one was restored. Returns the entry after which its own log
-    /// begins. `None`: the shard's history is not here.
+    /// Adds missing files to the folders of the clusters from which this one was restored. Returns the index after
+    /// which this cluster's own log begins, or `None` if the shard's history is not on this node.
     async fn upload_inherited(&self, shard: ShardId, store: &Vault) -> anyhow::Result<Option<u64>> {
         let Some(replica) = self.replica(shard) else { return Ok(None) };
         let mut after = 0;
@@ -159,7 +164,7 @@ impl History {
         Ok(Some(after))
     }
 
-    /// Copies the files with entries after `last`, and raises `last`.
+    /// Copies the files with entries after `last`, and advances `last` after each file.
     async fn upload_shard(&self, shard: ShardId, store: &Vault, folder: &str, last: &mut u64) -> anyhow::Result<()> {
         let Some(replica) = self.replica(shard) else { return Ok(()) };
         let city = &replica.city;
@@ -167,7 +172,8 @@ impl History {
             let mut next = next(segments.names(), *last).context("a file of history has no range")?;
             let mut holder = None;
             if next.distance > 0 {
-                // This replica's files begin elsewhere than the stored ones end. Another replica may have one that fits.
+                // This replica's next file does not begin where the stored files end. Another replica may have a file
+                // that fits.
                 for node in peers::others(city, shard) {
                     let names = peers::names(city, node, shard).await;
                     let names = names.with_context(|| format!("{node} did not list its history files"))?;
@@ -197,7 +203,8 @@ impl History {
     }
 }
 
-/// Leaves out a file with summaries of devices, since nothing in the store is ever deleted.
+/// Stores a history file, unless it has summaries of devices. Those must remain deletable, and history in the store
+/// never expires.
 async fn put(store: &Vault, name: &str, content: Vec<u8>) -> anyhow::Result<()> {
     let content = Bytes::from(content);
     if footer_of(&content)?.has_summaries() {
@@ -206,7 +213,8 @@ async fn put(store: &Vault, name: &str, content: Vec<u8>) -> anyhow::Result<()> 
     store.put(name, content.into()).await
 }
 
-/// Deletes the duplicates in the ancestors' folders of the shards that this node leads.
+/// Deletes duplicate files in the folders of the clusters from which this one was restored, for the shards that this
+/// node leads.
 async fn sweep_inherited(city: &City, store: &Vault) -> anyhow::Result<()> {
     let cluster = city.cluster();
     let ancestors = Town::of(&cluster.meta().documents).ancestors;
@@ -225,15 +233,16 @@ async fn sweep_inherited(city: &City, store: &Vault) -> anyhow::Result<()> {
 
 async fn delete_replaced(store: &Vault, stored: &[String]) {
     for name in inherited::replaced(stored) {
-        // The store's credentials may allow no deleting, which must not stop the copies.
+        // A failure is only logged, since the store's credentials may not allow deleting, and that must not stop the
+        // copying.
         if let Err(error) = store.delete(&name).await {
             tracing::warn!(name, error = format!("{error:#}"), "copied history has duplicates: delete this file");
         }
     }
 }
 
-/// Marks the store as that of `town`, unless it is another's. Earlier releases marked none, and could share one, so a
-/// town that has files there may always go on.
+/// Marks the store as belonging to `town`. Returns `false` if it belongs to another town. Earlier releases set no mark
+/// and could share a store, so a town that already has files there may always continue.
 async fn claim(store: &Vault, town: &str, cluster: &str) -> anyhow::Result<bool> {
     let mark = format!("{TOWNS}/{town}");
     let marks = store.list(TOWNS).await?;
@@ -247,17 +256,18 @@ async fn claim(store: &Vault, town: &str, cluster: &str) -> anyhow::Result<bool>
     Ok(true)
 }
 
-/// The file that continues a history.
+/// A candidate for the next file to copy to the store. Better candidates sort first.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Next {
     leaves_gap: bool,
-    /// Entries between the end of that history and the begin of the file, whichever comes first.
+    /// Number of entries by which the file overlaps the stored history, or leaves a gap after it.
     distance: u64,
     end: u64,
     name: String,
 }
 
-/// Of the files with entries after `last`, the one that begins nearest to it. An overlap is better than any gap.
+/// Chooses, among the files with entries after `last`, the one that begins nearest to `last`. An overlap is preferred
+/// to any gap.
 fn next(names: Vec<String>, last: u64) -> Option<Next> {
     let next = |name: String| {
         let (first, end) = range(Path::new(&name)).filter(|(_, end)| *end > last)?;
@@ -275,7 +285,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_store_takes_only_its_town_and_those_that_an_earlier_release_copied_there() {
+    async fn a_store_accepts_only_its_own_town_and_towns_that_an_earlier_release_copied_there() {
         let dir = tempfile::tempdir().unwrap();
         let store = Vault::open_plain(dir.path().to_str().unwrap()).unwrap();
         store.put("released/shard-1/1-10.parquet", vec![1]).await.unwrap();
@@ -286,7 +296,7 @@ mod tests {
     }
 
     #[test]
-    fn stored_history_goes_on_with_the_file_that_fits_best() {
+    fn stored_history_continues_with_the_file_that_fits_best() {
         let names = ["1-10.parquet", "11-20.parquet", "21-30.parquet"].map(str::to_owned);
         let next = |last| next(names.to_vec(), last).map(|next| (next.name, next.distance));
         assert_eq!(next(0), Some(("1-10.parquet".to_owned(), 0)));

@@ -1,5 +1,5 @@
-//! Lists a vault that is a directory. The listing of `object_store` ends with an error at the first name that it cannot
-//! represent, such as the `Icon\r` of macOS.
+//! Lists a vault that is a local directory. The listing of `object_store` is not used, since it fails at the first name
+//! that it cannot represent, such as the `Icon\r` files of macOS.
 
 use std::io::{self, ErrorKind};
 use std::os::unix::fs::MetadataExt as _;
@@ -12,7 +12,7 @@ use super::Object;
 use crate::backup::manifest::{self, MANIFESTS};
 use crate::backup::state;
 
-/// The files at or below `path`, with names relative to `root`. Follows links, and blocks.
+/// Lists the files at or below `path`, with names relative to `root`. Follows symbolic links, and does blocking I/O.
 ///
 /// If `path` is a folder of manifests or pieces, a foreign entry that cannot be read is listed as an empty file.
 pub(super) fn objects(root: &Path, path: &Path) -> anyhow::Result<Vec<Object>> {
@@ -48,7 +48,7 @@ fn walk(root: &Path, path: &Path, tolerates_foreign: bool) -> anyhow::Result<Vec
     Ok(found)
 }
 
-/// `object_store` writes `NAME#1`, and renames it.
+/// Whether `name` is a temporary file of `object_store`, which writes to `NAME#1` and then renames it.
 fn is_unfinished(name: &str) -> bool {
     name.rsplit_once('#').is_some_and(|(_, attempt)| attempt.parse::<u64>().is_ok())
 }

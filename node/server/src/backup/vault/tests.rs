@@ -18,7 +18,7 @@ use tokio::task::JoinSet;
 use super::*;
 
 #[tokio::test]
-async fn what_is_sealed_opens_with_its_key_and_under_its_name_alone() {
+async fn an_encrypted_object_opens_only_with_its_key_and_under_its_own_name() {
     let directory = tempfile::tempdir().unwrap();
     let open = |key: u8| {
         let file = directory.path().join("key");
@@ -37,12 +37,12 @@ async fn what_is_sealed_opens_with_its_key_and_under_its_name_alone() {
     assert!(open(2).get("shard-1/a").await.is_err());
 }
 
-/// A slow object store on this machine: its content by path.
+/// A slow mock object store on this machine, which keeps the content of its objects by path.
 #[derive(Clone, Default)]
 struct SlowStore(Arc<Mutex<BTreeMap<String, Vec<u8>>>>);
 
 impl SlowStore {
-    /// Each request takes longer than the client of object stores allows by default.
+    /// The delay of each request. It is longer than the default timeout of the object store client.
     const DELAY: Duration = Duration::from_secs(60);
 
     async fn serve(self, listener: TcpListener) {
@@ -92,7 +92,7 @@ impl SlowStore {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_backup_takes_as_long_as_its_store_needs() {
+async fn a_backup_to_a_slow_store_does_not_time_out() {
     let _frozen = kvarter_testing::FrozenTime::begin();
     kvarter_testing::use_ring();
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -117,7 +117,7 @@ async fn a_backup_takes_as_long_as_its_store_needs() {
 }
 
 #[test]
-fn every_cloud_has_its_sort_of_place() {
+fn urls_of_all_three_cloud_stores_are_accepted() {
     kvarter_testing::use_ring();
     let variables =
         [("AZURE_STORAGE_ACCOUNT_NAME", "city"), ("AZURE_STORAGE_ACCOUNT_KEY", "c2VjcmV0"), ("AWS_REGION", "here")];

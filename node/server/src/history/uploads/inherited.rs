@@ -1,7 +1,8 @@
-//! Where a restored cluster copies the history that it has from an earlier one. Pure.
+//! Determines where a restored cluster copies the history that it inherited from an earlier cluster. Pure.
 //!
-//! Those files go to the earlier cluster's folder, as far as that lacks them, so the store has each entry once however
-//! often the town is restored. The last one ends where the restore did, and a restore to a later time may replace it.
+//! Inherited files go to the earlier cluster's folder if they are missing there, so the store has each entry once,
+//! however often the town is restored. The last file ends at the restore point, and a restore to a later time may
+//! replace it.
 
 use std::path::Path;
 
@@ -9,11 +10,11 @@ use kvarter_cluster::LEFT_OUT;
 use kvarter_history::{file_name, range};
 
 const WHOLE: &str = ".parquet";
-/// Ends the name of a file that a restore has cut short.
+/// The suffix of the name of a file that a restore has cut short.
 const CUT: &str = ".restored.parquet";
 
-/// The `local` files that a folder with the `stored` ones lacks, each with its name there. Its cluster wrote the entries
-/// after `after`, and was restored up to `end`.
+/// Returns the `local` files that are missing from an earlier cluster's folder, each with the name that it gets there.
+/// `stored` lists that folder. The earlier cluster wrote the entries after `after`, and was restored up to `end`.
 pub(super) fn lacking(local: Vec<String>, stored: &[String], after: u64, end: u64) -> Vec<(String, String)> {
     let stored_end = stored.iter().filter_map(|name| entries(name)).map(|(_, last)| last).fold(after, u64::max);
     let is_whole = |first| stored.iter().filter_map(|name| range(Path::new(name))).any(|(other, _)| other == first);
@@ -28,7 +29,7 @@ pub(super) fn lacking(local: Vec<String>, stored: &[String], after: u64, end: u6
     local.into_iter().filter_map(copy).collect()
 }
 
-/// The cut files whose rows are all in a longer one.
+/// Returns the files that were cut short by a restore, and whose rows are all contained in a longer file.
 pub(super) fn replaced(stored: &[String]) -> Vec<String> {
     let has_longer = |(first, last)| stored.iter().filter_map(|it| entries(it)).any(|it| it.0 == first && it.1 > last);
     stored.iter().filter(|name| name.ends_with(CUT) && entries(name).is_some_and(has_longer)).cloned().collect()
@@ -42,7 +43,8 @@ fn entries(name: &str) -> Option<(u64, u64)> {
 mod tests {
     use super::*;
 
-    /// Copies the history of a cluster that was restored up to `end`, with files of ten entries and one of its own.
+    /// Simulates the uploads of a cluster that was restored up to `end`. It has inherited files of ten entries each,
+    /// and one file of its own.
     fn restore(stored: &mut Vec<String>, end: u64) -> Vec<(u64, u64)> {
         let mut local: Vec<_> = (1..=end).step_by(10).map(|first| (first, first + 9)).collect();
         local.last_mut().unwrap().1 = end + LEFT_OUT;
