@@ -1,4 +1,4 @@
-//! How conditions become alarms, and when these are cleared.
+//! Tests how conditions become alarms, and when those alarms are cleared.
 
 mod causes;
 

@@ -1,4 +1,4 @@
-//! Facts about commands and their receipts.
+//! Applies the facts about commands and their receipts to a shard's state.
 
 use crate::state::commands::{self, CommandState, Moment};
 use crate::state::page;

@@ -1,4 +1,4 @@
-//! Facts about devices and their desired attributes.
+//! Applies the facts about devices and their desired values to a shard's state.
 
 use kvarter_cluster::LogIndex;
 use kvarter_conventions::district_of_short;
@@ -13,7 +13,7 @@ use crate::state::{items, names, page, recent};
 use crate::{AttributeNumber, Description, DeviceNumber, Priority, ShardState, message};
 
 impl ShardState {
-    /// Registers the next device, or changes the description of a known one.
+    /// Registers a new device, or changes the description of a known one.
     pub(super) fn apply_device_registered(&mut self, moment: Moment, fact: &message::DeviceRegistered) {
         let number = DeviceNumber(fact.device);
         if self.twin(number).is_some() {

@@ -1,4 +1,4 @@
-//! Facts about imports of old readings and of lists.
+//! Applies the facts about imports of old readings and of device lists to a shard's state.
 
 use prost::Message as _;
 

@@ -1,4 +1,4 @@
-//! Facts about moves of devices.
+//! Applies the facts about device moves to a shard's state.
 
 use kvarter_cluster::LogIndex;
 

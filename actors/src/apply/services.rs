@@ -1,4 +1,4 @@
-//! Facts about services.
+//! Applies the facts about services to a shard's state.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! Facts about streams and their sessions.
+//! Applies the facts about gateway streams and their sessions to a shard's state.
 
 use std::sync::Arc;
 

@@ -24,7 +24,7 @@ const ANSWER_MAX: Duration = Duration::from_secs(4);
 
 const RETRY_BACKOFF: Backoff = Backoff { first: Duration::from_millis(100), max: Duration::from_secs(2) };
 
-/// Number of rounds over all replicas before the caller gets an error.
+/// Maximum number of times that all replicas are tried before the caller gets an error.
 const ROUNDS_MAX: u32 = 5;
 
 /// How long to wait for an unreachable replica, which may still have entries that the others have purged. After this

@@ -154,7 +154,7 @@ pub(super) async fn change(
 }
 
 impl Inner {
-    /// See [`crate::City::catalog_for`].
+    /// Returns a catalog that is new enough to interpret `entries`. See [`crate::City::catalog_for`].
     pub(crate) async fn catalog_for(&self, entries: &[FeedEntry]) -> Result<Arc<Catalog>, Failure> {
         let known = Arc::clone(&self.catalog.borrow());
         if entries.iter().all(|entry| (1..=known.documents_version()).contains(&entry.facts.documents_version)) {

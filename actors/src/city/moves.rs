@@ -23,7 +23,7 @@ use crate::version::DEVICE_MOVES_VERSION;
 const STEP_DEVICES_MAX: usize = 250;
 const STEP_BYTES_MAX: usize = 512 * 1024;
 
-/// Moves from one shard to one district.
+/// A batch of moves from one source shard to one destination district.
 struct MoveBatch {
     source: ShardId,
     district: String,
@@ -31,7 +31,7 @@ struct MoveBatch {
     indexes: Vec<usize>,
 }
 
-/// One call of [`City::move_devices`].
+/// The state of one call of [`City::move_devices`].
 struct Relocation<'a> {
     city: &'a City,
     context: CallContext,

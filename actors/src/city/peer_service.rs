@@ -25,7 +25,7 @@ pub struct PeerService {
 }
 
 impl PeerService {
-    /// From now on `city` answers the requests. Only the first city is used.
+    /// Connects the service to `city`, which answers the requests from now on. Later calls are ignored.
     pub(super) fn open(&self, city: &Arc<Inner>) {
         if self.city.set(Arc::downgrade(city)).is_err() {
             tracing::warn!("the service for peers was already connected to a city");

@@ -63,7 +63,7 @@ mod tests {
 
     use super::*;
 
-    /// Replaces the shard's actor, and records what happens to its children.
+    /// A stand-in for the shard's actor, which records what happens to its children.
     struct Supervisor;
 
     impl Actor for Supervisor {

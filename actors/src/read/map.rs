@@ -92,7 +92,7 @@ pub(super) fn read(reader: &Reader<'_>, request: &ReadMap) -> MapRead {
     changes.unwrap_or_else(|| Walk::new(reader, request).read_all(end))
 }
 
-/// Builds one answer.
+/// The state while the answer to one map request is built.
 struct Walk<'a> {
     reader: &'a Reader<'a>,
     request: &'a ReadMap,

@@ -12,7 +12,7 @@ impl Search {
         Self { words: text.split_whitespace().map(folded).collect() }
     }
 
-    /// Whether the twin has each word in one of its texts.
+    /// Whether each search word occurs in at least one of the twin's texts.
     pub(super) fn finds(&self, twin: TwinRef<'_>, kind: Option<&Kind>) -> bool {
         if self.words.is_empty() {
             return true;

@@ -74,9 +74,9 @@ pub(crate) struct Running {
     name: String,
     interval: Duration,
     warnings: Warnings,
-    /// Since when every run has failed.
+    /// The start of the current series of failed runs, if the last run failed.
     failing_since: Option<Instant>,
-    /// Since when every run has failed to set some desired values, and the latest reason.
+    /// If runs keep failing to set some desired values, when that began and the latest reason.
     undelivered: Option<(Instant, String)>,
     /// The service's state as stored at the position `stored`, plus the results of its computations since then.
     memory: CityMemory,

@@ -40,7 +40,7 @@ pub(super) struct EventTime {
     /// The clock time at which the newest reading arrived. Before the first reading, it is the time at which the
     /// service started.
     last_arrival: Time,
-    /// Since when all observations have been so old that time may have been turned back.
+    /// The clock time since which all observations have been old enough to suggest that time was turned back.
     old_since: Option<Time>,
     /// The size of an unconfirmed clock jump that the devices have not followed. Event time ignores it.
     skipped: Duration,

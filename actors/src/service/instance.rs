@@ -77,7 +77,7 @@ pub(super) struct Instance {
     stored_at: Time,
     /// When the service's required inputs were last checked.
     guarded_at: Time,
-    /// The last fact that the service has processed.
+    /// The log position of the last fact that the service has processed.
     seen: LogPosition,
     pending: Pending,
     problems: Problems,

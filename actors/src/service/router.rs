@@ -432,7 +432,8 @@ impl Router {
                     let Some(route) = route.filter(|route| index.0 > route.after.index) else { continue };
                     let definition = &self.services[*service];
                     let count = route.events.len();
-                    // A clock that is ahead must not affect the whole district.
+                    // A reading from a device whose clock is ahead counts as made when it was accepted, so that it
+                    // cannot advance the event time of the whole district.
                     let is_ahead = Reading::is_ahead(reading.observed_us, accepted.0);
                     let observed = if is_ahead { accepted } else { Time(reading.observed_us) };
                     // Derived values do not advance event time, since city-wide services date them by their own clock,

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// Shortest time between two lines about one topic of one instance.
+/// Minimum time between two log lines about the same topic of one service instance.
 const INTERVAL: Duration = Duration::from_secs(10 * 60);
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

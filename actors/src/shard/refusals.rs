@@ -54,7 +54,7 @@ impl Refusals {
 /// The assigned times for retries.
 #[derive(Debug, Default)]
 struct Turns {
-    /// The last assigned time of each criticality.
+    /// The latest retry time that has been assigned, for each criticality.
     last: [Option<Instant>; Criticality::ALL.len()],
 }
 

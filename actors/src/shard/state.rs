@@ -65,7 +65,7 @@ pub(crate) struct Submission<T> {
 #[derive(Debug)]
 pub(crate) enum Answer {
     Reply(Reply),
-    /// The deliveries are recorded.
+    /// The answer to a record of deliveries, which needs no reply.
     Noted,
     /// The work was certainly not applied, because this node is not the shard's leader or cannot commit. The work is
     /// handed back.

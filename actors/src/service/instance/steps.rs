@@ -48,7 +48,7 @@ impl Instance {
         let derived = std::iter::from_fn(|| pending.derived.pop_first()).take(STEP_PARTS_MAX - desired_count);
         let derived = step::derived(derived);
         let only_stores = !pending.has_period;
-        // What does not fit into this step follows in the next one, which is due at once.
+        // Values that do not fit into this step follow in the next one, which is due at once.
         pending.is_due = !pending.desired.is_empty() || !pending.derived.is_empty();
         pending.has_period = pending.is_due;
         pending.metrics.insert(READINGS_HEARD, Value::Integer(i64::try_from(self.readings).unwrap_or(i64::MAX)));

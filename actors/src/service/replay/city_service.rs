@@ -28,7 +28,7 @@ pub(super) struct CityService {
 }
 
 impl CityService {
-    /// The `router` must not have read anything yet.
+    /// Creates the service and registers it with `router`, which must not have read anything yet.
     pub(super) fn new(definition: Definition, router: &mut CityRouter, begin: Time) -> Self {
         let sources = Arc::default();
         let read = router.take(&definition, &sources, LogIndex(0)).position;

@@ -18,7 +18,8 @@ pub struct Episode {
     pub end: Option<Time>,
     /// The affected device, as `{district}/{device}`. An alarm may name a service, the gateway or a group instead.
     pub device: String,
-    /// The rule of an alarm, the kind of the service that has ordered work, or the doubted attribute.
+    /// What the episode is about: the rule of an alarm, the kind of the service that created a work order, or the
+    /// attribute whose readings are doubted.
     pub cause: String,
     /// The first description of an alarm or a work order, in English; or the first doubted value.
     pub text: String,

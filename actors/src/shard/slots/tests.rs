@@ -144,7 +144,7 @@ fn a_wake_up_sends_the_actor_its_pending_deliveries() {
 proptest! {
     /// With any events, a device never has two actors, the limit holds, and all permits are returned.
     #[test]
-    fn the_number_of_actors_stays_within_the_limit(events in prop::collection::vec((0u8..6, 0u32..6, 0i64..4_000_000), 1..200)) {
+    fn the_actor_limit_always_holds(events in prop::collection::vec((0u8..6, 0u32..6, 0i64..4_000_000), 1..200)) {
         const CAPACITY: usize = 3;
         let permits = Arc::new(Semaphore::new(CAPACITY));
         let mut slots: Slots<u32> = Slots::new(Arc::clone(&permits));

@@ -121,7 +121,7 @@ impl<'a> Objects<'a> {
         format!("files/{}", self.town)
     }
 
-    /// Whether a backup could have written an object of this name.
+    /// Whether `name` has the form that backups give to this town's file objects and lists.
     pub(super) fn is_own(self, name: &str) -> bool {
         let parts = name.strip_prefix(&format!("{}/", self.folder())).and_then(|name| name.split_once('-'));
         parts.is_some_and(|(path, version)| {

@@ -48,7 +48,7 @@ pub(super) fn folder(shard: u32) -> String {
     format!("{FOLDER_PREFIX}{shard}")
 }
 
-/// Whether a backup could have written a piece of this name.
+/// Whether `name` has the form that backups give to pieces of state.
 pub(super) fn is_piece(name: &str) -> bool {
     let numbers = name.split_once('/').and_then(|(_folder, name)| name.split_once('-'));
     numbers.is_some_and(|(time, last)| time.len() == 20 && time.parse::<i64>().is_ok() && last.parse::<u64>().is_ok())

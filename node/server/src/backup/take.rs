@@ -56,7 +56,7 @@ struct StoredBackup {
     lists: BTreeMap<Part, FileList>,
     /// The backups that the vault had before this one.
     inventory: BackupInventory,
-    /// The cluster's confirmed time.
+    /// The cluster's confirmed time, against which the age of backups is measured.
     confirmed_us: i64,
     added: Added,
     notes: Vec<String>,

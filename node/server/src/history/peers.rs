@@ -70,7 +70,7 @@ impl History {
 
     async fn reply(&self, Wanted { shard, name, offset, query, query_of_many }: Wanted) -> Option<Reply> {
         if let Some(query) = query.or(query_of_many) {
-            // The other node cannot cancel its call.
+            // Limit the query's duration here, since the calling node cannot cancel it.
             let answered = tokio::time::timeout(DEADLINE, self.query_here(ShardId(shard), &query)).await;
             return Some(match answered.ok()?? {
                 Ok(histories) => Reply { histories, ..Reply::default() },

@@ -7,7 +7,7 @@ use kvarter_actors::{AttributeNumber, Catalog, DeviceNumber, ReadingMark, ShardS
 use kvarter_history::{Draft, Event, Value};
 use kvarter_records::parts::RENEWED;
 
-/// Adds the rows of an entry.
+/// Adds the history rows for the facts of one log entry to `draft`.
 pub(crate) fn add(draft: &mut Draft, facts: &message::Facts, state: &ShardState, catalog: &Catalog) {
     // The id of the import to which the next fact's readings belong, if any.
     let mut next_import = None;

@@ -1,4 +1,4 @@
-//! Which entries an instance gets when its actor is started again.
+//! Tests which log entries a service instance gets when its actor is restarted.
 
 use super::*;
 
