@@ -1,7 +1,8 @@
-//! Alarms: keeps a record for each thing that is wrong in the city, for as long as it is.
+//! The alarm service: keeps an alarm record for each problem in the city, for as long as the problem lasts.
 //!
-//! What is wrong follows from the rules of kinds and from the cluster's own checks (`conditions`). Here each condition
-//! gets one alarm, even if it is in several districts. People acknowledge and shelve alarms by attributes of the record.
+//! The `conditions` module finds the problems, using the alarm rules of the kinds and the cluster's own checks. This
+//! service raises one alarm for each condition, even if the condition spans several districts. People acknowledge and
+//! shelve an alarm by setting attributes of its record.
 
 mod cases;
 mod causes;
@@ -29,33 +30,37 @@ use kvarter_control::kinds::alarm::text;
 use kvarter_control::kinds::{self, alarm, alarms};
 use kvarter_control::{Correction, Kind as _, Reach, Scope, Service, Unstored, Value, record_name};
 
-/// The rule of an alarm that stands for the conditions of one rule and severity that have no alarm of their own.
+/// The rule name of an overflow alarm. It summarises the conditions of one rule and severity that got no alarm of their
+/// own because a limit was reached.
 const OVERFLOW: &str = "overflow";
 
-/// With this many active alarms, only a rule with fewer than [`RULE_ALARMS_MIN`] raises more. Bounds the work of a run.
+/// Once this many alarms are active, only a rule with fewer than [`RULE_ALARMS_MIN`] alarms raises more. This bounds
+/// the work of a run.
 const ACTIVE_MAX: usize = 10_000;
 const RULE_ALARMS_MIN: usize = 100;
 
-/// Alarms that one run raises, and alarms that it changes. The next ones follow in the next run.
+/// Maximum number of alarms that one run raises, and separately of alarms that it changes. The rest wait for the next
+/// run.
 const CHANGES_MAX: usize = 1_000;
 
-/// Texts of this size count as one more change, so that a step stays within a few megabytes.
+/// Each this many bytes of text in an alarm count as one more change, so that a step stays within a few megabytes.
 const CHANGE_BYTES: usize = 1_000;
 
-/// Delay of clearing for an acknowledged alarm, whose condition may come and go while somebody works on it.
+/// Delay before an acknowledged alarm is cleared. Its condition may come and go while somebody works on the problem.
 const ACKNOWLEDGED_CLEAR_S: u32 = 20;
 
-/// The timers of conditions, by their keys, and of alarms that are about to be cleared, by their names in full.
+/// The state of the alarm service. Its timers delay the raising of an alarm (keyed by the condition's key) and the
+/// clearing of one (keyed by the alarm's full name).
 #[derive(Message)]
 pub(crate) struct Alarms {
     #[prost(btree_map = "string, sint64", tag = "1")]
     timers: Starts,
     #[prost(message, required, tag = "2")]
     more_timers: Unstored<Starts>,
-    /// What is wrong now. Its actor sets this before each decision.
+    /// The latest survey of conditions. The service's actor sets this before each decision.
     #[prost(message, required, tag = "3")]
     pub(crate) findings: Unstored<Findings>,
-    /// By the keys of the few conditions that have them.
+    /// Case counts by condition key. Only a few conditions have them.
     #[prost(btree_map = "string, message", tag = "8")]
     case_counts: BTreeMap<String, CaseCounts>,
     #[prost(message, required, tag = "9")]
@@ -89,7 +94,8 @@ impl Service for Alarms {
             raised: Vec::new(),
         };
 
-        // Their delays run during a repair, so that a lasting fault is raised as soon as the device is back.
+        // The delays of suspended conditions keep running while their device is out of service, so that a lasting fault
+        // is raised as soon as the device is back.
         run.due(suspended);
         let (overflows, others): (Vec<Alarm<'_>>, Vec<Alarm<'_>>) =
             active.iter().partition(|alarm| alarm.0.rule() == Some(OVERFLOW));
@@ -126,12 +132,12 @@ struct Run<'a, 'r> {
     absences: BTreeMap<String, &'r Absence>,
     timers: Timers,
     records: Records<'a>,
-    /// Written at the end of the run, when their groups are known.
+    /// The alarms raised in this run. They are written at its end, when their groups are known.
     raised: Vec<Raised>,
 }
 
 impl Run<'_, '_> {
-    /// Changes and clears the `active` alarms, the most severe first. Returns the conditions that have none.
+    /// Changes and clears the `active` alarms, the most severe first. Returns the conditions that have no alarm yet.
     fn update(
         &mut self,
         city: &mut Scope<'_, Alarms>,
@@ -180,8 +186,8 @@ impl Run<'_, '_> {
         content
     }
 
-    /// What to write while its device is out of service, and when that ends. A fault that has outlasted the repair has to
-    /// be acknowledged again.
+    /// Returns what to write to an alarm while its device is out of service or when the device returns, and `None` at
+    /// other times. A fault that has outlasted the repair has to be acknowledged again.
     fn suspension(&self, alarm: Alarm<'_>, condition: Option<&Condition>) -> Option<Content> {
         let is_out = self.absences.get(&alarm.key()).is_some_and(|absence| absence.is_out_of_service);
         if !alarm.is_out_of_service() {
@@ -197,7 +203,8 @@ impl Run<'_, '_> {
         Some(content)
     }
 
-    /// The delay of clearing for an alarm whose condition was not found. `None`: it may still be there.
+    /// Returns the delay before clearing an alarm whose condition was not found, or `None` if the condition could not
+    /// be checked and may still exist.
     fn clear_after_s(&self, alarm: Alarm<'_>) -> Option<u64> {
         let absence = self.absences.get(&alarm.key());
         if absence.is_some_and(|absence| absence.is_unknown) || self.findings.is_unchecked(alarm.rule(), alarm.cause())
@@ -214,7 +221,7 @@ impl Run<'_, '_> {
         Some(absence.and_then(|absence| absence.clear_after_s).unwrap_or(default_s.into()))
     }
 
-    /// The conditions that have lasted as long as their rules demand.
+    /// Runs the timers of `conditions`, and returns those that have lasted as long as their rules demand.
     fn due(&mut self, conditions: BTreeMap<String, Condition>) -> Vec<Condition> {
         let mut due = Vec::new();
         for (key, condition) in conditions {
@@ -222,7 +229,7 @@ impl Run<'_, '_> {
                 // Earlier versions stored a timer under the name of its alarm.
                 self.timers.rename(&record_name(&key), &key);
             }
-            // Within the hysteresis, a delay goes on but does not begin.
+            // While the value is within the hysteresis band, a running delay continues but no new one starts.
             if condition.is_easing && !self.timers.has(&key) {
                 continue;
             }
@@ -262,7 +269,7 @@ impl Run<'_, '_> {
         deferred
     }
 
-    /// Returns the cost.
+    /// Raises an alarm for `condition`, and returns how many changes that counts as.
     fn raise(&mut self, condition: Condition) -> usize {
         let (name, content) = self.records.raise(&condition, self.now_s);
         let cost = cost(&content);
@@ -289,7 +296,8 @@ fn absences_by_key(absences: &[Absence]) -> BTreeMap<String, &Absence> {
     absences.iter().map(|absence| (key(&absence.rule, &absence.cause), absence)).collect()
 }
 
-/// One condition for each rule and severity among the `deferred` ones, with their causes as its members.
+/// Builds one overflow condition for each rule and severity among the `deferred` conditions, with their causes as its
+/// members.
 fn overflow(deferred: Vec<Condition>) -> BTreeMap<String, Condition> {
     let text = text::TOO_MANY_ALARMS;
     let mut overflows = BTreeMap::new();

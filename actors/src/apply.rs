@@ -21,13 +21,15 @@ mod services;
 mod streams;
 mod time;
 
-/// Version of the entries' format.
+/// Format version of a shard's log entries.
 pub(crate) const FACTS_FORMAT: u32 = 1;
 
-/// More leaderships than a shard can have had since its last backup.
+/// Added to a shard's epoch when it is restored from a backup. It exceeds the number of leaderships that the shard can
+/// have had since that backup.
 const INHERITED_EPOCHS: u64 = 1 << 32;
 
-/// Number of ordinals that a fact uses: one, or one for each reading.
+/// Returns how many ordinals (positions within a log entry) a fact uses: one per reading for a batch of readings,
+/// otherwise one.
 pub fn ordinals(fact: &message::Fact) -> u32 {
     match &fact.fact {
         Some(fact::Fact::ReadingsReported(reported)) => {
@@ -65,7 +67,8 @@ impl StateMachine for ShardState {
         self.apply_from(index, 0, entry);
     }
 
-    /// Gateways know the epochs of the lost cluster's last leaders, and refuse messages from lower ones.
+    /// Raises the epoch after a restore, because gateways remember the epochs of the lost cluster's last leaders and
+    /// refuse messages with lower ones.
     fn inherit(&mut self, index: LogIndex) {
         self.header_mut(index).epoch += INHERITED_EPOCHS;
         self.reopen_moves(index);
@@ -81,7 +84,7 @@ impl StateMachine for ShardState {
 }
 
 impl ShardState {
-    /// Applies facts, the first of which has this ordinal; returns the ordinal after the last.
+    /// Applies the facts of `entry`, numbering them from `first_ordinal`. Returns the next unused ordinal.
     pub(crate) fn apply_from(&mut self, index: LogIndex, first_ordinal: u32, entry: &message::Facts) -> u32 {
         let header = self.header_mut(index);
         header.time_us = header.time_us.max(entry.time_us);
@@ -95,7 +98,8 @@ impl ShardState {
     }
 
     pub(crate) fn apply_fact(&mut self, moment: Moment, fact: &message::Fact) {
-        // Facts of a later format need a higher cluster version, which this program would support.
+        // A fact of an unknown type cannot occur here: new types are only written at a cluster version that all nodes
+        // support.
         let Some(what) = &fact.fact else { return };
         match what {
             fact::Fact::LeadershipBegan(_) => self.header_mut(moment.index).epoch += 1,

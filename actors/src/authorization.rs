@@ -17,7 +17,7 @@ use crate::message::{self, Failure, FailureReason, shard_request::Request};
 use crate::operations::{RecordWrite, is_of_operations};
 use crate::{Attribute, Catalog, Class, Kind, Priority, ShardState, TwinRef};
 
-/// What people write into an alarm. Its other attributes say which condition it stands for.
+/// The attributes of an alarm that people set when they handle it. The other attributes identify its condition.
 const ALARM_HANDLING: [&str; 4] = ["status", "acknowledgedAt", "note", "shelvedUntil"];
 
 #[derive(Clone, Copy)]
@@ -28,7 +28,8 @@ pub(crate) struct Authorization<'a> {
 }
 
 impl<'a> Authorization<'a> {
-    /// Has no default case, so that a new request needs a rule.
+    /// Checks that the caller may make `request`. The match has no default case, so that each new request type needs
+    /// its own rule.
     pub(crate) fn check(self, request: &Request) -> Result<(), Failure> {
         if self.rights.is_unrestricted {
             return Ok(());
@@ -96,7 +97,8 @@ impl<'a> Authorization<'a> {
         Ok(twin)
     }
 
-    /// These steps have no end, and affect what others have set. A vendor's permission to steer allows neither.
+    /// Checks that the caller may take a device out of service, put it back or exempt it. These changes do not expire
+    /// and affect what others have set, so a vendor's permission to steer is not enough.
     pub(crate) fn check_availability(self, name: &str) -> Result<(), Failure> {
         let twin = self.twin(name, Permission::Steer)?;
         if self.rights.hold_max(twin.access_target()).is_some() {
@@ -131,7 +133,7 @@ impl<'a> Authorization<'a> {
         if self.rights.is_unrestricted {
             return devices.iter().map(|device| self.check_is_not_forwarded(&device.name)).collect();
         }
-        // A retired twin counts, too: its gateway attaches the next one with its name.
+        // A retired twin with this name is checked too, because its gateway would attach the new twin of the same name.
         let retired = LazyCell::new(|| self.state.retired());
         let check = |device: &message::DeviceRegistration| {
             self.check_is_not_forwarded(&device.name)?;
@@ -146,7 +148,7 @@ impl<'a> Authorization<'a> {
         device: &message::DeviceRegistration,
         before: Option<Target<'_>>,
     ) -> Result<(), Failure> {
-        // A kind that is not known is rejected afterwards.
+        // An unknown kind is rejected later, when the registration is decided.
         let Some(kind) = self.catalog.kind(&device.kind) else { return Ok(()) };
         check_may_register(self.rights, kind, device)?;
         self.check_operations(RecordWrite::of_registration(kind, device, self.state.device_named(&device.name)))?;
@@ -185,7 +187,8 @@ impl<'a> Authorization<'a> {
         Err(forbidden(text))
     }
 
-    /// A service reads all twins of its district that have the kinds of its inputs.
+    /// Checks that the caller may run the service and read its inputs. A service reads all twins of its district that
+    /// have the kinds of its inputs.
     fn check_service(self, name: &str, kind: &str) -> Result<(), Failure> {
         require(self.rights, Permission::RunService, Target::without_labels(name, kind))?;
         if self.state.device_named(name).is_some() {
@@ -201,7 +204,8 @@ impl<'a> Authorization<'a> {
         }
     }
 
-    /// A step is refused as a whole. Devices that do not exist are left to the step, which reports them.
+    /// Checks a service's step, which is allowed or refused as a whole. Devices that do not exist are skipped here; the
+    /// step itself reports them.
     fn check_step(self, step: &message::StepService) -> Result<(), Failure> {
         self.check_service(&step.name, &step.kind)?;
         for record in &step.records {
@@ -228,7 +232,8 @@ impl<'a> Authorization<'a> {
     }
 }
 
-/// The part of the check of a registration that needs no state, so that a foreign district is not even created.
+/// The part of a registration's permission check that needs no shard state. It runs first, so that a district outside
+/// the caller's scope is not even created.
 pub fn check_may_register(rights: &Rights, kind: &Kind, device: &message::DeviceRegistration) -> Result<(), Failure> {
     require(rights, registering(kind), target_of(device))?;
     if kind.name == Alarm::NAME {
@@ -253,7 +258,8 @@ pub(crate) fn permission_to_patch(kind: &Kind, patch: &message::PatchDesired, at
     }
 }
 
-/// Changing a personal attribute needs the permission to read it, since the answer tells of its other values.
+/// Changing a personal attribute needs the permission to read it, because the response reveals the attribute's other
+/// values.
 fn check_personal<'n>(
     rights: &Rights,
     kind: &Kind,
@@ -266,7 +272,8 @@ fn check_personal<'n>(
     Ok(())
 }
 
-/// An alarm's scope follows from its own labels, and a cleared one can keep the alarm of any other twin from being raised.
+/// Creating or rewriting an alarm needs the permission for all alarms. Otherwise a caller could choose the labels that
+/// define the alarm's scope, or write a cleared alarm that suppresses the alarm of any other twin.
 fn require_all_alarms(rights: &Rights) -> Result<(), Failure> {
     if rights.allows_for_kind(Permission::EditRecords, Alarm::NAME) {
         return Ok(());

@@ -7,7 +7,7 @@ use crate::message::{Availability, Failure, FailureCause, FailureReason, OutOfSe
 use crate::{Priority, TwinRef, DesiredValue};
 
 impl Availability {
-    /// `service` is the name of its twin or of its kind.
+    /// Whether the device is exempt from `service`, which is the name of the service's twin or of its kind.
     pub fn is_exempt_from(&self, service: &str) -> bool {
         self.exempt_from.iter().any(|name| *name == last_part(service).replace('_', "-"))
     }
@@ -37,7 +37,8 @@ impl<'a> TwinRef<'a> {
         self.availability()?.exclusion(service)
     }
 
-    /// What a backup lists of a device that is out of service.
+    /// Returns the request that repeats this device's out-of-service state, which a backup lists. `None` if the device
+    /// is in service.
     pub fn repair(self) -> Option<RepeatRepair> {
         let out = self.out_of_service()?;
         Some(RepeatRepair {
@@ -49,7 +50,7 @@ impl<'a> TwinRef<'a> {
         })
     }
 
-    /// `HELD`: it is out of service.
+    /// Fails with `HELD` if the device is out of service.
     pub(crate) fn check_in_service(self) -> Result<(), Failure> {
         if !self.is_out_of_service() {
             return Ok(());
@@ -61,7 +62,7 @@ impl<'a> TwinRef<'a> {
         Err(Failure { cause: FailureCause::OutOfService.into(), ..Failure::new(FailureReason::Held, text) })
     }
 
-    /// `HELD`: it is out of service, or `holder` is a service from which it is exempt.
+    /// Fails with `HELD` if the device is out of service, or if `holder` is a service from which it is exempt.
     pub(crate) fn check_available_to(self, holder: &str) -> Result<(), Failure> {
         if self.exclusion(holder) == Some(Exclusion::Exempt) {
             return Err(Failure::new(FailureReason::Held, format!("`{}` is exempt from `{holder}`", self.name())));
@@ -75,7 +76,7 @@ impl DesiredValue {
         self.priority == Priority::Emergency && self.holder.kind() == HolderKind::Repair
     }
 
-    /// The hold of an emergency whose place this kept value has taken.
+    /// If this value is kept during a repair, returns the emergency hold that it replaced, if any.
     pub(crate) fn replaced_by_kept(&self) -> Option<Self> {
         if !self.is_kept() {
             return None;

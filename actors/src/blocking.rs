@@ -1,15 +1,17 @@
-//! Runs work that grows with the city, and so may take a thread for hundreds of milliseconds.
+//! Runs CPU-bound work that grows with the city's size, and so may occupy a thread for hundreds of milliseconds.
 
 use tokio::runtime::{Handle, RuntimeFlavor};
 
-/// Runs `work` here, while another thread takes over this one's tasks. Otherwise they would wait, and so would all
-/// sockets and timers if this thread was the last to poll them. A simulation has no other thread.
+/// Runs `work` on this thread, after handing the thread's other tasks to another worker. Without that hand-over those
+/// tasks would stall, and so would all sockets and timers if this thread was the last to poll them. A simulation has
+/// only one thread, so there `work` is simply called.
 pub(crate) async fn blocking<T>(work: impl FnOnce() -> T) -> T {
     let result = match Handle::current().runtime_flavor() {
         RuntimeFlavor::MultiThread => tokio::task::block_in_place(work),
         _ => work(),
     };
-    // The actor may have been killed meanwhile, or the runtime stopped, whose timers then panic.
+    // Yield so that a cancellation takes effect: during `work` the actor may have been killed, or the runtime may have
+    // stopped, after which its timers panic.
     tokio::task::yield_now().await;
     result
 }

@@ -1,9 +1,9 @@
-//! The city on this node. Start at [`City::start`].
+//! [`City`] is a node's entry point to the twins of all shards. Start at [`City::start`].
 //!
-//! It keeps an actor for each shard that this node leads (`keeper`). [`City::call`] sends a request to a node that can
-//! answer it (`call`, `answer`), [`PeerService`] answers other nodes, [`City::feed`] reads committed facts,
-//! [`City::open_mailbox`] receives deliveries. Deliberately not here: decisions on requests, which [`crate::Decider`]
-//! makes.
+//! It supervises an actor for each shard that this node leads. [`City::call`] sends a request to a node that can answer
+//! it (`call`, `answer`), [`PeerService`] answers other nodes, [`City::feed`] reads committed facts, and
+//! [`City::open_mailbox`] receives deliveries for devices. Deliberately not here: decisions on requests, which
+//! [`crate::Decider`] makes.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -55,39 +55,39 @@ pub(crate) use kinds::failure_of;
 pub struct CallContext {
     /// How long the caller waits.
     pub deadline: Duration,
-    /// The subject that the facts of the request name; empty: the cluster itself.
+    /// The authenticated subject, which is recorded in the facts of the request. Empty if the cluster itself calls.
     pub caller: String,
-    /// What the caller may do; `None`: everything.
+    /// The caller's permissions. `None` allows everything.
     pub rights: Option<Rights>,
     /// W3C trace context, empty when there is none.
     pub traceparent: String,
     /// Criticality set by the caller; `None`: the request's default. See [`Criticality`].
     pub criticality: Option<Criticality>,
-    /// Receives the other node that answered.
+    /// Records which other node answered, if the request was forwarded.
     pub forwarding: Forwarding,
 }
 
 #[derive(Clone, Debug)]
 pub struct CityConfig {
-    /// Maximum batching delay of a shard; readings are delayed longer. Zero: none.
+    /// Maximum batching delay of a shard; readings are delayed longer. Zero disables the delay.
     pub linger_max: Duration,
-    /// Devices in a district, without retired ones.
+    /// Maximum number of devices in a district, not counting retired ones.
     pub district_devices_max: usize,
-    /// Device actors on this node, for all shards together.
+    /// Maximum number of device actors on this node, for all shards together.
     pub device_actors_max: usize,
-    /// Waiting requests per shard.
+    /// Maximum number of waiting requests per shard.
     pub inbox_requests_max: usize,
     /// Streams expire after this time without use.
     pub stream_age_max: Duration,
     /// Longest retention of facts.
     pub facts_age_max: Duration,
-    /// The city's local time, by which services learn typical weeks. Nodes with different ones shift the learned values
-    /// to and fro.
+    /// The city's time zone, in which services learn their weekly profiles. If nodes have different zones, the learned
+    /// values shift with each change of leader.
     pub time_zone: TimeZone,
-    /// The services that it runs, beside that of alarms.
+    /// The services that the city runs in addition to the alarm service.
     pub services: Vec<Definition>,
-    /// For drills only: the code for a device panics while any attribute of its twin has this reported number, and that for
-    /// a district's service while any of its settings has it.
+    /// Injects panics, for drills only. The code for a device panics while any attribute of its twin reports this
+    /// number, and the code for a district's service panics while any of its settings has it.
     pub poison: Option<f64>,
 }
 
@@ -98,7 +98,7 @@ pub struct DeviceActorCounters {
     pub active: u64,
     /// Actors that panicked or returned an error since the node started.
     pub failed: u64,
-    /// Devices whose actor failed too often. It is not started again while this node leads their shard.
+    /// Devices whose actor failed too often. Such an actor is not restarted while this node leads the device's shard.
     pub quarantined: u64,
 }
 
@@ -125,7 +125,7 @@ pub(crate) struct Inner {
     stop: CancellationToken,
 }
 
-/// The city on this node. Clones share it.
+/// A node's handle to the twins of all shards. Clones share the same state.
 #[derive(Clone)]
 pub struct City {
     inner: Arc<Inner>,
@@ -185,12 +185,13 @@ impl City {
         self.inner.config.stream_age_max
     }
 
-    /// Busy gateway streams send their readings when the wall clock shows a multiple of this. Zero: they never wait.
+    /// Busy gateway streams send their readings when the wall clock reaches a multiple of this period. If it is zero,
+    /// they send without waiting.
     pub fn tick_period(&self) -> Duration {
         tick_period(self.inner.config.linger_max)
     }
 
-    /// The most devices that a district may have, and the most records.
+    /// Maximum number of devices in a district. The same limit applies separately to its records.
     pub fn district_devices_max(&self) -> u32 {
         self.inner.limits.district_devices_max
     }
@@ -212,20 +213,22 @@ impl City {
         self.inner.catalog.clone()
     }
 
-    /// A catalog that is at least as new as the one by which `entries` were decided. A node can get a shard's entries
-    /// before the kinds that they use. `NOT_LEADER`: it has not got them within some seconds.
+    /// Returns a catalog that is at least as new as the one with which `entries` were decided. A node can receive a
+    /// shard's entries before the kinds that they use. Fails with `NOT_LEADER` if the kinds do not arrive within a few
+    /// seconds.
     pub fn catalog_for<'a>(&'a self, entries: &'a [FeedEntry]) -> BoxFuture<'a, Result<Arc<Catalog>, Failure>> {
         Box::pin(self.inner.catalog_for(entries))
     }
 
-    /// Adds a kind, or extends the existing one; one that never had a device may change in any way. `INVALID`: it
-    /// breaks a rule, or changes what must stay.
+    /// Adds a kind, or extends the existing one. A kind that never had a device may change in any way. Fails with
+    /// `INVALID` if the kind breaks a rule or makes an incompatible change.
     ///
     /// Dropping the future does not withdraw the kind.
     pub fn put_kind(&self, kind: Kind) -> BoxFuture<'_, Result<Kind, Failure>> {
         Box::pin(async move {
             let (inner, name) = (Arc::clone(&self.inner), kind.name.clone());
-            // A dropped future must not leave a kind retired that is to be corrected.
+            // Correcting a kind retires it temporarily. The work runs in its own task, so that a dropped future cannot
+            // leave the kind retired.
             let put = self.inner.tasks.spawn(async move { inner.put_kind(kind).await });
             put.await.unwrap_or_else(|error| {
                 let text = format!("whether kind `{name}` was put is unknown: {error}");
@@ -237,8 +240,9 @@ impl City {
     /// Removes a kind without devices from the catalog; [`Self::put_kind`] restores it. Idempotent. While its devices
     /// are counted, no new ones are registered.
     ///
-    /// `IN_USE`: the kind has devices, whose number is in the text, and stays as it was. `UNKNOWN`: it may be removed,
-    /// possibly although it has devices, until the removal is repeated or the kind is put again.
+    /// Fails with `IN_USE` if the kind has devices; the message gives their number, and the kind is unchanged. After
+    /// `UNKNOWN`, the kind may be removed even though it has devices, until the removal is repeated or the kind is put
+    /// again.
     ///
     /// Dropping the future does not withdraw the removal.
     pub fn delete_kind<'a>(&'a self, name: &'a str, context: CallContext) -> BoxFuture<'a, Result<(), Failure>> {
@@ -247,7 +251,8 @@ impl City {
                 return Err(Failure::invalid("name", format!("`{name}` is not a valid kind name")));
             }
             let (inner, kind) = (Arc::clone(&self.inner), name.to_owned());
-            // A dropped future must not leave a kind retired that has devices.
+            // The kind is retired while its devices are counted. The work runs in its own task, so that a dropped
+            // future cannot leave a kind with devices retired.
             let removal = self.inner.tasks.spawn(async move { inner.delete_kind(&kind, context).await });
             removal.await.unwrap_or_else(|error| {
                 let text = format!("whether kind `{name}` was removed is unknown: {error}");
@@ -299,12 +304,12 @@ impl City {
         })
     }
 
-    /// Drains `node`, or ends that: see [`Cluster::set_drained`]. Idempotent.
+    /// Starts or ends draining `node`: see [`Cluster::set_drained`]. Idempotent.
     pub fn drain(&self, node: NodeId, is_drained: bool, deadline: Duration) -> BoxFuture<'_, Result<(), Failure>> {
         Box::pin(async move { self.inner.drain(node, is_drained, deadline).await })
     }
 
-    /// `connection`, or the uncounted one until every node supports numbers of connections.
+    /// Returns `connection` if all nodes support connection numbers, and `ConnectionNumber::UNCOUNTED` until then.
     pub fn counted(&self, connection: ConnectionNumber) -> ConnectionNumber {
         let is_known = self.inner.cluster.meta().version() >= CONNECTIONS_VERSION;
         if is_known { connection } else { ConnectionNumber::UNCOUNTED }
@@ -315,8 +320,8 @@ impl City {
         self.inner.mailboxes.open(StreamId(stream))
     }
 
-    /// Whether no other replica of `shard` answers this node. It then cannot serve the shard, unless a connection is
-    /// just coming back.
+    /// Whether no other replica of `shard` answers this node. The node then cannot serve the shard, unless a connection
+    /// is just being restored.
     pub fn is_cut_off(&self, shard: ShardId) -> bool {
         self.inner.is_cut_off(shard)
     }
@@ -331,7 +336,8 @@ impl City {
         CityFeed::new(Arc::clone(&self.inner), shard, after)
     }
 
-    /// What the replicas of `shard` retain of its feed together, as far as they answer within `deadline`.
+    /// The range of the feed of `shard` that its replicas retain together. Only replicas that answer within `deadline`
+    /// are counted.
     pub fn feed_bounds(&self, shard: ShardId, deadline: Duration) -> BoxFuture<'_, Result<FeedBounds, Failure>> {
         Box::pin(async move { self.inner.feed_bounds(shard, tokio::time::Instant::now() + deadline).await })
     }
@@ -369,7 +375,7 @@ impl City {
         Box::pin(self.inner.led.inspect())
     }
 
-    /// Time that the services of each kind have computed on this node, and under `reader` the time for sorting readings.
+    /// Compute time on this node for each kind of service. The entry `reader` is the time spent sorting readings.
     pub fn service_times(&self) -> BTreeMap<&'static str, Duration> {
         self.inner.counters.service_times.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
@@ -409,14 +415,15 @@ impl City {
         }
     }
 
-    /// The same for each command that ends in a shard that this node leads, except in drill districts.
+    /// Calls `observer` for each command that ends in a shard that this node leads, except in drill districts. Only the
+    /// first observer is used, and it must not block.
     pub fn observe_commands(&self, observer: impl Fn(CommandEnd) + Send + Sync + 'static) {
         if self.inner.command_observer.set(Box::new(observer)).is_err() {
             tracing::warn!("the commands were observed already");
         }
     }
 
-    /// Entries that this node's shards have proposed and whose outcome is still open.
+    /// Number of entries that this node's shards have proposed and whose outcome is not known yet.
     pub fn proposals_pending(&self) -> usize {
         self.inner.proposals.pending()
     }

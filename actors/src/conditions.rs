@@ -1,9 +1,9 @@
-//! Finds what is wrong with the devices of a shard, by the [rules](crate::kind::AlarmRule) of their kinds. [`Scan`] is
-//! pure, and [`Notes`] let it skip most twins. [`survey`] collects the results of all shards, and the service `alarms`
-//! makes alarms of them.
+//! Finds the problems (conditions) of a shard's devices, using the [rules](crate::kind::AlarmRule) of their kinds.
+//! [`Scan`] is pure, and [`Notes`] let it skip most twins. [`survey`] collects the results of all shards, and the
+//! `alarms` service raises alarms for them.
 //!
-//! A condition that is not found may still be there, for example behind a lost gateway. So a request names the active
-//! alarms, and the answer says which of them cannot be checked.
+//! A condition that is not found may still exist, for example behind a lost gateway. So a request lists the active
+//! alarms, and the response says which of them cannot be checked.
 
 mod capacity;
 mod gateways;
@@ -47,13 +47,13 @@ pub(crate) use notes::Notes;
 pub(crate) use rules::KindRules;
 pub(crate) use survey::{Findings, begin_survey, survey, survey_alone};
 
-/// The members of a condition are named up to this size, and all are counted.
+/// Maximum total size of the member names that a condition lists. Further members are only counted.
 const MEMBERS_BYTES_MAX: usize = 9_900;
 
-/// The conditions of one answer: half of what can be sent between nodes.
+/// Maximum size of the conditions in one response: half of the largest message between nodes.
 const ANSWER_BYTES_MAX: usize = 8 << 20;
 
-/// Rules and causes.
+/// A set of conditions or alarms, each identified by its rule and cause.
 type Keys<'a> = HashSet<(&'a str, &'a str)>;
 
 type RulesByKind<'a> = FnvHashMap<&'a str, KindRules<'a>>;
@@ -67,18 +67,18 @@ pub(crate) struct Scan<'a> {
     gateways: Gateways<'a>,
     references: BrokenReferences,
     services_off: ServicesOff<'a>,
-    /// In the order of their numbers.
+    /// The twins that should report regularly, in the order of their device numbers.
     expected: Vec<Expected>,
     /// A measure of the scan's cost.
     pub(crate) twins_read: usize,
 }
 
-/// A twin that should report regularly and has not lost its gateway. It has what shows that most are not silent, so
-/// that those are not read a second time.
+/// A twin that should report regularly and has not lost its gateway. The fields are enough to tell whether it may be
+/// silent, so that most twins need not be read a second time.
 struct Expected {
     device: DeviceNumber,
     gateway: Option<StreamId>,
-    /// Its last sign of life, or else its registration.
+    /// The time of the twin's last sign of life, or of its registration if it has given none.
     since_us: i64,
     has_reported: bool,
     silent_after_us: i64,
@@ -108,7 +108,7 @@ impl<'a> Scan<'a> {
         }
     }
 
-    /// A condition that is added here needs a line in [`is_suspect`].
+    /// Collects the conditions of one twin. A condition that is added here also needs a line in [`is_suspect`].
     fn check(&mut self, twin: TwinRef<'a>) {
         self.twins_read += 1;
         if !twin.counts_for_town() {
@@ -119,7 +119,8 @@ impl<'a> Scan<'a> {
             self.conditions.extend(repairs::overdue(twin, self.now));
             let delayed = rules.met_by(twin).into_iter().filter(|condition| condition.lasting_s > 0);
             self.conditions.extend(delayed.map(|condition| Condition { is_suspended: true, ..condition }));
-            // Other gateways deliver the release when the power returns.
+            // Only a gateway that cannot hand back control at all is reported during a repair. Other gateways deliver
+            // the release when the device's power returns.
             if twin.hand_back() == message::HandBack::Impossible {
                 self.conditions.extend(releases::not_handed_back(rules.kind, twin, self.now));
             }
@@ -156,7 +157,7 @@ impl<'a> Scan<'a> {
         }
     }
 
-    /// Adds devices whose actors keep failing on this node.
+    /// Adds a condition for each device whose actor keeps failing on this node.
     pub(crate) fn add_quarantined(&mut self, devices: impl IntoIterator<Item = DeviceNumber>) {
         let twins = devices.into_iter().filter_map(|device| self.state.device(device));
         let twins = without_drills(twins).filter(|twin| !twin.is_out_of_service());
@@ -164,18 +165,19 @@ impl<'a> Scan<'a> {
         self.conditions.extend(twins.map(|twin| Condition::of_twin("quarantined", "high", twin, text)));
     }
 
-    /// Adds that no schedule of the shard works.
+    /// Adds a condition that reports that the shard's scheduler is failing, so that none of its schedules work.
     pub(crate) fn add_failing_scheduler(&mut self, shard: ShardId, failure: &str) {
         let text = text::steps_fail(failure);
         self.conditions.push(Condition::with_numbers("schedule_problem", "high", &shard.to_string(), &text));
     }
 
-    /// Adds what is nearly full, if a district may have `records_max` records.
+    /// Adds a condition for each capacity that is nearly used up. `records_max` is the limit on records per district.
     pub(crate) fn add_capacity_conditions(&mut self, catalog: &Catalog, records_max: u32) {
         self.conditions.extend(capacity::conditions(self.state, catalog, records_max as usize));
     }
 
-    /// The conditions, the most severe first, and what is known about the `active` alarms that have none.
+    /// Returns the conditions, the most severe first, and what is known about the `active` alarms whose conditions were
+    /// not found.
     pub(crate) fn finish(mut self, active: &[ActiveAlarm]) -> message::ConditionsRead {
         let mut conditions = std::mem::take(&mut self.conditions);
         conditions.retain(|condition| !self.is_switched_off(&condition.rule, &condition.cause));
@@ -222,7 +224,8 @@ impl<'a> Scan<'a> {
         message::ConditionsRead { conditions, absences, omitted: omitted_keys.len() as u64 }
     }
 
-    /// Adds the cause to what the labels say of the members. Without a label that does not fit, fewer callers see the alarm.
+    /// Reduces the condition's labels to those that the members share with the causing twin, and to the limits on
+    /// labels. Dropping a label is safe, because it only makes the alarm visible to fewer callers.
     fn finish_labels(&self, condition: &mut Condition) {
         if let Some(cause) = self.state.device_named(&condition.cause) {
             condition.share_labels(cause);
@@ -231,7 +234,8 @@ impl<'a> Scan<'a> {
         condition.labels = labels.filter(|(key, _)| key.len() <= LABEL_KEY_BYTES_MAX).take(LABELS_MAX).collect();
     }
 
-    /// The time by which a twin is found silent.
+    /// The time against which a twin's silence is measured: its gateway's clock if it has ever reported, otherwise the
+    /// shard's.
     fn silence_clock_us(&self, gateway: Option<StreamId>, has_reported: bool) -> i64 {
         if has_reported { self.gateways.clock_us(gateway) } else { self.now.0 }
     }
@@ -253,7 +257,7 @@ impl<'a> Scan<'a> {
         Some(Silent { twin, kind: of_kind.kind, expectation, rules, last_us })
     }
 
-    /// The device of an alarm; for that of a gateway or a group, its first member.
+    /// The device of an alarm. For an alarm about a gateway or a group, this is its first member.
     fn twin_of(&self, alarm: &ActiveAlarm) -> Option<TwinRef<'a>> {
         let twin = self.state.device_named(&alarm.cause).or_else(|| self.state.device_named(&alarm.member));
         twin.filter(|twin| twin.counts_for_town() && !twin.is_out_of_service())
@@ -263,7 +267,7 @@ impl<'a> Scan<'a> {
         self.kinds.get(self.twin_of(alarm)?.kind())?.named(&alarm.rule)
     }
 
-    /// Whether the twin of an alarm without a condition fails to show that the condition is over.
+    /// For an alarm whose condition was not found: whether its twin gives no evidence that the condition has ended.
     fn lacks_evidence(&self, alarm: &ActiveAlarm) -> bool {
         let Some(twin) = self.twin_of(alarm) else { return false };
         // A node that has just started may not have the catalog yet.
@@ -278,9 +282,10 @@ impl<'a> Scan<'a> {
                 rules.expectation(twin).is_some_and(|expectation| is_overdue(expectation.met_after_us(rule)))
             }
             Some(rule) => matches!(rules::evaluate(rule, rules.kind, twin), Verdict::Unknown),
-            // A gateway that starts again has a new stream, but that is no reading.
+            // A restarted gateway opens a new stream, but only a new reading shows that its silence has ended.
             None if alarm.rule == gateways::SILENT => rules.silent_after_us(twin).is_some_and(is_overdue),
-            // The stream of a lost gateway expires, although its devices have no other.
+            // The stream of a lost gateway eventually expires. That does not end the alarm while its devices have no
+            // other stream.
             None if alarm.rule == gateways::GONE => {
                 twin.session().is_none() && rules.silent_after_us(twin).is_some_and(is_overdue)
             }
@@ -290,12 +295,13 @@ impl<'a> Scan<'a> {
 }
 
 /// Whether [`Scan::check`] finds a condition of this twin, or may find one later although the twin stays as it is.
-/// [`Notes`] follow references, gateways and silence themselves.
+/// [`Notes`] track references, gateways and silence separately, so those are not considered here.
 fn is_suspect(twin: TwinRef<'_>, rules: &KindRules<'_>) -> bool {
     let kind = rules.kind;
     let may_be_met = |rule: &AlarmRule| match rules::evaluate(rule, kind, twin) {
         Verdict::Met(_) => true,
-        // It is met when the twin's stream opens.
+        // A rule about ignored desired values can become met when the twin's stream opens, which does not change the
+        // twin.
         Verdict::Unknown => matches!(rule.trigger, Trigger::Ignored { .. }),
         Verdict::NotMet => false,
     };
@@ -303,7 +309,7 @@ fn is_suspect(twin: TwinRef<'_>, rules: &KindRules<'_>) -> bool {
         Class::Record => {
             receivers::is_receiver(kind) || parts::is_part(kind, twin) || schedules::problem(kind, twin).is_some()
         }
-        // Its steps are signs of life, and do not change its twin.
+        // A service is always checked, because its steps are its signs of life and do not change its twin.
         Class::Service => true,
         Class::Device => {
             rules.of_values.iter().any(may_be_met)
@@ -334,7 +340,7 @@ fn keys(conditions: &[Condition]) -> Keys<'_> {
 }
 
 impl Condition {
-    /// A condition whose text has no reading in it.
+    /// Creates a condition whose text is fixed, with no reading in it.
     pub(crate) fn new(rule: &str, severity: &str, cause: &str, text: &str) -> Self {
         Self {
             rule: rule.to_owned(),
@@ -346,7 +352,7 @@ impl Condition {
         }
     }
 
-    /// A condition whose text may have changing numbers in it.
+    /// Creates a condition whose text may contain numbers that change. They are ignored when texts are compared.
     pub(crate) fn with_numbers(rule: &str, severity: &str, cause: &str, text: &str) -> Self {
         let masked =
             |word: &'_ str| if word.contains(|sign: char| sign.is_ascii_digit()) { "*".into() } else { word.into() };
@@ -377,7 +383,7 @@ impl Condition {
         self.labels.retain(|key, value| other.labels.get(key) == Some(value));
     }
 
-    /// Counts a device with the same cause, and names it if there is room.
+    /// Counts another device with the same cause, and lists its name unless the list of members is full.
     pub(crate) fn add_member(&mut self, name: &str) {
         let has_named_all = self.members.len() == self.member_count as usize;
         self.member_count += 1;

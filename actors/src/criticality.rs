@@ -15,14 +15,15 @@ pub enum Criticality {
     Normal,
     /// Commands and desired values of services and integrators, and opening of streams.
     High,
-    /// Emergency and operator commands, devices' answers to them, and leases of parts. Callers cannot request it.
+    /// Emergency and operator commands, the devices' answers to them, and lease renewals of parts. Callers cannot
+    /// request this level.
     Vital,
 }
 
 impl Criticality {
     pub const ALL: [Self; 4] = [Self::Low, Self::Normal, Self::High, Self::Vital];
 
-    /// `None` for 0, which means unset, and for values of newer versions.
+    /// Returns `None` for 0, which means unset, and for numbers that only newer versions know.
     pub fn from_message(number: u32) -> Option<Self> {
         Self::ALL.into_iter().find(|criticality| criticality.to_message() == number)
     }
@@ -52,8 +53,8 @@ impl Criticality {
         }
     }
 
-    /// How much of a queue for `max` may be in use including a request of this criticality. The rest is reserved for
-    /// more critical ones.
+    /// How much of a queue with capacity `max` may be in use after admitting a request of this criticality. The rest is
+    /// reserved for more critical requests.
     pub(crate) fn share_of(self, max: usize) -> usize {
         let kept_free = match self {
             Self::Low => max / 2,
@@ -64,7 +65,7 @@ impl Criticality {
         max - kept_free
     }
 
-    /// The corresponding share of the longest wait.
+    /// How long a request of this criticality may wait, if the most critical ones may wait for `max`.
     pub(crate) fn share_of_time(self, max: Duration) -> Duration {
         match self {
             Self::Low => max / 2,
@@ -90,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn operators_and_acknowledgements_come_before_services_and_these_before_readings_and_lists() {
+    fn criticality_falls_from_operator_commands_to_service_commands_to_readings_to_lists() {
         let of = |asked| Criticality::of(&request(0, asked));
         for priority in [1, 2] {
             assert_eq!(of(command(priority)), Criticality::Vital);
@@ -105,7 +106,7 @@ mod tests {
     }
 
     #[test]
-    fn a_caller_may_ask_for_less_and_for_more_with_its_readings_alone() {
+    fn a_caller_may_lower_any_criticality_but_raise_only_that_of_readings() {
         let asked = |asked: Criticality, what| Criticality::of(&request(asked.to_message(), what));
         assert_eq!(asked(Criticality::Low, command(1)), Criticality::Low);
         assert_eq!(asked(Criticality::Vital, command(5)), Criticality::High);
@@ -117,7 +118,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn the_more_critical_has_more_room_and_time(max: usize, max_ms: u32) {
+        fn more_critical_requests_get_more_queue_capacity_and_waiting_time(max: usize, max_ms: u32) {
             let max_time = Duration::from_millis(max_ms.into());
             for pair in Criticality::ALL.windows(2) {
                 prop_assert!(pair[0].share_of(max) <= pair[1].share_of(max));

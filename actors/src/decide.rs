@@ -2,8 +2,8 @@
 //!
 //! A [`Decider`] takes the requests of one batch in order and collects their facts. Each is decided on the applied
 //! state plus the facts already decided, so that one batch of n requests equals n batches of one. For this, facts are
-//! applied at once to a clone of the state (cheap with copy-on-write pages), which is discarded with the decider. Only
-//! readings are not, since they are too many: [`touched`] keeps their changes.
+//! applied at once to a clone of the state (cheap with copy-on-write pages), which is discarded with the decider.
+//! Readings are the exception, because there are too many of them: [`touched`] tracks their changes instead.
 
 use std::iter::{RepeatN, repeat_n};
 use std::sync::Arc;
@@ -75,18 +75,20 @@ pub(crate) use services::SERVICE_GONE_US;
 pub use services::STEP_PARTS_MAX;
 pub use vendors::check_vendor_command;
 
-/// Deliveries that the trace of one request follows. A step of a service may steer thousands of devices.
+/// Maximum number of deliveries that join the trace of one request. One step of a service may control thousands of
+/// devices.
 const TRACED_DELIVERIES_MAX: usize = 16;
 
-/// Index of facts that are not committed yet.
+/// Placeholder for the log index of the entry that is being built, which is not known until it is committed.
 const THIS_ENTRY: LogIndex = LogIndex(0);
 
 /// Limits for requests.
 #[derive(Clone, Debug)]
 pub struct Limits {
-    /// Devices in a district, without retired ones, and also of records (20,000).
+    /// Maximum number of devices in a district, not counting retired ones. The same limit applies separately to
+    /// records. Default: 20,000.
     pub district_devices_max: u32,
-    /// Streams in a shard (4,096).
+    /// Maximum number of streams in a shard. Default: 4,096.
     pub streams_max: usize,
     /// Streams expire after this time without use (1 day).
     pub stream_age_max: Duration,
@@ -113,7 +115,8 @@ pub enum Effect {
     Activate(DeviceNumber),
     /// A command ended and is not delivered any more.
     CommandEnded { device: DeviceNumber, id: String },
-    /// A release that the twin cannot keep before cluster version 10, and that is sent once.
+    /// A release to send to a device once, without retries. Before cluster version 10, a twin cannot store pending
+    /// releases.
     Released { device: DeviceNumber, release: message::Release },
     /// The device was retired.
     Retired(DeviceNumber),
@@ -127,12 +130,13 @@ pub struct Decision {
 }
 
 impl Decision {
-    /// The reply without its final position.
+    /// The reply, in which the log index is still a placeholder.
     pub(crate) fn reply(&self) -> &Reply {
         &self.reply
     }
 
-    /// The reply, given the index of the batch's entry; any index if the batch has no facts.
+    /// Returns the reply with `index`, the log index of the batch's entry, filled in. If the batch has no facts, any
+    /// index will do.
     pub fn reply_at(self, index: LogIndex) -> Reply {
         let mut reply = self.reply;
         let position = match &mut reply {
@@ -157,7 +161,8 @@ pub struct Decider<'a> {
     catalog: &'a Catalog,
     limits: &'a Limits,
     now: Timestamp,
-    /// What was due by this time may be deleted, erased or counted.
+    /// The latest time that is confirmed to have passed. Only what was due by then may be deleted, erased or counted,
+    /// so that a wrong clock destroys nothing.
     pub(crate) confirmed: Timestamp,
     /// When this leadership began.
     pub(crate) led_since_us: i64,
@@ -173,7 +178,7 @@ pub struct Decider<'a> {
     payload_bytes: usize,
     /// The sampled traces that have facts in the entry.
     pub(crate) traceparents: Vec<String>,
-    /// The trace of the request that is being decided, once for each delivery that may still join it.
+    /// The trace context of the current request, repeated once for each delivery that may still join the trace.
     delivery_traceparents: RepeatN<String>,
     /// The subject whose request is being decided, or empty.
     caller: String,
@@ -205,12 +210,13 @@ impl<'a> Decider<'a> {
         }
     }
 
-    /// Decides the next request. `None`: it is a read, which [`crate::Reader`] answers, or it is empty.
+    /// Decides the next request. Returns `None` if the request is empty or is a read, which [`crate::Reader`] answers.
     pub fn decide(&mut self, request: &message::ShardRequest) -> Option<Decision> {
         self.decide_with(PanicIsolation::Fast, request)
     }
 
-    /// Like [`Self::decide`], for a request that made it panic. Needs a decider that has not seen the request.
+    /// Like [`Self::decide`], but with a choice of panic isolation, to retry a request that caused a panic. The retry
+    /// needs a decider that has not seen the request.
     pub(crate) fn decide_with(
         &mut self,
         isolation: PanicIsolation,
@@ -225,7 +231,8 @@ impl<'a> Decider<'a> {
             self.delivery_traceparents = repeat_n(request.traceparent.clone(), TRACED_DELIVERIES_MAX);
         }
         let reply = self.answer(isolation, request);
-        // Whatever follows in the batch has another cause, also after a read.
+        // Reset the caller and the trace, even after a read, so that later facts of the batch are not attributed to
+        // this request.
         self.caller.clear();
         self.delivery_traceparents = repeat_n(String::new(), 0);
         let reply = reply?.unwrap_or_else(Reply::Failure);
@@ -235,7 +242,7 @@ impl<'a> Decider<'a> {
         Some(Decision { reply, effects: std::mem::take(&mut self.effects) })
     }
 
-    /// `None` for reads, and for empty requests.
+    /// Authorizes and decides a request. Returns `None` for reads and for empty requests.
     fn answer(&mut self, isolation: PanicIsolation, request: &message::ShardRequest) -> Option<Result<Reply, Failure>> {
         let (asked, rights) = (request.request.as_ref()?, request.rights());
         if let Err(failure) = self.authorization(rights).check(asked).and_then(|()| self.check_vendor(asked, rights)) {
@@ -309,7 +316,8 @@ impl<'a> Decider<'a> {
         }
     }
 
-    /// The trace for a delivery that the present request causes, or an empty text.
+    /// Returns the trace context for a delivery that the current request causes, or an empty string if the delivery is
+    /// not traced.
     fn trace_delivery(&mut self, twin: DeviceNumber) -> String {
         let is_device = |twin: TwinRef<'_>| twin.twin.identity.class == Class::Device;
         if self.delivery_traceparents.len() == 0 || !self.scratch.device(twin).is_some_and(is_device) {
@@ -328,7 +336,7 @@ impl<'a> Decider<'a> {
         self.append(fact)
     }
 
-    /// Adds a fact only to the entry.
+    /// Adds a fact to the entry without applying it to the scratch state.
     fn append(&mut self, fact: message::Fact) -> message::LogPosition {
         let position = message::LogPosition { index: THIS_ENTRY.0, ordinal: self.ordinal };
         self.ordinal += ordinals(&fact);
@@ -340,19 +348,20 @@ impl<'a> Decider<'a> {
         Moment { index: THIS_ENTRY, ordinal: self.ordinal, time_us: self.now.0 }
     }
 
-    /// `NOT_FOUND`: the catalog does not have it.
+    /// Returns the twin's kind. Fails with `NOT_FOUND` if the catalog does not have it.
     fn kind_of(&self, twin: TwinRef<'_>) -> Result<&'a Kind, Failure> {
         let unknown = || Failure::new(FailureReason::NotFound, format!("kind `{}` is not in the catalog", twin.kind()));
         self.catalog.kind(twin.kind()).map(AsRef::as_ref).ok_or_else(unknown)
     }
 
-    /// `None`: the device is retired, or the catalog does not have its kind.
+    /// Returns a device's twin and kind, or `None` if the device is retired or the catalog does not have its kind.
     fn device_with_kind(&self, number: DeviceNumber) -> Option<(TwinRef<'_>, &'a Kind)> {
         let twin = self.scratch.device(number)?;
         Some((twin, self.catalog.kind(twin.kind())?.as_ref()))
     }
 
-    /// Looks the kind up once.
+    /// Ensures that the cache `kinds` has an entry for `index`, so that each kind is looked up in the catalog only
+    /// once.
     fn load_kind(&mut self, index: KindIndex) {
         while self.kinds.len() <= usize::from(index.0) {
             let next = KindIndex(u16::try_from(self.kinds.len()).expect("kinds are numbered by 16 bits"));

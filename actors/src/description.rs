@@ -1,6 +1,7 @@
 //! What a registration states about a device, besides its name and kind.
 //!
-//! A new field stands here, in the messages of `twin.proto` that have it, and in the public `Device`.
+//! A new field must be added here, to the messages of `twin.proto` that carry a description, and to the public
+//! `Device`.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,9 +18,10 @@ pub struct Description {
     pub title: Option<String>,
     pub route: Option<Box<message::Route>>,
     pub expected_interval_s: Option<u32>,
-    /// Only an exchange changes it.
+    /// The sensor that is installed in the device. Only a sensor exchange changes it.
     pub sensor: Option<Box<message::Sensor>>,
-    /// It has requests of its own, and no registration changes it.
+    /// Whether the device is out of service or exempt from services. Separate requests change this; a registration
+    /// never does.
     pub availability: Option<Box<message::Availability>>,
 }
 
@@ -39,7 +41,7 @@ macro_rules! described {
             }
         }
 
-        /// All other fields have their defaults.
+        /// Creates a message with this description. All its other fields have their defaults.
         impl From<Description> for message::$Message {
             fn from(description: Description) -> Self {
                 let Description { location, labels, title, route, expected_interval_s, sensor, availability } = description;

@@ -1,7 +1,8 @@
 //! Device actors, which deliver to devices. One exists only while its device has something to receive.
 //!
-//! Start at `state::DeviceState`: which deliveries are due, and when to check again. [`crate::shard`] decides which
-//! devices have an actor. Deliberately not here: readings, which are decided in the shard and pass no actor.
+//! Start at `state::DeviceState`, which decides which deliveries are due and when to check again. [`crate::shard`]
+//! decides which devices have an actor. Deliberately not here: readings, which are decided in the shard and do not pass
+//! through a device actor.
 
 mod actor;
 mod pending;

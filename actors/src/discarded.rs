@@ -8,7 +8,7 @@ use kvarter_conventions::last_part;
 
 use crate::{Catalog, DeviceNumber, ShardState, TwinRef, setting};
 
-/// Begins the names of the work orders that the service `reports` makes.
+/// Name prefix of the work orders that the `reports` service creates.
 const REPORT_WORK_PREFIX: &str = "work-report-";
 
 pub(crate) fn discarded<'a>(state: &'a ShardState, catalog: &Catalog, district: &str) -> Vec<TwinRef<'a>> {
@@ -21,7 +21,8 @@ pub(crate) fn discarded<'a>(state: &'a ShardState, catalog: &Catalog, district: 
     records
 }
 
-/// Empty if the town has a kind of its own with that name.
+/// Returns the district's records of a built-in `kind` that have one of `statuses`. Returns none if the town has
+/// defined its own kind with that name.
 pub(crate) fn with_status<'a>(
     state: &'a ShardState,
     catalog: &Catalog,

@@ -1,7 +1,8 @@
-//! What explains the values in force of a twin. The API turns that into sentences in its languages.
+//! Explains why a twin has the values that are in force. The API turns the result into sentences in its languages.
 //!
-//! A stored reason explains what its service last decided. The service does not see in time that another value has
-//! replaced its own, and it may be off or gone. So that is checked here, whenever a twin is read.
+//! A stored reason explains what a service last decided, and can be outdated: the service notices only later that
+//! another value has replaced its own, and it may be off or gone. So this module checks the reason whenever a twin is
+//! read.
 
 mod holding;
 
@@ -17,16 +18,16 @@ use crate::kind::{Class, Kind, Mode};
 use crate::state::desired_values::{Bound, DesiredValue};
 use crate::{Catalog, Priority, ShardState, TwinRef, message, setting};
 
-/// What a node knows about the town, some seconds old.
+/// The facts about the town that a node needs to explain twins. They may be a few seconds old.
 #[derive(Clone, Debug)]
 pub struct Explainer {
     pub time_zone: TimeZone,
     pub currency: Currency,
-    /// By the kind of each service of the city: whether it is off or has stopped.
+    /// For the kind of each city-wide service: whether the service is off or has stopped.
     pub is_inactive: BTreeMap<&'static str, bool>,
 }
 
-/// A twin's reason, and what applies beside it or in its place.
+/// A twin's stored reason, whether it still applies, and the values that apply in addition or instead.
 pub struct Explained<'a> {
     pub kind: &'a Kind,
     pub reason: StoredReason<'a>,
@@ -40,23 +41,23 @@ pub struct Explained<'a> {
 #[derive(Clone, Copy, PartialEq)]
 pub enum Standing {
     Current,
-    /// Another value is in force than the service's.
+    /// A value other than the service's is in force.
     Replaced,
     /// The service is off or gone.
     Inactive,
-    /// The device keeps its last order, since its gateway cannot tell it of a release.
+    /// The device keeps its last order, because its gateway cannot pass a release on to it.
     NotHandedBack,
     /// The device is out of service, or exempt from the service.
     Excluded(Exclusion),
 }
 
 impl Explainer {
-    /// For a town that counts in euros.
+    /// Creates an explainer with the default currency, the euro.
     pub fn new(time_zone: TimeZone) -> Self {
         Self { time_zone, currency: Currency::default(), is_inactive: BTreeMap::new() }
     }
 
-    /// Why a twin has the values that are in force now. `None`: it has no reason.
+    /// Explains why a twin has the values that are in force now. Returns `None` if the twin has no stored reason.
     pub fn explain<'a>(&self, twin: &'a message::Twin, catalog: &'a Catalog) -> Option<Explained<'a>> {
         let kind = catalog.kind(&twin.kind)?;
         let number = kind.attribute_named(REASON).filter(|attribute| attribute.is_reason())?.number.to_message();
@@ -67,7 +68,8 @@ impl Explainer {
         let is_inactive = self.is_inactive.get(reason.service).copied().unwrap_or(twin.lacks_service);
         let mut holdings = holdings(twin, kind, reason.service, catalog);
         let is_steering = !is_inactive && !reason.is_advice;
-        // A reason is about the first value of its service. Without one, it says why the service has set none.
+        // A reason refers to the first attribute for which its service has a value. If the service has set no value,
+        // the reason explains why not.
         let is_replaced = match holdings.iter().find(|holding| holding.is_wanted) {
             Some(first) => first.origin != Origin::Own,
             None => holdings.iter().any(|holding| holding.origin != Origin::SafeState),
@@ -90,9 +92,9 @@ impl Explainer {
         Some(Explained { kind, reason, observed_us: reported.observed_us, standing, holdings })
     }
 
-    /// The values in force that schedules have set. They explain a twin that has no reason.
+    /// Returns the values in force that schedules have set. They explain a twin that has no stored reason.
     pub fn scheduled<'a>(twin: &message::Twin, kind: &'a Kind, catalog: &Catalog) -> Vec<Holding<'a>> {
-        // Most twins of a list have none.
+        // Fast path: most twins in a list have no value from a schedule.
         if twin.desired.iter().all(|desired| desired.priority != Priority::Schedule.to_message()) {
             return Vec::new();
         }
@@ -106,7 +108,7 @@ impl Explainer {
 fn holdings<'a>(twin: &message::Twin, kind: &'a Kind, service: &str, catalog: &Catalog) -> Vec<Holding<'a>> {
     let is_own = |desired: &DesiredValue| {
         let holder = last_part(desired.holder.as_str()).replace('-', "_");
-        // The twin of a town's own service may have any name.
+        // The twin of an external service may have any name, so it cannot be matched by name.
         let may_be_renamed = !catalog.runs_inside(service) && !catalog.runs_inside(&holder);
         desired.priority == Priority::Service && (holder == service || may_be_renamed)
     };
@@ -116,7 +118,7 @@ fn holdings<'a>(twin: &message::Twin, kind: &'a Kind, service: &str, catalog: &C
     for array in desired_values.chunk_by(|one, other| one.attribute == other.attribute) {
         let Some(attribute) = kind.attribute(array[0].attribute).filter(|it| !it.property) else { continue };
         let is_wanted = array.iter().any(is_own);
-        // The settings of a service and the content of a record steer nothing.
+        // The settings of a service and the content of a record control no device, so they need no explanation.
         if kind.class != Class::Device && !is_wanted {
             continue;
         }
@@ -130,8 +132,8 @@ fn holdings<'a>(twin: &message::Twin, kind: &'a Kind, service: &str, catalog: &C
     holdings
 }
 
-/// Whether the twin has a reason, and its district has no running service of that kind that advises or steers. That is
-/// also so for the reasons of the city's services.
+/// Whether the twin has a stored reason, but its district has no running service of that kind in advising or automatic
+/// mode. This is also true for reasons from city-wide services, which have no twin in the district.
 pub(crate) fn lacks_service(twin: TwinRef<'_>, state: &ShardState, catalog: &Catalog, now_us: i64) -> bool {
     let attribute = catalog.kind(twin.kind()).and_then(|kind| kind.attribute_named(REASON));
     let stored = attribute.and_then(|attribute| twin.reported_attribute(attribute.number)?.value.text());

@@ -1,7 +1,8 @@
-//! Guards the inputs of services that run outside of the cluster, with the inspection that built-in services get. Pure.
+//! Checks the inputs of services that run outside the cluster, with the same inspection that built-in services get.
+//! Pure.
 //!
-//! Such a service [`read`]s its inputs before it decides. The shard checks them again with the [`Guard`] of the step, so
-//! the guards also hold for a program that does not ask.
+//! An external service calls [`read`] to get its inputs before it decides. The shard checks them again with the
+//! [`Guard`] of the step, so the checks also protect against a program that never reads them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,17 +15,18 @@ use crate::message::{self, Failure};
 use crate::service::{DistrictTwins, shortened};
 use crate::{AttributeNumber, Catalog, DeviceNumber, ShardState, TwinRef, setting};
 
-/// Clients take messages of 4 MiB, and names are longer in the API.
+/// Maximum size of a response. Clients accept messages of 4 MiB, and the names become longer in the public API.
 const ANSWER_BYTES_MAX: usize = 2 << 20;
 
-/// What the inputs of a service mean for one of its steps. The default changes nothing.
+/// The restrictions that the inspection of a service's inputs puts on one step. The default restricts nothing.
 #[derive(Default)]
 pub(crate) struct Guard {
     /// The devices that the step must not steer, by name, with the attributes for which the service has values.
     released: BTreeMap<String, Vec<String>>,
-    /// The changed data about devices that deviate from their desired values.
+    /// The service items that have changed. They track devices that deviate from their desired values.
     pub(crate) items: Vec<message::ServiceItem>,
-    /// The values of `fallback` and `problem`. They include what the step reports in these attributes.
+    /// The new values of the service's attributes `fallback` and `problem`, including any text that the step itself
+    /// reports in them.
     texts: Vec<(AttributeNumber, Value)>,
 }
 
@@ -79,7 +81,7 @@ impl Guard {
         self.released.keys().map(String::as_str)
     }
 
-    /// The service's desired values that end.
+    /// Returns patches that end the service's desired values on the released devices.
     pub(crate) fn releases(&self) -> impl Iterator<Item = message::PatchDesired> {
         let steered = self.released.iter().filter(|(_, attributes)| !attributes.is_empty());
         steered.map(|(name, clear)| message::PatchDesired {
@@ -89,14 +91,14 @@ impl Guard {
         })
     }
 
-    /// Puts the reasons into the values that the service's twin gets.
+    /// Replaces `fallback` and `problem` among the values that the step reports with the guard's texts.
     pub(crate) fn explain(&self, metrics: &mut Vec<(AttributeNumber, Value)>) {
         metrics.retain(|(attribute, _)| self.texts.iter().all(|(replaced, _)| replaced != attribute));
         metrics.extend(self.texts.iter().cloned());
     }
 }
 
-/// The mode, the settings and the trusted inputs of a service, and the released devices.
+/// Returns a service's mode, settings and trusted inputs, and which devices are released to their local control.
 pub(crate) fn read(
     state: &ShardState,
     catalog: &Catalog,
@@ -127,7 +129,7 @@ pub(crate) fn read(
         }
     };
     let ids = members.values().flatten().map(|number| TwinId(number.0));
-    // The attributes of a twin of another kind have other meanings, and may be personal.
+    // Ignore a twin of another kind under the service's name: its attributes have other meanings, and may be personal.
     let own = state.device_named(&request.name).filter(|twin| twin.kind() == kind.name);
     let answer = message::TrustedInputsRead {
         twins: ids.map(trusted_twin).collect(),
@@ -153,7 +155,8 @@ fn settings(kind: &Kind, service: Option<TwinRef<'_>>) -> Vec<message::NamedValu
     writable.filter_map(with_value).collect()
 }
 
-/// The time at which ages are measured.
+/// The time at which the ages of inputs are measured: the replayed time if there is one, but never later than the
+/// clock.
 fn input_time(clock: Time, replay_us: Option<i64>) -> Time {
     replay_us.map_or(clock, |replay_us| Time(replay_us.clamp(0, clock.0.max(0))))
 }
@@ -168,7 +171,8 @@ fn members(state: &ShardState, kind: &Kind, service: &str) -> BTreeMap<String, B
     members
 }
 
-/// The kinds of a service's inputs, and of the devices that these release. A kind may come several times.
+/// The kinds of a service's inputs, and the kinds of the devices that are released when an input fails. A kind may
+/// appear several times.
 pub(crate) fn kinds_seen_by(service: &Kind) -> impl Iterator<Item = &str> {
     service.inputs.iter().flat_map(|input| {
         let released = input.releases.iter().map(|entry| entry.split_once('.').map_or(&**entry, |(kind, _)| kind));
@@ -176,7 +180,7 @@ pub(crate) fn kinds_seen_by(service: &Kind) -> impl Iterator<Item = &str> {
     })
 }
 
-/// Also returns the items that have changed.
+/// Inspects the inputs of a service. Also returns the service items that the inspection has changed.
 fn inspect<'a>(twins: &'a DistrictTwins<'_>, kind: &'a Kind, now: Time) -> (Inspection<'a>, Vec<message::ServiceItem>) {
     let mut inspection = Inspection::new(twins, &kind.inputs, now);
     let stored = |id: TwinId| twins.state.item(twins.service, DeviceNumber(id.0)).map_or(&[][..], |item| &item[..]);

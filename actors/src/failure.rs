@@ -8,7 +8,7 @@ use crate::DesiredValue;
 use crate::message::{self, FailureCause, FailureReason};
 
 impl message::Failure {
-    /// The name of its reason, such as `NOT_LEADER`.
+    /// The name of the failure's reason, such as `NOT_LEADER`.
     pub(crate) fn code(&self) -> &'static str {
         self.reason().as_str_name().trim_start_matches("FAILURE_REASON_")
     }
@@ -17,7 +17,7 @@ impl message::Failure {
         Self { reason: reason.into(), message: text.into(), ..Self::default() }
     }
 
-    /// The request's field `field` is invalid.
+    /// Creates an `INVALID` failure about the request's field `field`.
     pub fn invalid(field: &str, text: impl Into<String>) -> Self {
         Self { field: field.to_owned(), ..Self::new(FailureReason::Invalid, text) }
     }
@@ -49,7 +49,8 @@ impl message::Failure {
         Self::new(FailureReason::NotFound, text)
     }
 
-    /// `wish` is in force for an attribute of a device, and the caller's priority is lower.
+    /// Creates a `HELD` failure: the given desired value is in force for an attribute of a device, and the caller's
+    /// priority is lower.
     pub(crate) fn held(device: &str, attribute: &str, desired: &DesiredValue) -> Self {
         let holder = if desired.holder.kind() == HolderKind::Unknown { "an unknown holder" } else { desired.holder.as_str() };
         let text = format!("`{attribute}` of device `{device}` is held by {holder}, with priority {:?}", desired.priority);

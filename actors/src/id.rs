@@ -1,9 +1,9 @@
-//! Identifiers of the city, each with its own type. Clients choose names and the ids of commands:
-//! `kvarter-conventions`.
+//! Identifiers that the cluster assigns or stores, each with its own type. Device names and command ids are chosen by
+//! clients, and are defined in `kvarter-conventions`.
 
 use std::fmt;
 
-/// A device in its shard: consecutive from 0, never reused.
+/// The number of a device within its shard. Numbers are consecutive from 0 and are never reused.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct DeviceNumber(pub u32);
 
@@ -13,16 +13,16 @@ impl fmt::Display for DeviceNumber {
     }
 }
 
-/// Number of a shard's leaderships; lower ones may not deliver.
+/// Counts a shard's leaderships. It is a fencing token: a leader with a lower epoch may not deliver to devices.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Epoch(pub u64);
 
-/// A gateway's stream.
+/// The id of a gateway's stream.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct StreamId(pub u128);
 
 impl StreamId {
-    /// The id in messages: 16 bytes.
+    /// Parses the id as messages carry it. Returns `None` unless there are exactly 16 bytes.
     pub fn from_message(bytes: &[u8]) -> Option<Self> {
         Some(Self(u128::from_be_bytes(bytes.try_into().ok()?)))
     }
@@ -44,12 +44,13 @@ impl fmt::Debug for StreamId {
     }
 }
 
-/// Number of a stream's connection, counted by its client: opening and closing by an older one changes nothing.
+/// The number of a stream's connection, which its client increments at each reconnect. An older connection can neither
+/// open nor close the stream.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ConnectionNumber(pub u64);
 
 impl ConnectionNumber {
-    /// For clients that do not count, and programs before cluster version 3. The order of two such connections is
-    /// unknown.
+    /// Used for clients that do not number their connections, and before cluster version 3. The order of two such
+    /// connections is unknown.
     pub const UNCOUNTED: ConnectionNumber = ConnectionNumber(0);
 }

@@ -1,5 +1,7 @@
-//! The latest changes of kinds, with which a restore finds the kinds of a time between two backups. A document of the meta
-//! group, which is written together with the kind. Earlier releases and the merge of built-in kinds do not write it.
+//! A list of the latest changes of kinds, from which a restore reconstructs the kinds at a time between two backups.
+//!
+//! The list is a document of the meta group, and is written together with each changed kind. Earlier releases and the
+//! merge of built-in kinds do not write it.
 
 use std::collections::BTreeMap;
 
@@ -7,24 +9,25 @@ use bytes::Bytes;
 use prost::Message;
 use xxhash_rust::xxh3::xxh3_64;
 
-/// Older changes are forgotten. A restore names the kinds whose changes it lacks.
+/// Maximum size of the list; the oldest changes are dropped first. A restore reports the kinds whose changes are
+/// missing.
 const KEPT_BYTES: usize = 128 << 10;
 
 #[derive(Clone, PartialEq, Message)]
 pub struct KindChanges {
-    /// In the order of the log.
+    /// The changes in log order.
     #[prost(message, repeated, tag = "1")]
     pub changes: Vec<KindChange>,
 }
 
 #[derive(Clone, PartialEq, Message)]
 pub struct KindChange {
-    /// Of the kind's document.
+    /// The key of the kind's document in the meta group.
     #[prost(string, tag = "1")]
     pub key: String,
     #[prost(int64, tag = "2")]
     pub time_us: i64,
-    /// The document that it replaced. `None`: the kind is new.
+    /// The document that this change replaced, or `None` if the kind is new.
     #[prost(bytes = "bytes", optional, tag = "3")]
     pub before: Option<Bytes>,
     /// XXH3 of the new document.
@@ -40,7 +43,7 @@ impl KindChanges {
         decoded.inspect_err(|error| tracing::warn!(%error, "the list of changed kinds is damaged")).unwrap_or_default()
     }
 
-    /// The writes that store a `kind` under `key`, and record that.
+    /// Returns the document writes that store `kind` under `key` and add the change to the list.
     pub fn put(
         documents: &BTreeMap<String, Bytes>,
         key: &str,

@@ -90,5 +90,6 @@ pub mod message {
     include!(concat!(env!("OUT_DIR"), "/kvarter.city.v1.rs"));
 }
 
-/// Key of the document that says which devices keep summaries of their history. Only a new town gets one by itself.
+/// Key of the document that defines which devices keep summaries of their history. It is created automatically only for
+/// a new town.
 pub const SUMMARY_POLICY: &str = "summary-policy";

@@ -1,8 +1,9 @@
-//! What shards demand of the records of the operations centre, of data sets, schedules, rotas and trials: valid content, and the
-//! rights to write it. Pure.
+//! Validates writes to the records of the operations centre, and to data sets, schedules, rotas and trials. It checks
+//! both the content and the caller's permissions. Pure.
 //!
-//! The service `operations` and the scheduler act with the cluster's rights. So a caller who writes a record that makes them act
-//! must have the rights for that action. Deliberately not here: the service and the scheduler themselves.
+//! The `operations` service and the scheduler act with the cluster's permissions. So a caller who writes a record that
+//! triggers an action must have the permission for that action. Deliberately not here: the service and the scheduler
+//! themselves.
 
 mod data_set;
 mod playbook;
@@ -23,7 +24,7 @@ pub(crate) use self::playbook::read_playbook;
 pub use self::schedule::check_may_schedule;
 use crate::{Catalog, Kind, Priority, ShardState, TwinRef, message};
 
-/// Attributes that tell these kinds from those that a town has given the same names before.
+/// Attributes that distinguish the built-in kinds from older kinds to which a town has given the same names.
 const PLAYBOOK: AttributeKey = kinds::playbook::DOCUMENT.key;
 const WARNING: AttributeKey = kinds::warning::MESSAGE_TYPE.key;
 const DATA_SET: AttributeKey = kinds::data_set::PUBLISHED_KIND.key;
@@ -36,19 +37,19 @@ pub(crate) fn is_of_operations(kind: &Kind) -> bool {
         || [DATA_SET, PLAYBOOK, WARNING].into_iter().chain(OTHERS).any(|key| kind.has(key))
 }
 
-/// A registration, a patch or the retirement of one of these records.
+/// A registration, patch or retirement of a record that this module validates.
 pub(crate) struct RecordWrite<'a> {
     kind: &'a Kind,
     name: &'a str,
     known: Option<TwinRef<'a>>,
-    /// `None` removes the value.
+    /// The written values by attribute name. `None` removes the value.
     values: BTreeMap<&'a str, Option<ValueRef<'a>>>,
-    /// `None` for a registration or a retirement.
+    /// The patch request, or `None` for a registration or a retirement.
     patch: Option<&'a message::PatchDesired>,
 }
 
 impl<'a> RecordWrite<'a> {
-    /// `None` for other kinds.
+    /// Describes a registration. Returns `None` if this module does not validate records of `kind`.
     pub(crate) fn of_registration(
         kind: &'a Kind,
         device: &'a message::DeviceRegistration,
@@ -70,7 +71,8 @@ impl<'a> RecordWrite<'a> {
         })
     }
 
-    /// Retiring acts, too: without its cancellation, a warning is in force again.
+    /// Describes a retirement, which can also trigger an action: if a warning's cancellation is retired, the warning is
+    /// in force again.
     pub(crate) fn of_retirement(kind: &'a Kind, name: &'a str, known: TwinRef<'a>) -> Option<Self> {
         is_of_operations(kind).then(|| Self { kind, name, known: Some(known), values: BTreeMap::new(), patch: None })
     }
@@ -97,7 +99,8 @@ impl<'a> RecordWrite<'a> {
         if !self.kind.has(PLAYBOOK) {
             return Ok(());
         }
-        // A second priority could hide a document from the check of rights.
+        // Allow only one priority. Otherwise a document could be hidden below another one, and escape the permission
+        // check.
         if self.patch.is_some_and(|patch| patch.priority != Priority::Operator.to_message()) {
             return Err("a playbook is written with the priority `operator`".to_owned());
         }
@@ -118,10 +121,11 @@ impl<'a> RecordWrite<'a> {
             return trial::check_rights(self, rights, state);
         }
         if self.kind.is_rota() {
-            // It steers nothing, so the permission to edit its record is enough.
+            // A rota controls no device, so the permission to edit its record is enough.
             return Ok(());
         }
-        // The steps of an incident and schedules replace the values of others, and hold theirs for as long as they last.
+        // A vendor's role does not count here, because incident steps and schedules override other callers' values, and
+        // hold their own for as long as they last.
         let rights = rights.without_vendor();
         if self.kind.is_schedule() {
             return schedule::check_rights(self, &rights, state);
@@ -133,7 +137,7 @@ impl<'a> RecordWrite<'a> {
         if !rights.allows_everywhere(Permission::EditRecords) {
             return Err("to change playbooks, you need the permission `edit-records` for the whole city".to_owned());
         }
-        // The stored document counts too, since a change of the status puts it to use.
+        // The stored document is checked as well as the new one, because a change of status alone can activate it.
         let stored = self.stored(PLAYBOOK.name).and_then(Value::text);
         let documents = stored.into_iter().chain([self.text(PLAYBOOK.name)]);
         let steps = documents.filter_map(|document| parse_playbook(document).ok()).flat_map(|playbook| playbook.steps);
@@ -150,7 +154,7 @@ impl<'a> RecordWrite<'a> {
         *self.values.get(attribute)?
     }
 
-    /// Empty if it is not written.
+    /// The text that this request writes to `attribute`, or an empty string if it writes none.
     fn text(&self, attribute: &str) -> &'a str {
         if let Some(ValueRef::Text(text)) = self.value(attribute) { text } else { "" }
     }

@@ -22,7 +22,7 @@ use crate::message::{self, Failure, shard_reply::Reply, shard_request::Request};
 use crate::state::{ShardState, TwinRef, DesiredValue};
 use crate::{AttributeNumber, Catalog, Class, DeviceNumber, StreamId, external_inputs, scheduler};
 
-/// Twins on a page of a list.
+/// Maximum number of twins on one page of a list.
 const LIST_MAX: usize = 1_000;
 
 const LIST_DEFAULT: usize = 100;
@@ -30,10 +30,10 @@ const LIST_DEFAULT: usize = 100;
 /// A page of a list ends when its twins reach this size, bytes.
 const LIST_BYTES_MAX: usize = 512 * 1024;
 
-/// Maximum size of twins that are read by name, bytes, since longer answers cannot be sent between nodes.
+/// Maximum total size of the twins in one read by name. A longer response could not be sent between nodes.
 const TWINS_BYTES_MAX: usize = 15 << 20;
 
-/// Twins that one request examines. Limits its duration to some milliseconds, even if few match.
+/// Maximum number of twins that one request examines. This limits it to a few milliseconds, even if few twins match.
 const SCANNED_MAX: usize = 10_000;
 
 /// Quality of a value that is older than its expected interval allows.
@@ -43,9 +43,9 @@ const STALE: u32 = 4;
 pub struct Reader<'a> {
     pub state: &'a ShardState,
     pub catalog: &'a Catalog,
-    /// The caller's. What it may not read is absent.
+    /// The caller's permissions. Twins that the caller may not read are treated as absent.
     pub rights: &'a Rights,
-    /// Index of the view.
+    /// The last log index that `state` has applied.
     pub applied: LogIndex,
     /// Wall clock, to find stale values.
     pub now: Timestamp,
@@ -54,7 +54,7 @@ pub struct Reader<'a> {
 }
 
 impl Reader<'_> {
-    /// Answers a read of the state. `None`: it is no read.
+    /// Answers a read of the state. Returns `None` if the request is not a read.
     pub fn read(&self, request: &Request) -> Option<Reply> {
         let authorization = Authorization { state: self.state, catalog: self.catalog, rights: self.rights };
         if let Err(failure) = authorization.check(request) {
@@ -93,8 +93,8 @@ impl Reader<'_> {
         self.rights.is_unrestricted || self.rights.allows(Permission::Read, twin.access_target())
     }
 
-    /// Whether the caller may see an attribute of a twin that it may read. A personal value is hidden from its end on,
-    /// although its deletion may have to wait.
+    /// Whether the caller may see an attribute of a twin that it may read. A personal value is hidden as soon as it
+    /// expires, even if it has not been deleted yet.
     fn may_see(&self, twin: TwinRef<'_>, attribute: AttributeNumber) -> bool {
         if twin.twin.identity.class != Class::Record {
             return true;
@@ -105,11 +105,11 @@ impl Reader<'_> {
             || self.rights.allows(Permission::ReadPersonal, twin.access_target()) && !is_over
     }
 
-    /// The message for callers.
+    /// Converts a twin to the message that callers get, without the attributes that this caller may not see.
     pub fn twin_message(&self, twin: TwinRef<'_>) -> message::Twin {
         let (connected, connectivity_us) = twin.connectivity();
         let service = Some(twin.name()).filter(|_| twin.twin.identity.class == Class::Service);
-        // In automatic mode this was always stored.
+        // Older records have no `stepped_us`, but they always stored the time of the last step in automatic mode.
         let stepped_us = service.and_then(|name| self.state.service(name)).map(|it| it.stepped_us.max(it.steered_us));
         let stepped_us = stepped_us.unwrap_or_default();
         let desired = twin.desired_values().iter().filter(|value| self.may_see(twin, value.attribute));
@@ -164,7 +164,8 @@ impl Reader<'_> {
                 attribute: reported.attribute.to_message(),
                 value: Some(reported.value.to_message()),
                 observed_us: reported.observed_us,
-                // Readers can tell the age and the range of a value themselves, but not that it is uncertain.
+                // "Uncertain" takes precedence over "stale": a reader can work out a value's age and range itself, but
+                // not that it is uncertain.
                 quality: if is_stale(reported.attribute, reported.observed_us) && !reported.is_uncertain() {
                     STALE
                 } else {
@@ -237,7 +238,7 @@ impl Reader<'_> {
         Reply::StreamRead(message::StreamRead { devices })
     }
 
-    /// Identities of these devices, retired or not; without unknown ones.
+    /// Lists the name, kind and labels of these devices, retired or not. Unknown numbers are skipped.
     fn identities(&self, devices: &[u32]) -> Reply {
         let identities = devices.iter().take(LIST_MAX).filter_map(|device| {
             let (name, kind) = self.state.identity(DeviceNumber(*device))?;
@@ -279,7 +280,8 @@ impl Reader<'_> {
         self.listed(twins, next_device)
     }
 
-    /// The twins that a list examines, by number: those of its kind, if it names one. A service needs a record.
+    /// The twins that a list request examines, in order of their numbers. If the request names a kind, only twins of
+    /// that kind are examined. Lists by kind and lists of services skip a service that has no stored `ServiceRecord`.
     fn candidates<'a>(&'a self, request: &'a message::ListTwins) -> Box<dyn Iterator<Item = TwinRef<'a>> + 'a> {
         let from = DeviceNumber(request.from_device);
         if !request.kind.is_empty() {
@@ -323,7 +325,7 @@ fn reporting(expectation: Expectation<'_>) -> message::Reporting {
     }
 }
 
-/// Whether the list of a twin's kind has it, for a caller who may read everything.
+/// Whether a list by kind includes this twin, for a caller who may read everything.
 pub(crate) fn is_listed_by_kind(twin: TwinRef<'_>, skips_closed: bool) -> bool {
     !lacks_record(twin) && !is_skipped(twin, skips_closed)
 }
@@ -336,7 +338,7 @@ fn is_skipped(twin: TwinRef<'_>, skips_closed: bool) -> bool {
     skips_closed && twin.twin.until_us.is_some()
 }
 
-/// Whether `{district}/…` is in `district`; an empty one includes everything.
+/// Whether the twin `name` is in `district`. An empty `district` matches every twin.
 fn is_in_district(name: &str, district: &str) -> bool {
     district.is_empty() || district_of_short(name) == district
 }

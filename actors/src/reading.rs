@@ -17,7 +17,7 @@ pub const READING_BYTES: usize = 22;
 /// the reading, whereas they would ignore a new column and store it as good.
 pub const UNCERTAIN_OFFSET: u32 = 1_000_000_000;
 
-/// A device's clock is wrong if it is further ahead of the shard's time.
+/// A device's clock counts as wrong if it is more than this far ahead of the shard's time.
 const CLOCK_AHEAD_MAX_US: i64 = 10 * SECOND_US;
 
 const NO_VALUE: u32 = 0;
@@ -27,15 +27,15 @@ const BOOLEAN: u32 = 3;
 const TEXT: u32 = 4;
 const POINT: u32 = 5;
 
-/// One row of the columns.
+/// One reading, which is one row of the columns in `message::Readings`.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Reading<'a> {
     pub device: DeviceNumber,
-    /// As received: may not exist in the device's kind.
+    /// The attribute number as it was received. The device's kind may not have it.
     pub attribute: u32,
     /// Microseconds since 1970.
     pub observed_us: i64,
-    /// `None`: the value's type is unknown.
+    /// The value, or `None` if it is missing or cannot be decoded.
     pub value: Option<ValueRef<'a>>,
 }
 
@@ -61,7 +61,7 @@ impl ReadingMark {
     const SHARED: u32 = 128;
     const WITHDRAWN: u32 = 256;
     const AFTER_GAP: u32 = 512;
-    /// The highest byte is the sensor's new [`SensorPace`].
+    /// If this flag is set, the highest byte of the mark holds the sensor's new [`SensorPace`].
     const PACED: u32 = 1 << 23;
 
     pub fn new(is_in_range: bool, is_late: bool) -> Self {
@@ -69,17 +69,17 @@ impl ReadingMark {
         Self(if is_late { quality + Self::LATE } else { quality })
     }
 
-    /// An old reading from a file. It counts as late.
+    /// The mark of an old reading that was imported from a file. It counts as late.
     pub(crate) fn imported(is_in_range: bool) -> Self {
         Self(Self::new(is_in_range, true).0 + Self::IMPORTED)
     }
 
-    /// An imported reading that another import has too.
+    /// Marks an imported reading that is also part of another import.
     pub(crate) fn shared(self) -> Self {
         Self(self.0 | Self::SHARED)
     }
 
-    /// An imported count that leaves out the use since the one before.
+    /// Marks an imported counter value that follows a gap: the consumption since the previous value is not counted.
     pub(crate) fn after_gap(self) -> Self {
         Self(self.0 | Self::AFTER_GAP)
     }
@@ -88,7 +88,8 @@ impl ReadingMark {
         self.0 & Self::AFTER_GAP != 0
     }
 
-    /// Services get the readings that enter a twin, and each imported one once.
+    /// Whether services receive the reading. They receive all readings that update a twin, and each imported reading
+    /// once.
     pub(crate) fn is_for_services(self) -> bool {
         !self.is_late() || self.0 & (Self::IMPORTED | Self::SHARED) == Self::IMPORTED
     }
@@ -97,18 +98,19 @@ impl ReadingMark {
         u32::from(self.quality()) == Self::GOOD
     }
 
-    /// The same reading with the quality *uncertain*, unless it is out of range.
+    /// Changes the quality to *uncertain*, unless the reading is out of range.
     pub(crate) fn doubted(self) -> Self {
         if self.is_good() { Self(self.0 - Self::GOOD + Self::UNCERTAIN) } else { self }
     }
 
-    /// [`ReadingMark::doubted`] on the word of the gateway, which has no good value any more.
+    /// Like [`ReadingMark::doubted`], for a reading that the gateway itself has withdrawn because it no longer has a
+    /// good value.
     pub(crate) fn withdrawn(self) -> Self {
         let doubted = self.doubted();
         if doubted.is_uncertain() { Self((doubted.0 & !Self::REPEATED) | Self::WITHDRAWN) } else { self }
     }
 
-    /// Replicas learn the device's interval from the reading.
+    /// Marks the reading as a sign of life, from which replicas learn the device's reporting interval.
     pub(crate) fn sign_of_life(self) -> Self {
         Self(self.0 | Self::SIGN_OF_LIFE)
     }
@@ -121,17 +123,17 @@ impl ReadingMark {
         self.0 & Self::WITHDRAWN != 0
     }
 
-    /// The reading has the value that the twin has, and replicas count for how long.
+    /// Marks a reading that repeats the twin's value, so that replicas count how long the value has been unchanged.
     pub(crate) fn repeated(self) -> Self {
         Self(self.0 | Self::REPEATED)
     }
 
-    /// The reading changes the pace that replicas keep for its sensor.
+    /// Adds a new pace, which replicas store for the reading's sensor.
     pub(crate) fn with_pace(self, pace: SensorPace) -> Self {
         Self(self.0 | Self::PACED | u32::from_be_bytes([pace.to_bits(), 0, 0, 0]))
     }
 
-    /// `None`: it stays as it is.
+    /// The sensor's new pace, or `None` if the reading does not change it.
     pub(crate) fn pace(self) -> Option<SensorPace> {
         (self.0 & Self::PACED != 0).then(|| SensorPace::from_bits(self.0.to_be_bytes()[0]))
     }
@@ -148,19 +150,21 @@ impl ReadingMark {
         self.0 & Self::IMPORTED != 0
     }
 
-    /// In the feed, not in the twin: the twin has a newer value, or the reading was imported.
+    /// Whether the reading only goes into the feed and not into the twin, because the twin has a newer value or the
+    /// reading was imported.
     pub fn is_late(self) -> bool {
         self.0 & Self::LATE != 0
     }
 
-    /// 1 good, 2 uncertain, 3 out of range.
+    /// The reading's quality: 1 good, 2 uncertain, 3 out of range.
     pub fn quality(self) -> u8 {
         (self.0 & 0x7) as u8
     }
 }
 
 impl message::ReadingsReported {
-    /// Each run of readings of one device, with their marks. A run that is skipped costs nothing for its readings.
+    /// Groups consecutive readings of the same device, and yields them with their marks. The readings of a group are
+    /// decoded lazily, so skipping a group is cheap.
     pub(crate) fn runs(
         &self,
     ) -> impl Iterator<Item = (DeviceNumber, impl Iterator<Item = (Reading<'_>, ReadingMark)>)> {
@@ -232,7 +236,7 @@ impl message::Readings {
         (0..self.len()).map_while(|row| self.reading(row))
     }
 
-    /// Appends a reading. Set `base_us` near the observation times before, so that offsets are small.
+    /// Appends a reading. Set `base_us` close to the observation times first, so that the offsets are small.
     pub fn push(&mut self, device: DeviceNumber, attribute: AttributeNumber, observed_us: i64, value: ValueRef<'_>) {
         let (value_type, bits) = match value {
             ValueRef::Number(number) => (NUMBER, number.to_bits()),
@@ -303,7 +307,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn columns_give_back_what_was_pushed() {
+    fn pushed_readings_are_read_back_unchanged() {
         let values = [
             ValueRef::Number(-1.5),
             ValueRef::Integer(-7),

@@ -1,21 +1,24 @@
-//! The keys of the meta group's documents about backups and restores. Nodes write them; here only their presence counts.
+//! The keys of the meta group's documents about backups and restores. The node writes these documents; this crate only
+//! checks whether they exist.
 
 use kvarter_cluster::{MetaView, ShardId};
 
-/// Nobody has confirmed the restore with which the cluster began.
+/// Exists until somebody confirms the restore from which the cluster was started.
 pub const RESTORE_WAITS: &str = "restore/waits";
-/// Until somebody does, devices get nothing.
+/// Exists while nothing may be sent to devices because the restore is not confirmed.
 pub const ORDERS_HELD: &str = "restore/holds-orders";
-/// Devices that a restored cluster has yet to take out of service again. Until it has, no device gets anything.
+/// Lists the devices that a restored cluster has yet to take out of service again. While it exists, nothing is sent to
+/// any device.
 pub const PENDING_REPAIRS: &str = "restore/repairs";
-/// The latest backup lacks parts.
+/// Exists if the latest backup is incomplete, and lists the missing parts.
 pub const BACKUP_LACKS: &str = "backup/lacks";
-/// No backup has succeeded since one failed.
+/// Exists from a failed backup until the next successful one.
 pub const BACKUP_FAILED: &str = "backup/failed";
 
 const PENDING_MOVES_PREFIX: &str = "restore/moves/";
 
-/// Devices that have moved to this restored shard may still have their old twins. No device gets anything meanwhile.
+/// The key of a document that exists while devices that moved to this restored shard may still have their old twins.
+/// Nothing is sent to any device during that time.
 pub fn pending_moves(shard: ShardId) -> String {
     format!("{PENDING_MOVES_PREFIX}{}", shard.0)
 }

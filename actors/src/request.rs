@@ -21,32 +21,32 @@ use crate::{Criticality, DeviceNumber, Priority, StreamId};
 /// How a request is answered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum RequestKind {
-    /// From the log of any replica.
+    /// Answered from the log of any replica.
     Feed,
-    /// From a view of the state.
+    /// Answered from a view of the state.
     Read,
-    /// By a decision without facts. The result includes the other requests of its batch.
+    /// Answered by the decider, without writing facts. The result reflects the earlier requests of its batch.
     Count,
-    /// By a decision that ends or changes something existing. It needs little space, so it is accepted even with a full
-    /// disk.
+    /// A write that ends or changes something that exists. It needs little space, so it is accepted even when the disk
+    /// is full.
     Change,
-    /// By a decision that adds something new.
+    /// A write that adds something new.
     Intake,
 }
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Properties {
     pub(crate) kind: RequestKind,
-    /// By its type; callers may set a lower one.
+    /// The criticality of this type of request. Callers may set a lower one.
     pub(crate) criticality: Criticality,
     /// The first cluster version in which every member supports the request with all of its filters.
     pub(crate) version: u32,
-    /// How stale the answer may be; `None`: not at all.
+    /// How stale the answer may be. `None` requires a linearizable answer.
     pub(crate) staleness_max: Option<Duration>,
 }
 
 impl RequestKind {
-    /// Whether the request may be repeated although it was perhaps answered.
+    /// Whether the request is safe to retry even if the first attempt may have been answered.
     pub(crate) fn is_harmless(self) -> bool {
         matches!(self, Self::Feed | Self::Read | Self::Count)
     }
@@ -84,7 +84,8 @@ impl Request {
             Self::DepartDevices(depart) if depart.dry_run => RequestKind::Count.of(Low).since(DEVICE_MOVES_VERSION),
             Self::CheckArrivals(_) => RequestKind::Count.of(Low).since(DEVICE_MOVES_VERSION),
             Self::DepartDevices(_) => RequestKind::Intake.of(Low).since(DEVICE_MOVES_VERSION),
-            // Until these are done, nobody can steer the devices.
+            // The last steps of a move have high criticality, because nobody can control the devices until they are
+            // done.
             Self::ArriveDevices(_) | Self::SettleMoves(_) => RequestKind::Change.of(High).since(DEVICE_MOVES_VERSION),
             Self::ReadNames(_) => RequestKind::Read.of(High).since(DEVICE_MOVES_VERSION),
             Self::FreeName(_) => RequestKind::Change.of(Normal).since(DEVICE_MOVES_VERSION),
@@ -97,10 +98,11 @@ impl Request {
             Self::CountDevices(_) => RequestKind::Count.of(Normal).since(RETIREMENT_VERSION),
             Self::PatchDesired(patch) => {
                 let is_plain = matches!(patch.priority, 0 | 5) && patch.holder.is_empty() && patch.for_ms == 0;
-                // A part that cannot renew its lease stops, and with it the orders to its devices.
+                // Lease renewals are vital: a part that cannot renew its lease stops, and its devices get no more
+                // orders.
                 let is_renewal = patch.if_version != 0 && patch.name.starts_with(part::RECORD_PREFIX);
                 let criticality = if is_urgent(patch.priority) || is_renewal { Vital } else { High };
-                // Releasing or replacing a value needs no room.
+                // Releasing a value or renewing a lease adds no data, so both are accepted even when the disk is full.
                 let kind = if patch.set.is_empty() || is_renewal { RequestKind::Change } else { RequestKind::Intake };
                 let has_bounds = patch.set.iter().any(|named| named.bound > 0);
                 kind.of(criticality).since(match (has_bounds, is_plain) {
@@ -199,7 +201,7 @@ impl Request {
     }
 }
 
-/// The first cluster version in which no program ignores a part of the request.
+/// The first cluster version in which every node supports all filters of this list request.
 fn list_version(list: &message::ListTwins) -> u32 {
     match &list.filter {
         Some(filter) if filter.out_of_service || filter.outranked_schedule => AVAILABILITY_VERSION,
@@ -211,13 +213,13 @@ fn list_version(list: &message::ListTwins) -> u32 {
     }
 }
 
-/// From an operator, or an emergency.
+/// Whether `priority` is that of an operator or an emergency.
 fn is_urgent(priority: u32) -> bool {
     Priority::from_message(priority).is_some_and(|priority| priority <= Priority::Operator)
 }
 
 impl message::ShardRequest {
-    /// `request` to `shard`, with defaults for all other fields.
+    /// Creates a request to `shard`, with defaults for all other fields.
     pub fn new(shard: ShardId, request: Request) -> Self {
         Self { shard: shard.0, request: Some(request), ..Self::default() }
     }
@@ -226,10 +228,11 @@ impl message::ShardRequest {
         Rights::or_unrestricted(self.rights.as_ref())
     }
 
-    /// The first cluster version in which no program ignores a part of it.
+    /// The first cluster version in which every node supports all parts of this request, including the caller's rights.
     pub(crate) fn version(&self) -> u32 {
         let Some(properties) = self.request.as_ref().map(Request::properties) else { return 1 };
-        // Older programs ignore rights. That is harmless for a page that may read everything.
+        // Older nodes ignore the caller's rights. That is harmless only for a read by a caller who may read everything,
+        // such as the web page.
         let allows = |permission| self.rights().allows_everywhere(permission);
         let is_plain_read =
             properties.kind == RequestKind::Read && allows(Permission::Read) && allows(Permission::ReadPersonal);
@@ -248,7 +251,8 @@ mod tests {
     use super::*;
     use crate::{Catalog, Decider, Limits, Reader, ShardState};
 
-    /// Every existing request, with default values: an empty field with its number decodes to it.
+    /// One request of every type, with default values. Each is made by decoding an empty protobuf field with the type's
+    /// field number.
     fn all() -> impl Iterator<Item = message::ShardRequest> {
         let empty_field = |number: usize| {
             let mut bytes = Vec::new();
@@ -260,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn a_filter_that_older_programs_do_not_know_is_not_put_to_them() {
+    fn a_list_filter_requires_the_cluster_version_that_introduced_it() {
         let version = |filter| {
             let list = message::ListTwins { filter: Some(Box::new(filter)), ..message::ListTwins::default() };
             Request::ListTwins(list).properties().version
@@ -271,7 +275,7 @@ mod tests {
     }
 
     #[test]
-    fn each_request_has_the_handler_that_its_line_asks_for() {
+    fn each_request_has_the_handler_that_its_properties_name() {
         let (state, catalog, limits) = (ShardState::default(), Catalog::built_in(), Limits::default());
         let (now, rights) = (Timestamp(0), kvarter_access::Rights::unrestricted());
         let reader =

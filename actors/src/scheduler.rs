@@ -7,9 +7,10 @@
 //!                                                        └─ Selection   which schedules select which devices
 //! ```
 //!
-//! Start at `planner`, which is pure, and then [`SchedulerActor`]. They compute states and not events, and keep only what
-//! follows from the records and the time. So a new leader continues with no more than its replica. Deliberately not here: the
-//! calendar ([`kvarter_schedule`]), and who may write a schedule ([`crate::operations`]).
+//! Start at `planner`, which is pure, and then read [`SchedulerActor`]. Both compute target states rather than events,
+//! and keep only what follows from the records and the time. So a new leader needs nothing but its replica to continue.
+//! Deliberately not here: the calendar ([`kvarter_schedule`]), and the permission to write a schedule
+//! ([`crate::operations`]).
 
 mod actor;
 mod calls;
@@ -37,7 +38,7 @@ pub use watch::sensor_of;
 #[derive(Clone, Copy)]
 struct PlanContext<'a> {
     state: &'a ShardState,
-    /// Index of `state`.
+    /// The last log index that `state` has applied.
     applied: LogIndex,
     catalog: &'a Catalog,
     time_zone: &'a TimeZone,
@@ -45,6 +46,6 @@ struct PlanContext<'a> {
     has_city: bool,
     /// When the planner was started.
     started: Time,
-    /// It never goes back.
+    /// The current time, which never goes back while the planner runs.
     now: Time,
 }

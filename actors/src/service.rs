@@ -7,9 +7,9 @@
 //!        └─ city/waste                       CityActor reads the twins of all shards. `placement` says on which one each runs
 //! ```
 //!
-//! Actors only have copies of stored data, so they are stopped by killing them. After a failure, or under the next
-//! leader, a new actor continues from the last committed step. Reached limits, lost state and failing steps are reported
-//! through [`problems`].
+//! These actors hold only copies of stored data, so they can be stopped by killing them. After a failure, or under the
+//! next leader, a new actor continues from the last committed step. [`problems`] reports exceeded limits, lost state
+//! and failing steps.
 
 mod city_actor;
 mod city_calls;
@@ -62,7 +62,7 @@ struct ServiceContext<'a> {
     /// The city's time zone.
     time_zone: &'a TimeZone,
     forecast: &'a Forecast,
-    /// As in [`kvarter_control::Context`].
+    /// The confirmed time: what was due by then may be closed, counted or deleted. See [`kvarter_control::Context`].
     confirmed: Time,
 }
 
@@ -75,7 +75,8 @@ impl<'a> ServiceContext<'a> {
         confirmed: Time,
     ) -> Self {
         static UTC: TimeZone = TimeZone::UTC;
-        // Older programs that lead the shard next would interpret all hours as UTC.
+        // Use UTC until all nodes support time zones, because an older node that leads the shard next would interpret
+        // all hours as UTC.
         let time_zone = if catalog.knows(SERVICE_TIMES_VERSION) { time_zone } else { &UTC };
         Self { state, catalog, time_zone, forecast, confirmed }
     }
@@ -90,7 +91,8 @@ fn with_context<T>(shard: &ShardContext, work: impl FnOnce(ServiceContext<'_>) -
     work(ServiceContext::new(&view.state, &catalog, &shard.city.config.time_zone, &forecast, confirmed))
 }
 
-/// Changes when people change a service's settings. What other services set for it waits for its next period.
+/// A hash that changes when people change a service's settings. Values set by other services are left out, so they take
+/// effect only in the service's next period.
 fn settings_hash<'a>(desired_values: impl Iterator<Item = &'a DesiredValue>) -> u64 {
     let of_people = desired_values.filter(|desired| !matches!(desired.priority, Priority::Service | Priority::Limit));
     let words = of_people.flat_map(|desired| [desired.attribute.0.into(), desired.value.as_ref().fingerprint()]);
@@ -101,7 +103,8 @@ fn role(attribute: &Attribute) -> Role {
     Role::of(attribute.property, attribute.is_reference(), attribute.derived)
 }
 
-/// From the stored quality. Services apply their own limits of age, so a stale value counts as good.
+/// Converts a stored quality to the one that services see. Services apply their own age limits, so a stale value counts
+/// as good.
 pub(crate) fn quality(stored: u32) -> Quality {
     match stored {
         2 => Quality::Uncertain,

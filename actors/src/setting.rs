@@ -13,8 +13,8 @@ pub(crate) fn value<'a>(kind: &'a Kind, twin: Option<TwinRef<'a>>, name: &str) -
     twin.in_force(attribute.number).or_else(|| default(kind, twin.name(), name))
 }
 
-/// The kind's safe state, in the district of `twin_name`. No service of a drill district is automatic by default, since
-/// it would override the drill's own desired values.
+/// The default of a setting, which is the kind's safe state. As an exception, no service in a drill district is
+/// automatic by default, because it would override the drill's own desired values.
 pub(crate) fn default<'a>(kind: &'a Kind, twin_name: &str, name: &str) -> Option<&'a Value> {
     let value = kind.safe_state.get(name)?;
     let is_mode = kind.class == Class::Service && name == Mode::ATTRIBUTE;

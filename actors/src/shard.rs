@@ -1,10 +1,10 @@
 //! A shard that this node leads: its single writer, and the actors of its devices and services.
 //!
-//! Start at `state` (pure: requests become batches, batches become entries, answers wait for the commit) and
-//! [`ShardActor`], which runs its actions. Requests enter only through [`Inbox`], which limits them (`admission`: low
-//! criticality is refused first; `refusals`: when to retry). `pace` decides when a batch closes, `slots` which devices
-//! have an actor, `outbox` sends deliveries, `time` is the clock. Deliberately not here: decisions on requests
-//! ([`crate::Decider`]) and elections (the cluster).
+//! Start at `state`, which is pure: requests become batches, batches become log entries, and answers wait for the
+//! commit. [`ShardActor`] runs its actions. Requests enter only through [`Inbox`], which limits them: `admission`
+//! refuses low criticality first, and `refusals` computes when to retry. `pace` decides when a batch closes, `slots`
+//! decides which devices have an actor, `outbox` sends deliveries, and `time` is the clock. Deliberately not here:
+//! decisions on requests ([`crate::Decider`]) and elections (the cluster).
 
 mod actor;
 mod admission;

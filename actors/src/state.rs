@@ -56,15 +56,15 @@ pub struct ShardState {
     pub(crate) items: PageTable<items::ItemsPage>,
     pub(crate) imports: PageTable<imports::ImportPage>,
     pub(crate) moves: PageTable<moves::MovesPage>,
-    /// Derived from `twins`.
+    /// Index of the twins by name. Derived from `twins`.
     pub(crate) names: names::NameIndex,
-    /// The twins by [`names::group`]; derived.
+    /// Index of the twins by district and kind ([`names::group`]). Derived from `twins`.
     pub(crate) groups: names::NameIndex,
-    /// The page of each service; derived.
+    /// The page number of each service, by name. Derived from `services`.
     pub(crate) service_pages: Arc<BTreeMap<Arc<str>, u32>>,
-    /// Differs between replicas, and is in no page.
+    /// The range of entries that this state has applied. It differs between replicas, and is not stored in any page.
     applied: Option<changes::AppliedSpan>,
-    /// Differs between replicas, and is in no page.
+    /// The traces of recently changed desired values. They differ between replicas, and are not stored in any page.
     pub(crate) desired_traces: desired_traces::DesiredTraces,
 }
 
@@ -109,7 +109,8 @@ impl ShardState {
         self.device(self.find(name)?)
     }
 
-    /// The same, with a failure for callers.
+    /// Returns the registered device `name`, or a failure for the caller that says whether the device is unknown or has
+    /// moved.
     pub(crate) fn required(&self, name: &str) -> Result<TwinRef<'_>, message::Failure> {
         self.device_named(name).ok_or_else(|| match self.departure(name) {
             Some(departure) => departure.refusal(),
@@ -145,7 +146,7 @@ impl ShardState {
         self.devices_on_pages(from, |_| true)
     }
 
-    /// Those of [`Self::devices`] that are of a kind. Pages without any cost next to nothing.
+    /// Like [`Self::devices`], but only the twins of `kind`. Pages without such a twin are skipped cheaply.
     pub fn of_kind(&self, kind: &str, from: DeviceNumber) -> impl Iterator<Item = TwinRef<'_>> + use<'_> {
         let kind = self.header().and_then(|header| header.kind_index(kind));
         kind.into_iter().flat_map(move |kind| {
@@ -169,8 +170,8 @@ impl ShardState {
         present.map(|(page, slot, twin)| TwinRef { state: self, number: device_at(page, slot), twin })
     }
 
-    /// The twins, retired or not, on the pages that entries after `index` have changed. Readings change none of them.
-    /// `None`: all twins.
+    /// The twins, retired or not, on the pages that entries after `index` have changed, or all twins if `index` is
+    /// `None`. Readings do not change these pages.
     pub(crate) fn twins_changed_after(
         &self,
         index: Option<LogIndex>,
@@ -184,7 +185,7 @@ impl ShardState {
         self.of_kind_in(kind, kvarter_conventions::district_of_short(beside), DeviceNumber(0))
     }
 
-    /// Those of [`Self::of_kind`] that are in a district. The index has them in the order of their registration.
+    /// Like [`Self::of_kind`], but only the twins in `district`, in the order of their registration.
     pub(crate) fn of_kind_in(
         &self,
         kind: &str,
@@ -228,7 +229,7 @@ impl ShardState {
         self.services.page(*self.service_pages.get(name)?)?.service.as_ref()
     }
 
-    /// The item of the service `{district}/{service}` for a device.
+    /// The data that the service `{district}/{service}` has stored about a device.
     pub(crate) fn item(&self, service: &str, device: DeviceNumber) -> Option<&bytes::Bytes> {
         let page = self.items.page(device.0 / items::PER_PAGE)?;
         page.item(device.0 % items::PER_PAGE, *self.service_pages.get(service)?)
@@ -244,7 +245,8 @@ impl ShardState {
         self.commands.iter().filter_map(|(_, page)| page.due_us()).min()
     }
 
-    /// Commands past their deadline and receipts past their age at `confirmed`, by device.
+    /// The open commands whose deadline has passed at `now`, and the receipts that have expired at `confirmed`, with
+    /// their devices.
     pub(crate) fn commands_due(
         &self,
         now: Timestamp,
@@ -262,7 +264,7 @@ impl ShardState {
         self.twins.iter().filter_map(|(_, page)| page.due_us()).min()
     }
 
-    /// Desired values past their end, by device.
+    /// The desired values that have expired, with their devices.
     pub(crate) fn desired_values_due(&self, now: Timestamp) -> impl Iterator<Item = (DeviceNumber, &DesiredValue)> {
         self.twins_due(now).flat_map(move |(device, twin)| {
             let due = twin.desired_values.all().iter().filter(move |desired| desired.is_over(now.0));
@@ -270,12 +272,12 @@ impl ShardState {
         })
     }
 
-    /// Twins past their own end, retired or not.
+    /// The twins that are due to be retired, and the retired twins whose names are due to be deleted.
     pub(crate) fn twins_over(&self, now: Timestamp) -> impl Iterator<Item = (DeviceNumber, &twins::Twin)> {
         self.twins_due(now).filter(move |(_, twin)| twin.until_us.is_some_and(|until_us| until_us <= now.0))
     }
 
-    /// All twins on pages with something past its end.
+    /// All twins on the pages where a twin or a desired value has expired.
     fn twins_due(&self, now: Timestamp) -> impl Iterator<Item = (DeviceNumber, &twins::Twin)> {
         let pages = self.twins.iter().filter(move |(_, page)| page.due_us().is_some_and(|due_us| due_us <= now.0));
         pages.flat_map(|(number, page)| page.iter().map(move |(slot, twin)| (device_at(number, slot), twin)))

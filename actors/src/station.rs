@@ -1,4 +1,5 @@
-//! A station is a level sensor or a tank with its pumps, or a device with those that name it as their `upstream`.
+//! Finds the devices that form a station. A station is a level sensor or a tank with its pumps, or a device together
+//! with the devices that name it as their `upstream`.
 
 use kvarter_control::Kind as _;
 use kvarter_control::kinds::{self, pump, water_pump};
@@ -6,7 +7,8 @@ use kvarter_conventions::district_of_short;
 
 use crate::{Catalog, Class, DeviceNumber, Kind, TwinRef};
 
-/// As in the service `flood`: a pump without a `station` serves the nearest one within this distance.
+/// A pump without a `station` reference serves the nearest level sensor within this distance, as in the `flood`
+/// service.
 pub const STATION_DISTANCE_MAX_M: f64 = 300.0;
 
 /// The level sensor or the tank that a pump serves.
@@ -25,7 +27,8 @@ pub(crate) fn served_by(twin: TwinRef<'_>, kind: &Kind) -> Option<String> {
     (distance_m <= STATION_DISTANCE_MAX_M).then(|| nearest.name().to_owned())
 }
 
-/// The name and the devices of a device's station. One that would be alone belongs to the device upstream.
+/// Returns the name and the devices of a device's station. A device that would be alone in its station belongs to the
+/// station of its `upstream` device.
 pub(crate) fn around<'a>(twin: TwinRef<'a>, kind: &Kind, catalog: &'a Catalog) -> (String, Vec<TwinRef<'a>>) {
     let name = name_of(twin, kind);
     let own = members(&name, twin, catalog);
@@ -38,7 +41,8 @@ pub(crate) fn around<'a>(twin: TwinRef<'a>, kind: &Kind, catalog: &'a Catalog) -
     }
 }
 
-/// The name of a device's station. While it is out of service with one, changed references do not count.
+/// The name of a device's station. A device that is out of service with a station stays in that station, even if its
+/// references change.
 fn name_of(twin: TwinRef<'_>, kind: &Kind) -> String {
     match twin.out_of_service() {
         Some(out) if !out.station.is_empty() => out.station.clone(),
@@ -46,8 +50,8 @@ fn name_of(twin: TwinRef<'_>, kind: &Kind) -> String {
     }
 }
 
-/// The devices of `station` in the district of `named`. One that was taken out separately has a repair of its own, and
-/// is left out unless it is the named one.
+/// The devices of `station` in the district of `named`, always including `named`. Any other device that was taken out
+/// of service separately has its own repair, and is left out.
 fn members<'a>(station: &str, named: TwinRef<'a>, catalog: &'a Catalog) -> Vec<TwinRef<'a>> {
     let mut members = vec![named];
     for kind in catalog.kinds().filter(|kind| kind.class == Class::Device) {

@@ -1,4 +1,4 @@
-//! When a failed service actor is started again, and what operators see of all actors.
+//! The restart policy for failed service actors, and the status of all actors that operators see.
 
 use std::time::Duration;
 
@@ -8,23 +8,23 @@ use kvarter_conventions::time::MINUTE_US;
 
 const RESTART_BACKOFF: Backoff = Backoff { first: Duration::from_millis(500), max: Duration::from_secs(30) };
 
-/// An actor that ran for this long has recovered: the next failure is its first.
+/// An actor that has run for this long has recovered, and its count of consecutive failures starts again.
 const RECOVERED_AFTER_US: i64 = MINUTE_US;
 
-/// This many failures in a row put an actor into quarantine, where it is tried again at this interval.
+/// This many consecutive failures put an actor into quarantine, where it is restarted only every `QUARANTINE_US`.
 const FAILURES_MAX: u32 = 5;
 const QUARANTINE_US: i64 = MINUTE_US;
 
-/// An actor and those that it supervises.
+/// The status of an actor and of the actors that it supervises.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ActorStatus {
     pub name: String,
     pub state: ActorState,
-    /// Failures since this node has led the shard.
+    /// Number of failures since this node began to lead the shard.
     pub restarts: u64,
-    /// Messages that wait or are being processed.
+    /// Number of messages that are waiting or being processed.
     pub mailbox: usize,
-    /// Empty: none, or unknown.
+    /// The reason for the last failure. Empty if there was none, or if it is unknown.
     pub last_failure: String,
     pub children: Vec<ActorStatus>,
 }
@@ -33,11 +33,11 @@ pub struct ActorStatus {
 pub enum ActorState {
     #[default]
     Running,
-    /// It has failed, and waits to be started again.
+    /// The actor has failed, and is waiting to be restarted.
     Restarting,
-    /// It has failed too often. A service is tried again once a minute, a device under the next leader.
+    /// The actor has failed too often. A service is restarted once a minute, and a device only under the next leader.
     Quarantined,
-    /// It is an external service, and its program takes no steps.
+    /// The actor is an external service whose program is taking no steps.
     Stopped,
 }
 
@@ -47,12 +47,12 @@ impl ActorStatus {
     }
 }
 
-/// The failures of one actor and its successors.
+/// The failure history of one actor, across its restarts.
 #[derive(Default)]
 pub(crate) struct Restarts {
     total: u64,
     in_a_row: u32,
-    /// When it was started, or will be; microseconds since 1970.
+    /// When the actor was last started or will be started next, in microseconds since 1970.
     start_us: i64,
     last_failure: String,
 }
@@ -66,7 +66,7 @@ impl Restarts {
         self.in_a_row >= FAILURES_MAX
     }
 
-    /// Its last failure, from the begin of its quarantine until it has recovered.
+    /// The actor's last failure, from the start of its quarantine until it has recovered. Otherwise `None`.
     pub(crate) fn lasting_failure(&self, now: Timestamp) -> Option<&str> {
         (self.is_quarantined() && !self.has_recovered(now)).then_some(self.last_failure.as_str())
     }

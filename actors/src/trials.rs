@@ -26,7 +26,7 @@ pub(crate) fn is_of(record: TwinRef<'_>, service: &str) -> bool {
     service_of(record.name()).is_some_and(|(own, _)| own == service)
 }
 
-/// A service has at most one.
+/// The active trial of `service`. A service has at most one.
 pub(crate) fn active_of<'a>(state: &'a ShardState, service: &str) -> Option<TwinRef<'a>> {
     state.of_kind_beside(KIND, service).find(|record| is_active(*record) && is_of(*record, service))
 }

@@ -1,7 +1,7 @@
-//! Room for the records of alarms.
+//! Keeps the number of alarm records within bounds.
 //!
-//! The service `alarms` bounds the active ones itself, and the district's limit of records never refuses one. In return,
-//! cleared alarms are retired early when alarms take more than half of that limit.
+//! The `alarms` service limits the active alarms itself, so the district's limit on records never refuses an alarm.
+//! Instead, cleared alarms are retired early when alarms take more than half of that limit.
 
 use std::collections::BTreeSet;
 
@@ -11,15 +11,17 @@ use crate::decide::Decider;
 use crate::kind::Class;
 use crate::{DeviceNumber, message};
 
-/// The kinds of the service and of its records.
+/// The kind of the alarm service, and the kind of its records.
 const SERVICE: &str = "alarms";
 const RECORD: &str = "alarm";
 
-/// Retirements in one step, beyond one for each new record. Bounds the entry after the limit was lowered.
+/// Maximum number of retirements in one step, beyond one for each new record. This bounds the size of the entry after
+/// the limit was lowered.
 const BACKLOG_MAX: usize = 1_000;
 
 impl Decider<'_> {
-    /// Makes room for the new records of a step. Returns how many records their district may have.
+    /// Retires old records to free capacity for the new records of a step. Returns how many records their district may
+    /// have.
     pub(super) fn free_capacity_for_records(&mut self, step: &message::StepService) -> u32 {
         if step.kind != SERVICE {
             self.retire_discarded(&step.records);

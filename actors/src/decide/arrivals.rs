@@ -1,6 +1,7 @@
-//! The step of a move in the shard of the new name: it makes a twin of a copy, or refuses it.
+//! The part of a device move that runs in the destination shard: it creates a twin from the departed twin's copy, or
+//! refuses the move.
 //!
-//! The shard keeps its decision, so a late duplicate creates no second twin.
+//! The shard stores its decision, so that a late duplicate of the request creates no second twin.
 
 use kvarter_access::Rights;
 use kvarter_conventions::DeviceName;
@@ -11,7 +12,7 @@ use crate::message::{self, Arrival, Departure, Failure, FailureReason, MoveOutco
 use crate::state::recent::RecentPage;
 use crate::{AttributeNumber, DeviceNumber, Kind, StreamId, DesiredValue};
 
-/// A device that may arrive.
+/// A moving device that has passed the destination's checks.
 pub(super) struct AdmittedDevice<'a> {
     device: DeviceNumber,
     kind: &'a Kind,
@@ -39,7 +40,8 @@ impl<'a> Decider<'a> {
         Ok(Reply::ArrivalsDecided(message::ArrivalsDecided { arrivals }))
     }
 
-    /// `None`: a later departure from the same name is known, so this one is settled.
+    /// Accepts or refuses an arrival, or repeats the stored decision. Returns `None` if a later departure from the same
+    /// name is known, which means that this one is already settled.
     fn decide_arrival(&mut self, departure: &Departure) -> Option<Arrival> {
         match self.scratch.name_record(&departure.from).and_then(|record| record.arrival.as_ref()) {
             Some(known) if known.sequence() > departure.sequence() => return None,
@@ -61,7 +63,8 @@ impl<'a> Decider<'a> {
         Some(arrival)
     }
 
-    /// Checks the new name, the properties, and the room that its district has after `expected` other devices.
+    /// Checks the new name, the properties, and that the district still has capacity after `expected` other devices
+    /// have arrived.
     pub(super) fn admit(&self, departure: &Departure, expected: u32) -> Result<AdmittedDevice<'a>, Failure> {
         let name = DeviceName::from_short(&departure.to).map_err(|error| Failure::invalid("to", error.to_string()))?;
         let kind: &Kind = self.catalog.kind(&departure.kind).ok_or_else(|| Failure::kind_not_found(&departure.kind))?;
@@ -78,7 +81,7 @@ impl<'a> Decider<'a> {
         Ok(AdmittedDevice { device: DeviceNumber(number), kind })
     }
 
-    /// A device may return to a name that it has left.
+    /// Checks that no other device has or had the new name. A device may return to a name that it has left itself.
     fn check_name_is_free(&self, departure: &Departure) -> Result<(), Failure> {
         let name = &departure.to;
         if self.scratch.device_named(name).is_some() {
@@ -114,7 +117,8 @@ impl<'a> Decider<'a> {
             kind: departure.kind.clone(),
             ..record.description().into()
         }));
-        // The services that have derived values would never update them.
+        // Derived values are not copied, because the services that computed them would never update them under the new
+        // name.
         let is_own = |number: AttributeNumber| kind.attribute(number).is_none_or(|attribute| !attribute.derived);
         self.push(Fact::DeviceArrived(message::DeviceArrived {
             device: device.0,
@@ -133,7 +137,7 @@ impl<'a> Decider<'a> {
         self.attach_returned(device, streams);
     }
 
-    /// Copies all values, and then ends those of services in the usual way, with a release or the safe state.
+    /// Copies all desired values, and then ends those of services normally, with a release or the safe state.
     fn adopt_values(&mut self, device: DeviceNumber, values: &[message::DesiredAttribute]) {
         if values.is_empty() {
             return;
@@ -145,7 +149,8 @@ impl<'a> Decider<'a> {
         }
     }
 
-    /// The gateways that a device had under this name may never have learnt that it was away.
+    /// Attaches a device that returns to a former name to the streams that it had then. Their gateways may never have
+    /// learned that it was away.
     fn attach_returned(&mut self, device: DeviceNumber, streams: Vec<bytes::Bytes>) {
         for stream in streams {
             let known = StreamId::from_message(&stream).and_then(|id| self.scratch.stream(id));

@@ -1,6 +1,7 @@
 //! Takes devices out of service, puts them back, and exempts them from services.
 //!
-//! A hold that is kept becomes an emergency's value without an end. The values below it can then expire unnoticed.
+//! A hold that the caller chooses to keep during a repair becomes a value with emergency priority and no end. The
+//! values below it can then expire without affecting the device.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,14 +17,14 @@ use crate::state::CommandState;
 use crate::state::desired_values::{Bound, Place, DesiredValue};
 use crate::{Class, DeviceNumber, Kind, Priority, TwinRef, station};
 
-/// Twins are stored in pages of bounded size.
+/// Maximum size of a repair's note. It is limited because twins are stored in pages of bounded size.
 const REPAIR_NOTE_BYTES_MAX: usize = 500;
 const EXEMPTIONS_MAX: usize = 16;
 
-/// Bounds the entry.
+/// Maximum number of devices in a station that is taken out of service, which bounds the size of the log entry.
 const STATION_MEMBERS_MAX: usize = 1_000;
 
-/// What the choices of a request do to the desired values of one device.
+/// The changes to one device's desired values that follow from the caller's choices to keep or hand back its holds.
 #[derive(Default)]
 struct HoldChanges {
     set: Vec<DesiredValue>,
@@ -67,14 +68,15 @@ impl Decider<'_> {
         Ok(reply)
     }
 
-    /// Takes a restored device out as a later backup has it. Holds that were not kept there are handed back.
+    /// Takes a restored device out of service again, as a later backup recorded it. Holds that the backup does not list
+    /// as kept are handed back.
     pub(super) fn repeat_repair(&mut self, repair: &message::RepeatRepair) -> Result<Reply, Failure> {
         let twin = self.scratch.required(&repair.name)?;
         if twin.kind() != repair.kind {
             return Err(Failure::device_not_found(&repair.name));
         }
         let out = repair.out_of_service.clone().ok_or_else(|| Failure::invalid("out_of_service", "it is required"))?;
-        // Every node asks, perhaps after a person has put the device back.
+        // The request may be outdated: every node sends it, perhaps after a person has already put the device back.
         let is_outdated = match twin.out_of_service() {
             Some(known) => known.noted_us >= out.noted_us,
             None => twin.availability().is_some_and(|known| known.changed_us > out.noted_us),
@@ -109,7 +111,7 @@ impl Decider<'_> {
         for (device, mut desired_values) in devices {
             self.change_availability(device, |availability| availability.out_of_service = None);
             desired_values.iter().filter(|desired| desired.is_kept()).for_each(|kept| self.end_kept(device, kept));
-            // Bounds had no effect on attributes that were handed back.
+            // Set the bounds again so that they are applied. They had no effect on attributes that were handed back.
             desired_values.retain(|desired| desired.bound != Bound::Exact);
             if !desired_values.is_empty() {
                 self.change_desired(device, &desired_values, &[]);
@@ -152,7 +154,8 @@ impl Decider<'_> {
         Ok(Reply::Done(message::Done { position: None }))
     }
 
-    /// A service may have replaced the kind's safe state of what it sets, such as a charger's with a share of zero.
+    /// Restores the kind's safe states for the attributes that `service` sets. The service may have replaced them, for
+    /// example a charger's safe state with a share of zero.
     fn reset_safe_states(&mut self, device: DeviceNumber, service: &str) {
         let Some(service) = self.catalog.kind(&service.replace('-', "_")) else { return };
         let Some((twin, kind)) = self.device_with_kind(device) else { return };
@@ -173,7 +176,8 @@ impl Decider<'_> {
         Ok(twin)
     }
 
-    /// The name of the station, which is empty for a single device, and the devices.
+    /// Returns the station's name and the devices that a request applies to. The name is empty if the request is for a
+    /// single device.
     fn selected_devices(
         &self,
         name: &str,
@@ -212,7 +216,8 @@ impl Decider<'_> {
         Ok(Reply::AvailabilityChanged(message::AvailabilityChanged { devices }))
     }
 
-    /// Handing back what is no longer held is no error, so that a request can be repeated.
+    /// Validates the caller's choices to keep or hand back holds. Handing back a value that is no longer held is not an
+    /// error, so that a request can be repeated.
     fn check_choices(&self, choices: &[HoldChoice], twins: &[TwinRef<'_>]) -> Result<(), Failure> {
         for (index, HoldChoice { device, attribute, kept }) in choices.iter().enumerate() {
             let invalid = |problem: &str| Failure::invalid("holds", format!("`{attribute}` of `{device}` {problem}"));
@@ -232,7 +237,7 @@ impl Decider<'_> {
         Ok(())
     }
 
-    /// A device that is out already keeps its beginning and its station.
+    /// Builds the out-of-service record. A device that is already out of service keeps its start time and its station.
     fn noted(&self, twin: TwinRef<'_>, request: &message::TakeOutOfService, station: &str) -> message::OutOfService {
         let earlier = twin.out_of_service();
         let expected_us = i64::try_from(request.expected_ms.saturating_mul(1_000)).unwrap_or(i64::MAX);
@@ -291,7 +296,8 @@ impl Decider<'_> {
         }
     }
 
-    /// An emergency's hold that had the same place returns, unless its time is over.
+    /// Ends a value that was kept during a repair. An emergency hold that it had replaced is restored, unless that hold
+    /// has expired.
     fn end_kept(&mut self, device: DeviceNumber, kept: &DesiredValue) {
         if let Some(replaced) = kept.replaced_by_kept().filter(|replaced| !replaced.is_over(self.now.0)) {
             self.change_desired(device, &[replaced], &[]);
@@ -319,7 +325,8 @@ fn check_note_and_end(request: &message::TakeOutOfService) -> Result<(), Failure
     Ok(())
 }
 
-/// The gateway could still execute it, for example when the power returns.
+/// Fails if the gateway has received a command that is still open, because it could still execute it, for example when
+/// the power returns.
 fn check_has_no_delivered_command(twin: TwinRef<'_>) -> Result<(), Failure> {
     let Some(command) = twin.open_commands().find(|it| it.state == CommandState::Delivered.to_message()) else {
         return Ok(());
@@ -352,7 +359,7 @@ fn hold_changes(twin: TwinRef<'_>, kind: &Kind, choices: &[HoldChoice]) -> Resul
 
 fn restored_holds(twin: TwinRef<'_>, kind: &Kind, kept: &[message::DesiredAttribute]) -> HoldChanges {
     let kept = kept.iter().filter_map(DesiredValue::from_message);
-    // The kind has gone back in time too.
+    // The restore has also rolled back the kind, so skip attributes that it does not have.
     let set = kept.filter(|desired| kind.attribute(desired.attribute).is_some()).collect();
     let mut changes = HoldChanges { set, ended: Vec::new() };
     for held in holds(twin) {

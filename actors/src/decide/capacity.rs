@@ -1,6 +1,7 @@
-//! Room for new records: [discarded](crate::discarded) ones are retired before their time is over.
+//! Frees capacity for new records by retiring [discarded](crate::discarded) ones before their retention ends.
 //!
-//! The newest are kept while there is room, so that their authors see the answer, and staff can undo a rejection.
+//! The newest discarded records are kept while there is capacity, so that their authors can see the answer, and staff
+//! can undo a rejection.
 
 use std::collections::BTreeMap;
 
@@ -12,14 +13,15 @@ use crate::discarded::discarded;
 use crate::kind::Class;
 use crate::{TwinRef, message};
 
-/// Discarded records may take one part in so many of a district's limit.
+/// Discarded records may take at most a district's limit divided by this number.
 const DISCARDED_PARTS: usize = 10;
 
-/// Retirements for one request and district, beyond one for each new record. Bounds the entry.
+/// Maximum number of retirements per request and district, beyond one for each new record. This bounds the size of the
+/// log entry.
 const BACKLOG_MAX: usize = 1_000;
 
 impl Decider<'_> {
-    /// Makes room for those of the `twins` that are new records.
+    /// Retires discarded records as needed to free capacity for the new records among `twins`.
     pub(super) fn retire_discarded<'t>(&mut self, twins: impl IntoIterator<Item = &'t message::DeviceRegistration>) {
         let mut counts = BTreeMap::<&str, usize>::new();
         for twin in twins {

@@ -27,21 +27,22 @@ pub const COMMAND_TIMEOUT_MAX: Duration = Duration::from_hours(24);
 /// How long a command's values are held if neither the caller nor the kind specifies it.
 const HOLD_DEFAULT_S: u32 = 4 * HOUR_S;
 
-/// Acknowledgements in one request. Bounds the entry.
+/// Maximum number of acknowledgements in one request, which bounds the size of the log entry.
 const ACKNOWLEDGEMENTS_MAX: usize = 1_000;
 
 /// Longest detail of a receipt, bytes.
 const DETAIL_BYTES_MAX: usize = 256;
 
-/// Longest texts of a command's arguments together, bytes: receipts are stored in pages of bounded size.
+/// Maximum total size of the texts in a command's arguments. It is limited because receipts are stored in pages of
+/// bounded size.
 const ARGUMENT_BYTES_MAX: usize = 256;
 
-/// Who issues a command.
+/// The caller or service that issues a command.
 #[derive(Clone, Copy)]
 pub(super) struct Issuer<'i> {
     /// `{district}/{service}`, empty for callers of the API.
     pub(super) service: &'i str,
-    /// A command with a higher priority gets this one.
+    /// The highest priority that this issuer may use. A command that asks for a higher one is lowered to it.
     pub(super) priority_max: Priority,
     pub(super) is_of_vendor: bool,
     pub(super) traceparent: &'i str,
@@ -153,7 +154,7 @@ impl Decider<'_> {
         let mut command = current(self).ok_or_else(|| Failure::command_not_found(&request.name, &request.id))?;
         if command.state == CommandState::Accepted.to_message() {
             self.end_command(number, &request.id, CommandState::Cancelled, "");
-            // The newest receipt is never deleted.
+            // The command is still found, because the newest receipt is never deleted.
             command = current(self).unwrap_or(command);
         }
         Ok(Reply::CommandRead(message::CommandRead { command: Some(command) }))
@@ -193,7 +194,7 @@ impl Decider<'_> {
         }
     }
 
-    /// After its success, a command's values become desired values of its issuer.
+    /// Turns the values that a successful command has set into desired values of its issuer.
     fn hold_by_command(&mut self, number: DeviceNumber, command: &message::CommandRecord) {
         // A service that was removed holds no values.
         if !command.service.is_empty() && self.scratch.service(&command.service).is_none() {
@@ -217,15 +218,16 @@ impl Decider<'_> {
         let desired_values: Vec<_> = desired_values.filter(|desired| self.may_hold(number, command, desired)).collect();
         if !desired_values.is_empty() {
             self.change_desired(number, &desired_values, &[]);
-            // Those of equal priority may be newer.
+            // Cancel only commands of lower priority, because those of equal priority may be newer than this one.
             for desired in desired_values {
                 self.overrule(number, kind, desired.attribute, |other| other > priority);
             }
         }
     }
 
-    /// The device may have executed a command whose answer is missing, and no hold would ever end that. Gateways that do
-    /// not know releases are left out, since they might apply the value after the command's deadline.
+    /// Sends a release for the attributes of a command whose answer is missing. The device may have executed the
+    /// command, and no hold exists whose end would undo that. Gateways that do not support releases are skipped,
+    /// because they might apply the value after the command's deadline.
     fn release_unanswered(&mut self, number: DeviceNumber, command: &message::CommandRecord) {
         let device = self.device_with_kind(number).filter(|(twin, _)| twin.hand_back() != HandBack::Unspecified);
         let Some((twin, kind)) = device else { return };
@@ -240,8 +242,8 @@ impl Decider<'_> {
         }
     }
 
-    /// Cancels commands that would set `attribute`, for which another desired value was set, unless a gateway has
-    /// received them.
+    /// Cancels the commands that would set `attribute` and whose priority `is_below` accepts, because another desired
+    /// value has been set. Commands that a gateway has received are not cancelled.
     pub(super) fn overrule(
         &mut self,
         number: DeviceNumber,
@@ -267,7 +269,7 @@ impl Decider<'_> {
         let ordered = open
             .filter(|(_, command)| command.state == CommandState::Accepted.to_message() && command.service == service);
         let ordered = ordered.map(|(device, command)| (device, command.id.clone()));
-        // More would exceed one entry; the rest expires.
+        // Cancelling more commands would not fit into one log entry. The rest are left to expire.
         let ordered: Vec<_> = ordered.take(STEP_PARTS_MAX).collect();
         for (device, id) in ordered {
             self.end_command(device, &id, CommandState::Cancelled, "its service no longer controls devices");
@@ -305,13 +307,14 @@ pub(super) fn priority_of(priority: u32) -> Result<Priority, Failure> {
     Priority::from_message(priority).filter(|priority| *priority != Priority::Limit).ok_or_else(unknown)
 }
 
-/// The arguments that set attributes, with these.
+/// The arguments of the command `action` that set attributes, each with the attribute that it sets.
 pub(crate) fn sets<'k>(kind: &'k Kind, action: &str) -> impl Iterator<Item = (&'k String, &'k Attribute)> {
     let sets = kind.command(action).into_iter().flat_map(|command| &command.sets);
     sets.filter_map(|(argument, attribute)| Some((argument, kind.attribute_named(attribute)?)))
 }
 
-/// `HELD`: an attribute that the order sets has a desired value with a higher priority, or a schedule's with the same.
+/// Fails with `HELD` if an attribute that the command sets has a desired value of higher priority, or a schedule's
+/// value of the same priority.
 fn check_held(kind: &Kind, device: TwinRef<'_>, action: &str, priority: Priority) -> Result<(), Failure> {
     let held = sets(kind, action).find_map(|(_, attribute)| {
         let desired = device.desired().find(|desired| desired.attribute == attribute.number)?;
@@ -322,7 +325,8 @@ fn check_held(kind: &Kind, device: TwinRef<'_>, action: &str, priority: Priority
     held.map_or(Ok(()), |(attribute, desired)| Err(Failure::held(device.name(), &attribute.name, desired)))
 }
 
-/// `INVALID`: the order changes an attribute by more than its kind allows at once, or against an interlock.
+/// Fails with `INVALID` if the command changes an attribute by more than its kind allows at once, or violates an
+/// interlock.
 fn check_limits(
     kind: &Kind,
     device: TwinRef<'_>,
@@ -353,8 +357,8 @@ fn check_limits(
     Ok(())
 }
 
-/// The arguments of a command of `kind`, in the order and with the types that it declares. `INVALID`: it has no
-/// such command, or they do not fit.
+/// Validates the arguments of a command, and returns them in the order and with the types that `kind` declares. Fails
+/// with `INVALID` if the kind has no such command or the arguments do not match.
 pub fn check_command(
     kind: &Kind,
     action: &str,
@@ -368,8 +372,9 @@ pub fn check_command(
     check_arguments(command, arguments).map_err(|text| Failure::invalid("arguments", text))
 }
 
-/// How long the values set by `action` are held, milliseconds, given the requested time; 0: until released.
-/// `INVALID`: it sets nothing.
+/// Returns how many milliseconds the values set by `action` are held, where 0 means until they are released. An
+/// `asked_ms` of zero selects the command's default time. Fails with `INVALID` if a hold time is given for a command
+/// that sets no attribute.
 pub fn check_hold(kind: &Kind, action: &str, asked_ms: Option<u64>) -> Result<u64, Failure> {
     let command = kind.command(action).filter(|command| !command.sets.is_empty());
     match (asked_ms, command) {

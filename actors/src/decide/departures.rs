@@ -1,6 +1,7 @@
-//! The steps of a move in the shard of the old name: the departure, its settlement, and freeing the name.
+//! The parts of a device move that run in the source shard: the departure, its settlement, and freeing the old name.
 //!
-//! A departure retires the twin without a hand-back, and keeps a copy. [`super::arrivals`] makes a twin of that.
+//! A departure retires the twin without handing the device back to its local control, and keeps a copy of the twin.
+//! [`super::arrivals`] creates the new twin from that copy.
 
 use kvarter_access::{Permission, Rights};
 use kvarter_conventions::{HolderKind, FORMER_NAMES_MAX};
@@ -102,7 +103,8 @@ impl Decider<'_> {
         Reply::Done(message::Done { position: None })
     }
 
-    /// A backup may have this shard from before a departure, and the destination from after the arrival.
+    /// Repeats a departure that a restore has lost. A backup may contain this shard from before the departure, and the
+    /// destination from after the arrival.
     fn repeat_lost_departure(&mut self, arrival: &Arrival) {
         let Some(twin) = self.scratch.device_named(&arrival.from) else { return };
         if twin.number().0 == arrival.device && !arrival.is_refused() {
@@ -112,7 +114,8 @@ impl Decider<'_> {
         }
     }
 
-    /// Lets a refused device arrive under its old name. Should that fail, its move stays pending, and this is repeated.
+    /// Restores a device that the destination refused, by letting it arrive under its old name. If that fails, the move
+    /// stays pending and this is retried.
     fn take_back(&mut self, mut departure: Departure) {
         departure.to.clone_from(&departure.from);
         departure.copy.get_or_insert_default().properties.clear();
@@ -140,7 +143,7 @@ impl MoveOutcome {
         Self { failure: Some(failure), ..Self::default() }
     }
 
-    /// `None`: the device stays, or had left before.
+    /// The departure to perform, or `None` if the move was refused or the device has already left.
     pub(crate) fn new_departure(&self) -> Option<&Departure> {
         if self.failure.is_some() || self.is_repeated { None } else { self.departure.as_ref() }
     }
@@ -160,12 +163,13 @@ fn check_can_leave(twin: TwinRef<'_>) -> Result<(), Failure> {
         let text = format!("`{name}` has been moved {FORMER_NAMES_MAX} times, its limit");
         return Err(Failure::new(FailureReason::Limit, text));
     }
-    // The station would be put back without it.
+    // Refuse the move, because the station would later be put back in service without this device.
     if twin.out_of_service().is_some_and(|out| !out.station.is_empty()) {
         let text = format!("`{name}` is out of service with its station: move it after the repair");
         return Err(Failure::new(FailureReason::Conflict, text));
     }
-    // The answer would find no twin, so the command's values would be neither held nor handed back.
+    // Refuse the move while a command may still be answered. The answer would find no twin, so the command's values
+    // would be neither held nor handed back.
     let may_be_answered = |command: &&message::CommandRecord| {
         command.service.is_empty() || command.state == CommandState::Delivered.to_message() || twin.connectivity().0
     };

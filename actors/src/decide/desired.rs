@@ -13,7 +13,7 @@ use crate::version::HAND_BACK_VERSION;
 use crate::{DeviceNumber, Priority, TwinRef, setting};
 use kvarter_control::{Time, Value, playbook};
 
-/// Longest name of a holder, bytes: twins are stored in pages of bounded size.
+/// Maximum length of a holder's name. It is limited because twins are stored in pages of bounded size.
 const HOLDER_BYTES_MAX: usize = 128;
 
 impl Decider<'_> {
@@ -93,14 +93,15 @@ impl Decider<'_> {
             };
             let bounds: Vec<Place> = device.desired_values().iter().filter(is_own).map(DesiredValue::place).collect();
             let exact = device.twin.desired_values.at(&Place::exact(attribute.number, priority));
-            // The holder of a bound releases it, and not the value of another holder.
+            // If the caller holds a bound on this attribute, clearing releases that bound, and leaves another holder's
+            // exact value alone.
             let exact = exact.filter(|desired| bounds.is_empty() || desired.holder.is_named(&request.holder));
             ended.extend(bounds);
             if let Some(desired) = exact {
                 check_is_not_scheduled(&request.name, name, desired)?;
                 ended.push(desired.place());
-                // Clearing the default priority leaves no desired value, except after a vendor's hold, which may have
-                // replaced the safe state.
+                // Clearing the default priority normally leaves no desired value. The exception is a vendor's hold,
+                // which may have replaced the safe state and is therefore followed by it.
                 let has_successor = priority != Priority::Default || desired.until_us.is_some() && desired.holder.kind() != HolderKind::Unknown;
                 set.extend(has_successor.then(|| self.successor(number, kind, desired)).flatten());
             }
@@ -115,7 +116,7 @@ impl Decider<'_> {
         if !set.is_empty() || !ended.is_empty() {
             position = Some(self.change_desired(number, &set, &ended));
         }
-        // The change may have ended or renewed what outranked it, such as a limit on the rate of change.
+        // Read the outranking values again: the change may have ended or renewed them, for example a rate limit.
         let outranked_by = self.current_values(number, &outranked_by);
         let names_kind = kind.class == Class::Record || !outranked_by.is_empty();
         let version = self.version(number);
@@ -124,7 +125,7 @@ impl Decider<'_> {
         Ok(Reply::DesiredPatched(message::DesiredPatched { version, position, outranked_by, kind, erased }))
     }
 
-    /// The values that the device now has in the places of `earlier` ones.
+    /// The device's current values in the priority array slots that the `earlier` values occupied.
     fn current_values(&self, device: DeviceNumber, earlier: &[DesiredValue]) -> Vec<message::DesiredAttribute> {
         let remaining = self.scratch.device(device).map(TwinRef::desired_values).unwrap_or_default();
         let current =
@@ -132,7 +133,8 @@ impl Decider<'_> {
         earlier.iter().filter_map(current).collect()
     }
 
-    /// Checks the rules of owners, of links and of voting. Returns further values that end with the patch.
+    /// Checks a patch of a record against the rules for owned attributes, links and voting. Returns the slots of
+    /// further values that end with the patch.
     fn check_record(
         &self,
         kind: &Kind,
@@ -157,26 +159,27 @@ impl Decider<'_> {
         self.check_voting(&change)
     }
 
-    /// Ends a desired value whose time is over.
+    /// Ends a desired value that has expired, and sets its successor if it has one.
     pub(super) fn end_desired(&mut self, device: DeviceNumber, desired: &DesiredValue) {
         let successor = self.device_with_kind(device).and_then(|(_, kind)| self.successor(device, kind, desired));
         self.change_desired(device, successor.as_slice(), &[desired.place()]);
     }
 
-    /// What replaces `ended` now, if it is the last desired value for its attribute.
+    /// The value that replaces `ended` now, if that was the last desired value of its attribute.
     pub(super) fn successor(&self, device: DeviceNumber, kind: &Kind, ended: &DesiredValue) -> Option<DesiredValue> {
         self.is_last(device, ended).then(|| ended.successor(kind, self.now.0)).flatten()
     }
 
-    /// Whether `wish` is an exact value, and its attribute has no other one and no property. Limits do not count.
+    /// Whether the given value is exact, and its attribute has no other exact value and no property. Limited values do
+    /// not count.
     pub(super) fn is_last(&self, device: DeviceNumber, desired: &DesiredValue) -> bool {
         let desired_values = self.scratch.device(device).map_or(&[][..], |twin| twin.desired_values());
         let mut exact = desired_values.iter().filter(|it| it.attribute == desired.attribute && it.bound == Bound::Exact);
         desired.bound == Bound::Exact && exact.all(|it| it.priority == Priority::Limit || it.place() == desired.place())
     }
 
-    /// Ends desired values, and sets others. An attribute that is left without any is released. A device that is out of
-    /// service gets no new value, whatever its source.
+    /// Ends the desired values in `ended`, and sets those in `set`. An attribute that is left without any value is
+    /// released. A device that is out of service gets no new values from any source, except properties.
     pub(super) fn change_desired(
         &mut self,
         device: DeviceNumber,
@@ -190,7 +193,8 @@ impl Decider<'_> {
         self.write_desired(device, set, ended)
     }
 
-    /// The same, also for a device that is out of service.
+    /// Writes a change of desired values with the limits and releases that follow from it, even for a device that is
+    /// out of service.
     pub(super) fn write_desired(&mut self, device: DeviceNumber, set: &[DesiredValue], ended: &[Place]) -> message::LogPosition {
         let was_automatic = self.is_automatic(device);
         let (limits, over) = self.limits_of(device, set, ended);
@@ -229,8 +233,8 @@ impl Decider<'_> {
             .is_some_and(|kind| setting::mode(kind, twin) == Mode::Automatic)
     }
 
-    /// Activates devices that had their desired values before the request of these readings, and no longer do.
-    /// `request` is as in `Latest`.
+    /// Activates the devices that reported their desired values before these readings, and no longer do. `request`
+    /// identifies the request within the batch, as in `Latest`.
     pub(super) fn activate_departed(&mut self, readings: &message::Readings, request: usize) {
         let has_departed = |device: DeviceNumber, attribute: u32| {
             let twin = self.scratch.device(device)?;
@@ -248,7 +252,8 @@ impl Decider<'_> {
     /// Whether the device's actor has work for a new connection, considering this batch's readings.
     pub(super) fn has_work(&self, number: DeviceNumber) -> bool {
         let Some(twin) = self.scratch.device(number) else { return false };
-        // Such a gateway has to know a service's value, to end it in an outage. A new leader need not repeat it.
+        // A gateway that tracks holds must be sent a service's value, so that it can end the value in an outage. Only a
+        // new connection needs this; a new leader does not repeat it.
         if twin.sessions_keeping_holds().next().is_some()
             && twin.desired().any(|desired| desired.priority == Priority::Service)
         {
@@ -268,13 +273,13 @@ impl Decider<'_> {
 }
 
 impl message::DesiredChanged {
-    /// Whether the device may have to learn of it. It does not learn of its properties.
+    /// Whether the change may have to be delivered to the device. Properties are never delivered.
     pub(crate) fn steers(&self) -> bool {
         self.set.iter().any(|desired| !desired.is_property) || !self.clear.is_empty() || !self.ended.is_empty()
     }
 }
 
-/// `HELD`: the scheduler would set this value again at once.
+/// Fails with `HELD` if a schedule holds the value, because the scheduler would set it again at once.
 fn check_is_not_scheduled(device: &str, attribute: &str, desired: &DesiredValue) -> Result<(), Failure> {
     if !desired.is_of_schedule() {
         return Ok(());
@@ -283,14 +288,14 @@ fn check_is_not_scheduled(device: &str, attribute: &str, desired: &DesiredValue)
     Err(Failure { message: format!("{}: pause or change that schedule", held.message), ..held })
 }
 
-/// Whether `held` stays in its place, where `wish` would replace any other value.
+/// Whether `held` is protected from being replaced by a new value of the same priority.
 fn stands_against(held: &DesiredValue, desired: &DesiredValue, kind: &Kind) -> bool {
-    // Other services would replace the value of a playbook in their next step.
+    // A playbook's value is protected, because other services would otherwise replace it in their next step.
     let is_of_playbook = held.holder.is_named(playbook::SERVICE) && held.holder != desired.holder;
     held.is_of_schedule() || is_of_playbook && kind.class == Class::Device
 }
 
-/// The attribute to set, and the desired value converted to its type.
+/// Validates a desired value. Returns the attribute to set, and the value converted to the attribute's type.
 pub(crate) fn accept_desired<'k>(
     kind: &'k Kind,
     named: &message::NamedValue,

@@ -15,7 +15,7 @@ use crate::state::CommandState;
 use crate::version::{ACCESS_VERSION, LIST_UNDO_VERSION, RECORDS_VERSION, SESSIONS_VERSION};
 use crate::{DeviceNumber, TwinRef, setting};
 
-/// Devices in one request.
+/// Maximum number of devices in one registration request.
 const DEVICES_MAX: usize = 1_000;
 
 const REGISTERED: u32 = 1;
@@ -55,7 +55,8 @@ impl Decider<'_> {
         Ok(Reply::DevicesRegistered(message::DevicesRegistered { outcomes }))
     }
 
-    /// A repeated registration replaces nothing, and neither does one in the place of a closed record.
+    /// Fails with `CONFLICT` if the registration would replace an existing twin. Repeating a registration and replacing
+    /// a closed record are allowed.
     fn check_replaces_nothing(&self, device: &message::DeviceRegistration) -> Result<(), Failure> {
         let Some(known) = self.scratch.device_named(&device.name) else { return Ok(()) };
         let Some(kind) = self.catalog.kind(known.kind()) else { return Ok(()) };
@@ -80,8 +81,8 @@ impl Decider<'_> {
         }
     }
 
-    /// Registers a device, or changes the description and properties of one; its kind never changes. Its district may have `limit`
-    /// twins of its class.
+    /// Registers a device, or changes the description and properties of an existing one. The kind never changes.
+    /// `limit` is the maximum number of twins of this class in the district.
     pub(super) fn register_device(&mut self, device: &message::DeviceRegistration, limit: u32) -> Result<u32, String> {
         let name = DeviceName::from_short(&device.name).map_err(|error| error.to_string())?;
         let kind = self.catalog.current(&device.kind);
@@ -99,7 +100,7 @@ impl Decider<'_> {
             ));
         }
         self.check_is_no_order(&kind.name).map_err(|failure| failure.message)?;
-        // A repeated start must not set an order back.
+        // Starting an order again must not reset its record.
         if kind.name == ORDER_KIND && known.is_some() {
             return Ok(UNCHANGED);
         }
@@ -184,7 +185,8 @@ impl Decider<'_> {
         self.check_is_no_order(twin.kind())?;
         self.check_voting_retirement(twin)?;
         self.check_is_no_trial(twin)?;
-        // Its connector would hand it back.
+        // A device that keeps a value during a repair cannot be retired, because its connector would then hand it back
+        // to local control.
         if twin.desired_values().iter().any(crate::DesiredValue::is_kept) {
             twin.check_in_service()?;
         }
@@ -205,7 +207,7 @@ impl Decider<'_> {
             self.end_command(number, &id, CommandState::Failed, "the device was retired");
         }
         let until_us = if self.catalog.knows(RECORDS_VERSION) { self.name_kept_until_us() } else { 0 };
-        // A departure has the streams itself.
+        // A moved device's streams are stored in its departure, so they are not kept under its name.
         let has_moved = self.scratch.device(number).is_some_and(|twin| self.scratch.departure(twin.name()).is_some());
         let keeps_streams = self.catalog.knows(SESSIONS_VERSION) && !has_moved;
         let keeps_labels = self.catalog.knows(ACCESS_VERSION);
@@ -216,17 +218,18 @@ impl Decider<'_> {
         position
     }
 
-    /// When the name of a twin that is retired now is deleted.
+    /// When the name of a twin will be deleted if the twin is retired now.
     pub(super) fn name_kept_until_us(&self) -> i64 {
         self.now.0.saturating_add(to_micros(self.limits.facts_age_max))
     }
 
-    /// When a record that is closed now is retired.
+    /// When a record will be retired if it is closed now.
     pub(super) fn record_kept_until_us(&self, kind: &crate::Kind) -> i64 {
         self.now.0.saturating_add(i64::from(kind.kept_days) * DAY_US)
     }
 
-    /// Retires a closed record whose time is over, or deletes name and kind of a retired twin.
+    /// Retires a closed record whose retention has ended, or deletes the name and kind of a twin that is already
+    /// retired.
     pub(super) fn end_twin(&mut self, number: DeviceNumber) {
         if self.scratch.device(number).is_some() {
             self.retire(number);
@@ -235,7 +238,8 @@ impl Decider<'_> {
         }
     }
 
-    /// A record was changed: it is kept for its kind's time once it is closed.
+    /// Starts a record's retention period when a change has closed the record, and cancels it when the record is
+    /// reopened.
     pub(super) fn keep_record(&mut self, number: DeviceNumber) {
         let Some(record) = self.scratch.device(number).filter(|twin| twin.twin.identity.class == Class::Record) else {
             return;
@@ -249,8 +253,8 @@ impl Decider<'_> {
         }
     }
 
-    /// Counts the devices of a kind, including those of this batch. `CONFLICT`: the kind is not retired, so new devices
-    /// may follow.
+    /// Counts the devices of a kind, including those of this batch. Unless the request allows it, fails with `CONFLICT`
+    /// if the kind is not retired, because new devices could then follow.
     pub(super) fn count_devices(&self, request: &message::CountDevices) -> Result<Reply, Failure> {
         let kind = &*request.kind;
         if !request.retired_or_not && self.catalog.kind(kind).is_none_or(|known| !known.is_retired) {
@@ -262,7 +266,8 @@ impl Decider<'_> {
     }
 }
 
-/// Connectors would ignore a label that chooses none of a moved twin's names. Before a move, the label has no meaning.
+/// Checks that the `KNOWN_AS_LABEL` of a moved twin selects one of its names, since connectors would silently ignore
+/// any other value. Before a move, the label has no meaning and is not checked.
 fn check_known_as(twin: TwinRef<'_>, label: &str) -> Result<(), String> {
     if twin.former_names().is_empty() || twin.labels().get(KNOWN_AS_LABEL).is_some_and(|present| present == label) {
         return Ok(());

@@ -1,7 +1,8 @@
-//! Erases a person from the records of a shard, and repeats erasures after a restore.
+//! Erases a person's data from the records of a shard, and repeats erasures after a restore.
 //!
-//! A *clue* is a value that has the person's name or address. An address also leads to all that its owner has written. A name
-//! within a text does so only on request, since somebody else may have written it.
+//! A *clue* is a value that contains the person's name or e-mail address. An address also leads to everything that its
+//! owner has written. A name within a longer text does so only on request, because somebody else may have written that
+//! text.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,11 +16,12 @@ use crate::message::{self, PastErasure, shard_reply::Reply};
 use crate::state::desired_values::DesiredValue;
 use crate::{Catalog, DeviceNumber, Kind, ShardState, TwinRef};
 
-/// Values that one request erases. Keeps its entry and its answer short.
+/// Maximum number of values that one request erases, which keeps its log entry and its response small.
 const ERASED_MAX: usize = 1_000;
-/// Earlier releases did not mark the author among the followers. The portal registers that one right after the report.
+/// A follower that was registered within this time after its report counts as the author. Earlier releases did not mark
+/// the author, but the portal registers the author right after the report.
 const AUTHOR_DELAY_MAX_US: i64 = 5_000_000;
-/// A shorter text may be in a work order by chance.
+/// Minimum length of a text that counts as copied into a work order. A shorter one may appear there by chance.
 const COPY_BYTES_MIN: usize = 20;
 
 const REPORT: &str = "report";
@@ -28,10 +30,11 @@ const FOLLOWER: &str = "report_follower";
 const IDEA: &str = "idea";
 const WORK_ORDER: &str = "work_order";
 const DESCRIPTION: &str = "description";
-/// Voters and results need the public title of an idea with such a status.
+/// The statuses of an idea that is or was on a ballot. Its public title is not erased automatically, because voters and
+/// results need it.
 const ON_BALLOT: [&str; 4] = ["voting", "funded", "unfunded", "done"];
 
-/// Whether the attribute has what a citizen has sent.
+/// Whether the attribute contains something that a citizen has submitted.
 fn is_written(kind: &Kind, attribute: &str) -> bool {
     let is_on_form = || kind.attribute_named(attribute).is_some_and(|it| it.group == FORM_GROUP);
     match kind.name.as_str() {
@@ -43,7 +46,7 @@ fn is_written(kind: &Kind, attribute: &str) -> bool {
     }
 }
 
-/// The attributes into which staff may have copied that.
+/// The attributes of `kind` into which staff may have copied a citizen's text.
 fn copied(kind: &str) -> &'static [&'static str] {
     match kind {
         IDEA => &["title", DESCRIPTION],
@@ -52,7 +55,7 @@ fn copied(kind: &str) -> &'static [&'static str] {
     }
 }
 
-/// Those of the `cleared` attributes that a restore must not bring back.
+/// Returns those of the `cleared` attributes that count as erased, so that a restore must not bring them back.
 pub(super) fn erased_by(kind: &Kind, cleared: &[String]) -> Vec<String> {
     if !cleared.iter().any(|name| is_written(kind, name)) {
         return Vec::new();
@@ -83,7 +86,7 @@ fn folded(text: &str) -> String {
     text.trim().to_lowercase()
 }
 
-/// In lower case. An e-mail address and a name with a hyphen are one word.
+/// Splits `text` into lower-case words. An e-mail address or a hyphenated name is one word.
 fn words(text: &str) -> Vec<String> {
     let parts = text.split(|sign: char| !sign.is_alphanumeric() && !"@.-_+".contains(sign));
     let words = parts.map(|part| part.trim_matches(|sign: char| !sign.is_alphanumeric()));
@@ -146,7 +149,8 @@ impl<'a> Stored<'a> {
         is_written(self.kind, self.attribute())
     }
 
-    /// Only the end of a personal value says when it was set. For others, the age of their record counts.
+    /// Whether the value may have existed at `time_us`. For a personal value, its expiry shows when it was set. For
+    /// other values, only the age of the record is known.
     fn existed_at(&self, time_us: i64) -> bool {
         let ends = self.desired.until_us.zip(self.kind.personal_until_us(self.desired.attribute, time_us));
         self.twin.registered_us() <= time_us && ends.is_none_or(|(until_us, latest_us)| until_us <= latest_us)
@@ -160,7 +164,7 @@ struct Search<'a> {
     additions: BTreeMap<String, Vec<TwinRef<'a>>>,
     clues: Vec<Stored<'a>>,
     followed: Vec<Stored<'a>>,
-    /// They may be by or about the person.
+    /// Values that may or may not be by or about the person. They are reported, but not erased.
     doubtful: Vec<Stored<'a>>,
 }
 
@@ -257,7 +261,8 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// What to erase, and what stays in doubt. Clues are last, so that a further request finds the rest.
+    /// Returns the values to erase, and the doubtful ones. The clues are erased last, so that a further request can
+    /// still find the rest if this one reaches its limit.
     fn finish(mut self) -> (Vec<Stored<'a>>, Vec<Stored<'a>>) {
         let mut seen = BTreeSet::new();
         for values in [&mut self.clues, &mut self.followed, &mut self.doubtful] {
@@ -288,7 +293,8 @@ impl<'a> Search<'a> {
     }
 }
 
-/// Whether a follower or a comment is from the author of `report`. `None`: a comment of an earlier release does not say.
+/// Whether a follower or a comment is from the author of `report`. Returns `None` for a comment from an earlier
+/// release, which did not record that.
 fn is_of_author(addition: TwinRef<'_>, report: TwinRef<'_>) -> Option<bool> {
     match addition.labels().get(AUTHOR_LABEL) {
         Some(label) => Some(label == "true"),

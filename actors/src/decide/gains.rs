@@ -1,7 +1,7 @@
-//! The gains of external services. Only a step that steers devices saves anything.
+//! Adds up the gains (savings) that external services report. Only a step that controls devices saves anything.
 //!
-//! A program reports either what it has gained in this step, or its own totals. Both become [`Amounts`], which are
-//! added to the totals of the service's mode.
+//! A program reports either what it has gained in this step, or its own running totals. Both are converted to
+//! [`Amounts`], which are added to the achieved totals in automatic mode, and to the possible totals otherwise.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,19 +14,19 @@ use crate::kind::{Attribute, Kind, Mode, ValueType};
 use crate::message::{PatchDesired, RefusedPart, ServiceProgram, StepService};
 use crate::{TwinRef, DesiredValue};
 
-/// By the names in [`GAIN_METRICS`].
+/// Amounts of gains, keyed by the metric names in [`GAIN_METRICS`].
 type Amounts = BTreeMap<String, f64>;
 
-/// How much of a step has an effect.
+/// Which parts of a step took effect, and so count for its gains.
 pub(super) struct Effect<'s> {
     /// The devices whose changes are refused, or overridden by a person.
     unsteered: BTreeSet<&'s str>,
-    /// A gain that names no device may be that of such a change.
+    /// Whether gains that name no device are left out, because they may stem from a change that did not take effect.
     is_doubtful: bool,
 }
 
 impl Effect<'_> {
-    /// An empty `device` stands for all.
+    /// Whether a gain for `device` counts. An empty `device` means a gain of the step as a whole.
     fn counts(&self, device: &str) -> bool {
         if device.is_empty() { !self.is_doubtful } else { !self.unsteered.contains(device) }
     }
@@ -56,7 +56,7 @@ impl Decider<'_> {
         held.any(DesiredValue::is_order)
     }
 
-    /// Puts the new totals into `figures`.
+    /// Adds the step's gains to the service's totals, and appends the new totals to the metrics that the step reports.
     pub(super) fn count_gains(
         &mut self,
         step: &StepService,
@@ -76,10 +76,11 @@ impl Decider<'_> {
             for (name, amount) in counted.flat_map(|gain| &gain.amounts) {
                 *amounts.entry(name.clone()).or_default() += amount;
             }
-            // The first step only registers the twin, whose mode could not be set before.
+            // The first step does not count as advice: it only registers the twin, whose mode could not be set earlier.
             program.has_unreported_advice |= is_advice && program.step > 1;
         } else {
-            // Nothing tells which part of an increase was advice.
+            // If the program gave advice since its last totals, the whole increase counts as advice, because it cannot
+            // be split.
             is_advice |= program.has_unreported_advice;
             if !effect.is_doubtful {
                 amounts = increases(&claimed, &program, kind, twin);
@@ -101,7 +102,7 @@ impl Decider<'_> {
     }
 }
 
-/// Removes a program's own totals from its `figures`.
+/// Removes the program's own gain totals from the metrics that it reports, and returns them.
 fn take_totals(kind: &Kind, metrics: &mut Metrics) -> Amounts {
     let mut totals = Amounts::new();
     for total in GAIN_METRICS.into_iter().filter_map(|name| kind.attribute_named(name)) {
@@ -115,9 +116,11 @@ fn take_totals(kind: &Kind, metrics: &mut Metrics) -> Amounts {
 fn increases(claimed: &Amounts, program: &ServiceProgram, kind: &Kind, twin: TwinRef<'_>) -> Amounts {
     let increase = |(name, total): (&String, &f64)| {
         let achieved = stored(twin, kind.attribute_named(name)?);
-        // Earlier releases stored a program's total as it was.
+        // If no last total is recorded, use the twin's value: earlier releases stored a program's total there
+        // unchanged.
         let last = program.totals.get(name).copied().unwrap_or(achieved);
-        // As a fall, a restart would turn earlier advice into a loss.
+        // Detect a program whose total has restarted near zero. Treating that as a decrease would turn earlier advice
+        // into a loss.
         let has_restarted = last > achieved && (0.0..=RESTART_SHARE * last).contains(total);
         Some((name.clone(), if has_restarted { *total } else { total - last }))
     };

@@ -11,7 +11,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 /// How panics are isolated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum PanicIsolation {
-    /// Not at all, which is fastest.
+    /// No isolation within the request, which is fastest.
     Fast,
     /// A reading whose check panics is rejected without side effects.
     EachReading,
@@ -20,7 +20,8 @@ pub(crate) enum PanicIsolation {
 }
 
 impl PanicIsolation {
-    /// The next level after a panic: readings, which need one outcome each, have two more.
+    /// The next isolation level to try after a panic. The two further levels exist for readings, each of which needs
+    /// its own outcome.
     pub(crate) fn next(self) -> Option<Self> {
         match self {
             Self::Fast => Some(Self::EachReading),
@@ -29,14 +30,15 @@ impl PanicIsolation {
         }
     }
 
-    /// Runs `decide` as [`guarded`]. After the first level, a panic was already reported.
+    /// Runs `decide` with [`guarded`]. At any level but the first, a panic counts as already reported.
     pub(crate) fn guarded<T>(self, decide: impl FnOnce() -> T) -> Result<T, String> {
         guarded(self != Self::Fast, decide)
     }
 }
 
-/// Runs `decide`; `Err` is the message of its panic. Its changes are then incomplete: discard them, or restore the
-/// previous data. `is_reported`: a panic would repeat one that was already reported.
+/// Runs `decide`, and returns the message of a panic as `Err`. After a panic its changes are incomplete, so the caller
+/// must discard them or restore the previous data. The flag states that a panic would only repeat one that was already
+/// reported.
 pub(crate) fn guarded<T>(is_reported: bool, decide: impl FnOnce() -> T) -> Result<T, String> {
     let was_reported = IS_REPORTED.replace(is_reported);
     let decided = catch_unwind(AssertUnwindSafe(decide));
@@ -67,7 +69,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_panic_is_told_once_and_says_what_it_said() {
+    fn a_panic_is_reported_once_and_its_message_is_returned() {
         assert_eq!(PanicIsolation::Fast.guarded(is_panic_reported), Ok(false));
         assert_eq!(
             PanicIsolation::EachReading.guarded(|| PanicIsolation::NoReading.guarded(is_panic_reported)),

@@ -1,7 +1,8 @@
-//! Old readings from a file. They enter the log, and so history and the services that learn, but never a twin. So they
-//! need no stream, and neither alarm rules nor a device's gateway notice them.
+//! Imports old readings from a file. They enter the log, and so reach the history and the services that learn from it,
+//! but never a twin. They need no stream, and neither alarm rules nor the device's gateway notice them.
 //!
-//! Readings that belong to an import can be undone. The state notes that, since files of history never change.
+//! Readings that belong to a named import can be undone. The undo is only recorded in the state, because history files
+//! never change.
 
 use std::collections::BTreeSet;
 
@@ -16,11 +17,12 @@ use crate::message::{self, Failure, FailureReason, fact, shard_reply::Reply};
 use crate::reading::{PART_BYTES_MAX, Reading, ReadingMark};
 use crate::version::SUMMARIES_VERSION;
 
-/// Imports of readings that a shard knows. A further one replaces the oldest that is not undone.
+/// Maximum number of imports of readings that a shard remembers. A further import replaces the oldest one that is not
+/// undone.
 pub(super) const IMPORTS_MAX: u32 = 1_000;
 const IMPORT_ID_BYTES_MAX: usize = 40;
 const IMPORT_TITLE_BYTES_MAX: usize = 255;
-/// Twins that the answer to an undo names.
+/// Maximum number of unreverted twins that the response to an undo lists.
 pub const KEPT_NAMED_MAX: usize = 20_000;
 
 /// Checked readings, with a mark for each.
@@ -31,14 +33,14 @@ struct Accepted {
 }
 
 impl Decider<'_> {
-    /// Accepts all readings or none.
+    /// Imports readings that belong to no named import. Accepts all of them or none.
     pub(super) fn import_readings(&mut self, request: &message::ImportReadings) -> Result<Reply, Failure> {
         let mut accepted = Accepted::default();
         self.accept_imported(&request.readings, "readings", &mut accepted)?;
         Ok(self.append_imported(accepted))
     }
 
-    /// Accepts all readings or none. The first ones create the import.
+    /// Adds readings to a named import, which the first request creates. Accepts all of them or none.
     pub(super) fn extend_import(&mut self, request: &message::ExtendImport) -> Result<Reply, Failure> {
         check_id(&request.id, "id")?;
         check_title(&request.title, "title")?;
@@ -73,7 +75,7 @@ impl Decider<'_> {
         Ok(self.append_imported(accepted))
     }
 
-    /// A repeat changes nothing.
+    /// Undoes an import. Repeating the request changes nothing.
     pub(super) fn undo_import(&mut self, request: &message::UndoImport, rights: &Rights) -> Result<Reply, Failure> {
         check_id(&request.id, "id")?;
         if !request.moved.is_empty() {
@@ -98,7 +100,7 @@ impl Decider<'_> {
         Ok(Reply::ImportsListed(listed))
     }
 
-    /// The page that the import has, or gets.
+    /// The number of the import's page. A new import gets an unused page, or replaces the oldest import.
     fn import_page(&self, request: &message::ExtendImport) -> Result<u32, Failure> {
         if let Some((number, page)) = self.scratch.imports_of(&request.district, &request.id).pop() {
             if page.import.is_list() {
@@ -121,7 +123,7 @@ impl Decider<'_> {
         })
     }
 
-    /// Adds the readings of the request's `field` to `accepted`.
+    /// Validates `readings` and adds them to `accepted`. `field` is their field in the request, for error messages.
     fn accept_imported(
         &self,
         readings: &[message::ImportedReading],

@@ -1,10 +1,11 @@
 //! Joins the readings of several streams in an entry into one fact. Pure.
 //!
-//! Every replica decodes, keeps and frees six columns for each fact with readings, which costs more than a few readings
-//! do. Readings only move ahead of other streams' totals. So they keep their order, and all facts that the feed shows
-//! besides them keep their positions.
+//! For each fact with readings, every replica decodes, keeps and frees six columns, which costs more than a few
+//! readings do. Joining only moves readings ahead of the facts with other streams' totals. So the readings keep their
+//! order, and all other facts that the feed shows keep their positions.
 //!
-//! An entry of 300 requests with one number each has 12.6 instead of 20.1 kB, and is decoded four times as fast.
+//! Joining shrinks an entry of 300 requests with one number each from 20.1 to 12.6 kB, and makes decoding it four times
+//! as fast.
 
 use crate::message::{self, fact::Fact};
 use crate::reading::ReadingMark;
@@ -12,7 +13,7 @@ use crate::reading::ReadingMark;
 /// Larger facts are not joined: copying their readings would cost more than it saves.
 const PART_READINGS_MAX: usize = 32;
 
-/// `facts` with the same effect, but fewer of them have readings.
+/// Joins neighbouring facts with readings. The result has the same effect as `facts`.
 pub(super) fn join_readings(facts: Vec<message::Fact>) -> Vec<message::Fact> {
     let mut joined: Vec<message::Fact> = Vec::with_capacity(facts.len());
     // The index of the last fact that is not the totals of a stream.
@@ -41,7 +42,7 @@ fn take(fact: &mut message::Fact, part: &mut message::ReadingsReported) -> bool 
         return false;
     }
     let (Some(readings), Some(added)) = (&mut whole.readings, &mut part.readings) else { return false };
-    // Offsets from a negative base can overflow.
+    // Do not join onto a negative base time, because the offsets from it could overflow.
     if readings.base_us < 0 {
         return false;
     }
@@ -50,7 +51,8 @@ fn take(fact: &mut message::Fact, part: &mut message::ReadingsReported) -> bool 
     true
 }
 
-/// History assigns all readings of such a fact to one import.
+/// Whether the fact has imported readings. It is never joined, because the history assigns all its readings to one
+/// import.
 fn is_import(reported: &message::ReadingsReported) -> bool {
     reported.mark.first().is_some_and(|mark| ReadingMark(*mark).is_imported())
 }
@@ -72,7 +74,7 @@ mod tests {
         fact(Fact::ReadingsAccepted(message::ReadingsAccepted::default()))
     }
 
-    /// Numbers and texts by turns.
+    /// A fact with `count` readings of one device, alternating between texts and numbers.
     fn reported(device: u32, count: u16, base_us: i64, mark: ReadingMark) -> message::Fact {
         let mut readings = message::Readings { base_us, ..message::Readings::default() };
         for row in 0..count {
@@ -95,7 +97,8 @@ mod tests {
         ]
     }
 
-    /// Each reading with its mark and whether its fact is an import, and each other fact but totals with its ordinal.
+    /// Describes what the feed shows: each reading with its mark and whether it is imported, and each other fact with
+    /// its ordinal. Stream totals are left out.
     fn shown(facts: &[message::Fact]) -> Vec<String> {
         let mut shown = Vec::new();
         let mut ordinal = 0;

@@ -1,9 +1,9 @@
-//! What limits the desired value in force: bounds that somebody has set, the kind's interlocks, and its limits for
-//! changes, which are the shortest time between them and the largest in a minute.
+//! Limits the desired value in force by bounds that callers have set, by the kind's interlocks, and by its rate limits
+//! (the shortest time between changes, and the largest change per minute).
 //!
-//! They hold for every change of the value in force: a setting, a command, a release or an end. Where the value must
-//! differ from the wanted one, it stands in the priority array with the priority [`Priority::Limit`]. So it is stored,
-//! delivered and shown like any other desired value.
+//! The limits apply to every change of the value in force, whether it comes from a setting, a command, a release or an
+//! expiry. If the value must differ from the requested one, the limited value is put into the priority array with the
+//! priority [`Priority::Limit`]. So it is stored, delivered and shown like any other desired value.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -20,12 +20,13 @@ use kvarter_conventions::time::{DAY_US, MINUTE_US, SECOND_US};
 
 
 
-/// A device whose last reading is older than this is played back from a recording or a simulator: that reading is its
-/// time.
+/// A device whose last reading is older than this counts as replayed from a recording or simulated. Its rate limits use
+/// the time of that reading instead of the shard's time.
 const PRESENT_US: i64 = DAY_US;
 
 impl Decider<'_> {
-    /// The limits that begin when `set` and `ended` change a device's desired values, and the places of those that end.
+    /// Computes the effect of `set` and `ended` on a device's limits. Returns the limited values to set, and the slots
+    /// of the limited values that end.
     pub(super) fn limits_of(&self, number: DeviceNumber, set: &[DesiredValue], ended: &[Place]) -> (Vec<DesiredValue>, Vec<Place>) {
         let device = self.device_with_kind(number).filter(|_| self.catalog.knows(LIMITS_VERSION));
         let Some((twin, kind)) = device else { return (Vec::new(), Vec::new()) };
@@ -51,7 +52,8 @@ impl Decider<'_> {
             let is_paused = known.as_ref().and_then(|known| known.until_us).is_some_and(|until_us| until_us > now_us);
             let is_released =
                 twin.twin.desired_values.wanted(attribute).next().is_some() && after.wanted(attribute).next().is_none();
-            // The last change is too recent for another. That does not delay the return to local control.
+            // Keep the current limit while the last change is too recent to allow another. A return to local control is
+            // never delayed.
             if is_paused && !is_released {
                 continue;
             }
@@ -73,8 +75,7 @@ impl Decider<'_> {
         }
     }
 
-    /// The interlocks whose conditions a device meets, considering this batch's readings. An uncertain reading changes
-    /// nothing.
+    /// The interlocks whose conditions a device meets, including this batch's readings. Uncertain readings are ignored.
     pub(super) fn tripped<'k>(&self, kind: &'k Kind, number: DeviceNumber) -> Vec<Interlock<'k>> {
         let is_tripped = |Interlock { condition, .. }: &Interlock<'_>| {
             self.trusted_number(number, condition.attribute).is_some_and(|trusted| condition.is_met_by(trusted))
@@ -88,8 +89,8 @@ impl Decider<'_> {
     }
 }
 
-/// The value that must be in force instead of the wanted one; `None` if there is no need. `wishes` are the device's
-/// desired values after the change, without limits.
+/// The limited value that must be in force instead of the requested one, or `None` if no limit applies. The desired
+/// values passed in are the device's values after the change, without the attribute's limited value.
 fn limit(
     kind: &Kind,
     twin: TwinRef<'_>,
@@ -101,7 +102,8 @@ fn limit(
     let reported = twin.reported_attribute(number).map(|reported| reported.value.to_value());
     let before = twin.desired().find(|desired| desired.attribute == number).map(|desired| &desired.value).or(reported.as_ref());
     let wanted = desired_values.in_force().find(|desired| desired.attribute == number);
-    // Without a wanted value the device follows its own plan, and only a bound that it violates matters.
+    // Without a requested value the device is under local control, and only a bound that its reported value violates
+    // matters.
     let goal = wanted.map(|desired| &desired.value).or(reported.as_ref())?;
     let priority = wanted.map_or(Priority::Default, |desired| desired.priority);
     let mut bounded = bounded(attribute, goal, desired_values, priority);
@@ -127,13 +129,15 @@ fn limit(
 }
 
 impl DesiredValue {
-    /// Whether only an interlock has put it in force, so that another value may follow at once.
+    /// Whether this limited value comes only from an interlock and not from a rate limit, so that another value may
+    /// follow at once.
     pub(super) fn is_interlock(&self) -> bool {
         self.priority == Priority::Limit && self.holder.kind() == HolderKind::Interlock && self.until_us.is_none()
     }
 }
 
-/// The value within the bounds of `priority` and above, if it violates one, and the holder of the last that applies.
+/// Clamps `value` to the bounds of `priority` and above. Returns the result and the holder of the deciding bound, or
+/// `None` if no bound is violated.
 pub(crate) fn bounded(
     attribute: &Attribute,
     value: &Value,
@@ -142,7 +146,7 @@ pub(crate) fn bounded(
 ) -> Option<(Value, Holder)> {
     let is_bound = |desired: &&DesiredValue| desired.attribute == attribute.number && desired.bound != Bound::Exact;
     let mut bounds: Vec<_> = desired_values.all().iter().filter(is_bound).filter(|desired| desired.priority <= priority).collect();
-    // The most important one comes last, so it decides where they contradict each other.
+    // Apply the highest priority last, so that it wins where bounds contradict each other.
     bounds.sort_by_key(|desired| (Reverse(desired.priority), Reverse(desired.bound)));
     let (mut number, mut holder) = (value.as_ref().number()?, None);
     for bound in bounds {
@@ -156,8 +160,8 @@ pub(crate) fn bounded(
     holder.map(|holder| (value, holder))
 }
 
-/// How far the value may go from `before` towards `wanted` now, and the microseconds until the next change. `None`:
-/// nothing changes, or nothing limits it.
+/// Applies the rate limits: returns how far the value may move from `before` towards `wanted` now, and the microseconds
+/// until the next change is allowed. Returns `None` if the value does not change or has no rate limit.
 pub(crate) fn limited(attribute: &Attribute, before: &Value, wanted: &Value) -> Option<(Value, i64)> {
     if before == wanted || !attribute.is_limited() {
         return None;

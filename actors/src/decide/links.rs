@@ -1,6 +1,7 @@
-//! Keeps a link for a driver or a crew as its author made it.
+//! Protects the record of an access link for a driver or a crew from being changed after its author has created it.
 //!
-//! Deliberately not here: the author. The node that takes a registration writes that into it, and revokes the link later.
+//! Deliberately not here: setting the author. The node that receives the registration writes the author into it, and
+//! also revokes the link later.
 
 use kvarter_control::AttributeKey;
 use kvarter_control::kinds::link;
@@ -12,11 +13,11 @@ use crate::message::Failure;
 
 const AUTHOR: AttributeKey = link::AUTHOR_IDENTITY.key;
 
-/// Who can use it, for what, and for how long.
+/// The attributes that define who can use a link, for what, and for how long.
 const CONTENT: [AttributeKey; 6] =
     [link::DIGEST.key, link::VEHICLE.key, link::CREW.key, link::EXPIRES_AT.key, link::AUTHOR.key, AUTHOR];
 
-/// For registrations and patches.
+/// Refuses a registration or a patch that would reactivate a revoked link.
 pub(super) fn check_stays_revoked(change: &RecordChange<'_>) -> Result<(), Failure> {
     let status = link::STATUS.key;
     if change.kind.has(AUTHOR) && change.text_before(status) == "revoked" && change.text_after(status) != "revoked" {
@@ -25,7 +26,8 @@ pub(super) fn check_stays_revoked(change: &RecordChange<'_>) -> Result<(), Failu
     Ok(())
 }
 
-/// A patch names no author, so it would let its caller act under another's name.
+/// Refuses a patch of a link's content. A patch does not record a new author, so it would let its caller act under
+/// somebody else's name.
 pub(super) fn check_patch(change: &RecordChange<'_>) -> Result<(), Failure> {
     if change.kind.has(AUTHOR)
         && let Some(attribute) = change.first_of(&CONTENT)
@@ -35,7 +37,7 @@ pub(super) fn check_patch(change: &RecordChange<'_>) -> Result<(), Failure> {
     check_stays_revoked(change)
 }
 
-/// A step names no author either.
+/// Refuses links that a service's step creates, because a step records no author.
 pub(super) fn check_is_for_services(kind: &Kind) -> Result<(), String> {
     if kind.has(AUTHOR) { Err("a service cannot make links".to_owned()) } else { Ok(()) }
 }

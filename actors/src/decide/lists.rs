@@ -1,4 +1,5 @@
-//! Records what an imported list changes, in the entry that registers its devices. `lists/undo.rs` takes it back.
+//! Records what an imported device list changes, in the same entry that registers its devices. `lists/undo.rs` reverts
+//! those changes.
 //!
 //! The content of records is never copied: it may be personal, and an erasure would not reach the copy.
 
@@ -19,17 +20,19 @@ use crate::decide::imports::{IMPORTS_MAX, check_id, check_title};
 use crate::message::{self, Failure, FailureReason, fact};
 use crate::{Class, ShardState};
 
-/// Lists that a shard knows, counted once for each district. A further one replaces the oldest.
+/// Maximum number of lists that a shard remembers, counting a list once per district. A further list replaces an old
+/// one.
 const LISTS_MAX: u32 = 1_000;
-/// The changes of all lists of a shard. The oldest lists make room.
+/// Maximum size of the recorded changes of all lists of a shard. Beyond it, old lists are dropped.
 const LISTS_BYTES_MAX: usize = 16 << 20;
-/// The changes of one list in one district. Further ones are only counted.
+/// Maximum size of the recorded changes of one list in one district. Further changes are only counted.
 const LIST_BYTES_MAX: usize = 4 << 20;
-/// Lists have pages of their own, so that they replace no import of readings.
+/// The page numbers of lists. They have their own range, so that a list never replaces an import of readings.
 const PAGES: Range<u32> = IMPORTS_MAX..IMPORTS_MAX + LISTS_MAX;
 
 impl Decider<'_> {
-    /// Only its author continues a list, since a stranger's device could keep the author from undoing it.
+    /// Validates a list's id and title. Only its author may continue a list, because a device added by somebody else
+    /// could keep the author from undoing it.
     pub(super) fn check_list(&self, list: &message::ListName) -> Result<(), Failure> {
         check_id(&list.id, "import_id")?;
         check_title(&list.title, "import_title")?;
@@ -81,7 +84,8 @@ impl Decider<'_> {
         let unused = || PAGES.into_iter().find(|number| self.scratch.imports.page(*number).is_none());
         let page = known.map(|(number, _)| number).or_else(unused);
         let forgotten_pages = self.lists_to_forget(&list.id, bytes, page.is_none());
-        // This list has all pages. Clients notice that it has fewer devices than they have registered.
+        // If this list already uses every page, nothing is recorded. The client notices that the list has fewer devices
+        // than it has registered.
         let Some(page) = page.or(forgotten_pages.first().copied()) else { return };
         self.push(fact::Fact::ListRecorded(message::ListRecorded {
             page,
@@ -94,8 +98,9 @@ impl Decider<'_> {
         }));
     }
 
-    /// The pages of the other lists that have to make room for `added_bytes` of the list `id`. The oldest of the caller
-    /// with the most pages go first, so that a frequent job does not replace the lists of people.
+    /// The pages of other lists that must be dropped to free space for `added_bytes` of the list `id`. The oldest lists
+    /// of the caller with the most pages go first, so that a frequent job does not push out the lists that people
+    /// imported.
     fn lists_to_forget(&self, id: &str, added_bytes: usize, needs_page: bool) -> Vec<u32> {
         let mut lists: Vec<_> = self.scratch.imports.iter_from(PAGES.start).collect();
         let mut bytes = added_bytes + lists.iter().map(|(_, page)| page.bytes()).sum::<usize>();

@@ -1,6 +1,8 @@
-//! What a shard does for orders: it keeps what their commands replace, restores that, and protects their records.
+//! The shard's part in orders (commands to many devices): it stores the values that their commands replace, restores
+//! those values on an undo, and protects the orders' records.
 //!
-//! Deliberately not here: selection and waves, which the node's API runs as the order's author.
+//! Deliberately not here: selecting the devices and sending the commands in waves, which the node's API does on behalf
+//! of the order's author.
 
 use std::sync::Arc;
 
@@ -17,14 +19,17 @@ use crate::state::desired_values::DesiredValue;
 use crate::{DeviceNumber, Priority};
 use kvarter_control::Value;
 
-/// Orders for one attribute that can be undone one after the other. Twins are stored in pages of bounded size.
+/// Maximum number of consecutive orders for one attribute that can be undone. It is limited because twins are stored in
+/// pages of bounded size.
 const UNDO_DEPTH_MAX: usize = 4;
 
-/// How long a device without a controller and without a safe state is asked to return to its earlier value.
+/// How long an undo holds a device's earlier reported value, if the attribute has no other desired value and no safe
+/// state.
 const RETURN_US: i64 = MINUTE_US;
 
 impl Decider<'_> {
-    /// `FORBIDDEN` unless the cluster itself asks: an order's record says with whose rights it acts.
+    /// Fails with `FORBIDDEN` if anyone but the cluster writes an order's record, because that record states with whose
+    /// permissions the order acts.
     pub(super) fn check_is_no_order(&self, kind: &str) -> Result<(), Failure> {
         if kind != ORDER_KIND || self.caller.is_empty() {
             return Ok(());
@@ -33,7 +38,8 @@ impl Decider<'_> {
         Err(forbidden(text))
     }
 
-    /// What the device reports now of the attributes that `action` sets.
+    /// The values that the device reports now for the attributes that `action` sets, so that an undo can return to
+    /// them.
     pub(super) fn undoable(&self, number: DeviceNumber, kind: &Kind, action: &str) -> message::Undoable {
         let reported = sets(kind, action).filter_map(|(_, attribute)| {
             let value = self.scratch.device(number)?.reported_attribute(attribute.number)?.value;
@@ -42,7 +48,7 @@ impl Decider<'_> {
         message::Undoable { reported: reported.collect() }
     }
 
-    /// What `wish` is about to replace.
+    /// The desired and reported values that a command's new value is about to replace, for a later undo.
     pub(super) fn earlier(&self, number: DeviceNumber, desired: &DesiredValue, undoable: &message::Undoable) -> message::Earlier {
         let replaced = self.scratch.device(number).and_then(|twin| twin.twin.desired_values.at(&desired.place()));
         let mut earlier = message::Earlier {
@@ -75,7 +81,7 @@ impl Decider<'_> {
         Ok(Reply::Done(message::Done { position }))
     }
 
-    /// What follows the undone `wish`. `None`: the other values of its attribute decide.
+    /// The value that follows an undone one, or `None` if the attribute's remaining values take over.
     fn restored(&self, number: DeviceNumber, kind: &Kind, desired: &DesiredValue) -> Option<DesiredValue> {
         let earlier = desired.earlier.as_ref().map(Arc::as_ref);
         let replaced = earlier.and_then(|earlier| earlier.replaced.as_deref()).and_then(DesiredValue::from_message);
@@ -98,7 +104,7 @@ impl Decider<'_> {
     }
 }
 
-/// Keeps `depth` replaced values, each of which has replaced the next.
+/// Truncates the chain of replaced values in `earlier` to `depth` values.
 fn forget_beyond(earlier: &mut message::Earlier, depth: usize) {
     let Some(replaced) = &mut earlier.replaced else { return };
     match &mut replaced.earlier {

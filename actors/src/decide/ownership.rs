@@ -1,7 +1,8 @@
 //! Refuses values for the attributes that a program owns, which [`kvarter_model::ownership`] lists.
 //!
-//! This prevents mistakes, and is no access control: the notifier and the edge may run with a person's credential, so
-//! their writes are recognised by their form. Clearing is allowed, since earlier releases accepted such values.
+//! This prevents mistakes, and is not access control: the notifier and the edge may run with a person's credential, so
+//! their writes are recognised only by their form. Clearing such an attribute is allowed, because earlier releases
+//! accepted values for it.
 
 use kvarter_control::kinds::{self, part, receiver};
 use kvarter_control::{AttributeKey, Kind as _};
@@ -12,13 +13,13 @@ use crate::decide::record_change::RecordChange;
 use crate::message;
 use crate::state::desired_values::DesiredValue;
 
-/// Every write of a lease sets one of these, in all releases.
+/// The attributes by which a lease write is recognised. In all releases, it sets one of them.
 const OF_LEASES: [AttributeKey; 2] = [receiver::DELIVERED.key, part::LEASE_HOLDER.key];
 
-/// What the edge may register, also for a part that exists.
+/// The attributes that the edge may register when it enrols a part, even one that already exists.
 const OF_ENROLMENT: [AttributeKey; 3] = [part::STATUS.key, part::SORT.key, part::RENEWED_AT.key];
 
-/// People can also make these records by hand, with any content.
+/// The kinds of records that people may also create by hand, with any content.
 const HAND_MADE: [&str; 3] = [kinds::Incident::NAME, kinds::IncidentStep::NAME, kinds::Tour::NAME];
 
 impl Decider<'_> {
@@ -47,7 +48,7 @@ impl Decider<'_> {
     }
 
     fn check_owner(&self, change: &RecordChange<'_>) -> Result<(), String> {
-        // The holder of a step's value is the service's twin.
+        // A value from a service's step has the service's twin as its holder, and not the caller.
         let is_of_service = |desired: &DesiredValue| desired.priority == Priority::Service && !desired.holder.is_named(&self.caller);
         let has_service = change.known.is_some_and(|known| known.desired_values().iter().any(is_of_service));
         if self.caller.is_empty() || HAND_MADE.contains(&change.kind.name.as_str()) && !has_service {

@@ -1,6 +1,7 @@
 //! Ends personal values after the lifetime that their kind gives them. `erasure.rs` ends them on request.
 //!
-//! The lifetime is the end of the desired value, so the sweep enforces it. A fact that ends a value does not contain it.
+//! The lifetime is stored as the end time of the desired value, so the sweep enforces it. The fact that ends a value
+//! does not repeat the value.
 
 use std::borrow::Cow;
 
@@ -10,7 +11,7 @@ use crate::state::desired_values::DesiredValue;
 use crate::{Catalog, Class, DeviceNumber, Kind, ShardState, TwinRef};
 
 impl Decider<'_> {
-    /// Gives an end to values that were set before their attribute became personal, or got a shorter lifetime.
+    /// Sets the end time of values that were stored before their attribute became personal or got a shorter lifetime.
     pub(crate) fn limit_personal(&mut self, facts_max: usize) {
         let unlimited = unlimited(&self.scratch, self.catalog, self.now.0).take(facts_max);
         let unlimited: Vec<_> = unlimited.map(|(device, desired)| (device, desired.clone())).collect();
@@ -19,7 +20,7 @@ impl Decider<'_> {
         }
     }
 
-    /// The value as it is stored: a personal one ends after its lifetime at the latest.
+    /// Converts a desired value to its stored form, in which a personal value ends after its lifetime at the latest.
     pub(super) fn stored_value(&self, device: DeviceNumber, desired: &DesiredValue) -> message::DesiredAttribute {
         let kind = self.scratch.device(device).and_then(|twin| record_kind(twin, self.catalog));
         let latest_us = kind.and_then(|kind| kind.personal_until_us(desired.attribute, self.now.0));
@@ -27,8 +28,9 @@ impl Decider<'_> {
         message::DesiredAttribute { until_us, set_us: self.set_us(device, desired), ..desired.to_message() }
     }
 
-    /// A stored value without the end that its lifetime gave it, to compare it with one that is set. An end in the first
-    /// half of a lifetime from now stays: it may be that of a hold, which a value without an end must replace.
+    /// Returns a stored value without the end time that its lifetime gave it, for comparison with a new value. An end
+    /// within half a lifetime from now is kept: it may belong to a timed hold, which a new value without an end must
+    /// replace.
     pub(super) fn without_lifetime<'w>(&self, kind: &Kind, desired: &'w DesiredValue) -> Cow<'w, DesiredValue> {
         match (desired.until_us, kind.personal_until_us(desired.attribute, self.now.0)) {
             (Some(until_us), Some(latest_us)) if until_us > self.now.0.midpoint(latest_us) => {
@@ -47,7 +49,8 @@ impl Decider<'_> {
         record_kind(twin, self.catalog).is_some_and(Kind::has_personal)
     }
 
-    /// Whether the attribute `name` of a twin in a step is personal. For an unknown twin, any kind counts.
+    /// Whether the attribute `name` of a twin in a step is personal. If the twin is unknown, this checks whether it is
+    /// personal in any kind.
     pub(super) fn is_personal_in(&self, step: &message::StepService, twin: &str, name: &str) -> bool {
         let is_personal = |kind: &Kind| kind.attribute_named(name).is_some_and(|attribute| attribute.is_personal());
         let of_record = || step.records.iter().find(|record| record.name == twin).map(|record| &*record.kind);
@@ -76,7 +79,7 @@ fn unlimited<'a>(
     too_long.map(|(twin, _, desired)| (twin.number(), desired))
 }
 
-/// The values of all priorities.
+/// All personal values in the shard, at all priorities.
 pub(super) fn personal_values<'a>(
     state: &'a ShardState,
     catalog: &'a Catalog,

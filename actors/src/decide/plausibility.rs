@@ -1,5 +1,5 @@
-//! Marks the readings that an attribute's rule of plausibility doubts. Attributes without a rule come here only with
-//! a reading that their gateway calls uncertain.
+//! Marks readings as uncertain if they fail their attribute's plausibility rule. An attribute without a rule is handled
+//! here only if its gateway marks a reading as uncertain.
 //!
 //! Only the leader applies the rules. Replicas follow the marks, so that their state does not depend on their catalog.
 
@@ -10,7 +10,8 @@ use crate::AttributeNumber;
 use crate::reading::ReadingMark;
 use crate::state::recent::{Observation, RecentPage, WITHDRAWN_S, still_unchanged_s};
 
-/// What a twin's attribute with a rule has after a reading. Replicas arrive at the same in [`RecentPage::report`].
+/// The state of a checked attribute after a reading of this batch. Replicas compute the same state in
+/// [`RecentPage::report`].
 #[derive(Clone, Copy)]
 pub(super) struct Checked {
     pub(super) attribute: AttributeNumber,
@@ -23,24 +24,25 @@ pub(super) struct Checked {
     pub(super) trusted: Option<f64>,
 }
 
-/// A reading of an attribute with a rule.
+/// A reading of an attribute that has a plausibility rule.
 #[derive(Clone, Copy)]
 pub(super) struct Candidate<'a> {
     pub(super) rule: &'a Plausibility,
     pub(super) attribute: AttributeNumber,
     pub(super) number: f64,
     pub(super) observed_us: i64,
-    /// Its mark without the rule.
+    /// The reading's mark before the rule is applied.
     pub(super) mark: ReadingMark,
-    /// Whether all replicas store a pace.
+    /// Whether the cluster version is high enough for all replicas to store a sensor's pace.
     pub(super) learns_pace: bool,
 }
 
 impl Candidate<'_> {
-    /// The mark of the reading, which follows those of the device that this batch has `checked`, or else its page.
+    /// Applies the rule and returns the reading's mark. The previous reading is taken from `checked` if this batch has
+    /// one, and otherwise from the device's page.
     pub(super) fn check(self, checked: &mut Vec<Checked>, page: &RecentPage, slot: usize) -> ReadingMark {
         if self.mark.is_late() {
-            // Its neighbours in time are not known.
+            // A late reading is checked on its own, because the readings just before and after it are not known.
             return self.mark_after(None);
         }
         let index = checked.iter().position(|known| known.attribute == self.attribute);
@@ -82,7 +84,8 @@ impl Candidate<'_> {
 }
 
 impl Checked {
-    /// Notes a reading that has entered the twin, and is uncertain on the word of its gateway. `trusted` is from before.
+    /// Records a stored reading that its gateway has marked as uncertain. `trusted` is the last trusted number before
+    /// it.
     pub(super) fn doubt(
         checked: &mut Vec<Self>,
         reading: Observation,
@@ -97,7 +100,8 @@ impl Checked {
         checked.push(Self { attribute, number, observed_us, unchanged_s, is_uncertain: true, pace, trusted });
     }
 
-    /// Whether it is about this reading of a number. Without a rule, a later good reading does not replace it.
+    /// Whether this state belongs to `reading`. It may not, because a later good reading of an attribute without a rule
+    /// does not replace it.
     pub(super) fn is_about(self, reading: Observation) -> bool {
         let Observation { attribute, observed_us, fingerprint } = reading;
         let own = ValueRef::Number(self.number).fingerprint();
@@ -127,7 +131,8 @@ impl Checked {
 
     fn as_previous(self, next: Time) -> Previous {
         if self.is_withdrawn() {
-            // After a gap, no value is a jump or frozen. A step to zero is still suspect.
+            // After a withdrawn value, the next one counts neither as a jump nor as frozen. A drop to zero is still
+            // suspect.
             let value = self.trusted.unwrap_or(self.number);
             return Previous { value, observed: Time(0), unchanged_since: next, is_uncertain: false, pace: self.pace };
         }

@@ -1,19 +1,19 @@
-//! Values that make deciding panic in this crate's tests, in the middle of a change. No other causes of such panics are
-//! known.
+//! Values that make the decider panic in the middle of a change, for this crate's tests only. No real cause of such a
+//! panic is known.
 
 use crate::message;
 use kvarter_control::ValueRef;
 
-/// A reading with this value.
+/// Checking a reading with this value panics.
 pub(crate) const VALUE: f64 = 31_337.25;
 
-/// A batch of readings with this value, when it is packed.
+/// Adding a batch of readings to the entry panics if one of them has this value.
 pub(crate) const VALUE_OF_PART: f64 = 31_337.75;
 
-/// A fact with this word in a name, an id or a stream's id.
+/// Adding a fact panics if it has this word in a name, an id or a stream's id.
 pub(crate) const WORD: &str = "poison";
 
-/// The id of a stream that contains [`WORD`].
+/// A stream id whose bytes contain [`WORD`].
 pub(crate) const STREAM: u128 = u128::from_be_bytes(*b"_____poison_____");
 
 pub(super) fn meet_reading(fingerprint: u64) {

@@ -1,4 +1,5 @@
-//! What the shard enforces for the programs of external services: one copy steps, and a failed one loses its devices.
+//! The rules that the shard enforces for the programs of external services: only one copy of a program takes steps, and
+//! a failed program loses control of its devices.
 
 use std::collections::BTreeSet;
 
@@ -18,11 +19,13 @@ use crate::{AttributeNumber, DeviceNumber, Priority, ShardState};
 /// After an outage, programs get this long to reach the new leader.
 const RECONNECTION_US: i64 = 30 * SECOND_US;
 
-/// So a hold may end a tenth of its time earlier than the last step has asked.
+/// Maximum number of renewals during one hold time. More frequent ones are skipped, so a hold may end up to a tenth of
+/// its time earlier than the last step asked.
 const RENEWALS_PER_HOLD_MAX: i64 = 10;
 
 impl Decider<'_> {
-    /// The stored program of an external service, if this copy may step. `None`: none is kept for this service.
+    /// Checks that this copy of an external service's program may take the step, and returns the stored program.
+    /// Returns `None` for a built-in service, and before the cluster stores programs.
     pub(super) fn admit_program(&self, step: &message::StepService) -> Result<Option<ServiceProgram>, Failure> {
         if self.catalog.runs_inside(&step.kind) || !self.catalog.knows(PROGRAMS_VERSION) {
             return Ok(None);
@@ -41,8 +44,8 @@ impl Decider<'_> {
         Ok(Some(program))
     }
 
-    /// Whether the service holds these values already, and for nearly as long. Each renewal reaches the device, whose
-    /// report may cause the next step at once.
+    /// Whether the service already holds these values for nearly as long as it asks. Such a renewal is skipped, because
+    /// each one reaches the device, whose report may trigger the next step at once.
     pub(super) fn is_early_renewal(&self, service: &str, patch: &message::PatchDesired) -> bool {
         if patch.for_ms == 0 {
             return false;
@@ -63,7 +66,8 @@ impl Decider<'_> {
         patch.set.iter().all(is_held)
     }
 
-    /// Gives the general reason to the `released` devices for which the step has none.
+    /// Sets the generic "released" reason on those `released` devices that still have a reason from this service,
+    /// unless the step gives them a new one.
     pub(super) fn explain_releases<'n>(
         &self,
         service: &Kind,
@@ -85,7 +89,7 @@ impl Decider<'_> {
         }
     }
 
-    /// Marks the reasons among `reported` as advice.
+    /// Marks the reasons among a step's derived values as advice.
     pub(super) fn mark_advice(&self, reported: &mut [StepValue]) {
         for (device, number, value) in reported {
             if self.is_reason(*device, *number)
@@ -96,7 +100,8 @@ impl Decider<'_> {
         }
     }
 
-    /// A device whose new values are invalid keeps its old ones, and so their reason.
+    /// Drops the new reason of each device whose new values were refused as invalid. The device keeps its old values,
+    /// and so keeps their reason.
     pub(super) fn drop_refused_reasons(
         &self,
         step: &message::StepService,
@@ -129,7 +134,8 @@ impl Decider<'_> {
         }
     }
 
-    /// Changes the program without a step. It creates the service's record, which lists of services need.
+    /// Stores the program's data without a step. This also creates the service's record, without which lists of
+    /// services would not show it.
     pub(super) fn store_program(&mut self, service: &str, program: Option<ServiceProgram>) {
         let cursor = self.scratch.service(service).map(|record| record.cursor).unwrap_or_default();
         self.push(fact::Fact::ServiceStepped(message::ServiceStepped {
@@ -154,7 +160,8 @@ pub(super) fn failed_programs(
         .filter(move |record| could_reconnect && !record.program.holder.is_empty() && record.is_silent(now_us))
 }
 
-/// Counts the step in `program`. If that had failed, the step's `figures` clear its problem.
+/// Counts the step in `program`. If the program had failed before, this also clears its `problem` attribute, unless the
+/// step sets one.
 pub(super) fn advance(program: &mut ServiceProgram, step: &message::StepService, kind: &Kind, metrics: &mut Metrics) {
     if program.failures > 0
         && let Some(problem) = kind.problem_attribute()

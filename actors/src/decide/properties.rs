@@ -47,8 +47,8 @@ impl Decider<'_> {
         for (name, given) in &device.properties {
             let (attribute, value) = kind.accept_registered(name, given, &device.name)?;
             let at = |priority| known?.twin.desired_values.at(&Place::exact(attribute.number, priority));
-            // An earlier value of an operator would hide the new one. One that ends by itself stays until then,
-            // unless it is personal: all of those do.
+            // End an operator's earlier value, which would hide the new one. A value with an end time stays until then,
+            // except for a personal value, since all of those have an end time.
             let by_operator = at(Priority::Operator).filter(|desired| desired.until_us.is_none() || attribute.is_personal());
             let stated = by_operator.into_iter().chain(at(Priority::Default));
             let Some(value) = value else {

@@ -82,7 +82,7 @@ impl Decider<'_> {
                 Ok((outcome, valid, mark)) => {
                     if outcome != ReadingOutcome::Duplicate {
                         let Reading { device, observed_us, .. } = reading;
-                        // No check changes a text.
+                        // The checks never change a text, so its bytes can be shared without a copy.
                         match readings.text_bytes(row) {
                             Some(text) => accepted.push_text(device, valid.attribute, observed_us, text.clone()),
                             None => accepted.push(device, valid.attribute, observed_us, valid.value),
@@ -134,7 +134,8 @@ impl Decider<'_> {
         }
         let stream = self.scratch.stream(id).ok_or_else(|| stream_unknown(id))?;
         let connection = ConnectionNumber(request.connection);
-        // The later connection was told where to continue, and may use this sequence for other readings.
+        // Refuse a superseded connection. The newer one has been sent the sequence to continue from, and may use this
+        // sequence number for other readings.
         if connection != ConnectionNumber::UNCOUNTED && connection < stream.connection {
             return Err(stream_superseded(id, connection));
         }
@@ -168,7 +169,7 @@ impl Decider<'_> {
 
     /// Stores new values that a service derived for twins, as if they had reported them.
     pub(super) fn record_derived(&mut self, reported: &[(DeviceNumber, AttributeNumber, Value)], observed_us: i64) {
-        // Services observe nothing in the future, and have no time before their first fact.
+        // Clamp the time: a service cannot observe the future, and its time is unset before its first fact.
         let observed_us = observed_us.clamp(CLOCK_MIN_US, self.now.0.max(CLOCK_MIN_US));
         let mut accepted = message::Readings { base_us: observed_us, ..Default::default() };
         let mut marks = Vec::new();
@@ -177,7 +178,8 @@ impl Decider<'_> {
             if known.map_or(value == ValueRef::Text(""), |(_, fingerprint)| fingerprint == value.fingerprint()) {
                 continue;
             }
-            // Later than the previous value: otherwise it would count as late, or as a duplicate.
+            // The time must be later than that of the previous value, or the new one would count as late or as a
+            // duplicate.
             let observed_us = known.map_or(observed_us, |(last_us, _)| observed_us.max(last_us + 1));
             let attribute = attribute.to_message();
             let reading = Reading { device: *device, attribute, observed_us, value: Some(value) };
@@ -189,7 +191,8 @@ impl Decider<'_> {
         self.append_readings(accepted, marks);
     }
 
-    /// Lets the gains among a service's `metrics` begin at 0 if they are new, since history counts from the first value.
+    /// Stores a zero before the first value of each gain among a service's `metrics`, because the history counts a
+    /// total from its first value.
     pub(super) fn begin_gains(&mut self, service: DeviceNumber, kind: &Kind, metrics: &[StepValue], observed_us: i64) {
         let names = [GAIN_METRICS, POSSIBLE_GAIN_METRICS].into_iter().flatten();
         let mut zeros = Vec::new();
@@ -212,7 +215,7 @@ impl Decider<'_> {
         Some((reported.observed_us, reported.value.as_ref().fingerprint()))
     }
 
-    /// The last value that was not uncertain of an attribute of the type number, including this batch's readings.
+    /// The last value of a numeric attribute that was not uncertain, including this batch's readings.
     pub(super) fn trusted_number(&self, device: DeviceNumber, attribute: AttributeNumber) -> Option<f64> {
         if let Some(touched) = self.touched.get(&device)
             && let Some(latest) = touched.latest(attribute)
@@ -224,7 +227,7 @@ impl Decider<'_> {
         self.scratch.recent.page(number)?.trusted_number(slot, attribute)
     }
 
-    /// Readings do not change the twins of the scratch state; `touched` has their changes.
+    /// Adds readings to the entry. They are not applied to the scratch state, because `touched` tracks their changes.
     pub(super) fn append_readings(&mut self, readings: message::Readings, mark: Vec<u32>) {
         if readings.is_empty() {
             return;
@@ -265,7 +268,8 @@ impl Decider<'_> {
         Ok((outcome, valid, mark))
     }
 
-    /// Like `evaluate_guarded`, for a reading that its gateway calls uncertain. What a rule doubts stays in doubt.
+    /// Checks a reading that its gateway has marked as uncertain, isolating panics. A value that a plausibility rule
+    /// had doubted stays doubted instead of counting as withdrawn.
     #[cold]
     fn evaluate_uncertain<'r>(&mut self, reading: &Reading<'r>) -> Result<(ReadingOutcome, Valid<'r>, ReadingMark), Rejection> {
         let reading = Reading { attribute: reading.attribute - UNCERTAIN_OFFSET, ..*reading };
@@ -294,7 +298,7 @@ impl Decider<'_> {
         in_batch.find(|it| it.attribute == attribute).copied().or_else(|| Checked::stored(page, slot, attribute))
     }
 
-    /// Like `evaluate`, but a panic rejects the reading without side effects.
+    /// Checks a reading. If the check panics, the reading is rejected without side effects.
     fn evaluate_guarded<'r>(&mut self, reading: &Reading<'r>) -> Result<(ReadingOutcome, Valid<'r>, ReadingMark), Rejection> {
         let (kinds, touched) = (self.kinds.len(), self.touched.get(&reading.device).cloned());
         PanicIsolation::EachReading.guarded(|| self.evaluate(reading)).unwrap_or_else(|_panic| {
@@ -319,12 +323,12 @@ pub(crate) fn defective_devices(
     reasons.filter(|(_, reason)| **reason == Rejection::Defect as i32).map(|((device, _), _)| DeviceNumber(*device))
 }
 
-/// Whether the reading is valid, in range, and not called uncertain.
+/// Whether the reading is valid, in range, and not marked as uncertain by its gateway.
 pub(super) fn is_valid_and_in_range(kind: &Kind, reading: &Reading<'_>, now_us: i64) -> bool {
     validate(Some(kind), reading, now_us).is_ok_and(|(valid, _)| valid.is_in_range)
 }
 
-/// Also returns the attribute's rule of plausibility.
+/// Validates a reading against its kind. Also returns the attribute's plausibility rule.
 fn validate<'r, 'k>(
     kind: Option<&'k Kind>,
     reading: &Reading<'r>,

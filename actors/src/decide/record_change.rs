@@ -1,6 +1,6 @@
 //! A change of a record's values, as the rules of [`super::rounds`] and [`super::links`] see it.
 //!
-//! Registrations and patches both end in such a change, also those of imports and of services.
+//! Both registrations and patches are checked in this form, including those from imports and services.
 
 use kvarter_control::AttributeKey;
 
@@ -11,17 +11,17 @@ pub(super) struct RecordChange<'a> {
     pub(super) kind: &'a Kind,
     /// `{district}/{device}`
     pub(super) name: &'a str,
-    /// `None` for a new record.
+    /// The record before the change, or `None` if it is new.
     pub(super) known: Option<TwinRef<'a>>,
     pub(super) set: &'a [DesiredValue],
     pub(super) ended: &'a [Place],
-    /// Its title, place or labels change.
+    /// Whether the record's title, location or labels change.
     pub(super) is_redescribed: bool,
     pub(super) is_of_portal: bool,
 }
 
 impl<'a> RecordChange<'a> {
-    /// The values that differ from those in their places. Another holder is no difference.
+    /// The values in `set` that differ from the ones that they replace. A change of holder alone does not count.
     pub(super) fn new_values(&self) -> impl Iterator<Item = &'a DesiredValue> {
         let replaced = |desired: &DesiredValue| Some(&self.known?.twin.desired_values.at(&desired.place())?.value);
         self.set.iter().filter(move |desired| replaced(desired) != Some(&desired.value))
@@ -33,13 +33,13 @@ impl<'a> RecordChange<'a> {
         set.chain(self.ended.iter().map(|place| place.attribute)).filter_map(|number| self.kind.attribute(number))
     }
 
-    /// The name of the first of these attributes that changes.
+    /// The name of the first changed attribute that is among `keys`.
     pub(super) fn first_of(&self, keys: &[AttributeKey]) -> Option<&'a str> {
         let mut names = self.attributes().map(|attribute| attribute.name.as_str());
         names.find(|name| keys.iter().any(|key| key.name == *name))
     }
 
-    /// The new value that makes the attribute `text`, whether or not it comes into force.
+    /// The new value that sets the attribute `key` to `text`, if there is one, whether or not it comes into force.
     pub(super) fn setting(&self, key: AttributeKey, text: &str) -> Option<&'a DesiredValue> {
         let number = self.kind.attribute_named(key.name)?.number;
         self.new_values().find(|desired| desired.attribute == number && desired.value.text() == Some(text))
@@ -49,7 +49,7 @@ impl<'a> RecordChange<'a> {
         stored(self.kind, self.known?, key)
     }
 
-    /// Empty if it has no value.
+    /// The attribute's text before the change, or an empty string if it had none.
     pub(super) fn text_before(&self, key: AttributeKey) -> &'a str {
         self.before(key).and_then(TwinValue::text).unwrap_or_default()
     }
@@ -65,7 +65,7 @@ impl<'a> RecordChange<'a> {
     }
 }
 
-/// The value in force, or else the derived one.
+/// The value of a record's attribute: the one in force, or else the one that a service has derived.
 pub(super) fn stored<'a>(kind: &Kind, record: TwinRef<'a>, key: AttributeKey) -> Option<TwinValue<'a>> {
     record.value(kind.attribute_named(key.name)?)
 }

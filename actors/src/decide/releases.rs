@@ -1,5 +1,5 @@
-//! Hands devices back: the releases that twins keep for their gateways, and the end of services' values on their
-//! request, with their mode or their retirement, and when they are gone.
+//! Hands devices back to their local control. Twins store each release until their gateway confirms it. A service's
+//! values end when it asks for that, leaves automatic mode, is retired, or stops taking steps.
 
 use std::collections::BTreeMap;
 
@@ -18,11 +18,13 @@ use crate::state::changes::devices_on;
 use crate::state::desired_values::{Bound, Place, DesiredValue};
 use crate::{CITY, DeviceNumber, Priority, TwinRef};
 
-/// Desired values that end with the retirement of their service. Bounds the entry.
+/// Maximum number of desired values that can end at once when their service is retired or stops controlling devices.
+/// This bounds the size of the log entry.
 const RELEASED_MAX: usize = 100_000;
 
 impl Decider<'_> {
-    /// A release for each attribute whose last value is among `ended`. A device that never had a gateway got no value.
+    /// Returns a release for each attribute whose last value is among `ended`. A device that never had a gateway needs
+    /// none, because it never received a value.
     pub(super) fn releases_of(&self, device: DeviceNumber, set: &[&DesiredValue], ended: &[&Place]) -> Vec<message::Release> {
         let is_reached = |twin: &TwinRef<'_>| twin.twin.identity.class == Class::Device && twin.twin.session_us != 0;
         let Some(twin) = self.scratch.device(device).filter(is_reached) else { return Vec::new() };
@@ -40,7 +42,7 @@ impl Decider<'_> {
         twin.desired().filter(|desired| !steered.contains(&desired.attribute)).map(release).collect()
     }
 
-    /// Forgets a release that the device was told of. A later one of the same attribute stays.
+    /// Deletes a pending release that the gateway has confirmed. A later release of the same attribute stays pending.
     pub(super) fn confirm_release(&mut self, device: DeviceNumber, release: &message::Release) {
         let pending = self.scratch.device(device).map_or(&[][..], TwinRef::releases);
         if pending.iter().any(|it| it.attribute == release.attribute && it.end_us == release.end_us) {
@@ -50,8 +52,8 @@ impl Decider<'_> {
         }
     }
 
-    /// For a service that has left the mode `automatic`: cancels its commands, and returns its devices to their local
-    /// control. Those with a safe state keep their values until they count as abandoned.
+    /// Cancels the commands of a service that has left the mode `automatic`, and returns its devices to their local
+    /// control. Devices with a safe state keep the service's values until these count as abandoned.
     pub(super) fn stop_steering(&mut self, service: DeviceNumber) {
         let Some(service) = self.scratch.device(service).map(|twin| twin.name().to_owned()) else { return };
         self.cancel_orders_of(&service);
@@ -60,7 +62,7 @@ impl Decider<'_> {
             kind.is_some_and(|kind| kind.class == Class::Device && desired.safe_value(kind).is_none())
         };
         let twins = within_reach(&self.scratch, self.catalog, &service);
-        // More would exceed one entry; the rest ends as abandoned.
+        // More values would not fit into one log entry. The rest end later, as abandoned values.
         let held = held_by(twins, &service).filter(has_local_control).take(RELEASED_MAX);
         let held: Vec<_> = held.map(|(twin, desired)| (twin.number(), desired.clone())).collect();
         for (device, desired) in held {
@@ -128,9 +130,9 @@ impl Decider<'_> {
         Ok(())
     }
 
-    /// Ends desired values of services that have been inactive for longer than their devices' kinds allow, counted from
-    /// `since_us`, the start of this leadership, at the earliest. Without another value, the safe state applies.
-    /// Also removes expired fences, and hands back the devices of failed programs.
+    /// Ends the desired values of services that have been inactive for longer than their devices' kinds allow.
+    /// Inactivity is counted at the earliest from `since_us`, the start of this leadership. If no other value is left,
+    /// the safe state applies. Also removes expired fences, and hands back the devices of failed programs.
     pub(crate) fn end_abandoned(&mut self, since_us: i64, facts_max: usize) -> Vec<Effect> {
         let fences: Vec<_> = expired_fences(&self.scratch, self.now.0).map(|fence| fence.name.to_string()).collect();
         for service in fences {
@@ -147,12 +149,14 @@ impl Decider<'_> {
     }
 }
 
-/// The services that may have desired values which can be abandoned. While all of them steer, nobody has to search the twins.
+/// A cache of the services that may hold desired values which can be abandoned. As long as all of them are active, the
+/// twins need not be searched.
 #[derive(Default)]
 pub(crate) struct Holders {
     seen: Option<LogIndex>,
     documents_version: u64,
-    /// For each, the shortest inactivity that one of its values allows, seconds. Some may have no such value any more.
+    /// For each service, the shortest inactivity in seconds after which one of its values is abandoned. A service may
+    /// be listed although it no longer has such a value.
     allowed_s: BTreeMap<Holder, u32>,
 }
 
@@ -172,7 +176,7 @@ impl Holders {
         if !self.allowed_s.iter().any(|(holder, allowed_s)| is_inactive(state, holder, *allowed_s, now_us, since_us)) {
             return false;
         }
-        // The next call finds the services that still have values.
+        // Reset the cache, so that the next call rebuilds it with only the services that still have values.
         *self = Self::default();
         abandoned(state, catalog, now_us, since_us).next().is_some()
     }
@@ -202,8 +206,8 @@ pub(super) fn held_by<'a>(
     desired_values.filter(move |(_, desired)| desired.holder.is_named(service))
 }
 
-/// The twins that a service may steer. A built-in service of a district sees no other district. People set its mode in
-/// all districts at once, so a scan of the shard for each would take quadratic time.
+/// The twins that a service may control. For a built-in district service, only its district is searched: people set its
+/// mode in all districts at once, so scanning the whole shard for each would take quadratic time.
 fn within_reach<'a>(
     state: &'a crate::ShardState,
     catalog: &'a crate::Catalog,
@@ -239,7 +243,7 @@ fn abandoned<'a>(
     })
 }
 
-/// The desired values of a twin that end when their service is inactive, each with the seconds that it allows.
+/// The desired values of a twin that end when their service is inactive, each with the allowed inactivity in seconds.
 fn abandonable<'a>(twin: TwinRef<'a>, catalog: &'a crate::Catalog) -> impl Iterator<Item = (&'a DesiredValue, u32)> {
     let desired_values = twin.desired_values().iter().filter(|desired| desired.priority >= Priority::Service && desired.holder.kind() != HolderKind::Unknown);
     desired_values.filter_map(move |desired| Some((desired, desired.abandoned_after_s(catalog.kind(twin.kind())?)?)))

@@ -1,7 +1,7 @@
-//! The rules of rounds of voting and of their ballot boxes. They hold for admins, too.
+//! The rules that protect voting rounds and their ballot boxes. They apply to admins too.
 //!
-//! The node that takes a call says whether it is from a portal. These kinds have no commands and no gateways, so a
-//! registration, a patch, a derived value and a retirement are all the ways to change them.
+//! The node that receives a call states whether it comes from a portal. These kinds have no commands and no gateways,
+//! so they can only be changed by a registration, a patch, a derived value or a retirement.
 
 use kvarter_control::kinds::{Ideas, ballot_box, idea, idea_round};
 use kvarter_control::{AttributeKey, Kind as _, ValueRef};
@@ -17,7 +17,7 @@ use crate::state::desired_values::{Bound, Place, DesiredValue};
 use crate::version::HAND_BACK_VERSION;
 use crate::{Kind, Priority, TwinRef, TwinValue};
 
-/// Attributes that tell these kinds from those that a town has given the same names before.
+/// Attributes that distinguish the built-in kinds from older kinds to which a town has given the same names.
 const ROUND: AttributeKey = idea_round::BALLOT_KEY.key;
 const BOX: AttributeKey = ballot_box::ENVELOPES.key;
 const IDEA: AttributeKey = idea::SUPPORTER_KEYS.key;
@@ -44,11 +44,12 @@ const STAGES: [&str; 4] = ["planned", "open", "closed", "counted"];
 /// The twin of the service `ideas`.
 const SERVICE: &str = "city/ideas";
 
-/// How far the time that a portal gives a cancellation may be from the shard's.
+/// Maximum difference between the cancellation time that a portal writes and the cluster's confirmed time.
 const CANCELLATION_TOLERANCE_S: f64 = HOUR_S;
 
 impl Decider<'_> {
-    /// Returns the values that end with the change.
+    /// Checks a change of a round, a ballot box or an idea. Returns the slots of further values that end with the
+    /// change.
     pub(super) fn check_voting(&self, change: &RecordChange<'_>) -> Result<Vec<Place>, Failure> {
         if self.has_rules(change.kind, ROUND) {
             check_is_plain(change)?;
@@ -70,7 +71,8 @@ impl Decider<'_> {
         Ok(Vec::new())
     }
 
-    /// A name that is free again could be registered with any content, so this protects the status, too.
+    /// Refuses to retire a round or a ballot box that is still needed. This also protects a round's status, because a
+    /// freed name could be registered again with any content.
     pub(super) fn check_voting_retirement(&self, record: TwinRef<'_>) -> Result<(), Failure> {
         let Some(kind) = self.catalog.kind(record.kind()) else { return Ok(()) };
         let name = record.name();
@@ -88,7 +90,8 @@ impl Decider<'_> {
         Ok(())
     }
 
-    /// The ballot of a round is a derived value. Only built-in services make deliveries.
+    /// Allows only the `ideas` service to derive the ballot of a round. Deliveries between shards are also allowed,
+    /// because only built-in services make them.
     pub(super) fn check_may_derive(&self, step: &message::StepService, kind: &Kind) -> Result<(), Failure> {
         if self.has_rules(kind, ROUND) && step.kind != Ideas::NAME && !step.is_delivery {
             return Err(forbidden("only the service `ideas` derives the ballot of a round"));
@@ -96,12 +99,14 @@ impl Decider<'_> {
         Ok(())
     }
 
-    /// Older nodes do not say which requests are from a portal.
+    /// Whether the voting rules apply to `kind`. They need a cluster version in which all nodes state whether a request
+    /// comes from a portal.
     fn has_rules(&self, kind: &Kind, key: AttributeKey) -> bool {
         kind.has(key) && self.catalog.knows(HAND_BACK_VERSION)
     }
 
-    /// Returns the values that end with the change: a later cancellation has its own 30 days.
+    /// Checks a change of a round's status. Reviving a cancelled round returns its `cancelledAt` values to be ended, so
+    /// that a later cancellation gets its own 30 days.
     fn check_status(&self, change: &RecordChange<'_>) -> Result<Vec<Place>, Failure> {
         let name = change.name;
         let after = change.text_after(STATUS);
@@ -124,12 +129,13 @@ impl Decider<'_> {
         Err(forbidden(format!("the round `{name}` {problem}")))
     }
 
-    /// What was due by this time may be counted or destroyed.
+    /// The confirmed time in seconds. Only what was due by then may be counted or destroyed.
     fn due_until_s(&self) -> i64 {
         self.confirmed.0 / SECOND_US
     }
 
-    /// Portals of earlier releases end a round by their own clocks. They seal it before they touch its boxes or its key.
+    /// Refuses to start the count of an open round before its end. Portals of earlier releases end a round by their own
+    /// clocks, but they seal it before they touch its boxes or its key, so checking the seal is enough.
     fn check_has_ended(&self, change: &RecordChange<'_>) -> Result<(), Failure> {
         let is_open = change.text_before(STATUS) == "open" && change.before(SEALED_AT).is_none();
         let begins_count = change.first_of(&[SEALED_AT]).is_some() || change.setting(STATUS, "counted").is_some();
@@ -143,7 +149,8 @@ impl Decider<'_> {
         Ok(())
     }
 
-    /// An early time would shorten the 30 days for which the ballots are kept.
+    /// Checks that `cancelledAt` is close to the confirmed time. An earlier time would shorten the 30 days for which
+    /// the ballots are kept.
     fn check_cancellation_time(&self, change: &RecordChange<'_>) -> Result<(), Failure> {
         let number = change.kind.attribute_named(CANCELLED_AT.name).map(|attribute| attribute.number);
         let written = change.new_values().find(|desired| Some(desired.attribute) == number);
@@ -157,7 +164,8 @@ impl Decider<'_> {
         Ok(())
     }
 
-    /// Staff who make codes create boxes and add voters to their rolls.
+    /// Checks a change of a ballot box. Only the portal writes its ballots. Staff, who generate the voting codes, may
+    /// create boxes and add voters to their rolls.
     fn check_box(&self, change: &RecordChange<'_>) -> Result<(), Failure> {
         let name = change.name;
         let round = change.text_before(ballot_box::ROUND.key);
@@ -194,7 +202,7 @@ impl Decider<'_> {
         Err(forbidden(format!("the boxes of `{round}` stay until its count, or for 30 days after its cancellation")))
     }
 
-    /// Whether there is such a round, and it is neither counted nor cancelled for good.
+    /// Whether the round exists, is not counted yet, and has not been cancelled for more than 30 days.
     fn can_be_counted(&self, round: &str) -> bool {
         let Some(round) = self.scratch.device_named(round) else { return false };
         let Some(kind) = self.catalog.kind(round.kind()).filter(|kind| kind.has(ROUND)) else { return false };
@@ -208,7 +216,8 @@ impl Decider<'_> {
     }
 }
 
-/// A value with an end would change the record later, unchecked. One of a higher priority would outrank the portal's.
+/// Allows only exact values without an end, at operator or default priority. An expiring value would later change the
+/// record without a check, and a higher priority would override the portal's values.
 fn check_is_plain(change: &RecordChange<'_>) -> Result<(), Failure> {
     let is_plain = |desired: &DesiredValue| {
         matches!(desired.priority, Priority::Operator | Priority::Default)
@@ -226,7 +235,8 @@ fn check_is_plain(change: &RecordChange<'_>) -> Result<(), Failure> {
 
 fn check_not_counted(change: &RecordChange<'_>) -> Result<(), Failure> {
     let has_result = [SEALED_AT, idea_round::VOTERS.key].iter().all(|key| change.before(*key).is_some());
-    // Earlier releases let staff set this status, and the portal then counts.
+    // The portal may still write a missing result, because earlier releases let staff set the status `counted` before
+    // the count.
     let is_counted = change.text_before(STATUS) == "counted" && (has_result || !change.is_of_portal);
     let is_cleaning = change.is_of_portal && change.text_after(CODE_KEY).is_empty();
     let is_changed = change.attributes().any(|attribute| !is_cleaning || attribute.name != CODE_KEY.name);
@@ -269,7 +279,7 @@ fn or_planned(status: &str) -> &str {
     if status.is_empty() { STAGES[0] } else { status }
 }
 
-/// Empty if it has no value.
+/// The text of a record's attribute, or an empty string if it has no value.
 fn text<'a>(kind: &Kind, record: TwinRef<'a>, key: AttributeKey) -> &'a str {
     stored(kind, record, key).and_then(TwinValue::text).unwrap_or_default()
 }

@@ -1,6 +1,8 @@
-//! Steps of the scheduler: the values and releases of devices, and the reports of the schedules' records.
+//! Decides the scheduler's steps: it sets and releases the values of devices, and stores the status that each
+//! schedule's record reports.
 //!
-//! A step was planned on an earlier view. What no longer applies is left out, and a repeat changes nothing.
+//! A step was planned on an earlier view of the state. Parts that no longer apply are skipped, and repeating a step
+//! changes nothing.
 
 use crate::decide::Decider;
 use crate::decide::services::values_of;
@@ -14,7 +16,8 @@ impl Decider<'_> {
         for report in &step.reports {
             let Some(record) = self.scratch.device_named(&report.name) else { continue };
             let Some(kind) = self.catalog.kind(record.kind()).filter(|kind| kind.is_schedule()) else { continue };
-            // An attribute that operators have changed in the kind must not keep devices from their values.
+            // Skip values that do not fit the kind. An attribute that operators have redefined must not keep devices
+            // from getting their scheduled values.
             let values = report.figures.chunks(1).filter_map(|value| values_of(kind, value, "reports", |_| true).ok());
             derived.extend(values.flatten().map(|(attribute, value)| (record.number(), attribute, value)));
         }

@@ -16,9 +16,10 @@ use crate::message::{self, ContinuedCounter, ExchangeSensor, Failure, Sensor, fa
 use crate::reading::{Reading, UNCERTAIN_OFFSET};
 use crate::{Attribute, AttributeNumber, Class, Description, DeviceNumber, Kind, Summary, TwinRef, ValueType};
 
-/// Twins are stored in pages of bounded size. A further id replaces the oldest.
+/// Maximum number of former sensor ids; a further one replaces the oldest. It is limited because twins are stored in
+/// pages of bounded size.
 const FORMER_IDS_MAX: usize = 16;
-/// Below this, whole counts are exact.
+/// Upper limit for a meter's count. Below it, an `f64` represents whole numbers exactly.
 const EXACT_COUNT: f64 = 1e15;
 /// Adding an offset and subtracting it again changes a count by less than this share.
 const ROUNDING_SHARE: f64 = 1e-12;
@@ -45,12 +46,13 @@ impl RequestedId {
 }
 
 impl ContinuedCounter {
-    /// What is added to the meter's readings. `None`: it has not reported yet.
+    /// The offset that is added to the new meter's readings, or `None` while its starting count is unknown.
     pub fn offset(&self) -> Option<f64> {
         Some(self.old_offset + self.old_count - self.new_count?)
     }
 
-    /// Whether the total would be negative, as after a reset or an overflow of a meter that began higher.
+    /// Whether adding the offset to `count` gives a negative total. This happens after a reset or an overflow of a
+    /// meter that started higher than the old one ended.
     fn is_below_offset(&self, count: f64) -> bool {
         self.offset().is_some_and(|offset| (0.0..-offset).contains(&count))
     }
@@ -108,7 +110,7 @@ impl Decider<'_> {
         !attribute.derived && latest.is_some_and(|(observed_us, _)| observed_us >= exchanged_us)
     }
 
-    /// `None`: there is no count to continue.
+    /// The counter that continues `attribute` after the exchange, or `None` if there is no old count to continue.
     fn next_counter(
         &self,
         twin: TwinRef<'_>,
@@ -174,7 +176,7 @@ impl Decider<'_> {
         let start = if counter.new_count.is_none() {
             count
         } else if counter.is_below_offset(count) && self.is_rising(reading, attribute, count) {
-            // The meter has restarted. This makes its offset 0.
+            // The meter has been reset. This starting count makes its offset 0.
             counter.old_offset + counter.old_count
         } else {
             return None;
@@ -187,13 +189,15 @@ impl Decider<'_> {
         Some(with_sensor(twin, sensor))
     }
 
-    /// Whether `count` is newer and higher than the twin's value, which a false zero is not.
+    /// Whether `count` is newer and higher than the twin's value. That distinguishes a meter that counts again from a
+    /// spurious zero.
     fn is_rising(&self, reading: &Reading<'_>, attribute: &Attribute, count: f64) -> bool {
         self.latest(reading.device, attribute.number).is_some_and(|(last_us, _)| last_us < reading.observed_us)
             && self.last_total(reading.device, attribute).is_some_and(|last| last < count)
     }
 
-    /// The total for a count of an exchanged meter. `None` for a count that is out of range, or below the offset.
+    /// Converts the count of an exchanged meter to the continuous total. Returns `None` if the counter was never
+    /// exchanged, if the count is out of range, or if the total would be negative.
     pub(super) fn continued_count(&self, reading: &Reading<'_>) -> Option<ValueRef<'static>> {
         let (attribute, counter) = self.counter_of(reading)?;
         let checked = attribute.check(reading.value?).ok().filter(|checked| checked.is_in_range)?;
@@ -218,7 +222,8 @@ impl Decider<'_> {
     }
 }
 
-/// An outdated list must not seem to bring the old sensor back.
+/// Refuses a DevEUI label that differs from the exchanged sensor's id, so that importing an outdated list does not seem
+/// to bring the old sensor back.
 pub(super) fn check_label(description: &Description) -> Result<(), String> {
     match (&description.sensor, description.labels.get(DEV_EUI_LABEL)) {
         (Some(sensor), Some(label)) if !sensor.id.is_empty() && sensor_key(label) != sensor_key(&sensor.id) => Err(
@@ -237,7 +242,8 @@ fn set_id(sensor: &mut Sensor, id: &str) {
     id.clone_into(&mut sensor.id);
 }
 
-/// A wrong starting count shows only once the meter reports.
+/// Corrects the starting counts of a meter that already reports. This is allowed because a wrong starting count only
+/// becomes visible with the first readings.
 fn with_corrected_start(mut sensor: Sensor, request: &ExchangeSensor) -> Result<Sensor, Failure> {
     for (name, counter) in &mut sensor.counters {
         counter.new_count = request.new_counts.get(name).copied().or(counter.new_count);

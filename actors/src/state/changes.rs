@@ -1,6 +1,7 @@
-//! Which twins may have changed after an entry, for readers that come back every few seconds.
+//! Finds the twins that may have changed after a given log entry, for readers that poll the state every few seconds.
 //!
-//! Pages know their last change, so this takes no memory. A restored state does not know what changed before it.
+//! Each page already records the index of its last change, so this needs no extra memory. A restored state does not
+//! know what changed before the restore.
 
 use kvarter_cluster::LogIndex;
 
@@ -14,7 +15,7 @@ pub(crate) struct AppliedSpan {
     last: LogIndex,
 }
 
-/// What entries after an index have changed, by the pages of `twins`.
+/// The changes that entries after a given index have made, at the granularity of the pages of `twins`.
 pub(crate) struct Changes<'a> {
     state: &'a ShardState,
     after: LogIndex,
@@ -26,12 +27,14 @@ impl ShardState {
         self.applied = Some(AppliedSpan { first, last: index });
     }
 
-    /// To be passed to [`Self::changes_after`] of a later state, on any replica.
+    /// The index of the last applied entry. It can be passed to [`Self::changes_after`] of a later state, on any
+    /// replica.
     pub(crate) fn last_applied(&self) -> Option<LogIndex> {
         Some(self.applied?.last)
     }
 
-    /// `None`: any twin may differ, since this state is older than `index`, or was restored after it.
+    /// Returns the changes after `index`, or `None` if any twin may have changed because this state is older than
+    /// `index` or was restored after it.
     pub(crate) fn changes_after(&self, index: Option<LogIndex>) -> Option<Changes<'_>> {
         let span = self.applied?;
         let after = index?;
@@ -43,14 +46,16 @@ impl ShardState {
         self.twins.iter().map(|(number, _)| number)
     }
 
-    /// Whether a stream is open, and since when. With these, the sessions of twins change although their pages do not.
+    /// Whether a stream is open, and when that last changed. This affects the sessions of twins without changing their
+    /// pages.
     pub(crate) fn stream_state(&self, id: StreamId) -> (bool, i64) {
         self.stream(id).map_or((false, 0), |stream| (stream.is_open, stream.state_us))
     }
 }
 
 impl Changes<'_> {
-    /// Whether identities, desired values or sessions on a page may have changed. Not each such change raises a version.
+    /// Whether identities, desired values or sessions on a page may have changed. Some of these changes do not raise a
+    /// twin's version.
     pub(crate) fn has_changed_twins(&self, page: u32) -> bool {
         self.state.twins.changed(page).is_none_or(|changed| changed > self.after)
     }
@@ -64,7 +69,7 @@ impl Changes<'_> {
     }
 }
 
-/// All numbers of a page of `twins`, whether they have a device or not.
+/// All device numbers on a page of `twins`, whether they are in use or not.
 pub(crate) fn devices_on(page: u32) -> impl Iterator<Item = DeviceNumber> {
     numbers(page, twins::PER_PAGE)
 }

@@ -1,4 +1,5 @@
-//! Commands and their receipts. 4 devices per page, which limits the size of a page with all of their receipts.
+//! The pages that store commands and their receipts (ended commands). A page has only 4 devices, which limits its size
+//! even if each has the maximum number of receipts.
 
 use std::sync::Arc;
 
@@ -13,13 +14,13 @@ pub(crate) const PER_PAGE: u32 = 4;
 /// A receipt is kept for this long after the end of its command, microseconds of shard time.
 pub(crate) const RECEIPT_AGE_US: i64 = HOUR_US;
 
-/// Receipts per device.
+/// Maximum number of receipts per device.
 pub(crate) const RECEIPTS_MAX: usize = 16;
 
-/// Open commands per device.
+/// Maximum number of open commands per device.
 pub(crate) const OPEN_COMMANDS_MAX: usize = 8;
 
-/// Additional places for emergency commands.
+/// How many more open commands a device may have if they are emergency commands.
 pub(crate) const EMERGENCY_COMMANDS_MAX: usize = 4;
 
 /// The state of a command, which never goes back.
@@ -30,7 +31,7 @@ pub enum CommandState {
     Succeeded = 3,
     Failed = 4,
     Expired = 5,
-    /// Since cluster version 2.
+    /// The command was cancelled. This state exists since cluster version 2.
     Cancelled = 6,
 }
 
@@ -61,7 +62,7 @@ impl CommandState {
     }
 }
 
-/// Position and time of a change.
+/// The log position and the shard time of a fact that is being applied.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Moment {
     pub(crate) index: LogIndex,
@@ -74,12 +75,13 @@ impl message::CommandRecord {
         self.state < CommandState::Succeeded.to_message()
     }
 
-    /// When the sweep must process it: at its deadline, and then when its receipt expires.
+    /// When the sweep must process this command: at its deadline while it is open, and afterwards when its receipt
+    /// expires.
     fn due_us(&self) -> i64 {
         if self.is_open() { self.deadline_us } else { self.state_us.saturating_add(RECEIPT_AGE_US) }
     }
 
-    /// The command of `device`, for callers.
+    /// Converts the stored record to the message that callers get.
     pub fn to_command(&self, device: DeviceNumber) -> message::Command {
         message::Command {
             id: self.id.clone(),
@@ -103,7 +105,7 @@ impl message::CommandRecord {
 
 #[derive(Clone, Default)]
 pub(crate) struct CommandsPage {
-    /// In the order in which they were issued.
+    /// The commands and receipts in the order in which they were issued.
     commands: Vec<Arc<message::CommandRecord>>,
     /// Earliest due time on the page; derived.
     due_us: Option<i64>,
@@ -142,7 +144,8 @@ impl CommandsPage {
         true
     }
 
-    /// Changes a command's state; `false` if it is unknown, has ended or is already that far.
+    /// Changes a command's state. Returns `false` if the command is unknown, has ended or has already reached that
+    /// state.
     pub(crate) fn change(&mut self, slot: usize, change: &message::CommandChanged, moment: Moment) -> bool {
         let command = self.commands.iter_mut().find(|command| command.slot as usize == slot && command.id == change.id);
         let Some(command) = command else { return false };

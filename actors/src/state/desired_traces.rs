@@ -8,10 +8,10 @@ use kvarter_cluster::Timestamp;
 
 use crate::DeviceNumber;
 
-/// Beyond this, the oldest trace of a shard ends.
+/// Maximum number of traces per shard. When it is reached, the oldest trace is dropped.
 const DESIRED_TRACES_MAX: usize = 256;
 
-/// A device that never reports its desired value would otherwise extend its trace for ever.
+/// Maximum age of a trace. Without it, a device that never reports its desired value would extend its trace for ever.
 const DESIRED_TRACE_AGE_MAX: Duration = Duration::from_secs(300);
 
 #[derive(Clone)]
@@ -30,7 +30,8 @@ impl DesiredTrace {
 pub(crate) struct DesiredTraces(Arc<BTreeMap<DeviceNumber, DesiredTrace>>);
 
 impl DesiredTraces {
-    /// Each change ends the trace of the previous one, also if its own `traceparent` is empty.
+    /// Records the trace of a change. This ends the trace of the device's previous change, even if `traceparent` is
+    /// empty.
     pub(crate) fn on_change(&mut self, device: DeviceNumber, traceparent: &str, now: Timestamp) {
         if self.0.contains_key(&device) {
             Arc::make_mut(&mut self.0).remove(&device);
@@ -66,7 +67,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_trace_ends_with_the_next_change_with_age_or_for_lack_of_room() {
+    fn a_trace_ends_at_the_next_change_at_its_age_limit_or_when_the_table_is_full() {
         let now = Timestamp(0);
         let mut traces = DesiredTraces::default();
         (0..=256).for_each(|device| traces.on_change(DeviceNumber(device), "first", now));

@@ -1,4 +1,4 @@
-//! Applies the [`SilenceRules`] of a kind to one twin.
+//! Computes how often a twin is expected to report, by applying the [`SilenceRules`] of its kind.
 
 use kvarter_model::interval::{Expectation, IntervalSource, ObservedInterval, SilenceRules};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
@@ -7,15 +7,17 @@ use crate::state::{ShardState, TwinRef, page, recent};
 use crate::version::INTERVALS_VERSION;
 use crate::{AttributeNumber, Catalog, Kind};
 
-/// A twin's peers are on this many pages before and after its own: they were registered at about the same time.
+/// A twin's peers are the twins of its kind within this many pages of its own, which were registered at about the same
+/// time.
 const PEER_PAGES: u32 = 4;
-/// More devices without an interval are probably a slower model, and not broken.
+/// A straggler is a peer that has no learned interval yet. If there are more than this many, they are probably a slower
+/// model and not broken, so the peers' interval is not used.
 const STRAGGLERS_MAX: u32 = 3;
-/// The same holds if they are more than a tenth.
+/// The peers' interval is also not used if more than a tenth of the peers have no learned interval.
 const PEERS_PER_STRAGGLER: u32 = 9;
 
 impl TwinRef<'_> {
-    /// How often it should report. `None`: nothing is expected regularly.
+    /// How often the twin should report, or `None` if it is not expected to report regularly.
     pub(crate) fn expectation<'r>(self, kind: &Kind, rules: &'r SilenceRules) -> Option<Expectation<'r>> {
         let (number, slot) = page::place(self.number.0, recent::PER_PAGE);
         let cadence = self.state.recent.page(number).map(|page| page.cadence(slot)).unwrap_or_default();
@@ -23,7 +25,8 @@ impl TwinRef<'_> {
         let observed = match cadence.interval_s() {
             Some(interval_s) => ObservedInterval::Seconds(interval_s),
             None if is_new || cadence.has_begun() => ObservedInterval::Pending,
-            // It has not reported since the cluster began to learn, so it keeps any alarm that it has.
+            // The device last reported before the cluster began to learn intervals. Zero lets it keep any silence alarm
+            // that it has.
             None => ObservedInterval::Seconds(0),
         };
         let is_read = |service: &str, attribute: AttributeNumber| {
@@ -39,13 +42,14 @@ impl TwinRef<'_> {
         Some(expectation)
     }
 
-    /// When the shard got its newest sign of life; zero if that is not known.
+    /// When the shard received the twin's newest sign of life, or zero if that is not known.
     pub(crate) fn last_arrival_us(self) -> i64 {
         let (number, slot) = page::place(self.number.0, recent::PER_PAGE);
         self.state.recent.page(number).map_or(0, |page| page.cadence(slot).arrived_us())
     }
 
-    /// The longest interval among the twins of its kind around its page, if nearly all of them have shown one.
+    /// The longest learned interval among the twins of the same kind on nearby pages, provided that nearly all of them
+    /// have one.
     fn interval_of_peers_s(self, own_page: u32) -> Option<u32> {
         let kind = Some(self.twin.identity.kind);
         let numbers = own_page.saturating_sub(PEER_PAGES)..=own_page + PEER_PAGES;

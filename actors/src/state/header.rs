@@ -50,7 +50,7 @@ impl Header {
         self.records.keys().map(|district| &**district)
     }
 
-    /// `None`: no twin ever had this `kind`.
+    /// The index of `kind`, or `None` if no twin of this shard ever had that kind.
     pub(crate) fn kind_index(&self, kind: &str) -> Option<KindIndex> {
         let index = self.kinds.iter().position(|known| **known == *kind)?;
         u16::try_from(index).ok().map(KindIndex)
@@ -78,7 +78,7 @@ impl Header {
         }
     }
 
-    /// A twin of `class` was added to `district`, or removed.
+    /// Updates the counts after a twin of `class` was added to `district` (`has_come`) or removed from it.
     pub(crate) fn count(&mut self, class: Class, district: &str, has_come: bool) {
         let change = |count: u32| if has_come { count + 1 } else { count.saturating_sub(1) };
         let count = change(self.count_of(class, district));

@@ -1,5 +1,5 @@
-//! What a registration states about a twin, in the form that a page keeps: the twins of a page share one text for
-//! their names, and what most devices lack takes one pointer.
+//! A twin's registered name, kind and description, in the compact form that pages keep in memory. The twins of a page
+//! share one string for their names, and all the fields that most devices lack take a single pointer.
 
 use std::collections::BTreeMap;
 use std::ops::{Deref, Range};
@@ -20,13 +20,13 @@ pub(crate) struct Identity {
     pub(crate) is_retired: bool,
     pub(crate) class: Class,
     pub(super) location: Option<message::Point>,
-    /// `None` if it has none of these.
+    /// The optional parts of the description, or `None` if the twin has none of them.
     details: Option<Arc<Details>>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq)]
 struct Details {
-    /// `None` if it has none.
+    /// The twin's labels, or `None` instead of an empty map.
     labels: Option<Arc<BTreeMap<String, String>>>,
     title: Option<Box<str>>,
     route: Option<Box<message::Route>>,
@@ -36,7 +36,7 @@ struct Details {
 }
 
 impl Identity {
-    /// Not retired, and without a description.
+    /// Creates the identity of a twin that is not retired and has no description.
     pub(crate) fn new(name: String, kind: KindIndex, class: Class, registered_us: i64) -> Self {
         Self { name: name.into(), kind, registered_us, is_retired: false, class, location: None, details: None }
     }
@@ -97,7 +97,7 @@ impl Identity {
     }
 }
 
-/// `{district}/{device}`, as a part of a text that may hold other names too.
+/// A name `{district}/{device}`, stored as a range of a shared string that may hold other names too.
 #[derive(Clone, Debug)]
 pub(crate) struct PackedName {
     text: Arc<String>,
@@ -105,7 +105,7 @@ pub(crate) struct PackedName {
 }
 
 impl PackedName {
-    /// Moves these names into one new text, which holds nothing else.
+    /// Moves `names` into one new shared string, which holds nothing else.
     pub(super) fn pack(names: Vec<&mut Self>) {
         let parts: Vec<&str> = names.iter().map(|name| &***name).collect();
         let text = Arc::new(parts.concat());

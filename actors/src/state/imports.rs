@@ -1,5 +1,7 @@
-//! Imports, one per page. Old readings are only in history, which leaves out those of undone imports. The page of a list
-//! has what an undo needs.
+//! The pages that record imports, one import per page.
+//!
+//! Imported readings are stored only in the history, which hides those of undone imports. For an imported device list,
+//! the page holds the changes that an undo has to revert.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,9 +15,11 @@ use crate::{ShardState, message};
 #[derive(Clone, Default)]
 pub(crate) struct ImportPage {
     pub(crate) import: message::Import,
-    /// The devices with readings or changes in it. They decide who may see and undo it.
+    /// The devices that the import has readings or changes for. Permissions on these devices decide who may see and
+    /// undo it.
     pub(crate) devices: BTreeSet<u32>,
-    /// Each is a [`message::ListChange`] that is not yet undone. Encoded, they take a fraction of the memory.
+    /// The changes that are not undone yet, each an encoded [`message::ListChange`]. Encoded, they take a fraction of
+    /// the memory.
     pub(crate) changes: Vec<Bytes>,
     pub(crate) kept: Vec<message::KeptTwin>,
 }
@@ -62,7 +66,7 @@ impl ImportPage {
         *encoded = change.encode_to_vec().into();
     }
 
-    /// About the length of its encoding.
+    /// The approximate size of the encoded page.
     pub(crate) fn bytes(&self) -> usize {
         let changes: usize = self.changes.iter().map(Bytes::len).sum();
         let kept: usize = self.kept.iter().map(Message::encoded_len).sum();

@@ -1,4 +1,5 @@
-//! Data of services about devices, opaque here. 8 devices per page.
+//! The pages of service items. An item is data that a service stores about one device, and is opaque here. A page has 8
+//! devices.
 
 use bytes::Bytes;
 use kvarter_cluster::{DamagedBytes, PageContent};
@@ -8,12 +9,12 @@ use crate::state::page;
 
 pub(crate) const PER_PAGE: u32 = 8;
 
-/// Longest item, bytes: pages have a bounded size.
+/// Maximum size of an item, which bounds the size of a page.
 pub(crate) const SERVICE_ITEM_BYTES_MAX: usize = 16 * 1024;
 
 #[derive(Clone, Default)]
 pub(crate) struct ItemsPage {
-    /// By slot and service.
+    /// The items, sorted by the device's slot and the service's page number.
     items: Vec<((u32, u32), Bytes)>,
 }
 

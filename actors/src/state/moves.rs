@@ -1,4 +1,5 @@
-//! What moves leave behind, by name: where a device went, where one came from, and what was decided about arrivals.
+//! The records of device moves, by name: where a device went, which names it had before, and whether its arrival was
+//! accepted.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,7 +16,8 @@ use crate::{ShardState, TwinRef};
 
 const PAGES: u64 = 4_096;
 
-/// A move usually takes three commits.
+/// How long a caller should wait before retrying a request for a device that is being moved. A move usually takes three
+/// commits.
 const PENDING_RETRY: Duration = Duration::from_millis(100);
 
 #[derive(Clone, Default)]
@@ -46,12 +48,12 @@ impl ShardState {
         self.moves.page(page_of(name))?.records.get(name).map(Arc::as_ref)
     }
 
-    /// Those on the pages that entries after `index` have changed. `None`: all.
+    /// The name records on the pages that entries after `index` have changed, or all of them if `index` is `None`.
     pub fn name_records(&self, index: Option<LogIndex>) -> impl Iterator<Item = &NameRecord> {
         self.moves.changed_after(index).flat_map(|(_, page)| page.records.values().map(Arc::as_ref))
     }
 
-    /// The latest arrival of a moved device under a name that it has left again.
+    /// The latest time at which a moved device arrived under a name that it has since left again.
     pub fn intermediate_arrival_us(&self) -> Option<i64> {
         self.name_records(None).flat_map(|record| record.former_names.iter().skip(1)).map(|it| it.since_us).max()
     }
@@ -60,17 +62,18 @@ impl ShardState {
         self.name_record(name)?.departure.as_ref()
     }
 
-    /// Scans all names.
+    /// All departures from this shard's names. This scans every name record.
     pub(crate) fn departures(&self) -> impl Iterator<Item = &Departure> {
         self.name_records(None).filter_map(|record| record.departure.as_ref())
     }
 
-    /// Whether a device has moved to this name, and has it still or was retired under it.
+    /// Whether a device has moved to this name, and either still has it or was retired under it.
     pub(crate) fn has_former_names(&self, name: &str) -> bool {
         self.name_record(name).is_some_and(|record| !record.former_names.is_empty())
     }
 
-    /// Creates the record if necessary, and deletes it if the change leaves it empty.
+    /// Applies `change` to the record of `name`. Creates the record if necessary, and deletes it if the change leaves
+    /// it empty.
     pub(crate) fn change_name_record(&mut self, name: &str, index: LogIndex, change: impl FnOnce(&mut NameRecord)) {
         let records = &mut self.moves.page_mut(page_of(name), index).records;
         let empty = NameRecord { name: name.to_owned(), ..NameRecord::default() };
@@ -83,34 +86,35 @@ impl ShardState {
 }
 
 impl<'a> TwinRef<'a> {
-    /// The oldest first.
+    /// The names that the device had before its moves, the oldest first.
     pub fn former_names(self) -> &'a [FormerName] {
         self.state.name_record(self.name()).map_or(&[], |record| &record.former_names)
     }
 
-    /// Whether it had a gateway before its move, and none has attached it since. Its arrival sets both times.
+    /// Whether the device had a gateway before its move, and no gateway has attached it since. The arrival sets the
+    /// session time and the registration time to the same value.
     pub(crate) fn awaits_gateway(self) -> bool {
         self.twin.session_us == self.registered_us() && self.session().is_none() && !self.former_names().is_empty()
     }
 }
 
 impl Departure {
-    /// Whether its shard has yet to learn that the device has arrived.
+    /// Whether the source shard has yet to learn that the device has arrived.
     pub fn is_pending(&self) -> bool {
         self.copy.is_some()
     }
 
-    /// Rises from one departure from a name to the next.
+    /// Orders the departures from one name: a later departure has a higher sequence.
     pub(crate) fn sequence(&self) -> (u64, u32) {
         (self.epoch, self.device)
     }
 
-    /// The district in which the device needs room. `None`: it stays in its own.
+    /// The district that the device moves into, or `None` if it stays in its district.
     pub(crate) fn new_district(&self) -> Option<&str> {
         Some(district_of_short(&self.to)).filter(|district| *district != district_of_short(&self.from))
     }
 
-    /// That of the twin that has left.
+    /// The name, kind and labels of the twin that has left, for permission checks.
     pub(crate) fn access_target(&self) -> Target<'_> {
         Target { name: &self.from, kind: &self.kind, labels: &self.labels }
     }
@@ -119,7 +123,7 @@ impl Departure {
         message::Moved { to: self.to.clone(), is_pending: self.is_pending() }
     }
 
-    /// The answer to a request for the old name.
+    /// The failure with which a request for the old name is answered.
     pub fn refusal(&self) -> Failure {
         let Self { from, to, .. } = self;
         let failure = if self.is_pending() {
@@ -133,7 +137,7 @@ impl Departure {
 }
 
 impl Arrival {
-    /// That of its departure.
+    /// The sequence of the departure that this arrival belongs to.
     pub(crate) fn sequence(&self) -> (u64, u32) {
         (self.epoch, self.device)
     }

@@ -1,4 +1,5 @@
-//! Finds devices by name, or by district and kind. Derived from the twins, so no checkpoint has it.
+//! An index that finds devices by name, or by district and kind. It is derived from the twins, so checkpoints do not
+//! contain it.
 
 use kvarter_cluster::{LogIndex, PageContent, PageTable};
 use kvarter_conventions::district_of_short;
@@ -6,7 +7,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use crate::DeviceNumber;
 
-/// Buckets of a few entries each for the devices of a shard.
+/// Number of hash buckets, chosen so that each has only a few entries for a typical shard.
 const BUCKETS: u64 = 4096;
 
 #[derive(Clone, Default)]
@@ -16,7 +17,7 @@ struct Bucket {
 }
 
 impl PageContent for Bucket {
-    /// Empty, since the index is derived.
+    /// Encodes nothing, because the index is derived and never stored.
     fn encode(&self, _: &mut Vec<u8>) {}
 }
 
@@ -26,7 +27,7 @@ pub(crate) struct NameIndex {
 }
 
 impl NameIndex {
-    /// Devices that may have this name: compare it.
+    /// The devices whose name has the same hash as `name`. The caller must compare the actual names.
     pub(crate) fn candidates(&self, name: &str) -> impl Iterator<Item = DeviceNumber> + use<'_> {
         let (bucket, tag) = place(name);
         let entries = self.buckets.page(bucket).map_or(&[][..], |bucket| &bucket.entries);
@@ -37,7 +38,7 @@ impl NameIndex {
         let (bucket, tag) = place(name);
         let entries = &mut self.buckets.page_mut(bucket, index).entries;
         if entries.len() == entries.capacity() {
-            // Doubling would leave up to half of the index unused.
+            // Grow by an eighth, because doubling would leave up to half of the index unused.
             entries.reserve_exact(entries.len() / 8 + 1);
         }
         entries.push((tag, device));
@@ -53,7 +54,7 @@ impl NameIndex {
     }
 }
 
-/// The name that a twin shares with all of its kind in its district.
+/// The index key that a twin shares with all twins of its kind in its district.
 pub(crate) fn group(twin: &str, kind: &str) -> String {
     [district_of_short(twin), kind].join("/")
 }

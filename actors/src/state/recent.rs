@@ -32,11 +32,12 @@ pub(crate) const PER_PAGE: u32 = 16;
 
 const SLOTS: usize = PER_PAGE as usize;
 
-/// In place of `unchanged_s`: the gateway has withdrawn the value, so nobody knows for how long it has lasted.
+/// A special value of `unchanged_s`: the gateway has withdrawn the value, so it is unknown how long it has been
+/// unchanged.
 pub(crate) const WITHDRAWN_S: u32 = u32::MAX;
 
-/// [`ReportedValue::unchanged_s`] after the value of `last_us` was observed again. It counts the full seconds that the clock
-/// has passed, so that fractions do not get lost.
+/// The new [`ReportedValue::unchanged_s`] after a value last observed at `last_us` is observed again. It adds the
+/// number of second boundaries between the two times, so that rounding errors do not accumulate.
 pub(crate) fn still_unchanged_s(unchanged_s: u32, last_us: i64, observed_us: i64) -> u32 {
     let total_s = i64::from(unchanged_s) + observed_us / SECOND_US - last_us / SECOND_US;
     u32::try_from(total_s.max(0)).unwrap_or(u32::MAX)
@@ -44,7 +45,8 @@ pub(crate) fn still_unchanged_s(unchanged_s: u32, last_us: i64, observed_us: i64
 
 #[derive(Clone, Default)]
 pub(crate) struct RecentPage {
-    /// Index of each kind plus one; 0: no device here, or a retired one.
+    /// For each slot, the index of the device's kind plus one. Zero means that the slot is empty or its device is
+    /// retired.
     kinds: [u16; SLOTS],
     versions: [u64; SLOTS],
     cadences: [Cadence; SLOTS],
@@ -72,11 +74,12 @@ impl RecentPage {
         self.cadences[slot].observe(observed_us, arrived_us);
     }
 
-    /// Whether `observation` would be in the ring of `slot` after those of `added`, which the page does not have yet.
+    /// Whether `observation` is among the last observations of the device in `slot`, and so is a duplicate. `added` has
+    /// the observations that were accepted but are not in the page yet.
     pub(crate) fn is_recent(&self, slot: usize, added: &Ring, observation: Observation) -> bool {
         let is_same = |kept| match kept {
             Kept::Earlier(earlier) => earlier == observation,
-            // The time comes first, since the fingerprint of a text is a hash.
+            // Compare the time first, because the fingerprint of a text has to be computed by hashing.
             Kept::Reported(attribute) if attribute == observation.attribute => self
                 .reported(slot, attribute)
                 .is_some_and(|it| it.observed_us == observation.observed_us && observation_of(it) == observation),
@@ -85,7 +88,7 @@ impl RecentPage {
         added.contains(&observation) || self.rings.remaining(slot, added.len()).any(is_same)
     }
 
-    /// Those of the ring, oldest first.
+    /// The observations in the ring of `slot`, oldest first.
     fn observations(&self, slot: usize) -> impl Iterator<Item = Observation> {
         self.rings.remaining(slot, 0).map(move |kept| match kept {
             Kept::Reported(attribute) => observation_of(self.reported(slot, attribute).expect("a ring refers to it")),
@@ -122,7 +125,7 @@ impl RecentPage {
         self.kinds[slot] = kind.0 + 1;
     }
 
-    /// Deletes everything except the version.
+    /// Deletes everything about the device in `slot` except its version.
     pub(crate) fn retire(&mut self, slot: usize) {
         self.kinds[slot] = 0;
         self.cadences[slot] = Cadence::default();
@@ -140,7 +143,7 @@ impl RecentPage {
         bytes.into()
     }
 
-    /// Gives a new device what was exported of another. Its version continues.
+    /// Copies a device from the result of `export` into `slot`. Its version continues from the exported one.
     pub(crate) fn import(&mut self, slot: usize, exported: &Self) {
         self.copy_device(slot, exported, 0, &|_| true);
         self.raise_version(slot);
@@ -163,7 +166,8 @@ impl RecentPage {
     /// Changes the times of the reported values of a device.
     pub(crate) fn change_times(&mut self, slot: usize, change: impl Fn(i64) -> i64) {
         self.values.change_times(slot, change);
-        // A restored ring may refer to other values than the original, so it could change differently.
+        // Clear the ring. A restored replica may represent it differently (by references to the reported values or by
+        // copies), so changing the times could make replicas diverge.
         self.rings.clear(slot);
         self.raise_version(slot);
     }

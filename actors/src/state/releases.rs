@@ -1,4 +1,5 @@
-//! What a twin keeps of ended values: releases that its gateway has not confirmed yet, and expired holds.
+//! What a twin keeps after a desired value has ended: releases that its gateway has not confirmed yet, and expired
+//! holds.
 
 use std::sync::Arc;
 
@@ -23,7 +24,8 @@ impl OfAttribute for ExpiredHold {
     }
 }
 
-/// At most one for each attribute, the oldest first. Cheap to clone, and one pointer in each twin.
+/// A list with at most one item per attribute, the oldest first. It is cheap to clone, and takes one pointer in each
+/// twin.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct ByAttribute<T>(Option<Arc<Vec<T>>>);
 
@@ -48,7 +50,7 @@ impl<T: OfAttribute> ByAttribute<T> {
 }
 
 impl ExpiredHolds {
-    /// Those that were found to have ended early.
+    /// The holds that turned out to have expired too early, because the shard's time was ahead.
     pub(crate) fn early(&self) -> impl Iterator<Item = &ExpiredHold> {
         self.all().iter().filter(|hold| hold.found_early_us != 0)
     }

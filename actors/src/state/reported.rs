@@ -1,4 +1,5 @@
-//! What readers get of a twin's values. Pages keep them in a denser form, so these are views that are cheap to copy.
+//! The types through which readers see a twin's values. Pages store values in a denser form, so these are views that
+//! are cheap to copy.
 
 use kvarter_control::{SensorPace, Value, ValueRef};
 
@@ -11,8 +12,8 @@ pub struct ReportedValue<'a> {
     /// 1 good, 2 uncertain, 3 out of range. Whether the value is stale depends on the reader's clock.
     pub quality: u8,
     pub attribute: AttributeNumber,
-    /// For how long the value had been the same at `observed_us`, seconds. Zero unless the attribute can freeze.
-    /// Or [`crate::state::recent::WITHDRAWN_S`].
+    /// How long the value had been unchanged at `observed_us`, in seconds, or [`crate::state::recent::WITHDRAWN_S`]. It
+    /// is zero unless the attribute is checked for frozen values.
     pub(crate) unchanged_s: u32,
     /// What the rule for frozen values has learnt about the sensor.
     pub(crate) pace: SensorPace,
@@ -26,7 +27,7 @@ impl ReportedValue<'_> {
     }
 }
 
-/// A value that is borrowed from a twin. It reads like a [`Value`].
+/// A value that is borrowed from a twin. Its accessors match those of [`Value`].
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct TwinValue<'a>(pub(super) ValueRef<'a>);
 

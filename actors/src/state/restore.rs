@@ -1,4 +1,4 @@
-//! A state as pages and back: checkpoints, snapshots and the state hash.
+//! Converts a shard's state to pages and back, for checkpoints, snapshots and the state hash.
 
 use std::sync::Arc;
 
@@ -19,11 +19,11 @@ const ITEMS: u8 = 6;
 const MOVES: u8 = 7;
 const IMPORTS: u8 = 8;
 
-/// Restored pages were changed before the log that follows them.
+/// The index of the last change that restored pages get. It is lower than that of any entry applied afterwards.
 const RESTORED: LogIndex = LogIndex(0);
 
 impl ShardState {
-    /// All pages, in the order of their ids. None has an empty encoding: each starts with its format.
+    /// All pages, in the order of their ids. No page has an empty encoding, because each starts with its format number.
     pub(crate) fn all_pages(&self) -> Vec<Page> {
         let header = self.header.pages(HEADER);
         header

@@ -1,4 +1,5 @@
-//! What a kind says about the time after a hold: a safe state, or else the device's local control.
+//! What happens when an attribute's last desired value ends: the device goes to its kind's safe state, or else returns
+//! to its local control.
 
 use kvarter_conventions::Holder;
 use kvarter_conventions::time::SECOND_US;
@@ -8,14 +9,15 @@ use crate::decide::SERVICE_GONE_US;
 use crate::kind::{Class, Kind};
 use crate::state::desired_values::{DesiredValue};
 
-/// How long a service's value without an end outlasts its service, where the kind has no `safe_after_s`.
+/// How long a service's value without an end time stays after the service's last step, if the kind has no
+/// `safe_after_s`.
 const ABANDONED_AFTER_S: u32 = 600;
 
 #[expect(clippy::cast_possible_truncation, reason = "a minute")]
 const SERVICE_GONE_S: u32 = (SERVICE_GONE_US / SECOND_US) as u32;
 
 impl DesiredValue {
-    /// The safe state in place of this value. `None`: the device returns to its local control.
+    /// The safe state that replaces this value, or `None` if the device returns to its local control instead.
     pub(crate) fn safe_value(&self, kind: &Kind) -> Option<DesiredValue> {
         if kind.safe_after_s == 0 {
             return None;
@@ -33,8 +35,9 @@ impl DesiredValue {
         })
     }
 
-    /// What replaces the last value of an attribute when it ends at `end_us`: the same value, for as long as a device
-    /// may continue without a controller; then the safe state.
+    /// The successor of an attribute's last desired value, which ends at `end_us`. The same value first continues at
+    /// the default priority for the kind's `safe_after_s`, and is then followed by the safe state. Returns `None` if
+    /// there is no safe state.
     pub(crate) fn successor(&self, kind: &Kind, end_us: i64) -> Option<DesiredValue> {
         let safe = self.safe_value(kind)?;
         if self.priority == Priority::Default {
@@ -44,7 +47,8 @@ impl DesiredValue {
         Some(DesiredValue { value: self.value.clone(), holder: Holder::default(), until_us, ..safe })
     }
 
-    /// For how many seconds a service's value stays after the service's last step. `None`: until its own end, if any.
+    /// How many seconds a service's value stays after the service's last step. `None` means that it stays until its own
+    /// end time, if it has one.
     pub(crate) fn abandoned_after_s(&self, kind: &Kind) -> Option<u32> {
         if kind.safe_after_s > 0 {
             return Some(kind.safe_after_s.max(SERVICE_GONE_S));

@@ -12,10 +12,11 @@ use crate::state::page;
 /// Longest state of an external service, bytes.
 pub const SERVICE_STATE_BYTES_MAX: usize = 64 * 1024;
 
-/// A program that takes no step for this long has failed. One that steps once a minute may be late by half of that.
+/// An external service's program counts as failed if it takes no step for this long. This lets a program that steps
+/// once a minute be 30 seconds late.
 const PROGRAM_SILENCE_MAX_US: i64 = 90 * SECOND_US;
 
-/// The mode of active services before services had twins.
+/// The value of `old_mode` for an active service, from before services had twins.
 pub(crate) const OLD_MODE_ACTIVE: u32 = 1;
 
 /// The stored record of a service.
@@ -27,35 +28,38 @@ pub struct ServiceRecord {
     pub(crate) old_mode: u32,
     /// The last fact that the service has processed.
     pub cursor: message::LogPosition,
-    /// Opaque here.
+    /// The service's own state, which is opaque to the shard.
     pub state: Bytes,
     /// Time of the last step in automatic mode, microseconds since 1970; 0: never.
     pub steered_us: i64,
     /// Time of the last step, microseconds since 1970; 0: unknown.
     pub(crate) stepped_us: i64,
-    /// A built-in service uses only its `failures`.
+    /// Data about an external service's program, such as its lease. A built-in service uses only the field `failures`.
     pub(crate) program: message::ServiceProgram,
 }
 
 impl ServiceRecord {
-    /// The cursor of a fence. It reads nothing, so no entry is kept for it.
+    /// The cursor index that marks a record as a fence (see `is_fence`). A fence does not read the log, so this value
+    /// keeps no entries from being deleted.
     pub(crate) const FENCE_INDEX: u64 = u64::MAX;
-    /// Follows the service's name in that of its fence. No twin's name has a space.
+    /// A fence's name is its service's name plus this suffix. It cannot collide with a twin's name, which has no
+    /// spaces.
     pub(crate) const FENCE_SUFFIX: &str = " deliveries";
 
-    /// The copy of its program that alone may take a step now.
+    /// The instance of the service's program that holds the lease, and so is the only one that may take a step now.
     pub(crate) fn holder(&self, now_us: i64) -> Option<&str> {
         let message::ServiceProgram { holder, lease_ms, .. } = &self.program;
         let is_held = now_us.saturating_sub(self.stepped_us) < i64::from(*lease_ms) * 1_000;
         (is_held && !holder.is_empty()).then_some(holder)
     }
 
-    /// For an external service: whether its program has taken steps, but none for too long.
+    /// Whether an external service's program has taken steps before, but none for too long.
     pub(crate) fn is_silent(&self, now_us: i64) -> bool {
         self.stepped_us > 0 && now_us.saturating_sub(self.stepped_us) >= PROGRAM_SILENCE_MAX_US
     }
 
-    /// Whether it is no service, but keeps the position of the last delivery of a city's service.
+    /// Whether this record is a fence: it is not a service, but stores the position of the last delivery that a
+    /// city-wide service made to this shard.
     pub(crate) fn is_fence(&self) -> bool {
         self.cursor.index == Self::FENCE_INDEX && self.name.ends_with(Self::FENCE_SUFFIX)
     }
@@ -63,7 +67,7 @@ impl ServiceRecord {
 
 #[derive(Clone, Default)]
 pub(crate) struct ServicePage {
-    /// `None` before the first fact, and after the service was removed.
+    /// The service's record. `None` before its first fact, and after the service was removed.
     pub(crate) service: Option<ServiceRecord>,
 }
 
@@ -95,7 +99,7 @@ impl PageContent for ServicePage {
             state: service.state.clone(),
             steered_us: service.steered_us,
             stepped_us: service.stepped_us,
-            // Older programs must encode the same bytes.
+            // Omit an empty `program`, so that the page has the same bytes as on nodes of older releases.
             program: (service.program != message::ServiceProgram::default()).then(|| service.program.clone()),
         });
         let nobody = || message::ServicePage { format: page::FORMAT, ..Default::default() };

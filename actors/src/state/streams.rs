@@ -21,11 +21,12 @@ pub(crate) fn page_of(stream: StreamId) -> u32 {
 /// A shard's record of a stream.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Stream {
-    /// The client's subject; only it may resume.
+    /// The subject of the client that opened the stream. Only this client may resume it.
     pub client: Arc<str>,
-    /// For which devices the client may report, as of its last connection. `None`: all.
+    /// The client's permissions at its last connection, which decide for which devices it may report. `None` allows
+    /// all.
     pub(crate) rights: Option<Arc<Rights>>,
-    /// What its gateway does with releases, as of its last connection.
+    /// Whether the gateway can pass releases on to devices, as it stated at its last connection.
     pub(crate) hand_back: message::HandBack,
     /// The node with the stream's connection, or with the last one.
     pub node: NodeId,

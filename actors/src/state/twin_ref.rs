@@ -11,7 +11,7 @@ use crate::state::{ShardState, Stream, TwinValue, commands, page, recent, twins}
 use crate::{Attribute, AttributeNumber, Class, Description, DeviceNumber, Kind, ReportedValue, StreamId, message};
 use kvarter_control::{Identity, Time, Value, resolve};
 
-/// A device that is not retired.
+/// A borrowed view of a twin that is not retired.
 #[derive(Clone, Copy)]
 pub struct TwinRef<'a> {
     pub(crate) state: &'a ShardState,
@@ -33,7 +33,8 @@ impl<'a> TwinRef<'a> {
         self.state.kind_name(self.twin.identity.kind)
     }
 
-    /// A copy. The next four read its parts in place.
+    /// Returns a copy of the description. Use `location`, `labels`, `title` and `route` to read parts of it without
+    /// copying.
     pub fn description(self) -> Description {
         self.twin.identity.description()
     }
@@ -54,29 +55,29 @@ impl<'a> TwinRef<'a> {
         self.twin.identity.route()
     }
 
-    /// `None`: it was never exchanged.
+    /// The device's current sensor, or `None` if the sensor was never exchanged.
     pub(crate) fn sensor(self) -> Option<&'a message::Sensor> {
         self.twin.identity.sensor()
     }
 
-    /// The id that an exchange or a list has given its sensor.
+    /// The sensor id that a sensor exchange has set, or else the one in the device's DevEUI label.
     pub(crate) fn stated_sensor_id(self) -> Option<&'a str> {
         let exchanged = self.sensor().map(|sensor| &sensor.id).filter(|id| !id.is_empty());
         exchanged.or_else(|| self.labels().get(DEV_EUI_LABEL)).map(String::as_str)
     }
 
-    /// The id under which it reports.
+    /// The id under which the device's sensor reports: the stated id, or else the last part of the device's first name.
     pub(crate) fn sensor_id(self) -> &'a str {
         let first_name = || self.former_names().first().map_or(self.name(), |former| former.name.as_str());
         self.stated_sensor_id().unwrap_or_else(|| last_part(first_name()))
     }
 
-    /// What decides who may see and change it.
+    /// The name, kind and labels, which decide who may see and change the twin.
     pub fn access_target(self) -> Target<'a> {
         Target { name: self.name(), kind: self.kind(), labels: self.labels() }
     }
 
-    /// As services and schedules see it.
+    /// The twin's identity as services and schedules see it.
     pub(crate) fn identity(self) -> Identity<'a> {
         Identity {
             name: self.name(),
@@ -88,7 +89,7 @@ impl<'a> TwinRef<'a> {
         }
     }
 
-    /// Microseconds since 1970.
+    /// When the twin was registered, in microseconds since 1970.
     pub fn registered_us(self) -> i64 {
         self.twin.identity.registered_us
     }
@@ -103,7 +104,7 @@ impl<'a> TwinRef<'a> {
         self.open_sessions().next().map(|(id, _)| id).or_else(|| self.twin.sessions().max_by_key(closed_us))
     }
 
-    /// The open streams to which the device is attached, the last one first.
+    /// The open streams to which the device is attached, the most recently attached first.
     pub(crate) fn open_sessions(self) -> impl Iterator<Item = (StreamId, &'a Stream)> {
         let streams = self.twin.sessions().rev().filter_map(move |id| Some((id, self.state.stream(id)?)));
         streams.filter(|(_, stream)| stream.is_open)
@@ -117,7 +118,7 @@ impl<'a> TwinRef<'a> {
         }
     }
 
-    /// Increases with every change of the twin.
+    /// The twin's version, which increases when the twin changes.
     pub fn version(self) -> u64 {
         self.state.version(self.number)
     }
@@ -133,7 +134,8 @@ impl<'a> TwinRef<'a> {
         self.state.recent.page(number)?.reported(slot, attribute)
     }
 
-    /// When a device last observed something itself, or a service took its last step. `None`: never.
+    /// When a device last made an observation of its own, or when a service took its last step. `None` if that never
+    /// happened.
     pub(crate) fn last_sign_of_life_us(self, kind: &Kind) -> Option<i64> {
         let is_sign = |reported: &ReportedValue<'_>| {
             kind.attribute(reported.attribute).is_some_and(|attribute| kind.is_sign_of_life(attribute))
@@ -145,7 +147,8 @@ impl<'a> TwinRef<'a> {
         observed_us.max(self.state.service(self.name()).map(|service| service.stepped_us))
     }
 
-    /// Whether its gateway has only described it, and so need not stay connected.
+    /// Whether the twin has reported properties and nothing else. Its gateway has then only described it, and need not
+    /// stay connected.
     pub(crate) fn has_reported_only_properties(self, kind: &Kind) -> bool {
         let attributes = self.reported().filter_map(|reported| kind.attribute(reported.attribute));
         let mut own = attributes.filter(|attribute| !attribute.derived).peekable();
@@ -159,7 +162,7 @@ impl<'a> TwinRef<'a> {
         stated.map(TwinValue::from).or_else(|| Some(self.reported_attribute(attribute.number)?.value))
     }
 
-    /// The desired value in force, or else the property.
+    /// The desired value in force for `attribute`, or the stated value if it is a property.
     pub(crate) fn in_force(self, attribute: AttributeNumber) -> Option<&'a Value> {
         Some(&self.twin.desired_values.in_force().find(|desired| desired.attribute == attribute)?.value)
     }
@@ -169,24 +172,25 @@ impl<'a> TwinRef<'a> {
         stated.or_else(|| Some(self.labels().get(name)?)).filter(|target| !target.is_empty())
     }
 
-    /// The twin `{district}/{device}` that the reference `name` names. Without a value, a label of that name counts.
+    /// The full name `{district}/{device}` of the twin that the reference attribute `name` points to. If the attribute
+    /// has no value, a label with that name is used.
     pub(crate) fn target(self, kind: &Kind, name: &str) -> Option<String> {
         let attribute = kind.attribute_named(name).filter(|attribute| attribute.is_reference());
         Some(resolve(self.stated_or_label(attribute, name)?, self.name()))
     }
 
-    /// The same for an attribute that is a reference.
+    /// Like `target`, for a reference attribute that the caller has already looked up.
     pub(crate) fn target_of(self, attribute: &Attribute) -> Option<String> {
         Some(resolve(self.stated_or_label(Some(attribute), &attribute.name)?, self.name()))
     }
 
-    /// Its references, each with its target.
+    /// The twin's reference attributes that are set, each with the name of its target.
     pub(crate) fn references(self, kind: &Kind) -> impl Iterator<Item = (&Attribute, String)> {
         let attributes = kind.attributes.iter().filter(|attribute| attribute.is_reference());
         attributes.filter_map(move |attribute| Some((attribute, self.target_of(attribute)?)))
     }
 
-    /// All desired values and properties by attribute, each with the one in force first.
+    /// All desired values and properties, sorted by attribute. For each attribute, the value in force comes first.
     pub fn desired_values(self) -> &'a [DesiredValue] {
         self.twin.desired_values.all()
     }
@@ -201,7 +205,8 @@ impl<'a> TwinRef<'a> {
         self.desired().filter(move |desired| !self.reports(desired))
     }
 
-    /// A value in force, or the one that it limits. The end of a limit only says when the next change may come.
+    /// The requested value behind `in_force`: that value itself, or the one that it limits. Use this for end times,
+    /// because the end of a limited value only marks when the next change is allowed.
     pub(crate) fn wanted(self, in_force: &DesiredValue) -> Option<&'a DesiredValue> {
         self.twin.desired_values.wanted(in_force.attribute).next()
     }
@@ -211,12 +216,14 @@ impl<'a> TwinRef<'a> {
         self.twin.releases.all()
     }
 
-    /// The open streams whose gateways say what they do with releases. Such gateways keep holds, and end them in an outage.
+    /// The open streams whose gateways have declared how they handle releases. Such gateways track holds themselves,
+    /// and end them during an outage.
     pub(crate) fn sessions_keeping_holds(self) -> impl Iterator<Item = (StreamId, &'a Stream)> {
         self.open_sessions().filter(|(_, stream)| stream.hand_back != HandBack::Unspecified)
     }
 
-    /// What the device's gateway does with releases, or its last one did. Of several, one that confirms them counts.
+    /// How the device's gateway handles releases, or how its last gateway did. If several are connected, one that
+    /// confirms releases takes precedence.
     pub(crate) fn hand_back(self) -> HandBack {
         if self.open_sessions().any(|(_, stream)| stream.hand_back == HandBack::Confirmed) {
             return HandBack::Confirmed;
@@ -224,7 +231,7 @@ impl<'a> TwinRef<'a> {
         self.session().and_then(|id| self.state.stream(id)).map_or(HandBack::Unspecified, |stream| stream.hand_back)
     }
 
-    /// Whether a release is to be repeated until its gateway confirms it.
+    /// Whether the device has a release that must be resent until its gateway confirms it.
     pub(crate) fn awaits_confirmation(self) -> bool {
         !self.releases().is_empty() && self.hand_back() != HandBack::Impossible
     }
@@ -259,7 +266,7 @@ impl<'a> TwinRef<'a> {
         self.has_work_if(|desired| self.reports(desired))
     }
 
-    /// The same, if `is_met` says which values the device reports.
+    /// Like `has_work`, with `is_met` deciding whether the device reports a desired value.
     pub(crate) fn has_work_if(self, is_met: impl Fn(&DesiredValue) -> bool) -> bool {
         self.open_commands().next().is_some()
             || self.awaits_confirmation()

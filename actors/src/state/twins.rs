@@ -1,7 +1,8 @@
-//! Twins without what readings and commands change: identity, desired values, sessions. 64 devices per page.
+//! The parts of twins that readings and commands do not change: identity, desired values and sessions. 64 devices per
+//! page.
 //!
-//! Neighbours are mostly alike. So the twins of a page share equal labels, properties and lists of streams, and copying
-//! a page copies none of these.
+//! Neighbouring twins are mostly alike. So the twins of a page share equal labels, properties and lists of streams, and
+//! copying a page copies none of these.
 
 use std::sync::Arc;
 
@@ -23,11 +24,11 @@ pub(crate) struct Twin {
     pub(crate) desired_values: DesiredValues,
     pub(crate) releases: Releases,
     pub(crate) expired_holds: ExpiredHolds,
-    /// As in [`Twin::sessions`]; `None` if there is none.
+    /// The streams that [`Twin::sessions`] returns, or `None` instead of an empty list.
     streams: Option<Arc<Vec<StreamId>>>,
-    /// When the session was opened or lost; 0: never had one.
+    /// When the twin's session was last opened or lost, or 0 if it never had one.
     pub(crate) session_us: i64,
-    /// When it will be retired, or if it is, when its name is deleted.
+    /// When the twin will be retired or, if it is retired already, when its name will be deleted.
     pub(crate) until_us: Option<i64>,
 }
 
@@ -44,7 +45,7 @@ impl Twin {
         }
     }
 
-    /// All streams to which the device is attached, the last one last.
+    /// All streams to which the device is attached, in the order of attachment.
     pub(crate) fn sessions(&self) -> impl DoubleEndedIterator<Item = StreamId> + ExactSizeIterator {
         self.streams.as_deref().map_or(&[][..], Vec::as_slice).iter().copied()
     }
@@ -62,17 +63,18 @@ impl Twin {
 
 #[derive(Clone, Default)]
 pub(crate) struct TwinsPage {
-    /// A bit for each slot that has a twin. Other slots take no memory, since one device may outlive 63 records.
+    /// A bit for each slot that has a twin. Empty slots take no memory, because one long-lived device may share its
+    /// page with 63 deleted records.
     occupied: u64,
-    /// In the order of their slots.
+    /// The twins in the order of their slots.
     twins: Vec<Twin>,
     /// Earliest end of a desired value or twin; derived.
     due_us: Option<i64>,
-    /// The [`kind_bit`] of each twin that it has had; derived.
+    /// The [`kind_bit`] of every twin that the page has had, so that a search by kind can skip the page. Not stored.
     kinds: u128,
 }
 
-/// Several kinds may share a bit.
+/// The bit for `kind` in a page's filter of kinds. Several kinds may share a bit.
 fn kind_bit(kind: KindIndex) -> u128 {
     1 << (u32::from(kind.0) % u128::BITS)
 }
@@ -86,7 +88,7 @@ impl TwinsPage {
         self.find(slot).ok().map(|position| &mut self.twins[position])
     }
 
-    /// The position of the twin of `slot`, or else where it belongs.
+    /// Returns the index in `twins` of the twin in `slot`, or as the error the index where it would be inserted.
     fn find(&self, slot: usize) -> Result<usize, usize> {
         if self.occupied == u64::MAX {
             return Ok(slot);
@@ -127,7 +129,7 @@ impl TwinsPage {
     /// Adds a twin that has nothing but its identity.
     pub(crate) fn insert(&mut self, slot: usize, identity: Identity) {
         self.put(slot, Twin::new(identity));
-        // Numbers are given in ascending order, so no other twin follows.
+        // Device numbers are assigned in ascending order, so the page is complete once its last slot is filled.
         if slot + 1 == PER_PAGE as usize {
             self.pack();
         }
@@ -252,7 +254,7 @@ pub(crate) fn to_record(slot: u32, twin: &Twin) -> message::TwinRecord {
     }
 }
 
-/// Without what twins share: description and sessions.
+/// Decodes a twin except for its description and sessions, which the page sets so that twins can share them.
 fn from_record(record: message::TwinRecord) -> Result<Twin, DamagedBytes> {
     let kind = u16::try_from(record.kind).map_err(|error| page::damaged(format!("kind index: {error}")))?;
     let class = Class::from_message(record.class).ok_or_else(|| page::damaged(format!("class {}", record.class)))?;

@@ -1,4 +1,5 @@
-//! What a list can state about a device, as one map, so that titles, places, labels and properties follow one rule.
+//! Everything that a list can set on a device, as one map, so that titles, locations, labels and properties are
+//! compared and reverted in the same way.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,5 @@
-//! Translates the changes of a list to the names that devices have after moves. The API's node looks those names up.
+//! Translates the changes of a list to the names that its devices have after being moved. The node that serves the API
+//! call looks those names up.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,7 +14,8 @@ use crate::state::imports::ImportPage;
 use crate::{Attribute, DeviceNumber, Kind, ValueRef};
 
 impl Decider<'_> {
-    /// `None`: no move can have affected these changes. An added device that has moved is kept, and not followed.
+    /// Returns the changes and reference targets whose current names must be looked up, or `None` if no move can have
+    /// affected `changes`. A device that the list added and that has since moved is kept, so it is not looked up.
     pub(super) fn part_to_follow(&self, changes: &[ListChange]) -> Option<Box<ListPart>> {
         let mut moved = Vec::new();
         let mut targets = BTreeSet::new();
@@ -37,7 +39,8 @@ impl Decider<'_> {
         Some(Box::new(ListPart { moved, targets: targets.into_iter().collect() }))
     }
 
-    /// The kind of the device that has left this name, or may have returned to it.
+    /// The kind of the device that has moved away from `name`, or that has the name after a move and so may have
+    /// returned to it.
     pub(super) fn kind_of_moved(&self, name: &str) -> Option<&str> {
         if let Some(departure) = self.scratch.departure(name) {
             return Some(departure.kind.as_str());
@@ -46,7 +49,7 @@ impl Decider<'_> {
         Some(twin.kind())
     }
 
-    /// Whether a device of this list has moved, and may now be outside of its district.
+    /// Whether a device of this list has moved, and may now be outside the list's district.
     pub(super) fn may_have_left_district(&self, page: &ImportPage) -> bool {
         let mut departures = self.scratch.departures().filter(|it| page.devices.contains(&it.device));
         departures.any(|it| it.new_district().is_some() || it.is_pending() || self.scratch.departure(&it.to).is_some())

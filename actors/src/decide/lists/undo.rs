@@ -1,4 +1,4 @@
-//! Takes back the changes of a list, the newest first, with ordinary registrations and retirements.
+//! Reverts the changes of an imported list, the newest first, using ordinary registrations and retirements.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,7 +24,8 @@ struct Reversal {
 }
 
 impl Decider<'_> {
-    /// Takes back the next changes of one of these imports, if any has some, or asks to follow their moves first.
+    /// Reverts the next part of the first import in `pages` that still has changes. If moves may have affected that
+    /// part, it first asks the caller to look up the new names.
     pub(in crate::decide) fn revert_list_part(
         &mut self,
         pages: &[u32],
@@ -56,7 +57,8 @@ impl Decider<'_> {
         Ok(listed)
     }
 
-    /// Takes back the changes of devices that have moved to this shard. Kept twins have the names that the list gave them.
+    /// Reverts the changes of devices that have moved to this shard. Twins that cannot be reverted are reported under
+    /// the names that they had in the list.
     pub(in crate::decide) fn revert_moved(
         &mut self,
         request: &message::UndoImport,
@@ -86,14 +88,16 @@ impl Decider<'_> {
         Ok(listed)
     }
 
-    /// Retires none of the `needed` devices. The answer has only `reverted` and `kept`.
+    /// Reverts `changes`, without retiring any of the `needed` devices. Only `reverted` and `kept` are set in the
+    /// result.
     fn revert_changes(
         &mut self,
         changes: Vec<ListChange>,
         needed: &BTreeSet<String>,
         rights: &Rights,
     ) -> Result<message::ImportsListed, Failure> {
-        // Earlier labels may be outside of the caller's scope. The changes then remain for somebody with more rights.
+        // The earlier labels may be outside the caller's scope. The undo then fails, and the changes remain for a
+        // caller with more permissions.
         let registrations: Vec<_> = changes.iter().filter_map(|change| self.reversal(change).registration).collect();
         for permitted in self.authorization(rights).check_registrations(&registrations) {
             permitted?;
@@ -118,7 +122,8 @@ impl Decider<'_> {
         Ok(listed)
     }
 
-    /// Without this, the undo of a later list would bring back the values of `part` that it has replaced.
+    /// Updates the recorded changes of later lists that overwrote values of `part`. Otherwise, undoing a later list
+    /// would bring back the values that are being undone now.
     fn rebase_later_lists(&self, page: u32, part: &[ListChange]) -> Vec<RebasedField> {
         let mut rebased = Vec::new();
         let Some(own) = self.scratch.imports.page(page) else { return rebased };
@@ -144,7 +149,8 @@ impl Decider<'_> {
         rebased
     }
 
-    /// The changes of `part` whose values the twins no longer have, and all of moved twins, by device and field.
+    /// The field changes of `part` whose values have since been overwritten, by device and field. All changes of moved
+    /// twins are included.
     fn replaced_fields(&self, part: &[ListChange]) -> BTreeMap<(u32, String), FieldChange> {
         let mut replaced = BTreeMap::new();
         for change in part {
@@ -158,7 +164,8 @@ impl Decider<'_> {
         replaced
     }
 
-    /// Includes the added devices of `part` to which a device may refer after the undo, also through other added ones.
+    /// Finds the devices that `part` added and that another device may still refer to after the undo, directly or
+    /// through other added devices. The result may contain further names.
     fn still_referred_to(&self, page: u32, part: &[ListChange]) -> BTreeSet<String> {
         let mut needed = BTreeSet::new();
         let Some(page) = self.scratch.imports.page(page) else { return needed };
@@ -167,7 +174,8 @@ impl Decider<'_> {
         if targets.is_empty() {
             return needed;
         }
-        // The references of a device in another district may be on another shard.
+        // Keep all added devices, because a device that has moved to another district may refer to them from another
+        // shard.
         if self.may_have_left_district(page) {
             return targets.into_iter().map(str::to_owned).collect();
         }
@@ -181,7 +189,8 @@ impl Decider<'_> {
             }
         }
         let mut reached = Vec::new();
-        // These references count only if their device turns out to be needed.
+        // References from devices that the undo would retire. They count only if such a device turns out to be needed
+        // itself.
         let mut of_retiring = BTreeMap::<&str, Vec<&str>>::new();
         while let Some(target) = targets.pop() {
             for (twin, attribute) in referrers.remove(target).unwrap_or_default() {
@@ -204,7 +213,7 @@ impl Decider<'_> {
     fn reversal(&self, change: &ListChange) -> Reversal {
         let keep = |reason| Reversal { kept: Some(kept(change, reason)), ..Reversal::default() };
         let Some((twin, kind)) = self.device_with_kind(DeviceNumber(change.device)) else {
-            // A move counts as use: this shard cannot see what depends on the new name.
+            // A moved device counts as in use, because this shard cannot see what depends on its new name.
             let is_used = !change.added_digest.is_empty() && self.kind_of_moved(&change.name).is_some();
             return keep(if is_used { KeptReason::InUse } else { KeptReason::Gone });
         };
@@ -234,7 +243,8 @@ impl Decider<'_> {
         reversal
     }
 
-    /// The values of services and schedules do not count, since they come to any new device.
+    /// Whether a device has been used since it was added. The values of services and schedules do not count, because
+    /// every new device gets them.
     fn is_in_use(&self, twin: TwinRef<'_>, kind: &Kind) -> bool {
         let is_hold = |desired: &DesiredValue| {
             !desired.is_property && (matches!(desired.priority, Priority::Emergency | Priority::Operator) || desired.is_stated())
@@ -260,7 +270,8 @@ impl Decider<'_> {
     }
 }
 
-/// A part has each twin once, so that its rights can be checked beforehand.
+/// The next changes to revert. A part contains each twin at most once, so that all permissions can be checked
+/// beforehand.
 fn next_part(page: &ImportPage) -> Vec<ListChange> {
     let mut part: Vec<ListChange> = Vec::new();
     let mut bytes = 0;

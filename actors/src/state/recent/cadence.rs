@@ -7,50 +7,54 @@
 
 use kvarter_conventions::time::SECOND_US;
 
-/// The intervals that can be learnt, minutes. Few steps keep texts stable, and the groups of a scan large.
+/// The intervals that can be learned, in minutes. Having few steps keeps alarm texts stable, and lets a scan put many
+/// twins into one group.
 const STEPS_MIN: [u32; 19] = [1, 2, 3, 5, 10, 15, 20, 30, 45, 60, 90, 120, 180, 240, 360, 480, 720, 1_080, 1_440];
 
 /// A pause may exceed its step by one part in this many, since the clocks of devices run slow.
 const TOLERANCE_PARTS: u32 = 6;
 
-/// Up to three unusual rounds leave the median alone.
+/// Number of rounds in the median. With seven, up to three unusual rounds do not affect it.
 const ROUNDS: usize = 7;
 
-/// The length of a round by the number of rounds before it, minutes. The first ones are short, for an early result. Each
-/// ends just before a full hour, so that an hourly report ends it in spite of jitter.
+/// The length of a round in minutes, indexed by the number of completed rounds. The first rounds are short, to get an
+/// early result. Each is slightly shorter than a whole number of hours, so that an hourly report ends it despite
+/// jitter.
 const ROUNDS_MIN: [u32; ROUNDS + 1] = [58, 118, 178, 238, 298, 358, 358, 358];
 
 /// A pause of this many intervals ends its round at once, so that a device that was slowed down raises few alarms.
 const LONG_PAUSE_INTERVALS: u32 = 3;
 
-/// Times are seconds since 1970. Pauses are indexes in [`STEPS_MIN`] plus one; zero: none.
+/// The learned reporting rhythm of one device. Times are in seconds since 1970. Pauses are stored as an index in
+/// [`STEPS_MIN`] plus one, and zero means none.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Cadence {
-    /// Of the newest reading; zero: there was none.
+    /// The observation time of the newest reading, or zero if there was none.
     observed_s: u32,
-    /// When the shard got that reading.
+    /// When the shard received the newest reading.
     arrived_s: u32,
     round_began_s: u32,
     /// The longest pause of the current round.
     current: u8,
-    /// Those of the rounds before it, the newest first.
+    /// The longest pause of each completed round, the newest first.
     earlier: [u8; ROUNDS],
 }
 
 impl Cadence {
-    /// The length of its stored form.
+    /// Number of 32-bit words in a stored `Cadence`.
     pub(super) const WORDS: usize = 5;
 
     pub(crate) fn has_begun(self) -> bool {
         self.observed_s > 0
     }
 
-    /// When the shard got the newest reading; zero: there was none.
+    /// When the shard received the newest reading, or zero if there was none.
     pub(crate) fn arrived_us(self) -> i64 {
         i64::from(self.arrived_s) * SECOND_US
     }
 
-    /// `None` during the first round. Zero for a minute or less, which is not resolved.
+    /// The learned interval, or `None` during the first round. Intervals of a minute or less are not distinguished, and
+    /// are returned as zero.
     pub(crate) fn interval_s(self) -> Option<u32> {
         self.median().map(|step| if step == 1 { 0 } else { step_s(step) })
     }
@@ -59,13 +63,14 @@ impl Cadence {
     #[inline]
     pub(super) fn observe(&mut self, observed_us: i64, arrived_us: i64) {
         let arrived_s = seconds(arrived_us);
-        // A time from a clock that is ahead would hide the following pauses.
+        // Cap the time at the arrival, because a time from a clock that is ahead would hide the following pauses.
         let observed_s = seconds(observed_us).min(arrived_s);
         let is_turned_back = arrived_s < self.arrived_s;
         if !self.has_begun() || is_turned_back {
             *self = Self { observed_s, arrived_s, round_began_s: observed_s, ..*self };
         } else if observed_s > self.observed_s {
-            // A device that sends its readings in batches is silent between these.
+            // The pause between arrivals counts too, because a device that sends its readings in batches is silent
+            // between them.
             self.add_pause((observed_s - self.observed_s).max(arrived_s - self.arrived_s));
             self.observed_s = observed_s;
             self.arrived_s = arrived_s;
@@ -91,7 +96,7 @@ impl Cadence {
         self.earlier.iter().take_while(|step| **step > 0).count()
     }
 
-    /// The lower one, if there are two.
+    /// The median of the completed rounds. With an even number of rounds, this is the lower of the middle two.
     fn median(mut self) -> Option<u8> {
         let rounds = self.rounds();
         let middle = rounds.checked_sub(1)? / 2;
@@ -105,7 +110,7 @@ impl Cadence {
         [self.observed_s, self.arrived_s, self.round_began_s, newer, u32::from_le_bytes(older)]
     }
 
-    /// `None`: they are damaged.
+    /// Decodes the result of `to_words`. Returns `None` if the words are damaged.
     pub(super) fn from_words(words: &[u32]) -> Option<Self> {
         let &[observed_s, arrived_s, round_began_s, newer, older] = words else { return None };
         let steps = ((u64::from(older) << 32) | u64::from(newer)).to_le_bytes();
@@ -137,7 +142,7 @@ mod tests {
 
     const HOURLY: Option<u32> = Some(3_600);
 
-    /// After readings that were observed and arrived in these minutes.
+    /// The interval that is learned from readings, each given as the minutes of its observation and of its arrival.
     fn learnt(minutes: impl IntoIterator<Item = (i64, i64)>) -> Option<u32> {
         let time_us = |minute: i64| (30_000_000 + minute) * 60_000_000;
         let mut cadence = Cadence::default();
@@ -157,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn the_second_report_shows_the_interval_up_to_a_day() {
+    fn an_interval_of_up_to_a_day_is_learnt_from_the_second_report() {
         assert_eq!(live(0..10), None, "messages during the installation");
         assert_eq!(live((0..10).chain([69])), HOURLY);
         assert_eq!(live([0, 1_560]), Some(86_400));
@@ -174,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn a_device_that_sends_batches_is_expected_as_often_as_these() {
+    fn a_device_that_sends_batches_is_expected_once_per_batch() {
         assert_eq!(learnt((0..24).map(|index| (index * 5, (index / 12 + 1) * 60))), HOURLY);
         assert_eq!(learnt((0..120).map(|hour| (hour * 60, (hour / 24 + 1) * 1_440))), Some(86_400));
     }

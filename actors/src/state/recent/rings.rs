@@ -1,13 +1,13 @@
 //! The last accepted observations of each device, by which a leader recognises duplicates.
 //!
-//! Most of them are still the reported value of their attribute. A page only names that attribute, and stores an
-//! observation itself once a newer one has replaced it. [`Ring`] is the plain form, for those that a leader has
-//! accepted but not applied yet.
+//! Most of these observations are still the reported value of their attribute. For those, a page stores only the
+//! attribute number, and it copies the observation once a newer one replaces it. [`Ring`] is the plain form, for
+//! observations that a leader has accepted but not yet applied.
 
 use super::SLOTS;
 use crate::AttributeNumber;
 
-/// Observations that are kept of a device.
+/// Number of observations that are kept per device.
 const LENGTH: usize = 8;
 
 const _: () = assert!(SLOTS * LENGTH <= u128::BITS as usize, "`PageRings::used` has a bit for each observation");
@@ -25,7 +25,7 @@ pub(crate) struct Observation {
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Ring {
     observations: [Observation; LENGTH],
-    /// All that were ever added.
+    /// Number of observations that were ever added.
     pushed: usize,
 }
 
@@ -44,16 +44,17 @@ impl Ring {
     }
 }
 
-/// An observation in a page.
+/// An observation as a page's ring stores it.
 #[derive(Clone, Copy)]
 pub(super) enum Kept {
-    /// It is the reported value of this attribute.
+    /// The observation is the current reported value of this attribute.
     Reported(AttributeNumber),
-    /// It was replaced, or came late.
+    /// The observation was replaced by a newer one, or arrived late.
     Earlier(Observation),
 }
 
-/// 0 for nothing, the number of a reported attribute, or [`RingLink::EARLIER`] plus an index in [`PageRings::earlier`].
+/// An entry of a ring. It is 0 if empty, the number of a reported attribute, or [`Link::EARLIER`] plus an index in
+/// [`PageRings::earlier`].
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 struct RingLink(u16);
 
@@ -69,20 +70,21 @@ impl RingLink {
 /// The rings of the devices of one page.
 #[derive(Clone, Default)]
 pub(super) struct PageRings {
-    /// For each slot, the oldest first. A ring that is not full begins with [`RingLink::NONE`].
+    /// The ring of each slot, oldest entry first. A ring that is not full begins with [`Link::NONE`].
     links: [[RingLink; LENGTH]; SLOTS],
     earlier: Vec<Observation>,
-    /// A bit for each of `earlier` that has a link. The others are zeroed, and are used again.
+    /// A bit for each element of `earlier` that a ring links to. The other elements are zeroed, and are reused.
     used: u128,
 }
 
 impl PageRings {
-    /// Observations of all devices.
+    /// Number of observations in all rings of the page.
     pub(super) fn len(&self) -> usize {
         self.links.as_flattened().iter().filter(|link| **link != RingLink::NONE).count()
     }
 
-    /// The observations that a ring still has after `pushes` further ones, at most [`LENGTH`]. Oldest first.
+    /// The observations that the ring of `slot` would still have after `pushes` further ones, oldest first. `pushes`
+    /// must not exceed [`LENGTH`].
     pub(super) fn remaining(&self, slot: usize, pushes: usize) -> impl Iterator<Item = Kept> {
         self.links[slot][pushes..].iter().filter(|link| **link != RingLink::NONE).map(|link| match link.earlier_index() {
             Some(index) => Kept::Earlier(self.earlier[index]),
@@ -120,7 +122,8 @@ impl PageRings {
         let free = u16::try_from(self.used.trailing_ones()).expect("at most 128");
         let index = usize::from(free);
         if index == self.earlier.len() {
-            // One more for each device, since neighbours are mostly of one kind.
+            // Grow by one observation for each device, because the devices of a page are mostly of one kind and will
+            // need it too.
             self.earlier.reserve_exact(SLOTS);
             self.earlier.resize(index + SLOTS, Observation::default());
         }

@@ -25,7 +25,7 @@ struct PlainValue {
 struct PlainPage {
     versions: [u64; SLOTS],
     values: BTreeMap<(u32, u16), PlainValue>,
-    /// All that a device has had, oldest first.
+    /// All observations that each device has had, oldest first.
     observations: BTreeMap<u32, Vec<Observation>>,
     trusted: BTreeMap<(u32, u16), f64>,
 }
@@ -100,7 +100,7 @@ fn bytes_of(page: &RecentPage) -> Vec<u8> {
 }
 
 #[test]
-fn a_pace_outlasts_later_readings_and_a_restore() {
+fn a_sensor_pace_survives_later_readings_and_a_restore() {
     let pace = SensorPace::from_bits(u8::MAX);
     let good = ReadingMark::new(true, false);
     let mut page = RecentPage::default();
@@ -111,7 +111,7 @@ fn a_pace_outlasts_later_readings_and_a_restore() {
     assert_eq!((reported.pace, reported.quality), (pace, 2));
 }
 
-/// Few choices, so that changes meet each other.
+/// A random change. There are few devices, attributes and values to choose from, so that changes often collide.
 fn change() -> impl Strategy<Value = Change> {
     use proptest::sample::select;
     let device = || select(vec![0, 1, PER_PAGE - 1]);
@@ -132,7 +132,7 @@ fn change() -> impl Strategy<Value = Change> {
 
 proptest! {
     #[test]
-    fn a_page_has_the_bytes_and_the_rings_of_plain_maps(changes in proptest::collection::vec(change(), 0..100)) {
+    fn a_page_encodes_and_detects_duplicates_like_a_model_of_plain_maps(changes in proptest::collection::vec(change(), 0..100)) {
         let mut page = RecentPage::default();
         let mut plain = PlainPage::default();
         for change in changes {

@@ -9,10 +9,10 @@ use super::SLOTS;
 use crate::AttributeNumber;
 use crate::state::reported::{ReportedValue, TwinValue};
 
-/// Longest text that the devices of a page share, bytes. The values of enums are shorter.
+/// Texts up to this size are shared between the devices of a page. The values of enums are shorter than this.
 const SHARED_TEXT_BYTES: usize = 32;
 
-/// Texts that are searched for an equal one: four for each device. It bounds the time of a reading.
+/// How many of a page's texts are searched for an equal one: four per device. This bounds the time to store a reading.
 const SEARCHED_TEXTS: usize = 4 * SLOTS;
 
 /// A quality is at most 3, which leaves six bits of its byte for the pace.
@@ -47,13 +47,13 @@ impl Row {
 
 #[derive(Clone, Default)]
 pub(super) struct ValueColumns {
-    /// By slot and attribute.
+    /// The values, sorted by slot and attribute.
     rows: Vec<Row>,
     /// Where the rows of each slot begin, and where the last ones end. A slot has at most 4,095 attributes.
     borders: [u16; SLOTS + 1],
-    /// One for each row with a text.
+    /// One element for each row whose value is a text.
     texts: Vec<Arc<str>>,
-    /// One for each row, or none while all are 0.
+    /// One element for each row. The vector stays empty as long as all of them would be 0.
     unchanged_s: Vec<u32>,
 }
 
@@ -72,7 +72,7 @@ impl ValueColumns {
         self.borders[slot].into()..self.borders[slot + 1].into()
     }
 
-    /// The index of an attribute's row, or else where it belongs.
+    /// Returns the index of an attribute's row, or as the error the index where that row would be inserted.
     #[inline]
     pub(super) fn find(&self, slot: usize, attribute: AttributeNumber) -> Result<usize, usize> {
         let range = self.range(slot);
@@ -173,7 +173,7 @@ impl ValueColumns {
         index
     }
 
-    /// An equal text of this page, or else a copy.
+    /// Returns a reference to an equal text of this page if one is found, and otherwise a copy of `text`.
     fn share(&self, text: &str) -> Arc<str> {
         if text.len() > SHARED_TEXT_BYTES {
             return text.into();
@@ -195,7 +195,8 @@ fn text_index(bits: u64) -> usize {
     usize::try_from(bits).expect("it was an index")
 }
 
-/// Doubling would leave a quarter of the column's memory unused.
+/// Inserts `item` without reserving spare capacity. Doubling would leave a quarter of the column's memory unused on
+/// average.
 fn insert_exactly<T>(column: &mut Vec<T>, index: usize, item: T) {
     column.reserve_exact(1);
     column.insert(index, item);
