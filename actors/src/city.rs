@@ -1,4 +1,4 @@
-//! [`City`] is a node's entry point to the twins of all shards. Start at [`City::start`].
+//! `City` is a node's entry point to the twins of all shards. Start at [`City::start`].
 //!
 //! It supervises an actor for each shard that this node leads. [`City::call`] sends a request to a node that can answer
 //! it (`call`, `answer`), [`PeerService`] answers other nodes, [`City::feed`] reads committed facts, and

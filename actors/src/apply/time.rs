@@ -1,5 +1,32 @@
-//! Turns a shard's time back after clocks that were ahead have been corrected. Anything that had already expired stays
-//! expired.
+//! Turns a shard's time back after clocks that were ahead have been corrected.
+//!
+//! Shard time is the time of the last log entry, and never decreases during a leadership. Deadlines, holds and the age
+//! of readings are all measured against it. If the clocks jump a year ahead and are then corrected, the shard would
+//! stay in the future, where its schedules are wrong and every new reading looks old. Resetting its time alone is not
+//! enough either: all the times stored in the meantime would then lie in the future, so holds and commands would not
+//! expire.
+//!
+//! A lead of up to 10 seconds needs no correction, because shard time runs at half speed until the cluster's time has
+//! caught up (`shard/time.rs`). With a larger lead, the leader restarts the shard's actors, whose timers are all wrong,
+//! and writes the fact `TimeTurnedBack` in the first entry of the new leadership (`decide/time.rs`). This module
+//! applies that fact in one pass over the state:
+//!
+//! - The time of a past event that is now in the future moves back as far as the shard's time does.
+//! - A person's hold that was set before the jump keeps its end time, which was correct. This is why holds record when
+//!   they were set. Other desired values keep their remaining time.
+//! - An open command that was issued during the wrong time expires, because its true age is unknown.
+//! - Closed records and the names of retired twins are kept for at most their full retention from now.
+//!
+//! The jump may have ended holds too early, and the leader could not always know that at the time. So each twin keeps
+//! the times of the last expired hold of each attribute. The fact marks those that ended early, and
+//! `conditions/holds.rs` reports them as an alarm.
+//!
+//! Invariants: a hold or a command that had expired stays expired, so the correction never brings back an old order.
+//! The result depends only on the fact and the state, so it is the same on all replicas. No other fact follows this one
+//! in its entry, because the decider does not apply it to its scratch state.
+//!
+//! One error remains. If the clocks were two hours ahead for more than two hours, holds from the start of that period
+//! look as if they were set before the jump, and last two hours too long. See `actors/docs/decisions/turning-back.md`.
 
 use std::sync::Arc;
 

@@ -1,6 +1,6 @@
-//! Conditions of districts that have little room left for records, and of the portal's own limits.
+//! Conditions for districts that are close to their limit on records, and for the portal's own limits.
 //!
-//! Discarded records do not count, since they give way to new ones.
+//! Discarded records do not count, because they are retired when new records need the capacity.
 
 use kvarter_control::Kind as _;
 use kvarter_control::kinds::alarm::text;
@@ -14,7 +14,7 @@ use crate::{CITY, Catalog, Class, DeviceNumber, ShardState};
 
 const NEARLY_FULL_PERCENT: usize = 90;
 
-/// A district may have `records_max` records.
+/// The conditions for all limits that are nearly reached. `records_max` is the limit on records per district.
 pub(super) fn conditions(state: &ShardState, catalog: &Catalog, records_max: usize) -> Vec<Condition> {
     let Some(header) = state.header() else { return Vec::new() };
     let mut conditions = Vec::new();
@@ -26,7 +26,7 @@ pub(super) fn conditions(state: &ShardState, catalog: &Catalog, records_max: usi
             conditions.extend(condition("records_nearly_full", district, count, records_max, &text));
         }
     }
-    // The lowest of the portal's limits.
+    // Skip the portal's counts unless the total number of records is close to the lowest of its limits.
     if is_nearly_full(header.count_of(Class::Record, CITY) as usize, NEW_IDEAS_MAX) {
         conditions.extend(of_portal(state, catalog));
     }

@@ -1,7 +1,9 @@
-//! The gateways of a shard's devices: which are lost, and what time it is for their devices.
+//! Tracks the gateways of a shard's devices: which gateways are lost, and against which time the silence of their
+//! devices is measured.
 //!
-//! A gateway may replay what happened long ago. So its clock is the newest observation of its devices. A connector's
-//! own twin keeps that clock at the present, so there the arrival of readings shows a backlog.
+//! A gateway may replay what happened long ago, so its clock is taken to be the newest observation of its devices. A
+//! connector's own status twin keeps that clock at the present, so for connectors a backlog is recognised by the
+//! arrival times of readings.
 
 use std::collections::{BTreeMap, HashSet};
 
@@ -20,42 +22,43 @@ use kvarter_control::truncate;
 pub(super) const GONE: &str = "gateway_gone";
 pub(super) const SILENT: &str = "gateway_silent";
 
-/// A gateway may take this long to connect again.
+/// A disconnected gateway counts as gone after this time, which gives it the chance to reconnect.
 const GONE_AFTER_US: i64 = 30_000_000;
 
 /// A device's backlog has ended after this time without a newer reading. A sender may pause for a minute to retry.
 const BACKLOG_PAUSE_MAX_US: i64 = 90_000_000;
 
-/// Leaves room for the stream's id in the source of an alarm.
+/// Maximum length of the client's name in the source of an alarm, which leaves space for the stream's id.
 const CLIENT_BYTES_MAX: usize = TEXT_BYTES_MAX - 9;
 
 pub(super) struct Gateways<'a> {
     state: &'a ShardState,
     now: Timestamp,
     by_stream: BTreeMap<StreamId, Gateway<'a>>,
-    /// Moved devices whose gateways have not followed, by district: their streams are unknown here.
+    /// The conditions of moved devices that their gateways have not attached again. They are grouped by district,
+    /// because this shard does not know their streams.
     unattached: BTreeMap<String, Condition>,
 }
 
 pub(super) struct Gateway<'a> {
     stream: &'a Stream,
-    /// The newest observation of its devices that report regularly.
+    /// The gateway's clock: the newest observation among its devices that report regularly.
     clock_us: Option<i64>,
-    /// The shortest time after which one of its devices is silent.
+    /// The shortest silence timeout among the gateway's devices.
     silent_after_us: Option<i64>,
-    /// With the devices that have lost it.
+    /// The gateway's condition if it is lost, with the affected devices as members.
     lost: Option<Condition>,
     is_connector: bool,
 }
 
 impl Gateway<'_> {
-    /// Whether it sends readings that are all older than its stream.
+    /// Whether the gateway is replaying a recording: all the readings that it sends are older than its stream.
     fn is_replaying(&self) -> bool {
         let is_sending = self.stream.is_open && self.stream.totals.stored > 0;
         is_sending && self.clock_us.is_some_and(|clock_us| clock_us < self.stream.issued_us)
     }
 
-    /// Adds a device that has lost it.
+    /// Adds a device to the condition of this lost gateway.
     fn lose(&mut self, id: StreamId, twin: TwinRef<'_>, rules: &KindRules<'_>, since_us: i64, now: Timestamp) {
         let condition = self.lost.get_or_insert_with(|| lost(id, self.stream, since_us));
         add_member(condition, twin, rules, now.0.saturating_sub(since_us));
@@ -87,7 +90,8 @@ impl<'a> Gateways<'a> {
         is_lost
     }
 
-    /// Adds a device without a stream. Returns whether it has moved, and its gateway has not followed in time.
+    /// Adds a device that has no stream. Returns whether the device has moved and its gateway has not attached it again
+    /// in time.
     fn add_unattached(&mut self, twin: TwinRef<'_>, rules: &KindRules<'_>) -> bool {
         let since_us = twin.registered_us();
         let age_us = self.now.0.saturating_sub(since_us);
@@ -100,7 +104,8 @@ impl<'a> Gateways<'a> {
         true
     }
 
-    /// Adds devices without checking whether they have lost their gateway. `last_us` is their last sign of life.
+    /// Adds devices to a gateway's clock without checking whether they have lost the gateway. `last_us` is their last
+    /// sign of life.
     pub(super) fn add_in_contact(
         &mut self,
         id: StreamId,
@@ -128,8 +133,8 @@ impl<'a> Gateways<'a> {
         !stream.is_open || silent_after_us.is_some_and(|after_us| self.now.0.saturating_sub(stream.used_us) > after_us)
     }
 
-    /// Since when a gateway has sent nothing new, for example only what it has cached, if that is more than `after_us`
-    /// ago. Call it after all devices were added.
+    /// The time since which a connected gateway has sent nothing new, for example only cached values, if that is more
+    /// than `after_us` ago. Call this after all devices have been added.
     pub(super) fn stalled_since_us(&self, id: StreamId, after_us: i64) -> Option<i64> {
         let gateway = self.by_stream.get(&id)?;
         let since_us = gateway.clock_us?.max(gateway.stream.issued_us);
@@ -166,18 +171,20 @@ impl<'a> Gateways<'a> {
         keys
     }
 
-    /// The time by which a device is found silent: that of its gateway, if it has one.
+    /// The time against which a device's silence is measured: the clock of its gateway if it has one, otherwise the
+    /// shard's time.
     pub(super) fn clock_us(&self, gateway: Option<StreamId>) -> i64 {
         gateway.and_then(|id| self.by_stream.get(&id)?.clock_us).unwrap_or(self.now.0)
     }
 
-    /// The time by which a silent device has recovered. A gateway's clock stops when all its devices are silent, so it
-    /// counts only in a replay.
+    /// The time against which a silent device's recovery is measured. A gateway's clock stops when all its devices are
+    /// silent, so it is used only during a replay.
     pub(super) fn strict_clock_us(&self, twin: TwinRef<'_>) -> i64 {
         if self.of(twin).is_some_and(Gateway::is_replaying) { self.clock_us(twin.session()) } else { self.now.0 }
     }
 
-    /// Whether a connector is still delivering ever newer readings of a device, however old these are.
+    /// Whether a connector is still working off a backlog: it keeps delivering newer readings of the device, however
+    /// old they are.
     pub(super) fn is_catching_up(&self, twin: TwinRef<'_>) -> bool {
         let pause_us = self.now.0.saturating_sub(twin.last_arrival_us());
         pause_us < BACKLOG_PAUSE_MAX_US && self.of(twin).is_some_and(|gateway| gateway.is_connector)
@@ -188,12 +195,12 @@ impl<'a> Gateways<'a> {
     }
 }
 
-/// Whether it is the twin in which a connector reports its status.
+/// Whether `twin` is the one in which a connector reports its own status.
 pub(super) fn is_connector(twin: TwinRef<'_>) -> bool {
     twin.kind() == kinds::Connector::NAME
 }
 
-/// The condition is as severe as the rules of silence that the device meets.
+/// Adds a device to a gateway's condition, and raises its severity to that of the silence rules which the device meets.
 fn add_member(condition: &mut Condition, twin: TwinRef<'_>, rules: &KindRules<'_>, age_us: i64) {
     condition.add_twin(twin);
     for rule in rules.expectation(twin).into_iter().flat_map(|expectation| expectation.rules_met(age_us)) {
@@ -206,7 +213,8 @@ fn lost(id: StreamId, stream: &Stream, since_us: i64) -> Condition {
     Condition { since_us, ..Condition::new(rule, "high", &cause(id, stream), text) }
 }
 
-/// One client may have several gateways.
+/// The cause of a gateway's condition. It includes the start of the stream's id, because one client may have several
+/// gateways.
 pub(super) fn cause(id: StreamId, stream: &Stream) -> String {
     format!("{} {:.8}", truncate(&stream.client, CLIENT_BYTES_MAX), id.to_string())
 }

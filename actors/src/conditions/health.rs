@@ -1,7 +1,7 @@
 //! Counts the parts, receivers, services and alarms of a shard by their state, for metrics. Pure.
 //!
-//! It finds them by the index of kinds, so the number of devices adds no work. Only the count of alarms depends on the
-//! service `alarms`: the rest also shows a fault while that service is stopped or the alarm is shelved.
+//! It uses the index by kind, so its cost does not grow with the number of devices. Only the count of alarms depends on
+//! the `alarms` service. The other counts show a fault even while that service is stopped or the alarm is shelved.
 
 use std::collections::BTreeMap;
 
@@ -19,27 +19,27 @@ use crate::kind::{Class, Kind};
 use crate::state::{ShardState, TwinRef};
 use crate::{Catalog, DeviceNumber, setting};
 
-/// Counts by a name, and within that by a state or a severity.
+/// Counts grouped by a name, and within each name by a state or a severity.
 pub type CountsByName = BTreeMap<String, BTreeMap<String, u64>>;
 
-/// Sums over the districts that were added.
+/// The health counts of a town, summed over the districts that were added.
 #[derive(Debug, Default)]
 pub struct TownHealth {
     pub parts: CountsByName,
-    /// By state only, since their names have mail addresses.
+    /// Number of receivers in each state. They are not counted by name, because their names contain e-mail addresses.
     pub receivers: BTreeMap<&'static str, u64>,
-    /// By kind.
+    /// Number of services by kind and state.
     pub services: CountsByName,
-    /// The active alarms that are not shelved, by rule.
+    /// Number of active alarms that are not shelved, by rule and severity.
     pub alarms: CountsByName,
-    /// The members of those alarms.
+    /// Number of members of the active alarms that are not shelved, by rule and severity.
     pub alarm_members: CountsByName,
 }
 
 impl TownHealth {
     pub const RECEIVER_STATES: [&str; 3] = ["served", "failing", "unserved"];
 
-    /// Adds a district of the shard with this `state`. Those of drills are left out.
+    /// Adds the counts of one district, whose shard has this `state`. Drill districts are skipped.
     pub fn add(&mut self, state: &ShardState, district: &str, catalog: &Catalog, now: Timestamp) {
         if !district.counts_for_town() {
             return;

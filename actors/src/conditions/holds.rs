@@ -1,4 +1,4 @@
-//! Holds of people that ended early, because the clocks jumped ahead.
+//! Conditions for people's holds that ended early because the clocks jumped ahead.
 
 use kvarter_cluster::Timestamp;
 use kvarter_control::kinds::alarm::text;
@@ -13,7 +13,8 @@ use crate::state::TwinRef;
 /// The alarm ends after this time, or when a person sets the attribute again.
 const SHOWN_US: i64 = DAY_US;
 
-/// The holds of one attribute in one district are one alarm, whose members are their devices.
+/// The conditions for a twin's holds that ended early. All holds of one attribute in one district share an alarm, whose
+/// members are their devices.
 pub(super) fn ended_early(kind: &Kind, twin: TwinRef<'_>, now: Timestamp) -> impl Iterator<Item = Condition> {
     let shown =
         twin.twin.expired_holds.early().filter(move |hold| now.0.saturating_sub(hold.found_early_us) < SHOWN_US);

@@ -14,9 +14,10 @@ const RESTORE: &str = "restore_waits";
 const BACKUP: &str = "backup";
 pub(super) const RULES: [&str; 4] = [GONE, COMPLAINT, RESTORE, BACKUP];
 
-/// A node may take this long to start again.
+/// A node must be unreachable for this long before an alarm is raised, which gives it time to restart.
 const NODE_GONE_S: u32 = 15;
-/// A process that was suspended seems stalled to itself for a moment.
+/// A stall must last this long before an alarm is raised, because a process that was suspended briefly sees itself as
+/// stalled.
 const STALL_S: u32 = 1;
 
 pub(super) fn conditions(cluster: &Cluster) -> Vec<Condition> {
@@ -33,7 +34,8 @@ pub(super) fn conditions(cluster: &Cluster) -> Vec<Condition> {
         }
         cluster.complaints(*node).into_iter().for_each(|it| complaints.entry(it).or_default().push(node.to_string()));
     }
-    // A town may mean the size to be the limit of its history, so this is only shown.
+    // A full history raises no alarm, because a town may intend the size limit to bound its history. The complaint is
+    // only displayed.
     complaints.remove(text::HISTORY_LACKS_ROOM);
     conditions.extend(complaints.into_iter().map(|(complaint, nodes)| {
         let cause = complaint.split([':', ',']).next().unwrap_or_default();

@@ -1,8 +1,8 @@
 //! What a leader remembers of each twin between scans, so that a scan reads only twins that have changed or may have a
 //! condition. Start at [`Scan::with_notes`].
 //!
-//! Notes only select twins. [`Scan`] finds the conditions, so they are those of a scan of all twins. Silence needs no
-//! timers: a note has 16 bytes, and each scan compares all of them with the clocks.
+//! Notes only select which twins to read. [`Scan`] still finds the conditions, so the result is the same as that of a
+//! full scan. Silence needs no timers: a note takes 16 bytes, and each scan compares all notes with the clocks.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -18,12 +18,13 @@ use crate::state::changes::devices_on;
 use crate::state::{ShardState, TwinRef};
 use crate::{Catalog, Class, DeviceNumber, Kind, StreamId};
 
-/// Scans after which the notes begin anew, about an hour. That drops the groups of gateways that are gone.
+/// Number of scans, about an hour's worth, after which the notes are rebuilt. That drops the groups of gateways that
+/// are gone.
 const RENEWAL_SCANS: u32 = 720;
 
 #[derive(Default)]
 pub(crate) struct Notes {
-    /// The last entry of the last scan.
+    /// The last log entry that the previous scan saw.
     seen: Option<LogIndex>,
     scans: u32,
     kinds: Vec<Arc<Kind>>,
@@ -32,29 +33,32 @@ pub(crate) struct Notes {
     pages: BTreeMap<u32, Box<[Note]>>,
     groups: Vec<Group>,
     group_indexes: FnvHashMap<Group, u32>,
-    /// The twins that references name. When one is retired, twins that have not changed get a condition.
+    /// The twins that other twins refer to. When one is retired, the referring twins get a condition without changing
+    /// themselves.
     targets: BTreeSet<DeviceNumber>,
-    /// The streams of twins that have several, each with its state. These decide which one is a twin's gateway.
+    /// The streams of twins that have several, each with its last known state. These states decide which stream is a
+    /// twin's gateway.
     shared_streams: BTreeMap<StreamId, (bool, i64)>,
 }
 
 #[derive(Clone, Copy)]
 struct Note {
-    /// The lower half of the twin's version.
+    /// The lower 32 bits of the twin's version.
     version: u32,
     /// Index in [`Notes::groups`].
     group: u32,
-    /// As in [`Expected`].
+    /// The time of the twin's last sign of life or of its registration, as in [`Expected`].
     since_us: i64,
 }
 
-/// What many twins have in common. The default is for those that can have no condition, and for empty slots.
+/// The part of a note that many twins share. The default group is for twins that can have no condition, and for empty
+/// slots.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Hash)]
 struct Group {
-    /// Each scan checks them.
+    /// Whether every scan has to check the twins of this group.
     is_suspect: bool,
     gateway: Option<StreamId>,
-    /// Whether their gateway has to stay connected for them.
+    /// Whether the gateway has to stay connected for the twins of this group.
     needs_gateway: bool,
     has_reported: bool,
     is_learning: bool,
@@ -71,7 +75,8 @@ impl Group {
         silent_after_us: None,
     };
 
-    /// Whether the twin may be silent by what its peers have shown since its note.
+    /// Whether the twin must be checked again because it has no interval of its own yet, and the intervals that its
+    /// peers have learned since its note may make it silent.
     fn depends_on_peers(&self, note: &Note, now: Timestamp) -> bool {
         self.is_learning && now.0.saturating_sub(note.since_us) > LEARNING_SILENT_MIN_US
     }
@@ -82,7 +87,7 @@ impl Group {
 }
 
 impl Notes {
-    /// Returns how many slots it has read.
+    /// Brings the notes up to date with `state`. Returns how many twin slots that had to read.
     fn update(&mut self, state: &ShardState, catalog: &Catalog, kinds: &RulesByKind<'_>) -> usize {
         if self.is_outdated(state, catalog) {
             *self = Self {
@@ -134,13 +139,13 @@ impl Notes {
         Note { version: short_version(state, device), group: *index, since_us }
     }
 
-    /// A twin's group and [`Note::since_us`]. `None`: it can have no condition while it stays as it is.
+    /// A twin's group and [`Note::since_us`], or `None` if the twin can have no condition unless it changes.
     fn classify(&mut self, twin: TwinRef<'_>, kinds: &RulesByKind<'_>) -> Option<(Group, i64)> {
         if !twin.counts_for_town() {
             return None;
         }
         let rules = kinds.get(twin.kind())?;
-        // Each scan has to see which gateways are connectors.
+        // A connector's twin is always checked, because each scan has to know which gateways are connectors.
         if is_suspect(twin, rules) || gateways::is_connector(twin) {
             return Some((Group::SUSPECT, 0));
         }
@@ -168,7 +173,7 @@ impl Notes {
         Some((group, last_us.unwrap_or(twin.registered_us())))
     }
 
-    /// In the order of the devices' numbers.
+    /// All notes, in the order of the devices' numbers.
     fn iter(&self) -> impl Iterator<Item = (DeviceNumber, &Note)> {
         self.pages.iter().flat_map(|(page, notes)| devices_on(*page).zip(notes))
     }
@@ -180,7 +185,8 @@ fn short_version(state: &ShardState, device: DeviceNumber) -> u32 {
 }
 
 impl<'a> Scan<'a> {
-    /// Finds what [`Self::new`] finds, and updates the `notes`, which may be of any other state of this shard.
+    /// Finds the same conditions as [`Self::new`], and updates `notes`. The notes may come from any other state of this
+    /// shard.
     pub(crate) fn with_notes(state: &'a ShardState, catalog: &'a Catalog, now: Timestamp, notes: &mut Notes) -> Self {
         let mut scan = Self::empty(state, catalog, now);
         scan.twins_read = notes.update(state, catalog, &scan.kinds);
@@ -194,8 +200,8 @@ impl<'a> Scan<'a> {
         scan
     }
 
-    /// Checks the suspects, and the twins that may have lost their gateway. Returns for each other group that has twins
-    /// the latest [`Note::since_us`].
+    /// Checks the suspects, and the twins that may have lost their gateway. For each group, returns the latest
+    /// [`Note::since_us`] among the twins that were not checked.
     fn check_suspects(&mut self, notes: &Notes) -> Vec<Option<i64>> {
         let may_be_lost = |group: &Group| {
             group.needed_gateway().is_some_and(|id| self.gateways.may_be_lost(id, group.silent_after_us))
@@ -213,7 +219,8 @@ impl<'a> Scan<'a> {
         newest_us
     }
 
-    /// Adds those of the unchecked twins that may be silent, or have a stalled gateway. Needs the clocks of all gateways.
+    /// Adds the unchecked twins that may be silent or have a stalled gateway to `expected`. The clocks of all gateways
+    /// must be known by now.
     fn expect_overdue(&mut self, notes: &Notes, newest_us: &[Option<i64>]) {
         let groups = notes.groups.iter().zip(newest_us);
         let overdue_us: Vec<_> = groups.map(|(group, newest_us)| newest_us.and(self.overdue_us(group))).collect();

@@ -14,18 +14,20 @@ use crate::message::Condition;
 use crate::setting;
 use crate::state::TwinRef;
 
-/// Time for a part to take its lease again after an outage or a restore of the cluster, which takes up to 20 s.
+/// Delay before a part counts as down. After an outage or a restore of the cluster, a part needs up to 20 s to take its
+/// lease again.
 const DOWN_DELAY_S: u32 = 30;
 /// A part that recovers within this time raises no alarm.
 const FAILING_DELAY_S: u32 = 30;
-/// A part that fails at each start also runs for moments. It has recovered after this time without a failure.
+/// A part counts as recovered after this time without a failure. A shorter time would not do, because a part that fails
+/// at each start also runs briefly.
 const RECOVERY_S: i64 = 60;
 
 pub(super) fn is_part(kind: &Kind, record: TwinRef<'_>) -> bool {
     kind.has(part::RENEWED_AT.key) && record.name().starts_with(RECORD_PREFIX)
 }
 
-/// `None` for a part that runs, and for other records.
+/// The condition of a part that is down or failing. Returns `None` for a part that runs, and for other records.
 pub(super) fn condition(kind: &Kind, record: TwinRef<'_>, now: Timestamp) -> Option<Condition> {
     if !is_part(kind, record) || setting::is_closed(kind, record) {
         return None;
@@ -49,7 +51,7 @@ pub(super) fn condition(kind: &Kind, record: TwinRef<'_>, now: Timestamp) -> Opt
     Some(Condition { lasting_s: FAILING_DELAY_S, is_easing: !is_failing, ..failing })
 }
 
-/// For a part whose own certificate, such as the portal's, expires soon or has expired.
+/// The condition of a part whose own certificate, such as the portal's, expires soon or has expired.
 pub(super) fn certificate(kind: &Kind, record: TwinRef<'_>, now: Timestamp) -> Option<Condition> {
     if !is_part(kind, record) || setting::is_closed(kind, record) {
         return None;

@@ -1,4 +1,5 @@
-//! Conditions of the records that notifiers keep for their receivers: alarms that do not arrive are an alarm.
+//! Conditions of the records that notifiers keep for their receivers. A failure to deliver alarms raises an alarm
+//! itself.
 
 use kvarter_cluster::Timestamp;
 use kvarter_control::kinds::alarm::text;
@@ -12,7 +13,8 @@ use kvarter_control::Value;
 
 const RECEIVER: &str = "receiver";
 
-/// Twice the time after which a standby notifier takes over.
+/// A receiver is unserved if no notifier has renewed its lease for this long. That is twice the time after which a
+/// standby notifier takes over.
 const UNSERVED_AFTER_S: i64 = 60;
 /// Time for notifiers to renew their leases after an outage of the cluster.
 const RENEWAL_DELAY_S: u32 = 30;
@@ -21,7 +23,8 @@ pub(super) fn is_receiver(kind: &Kind) -> bool {
     kind.name == RECEIVER
 }
 
-/// `None` for a receiver that gets its alarms, and for records of other kinds.
+/// The condition of a receiver whose alarms are not being delivered. Returns `None` if they are, and for records of
+/// other kinds.
 pub(super) fn undelivered(kind: &Kind, record: TwinRef<'_>, now: Timestamp) -> Option<Condition> {
     if !is_receiver(kind) || setting::is_closed(kind, record) {
         return None;

@@ -1,4 +1,5 @@
-//! References that name no twin, or one of a wrong kind. All that name the same are one condition.
+//! Conditions for references that name no twin, or a twin of the wrong kind. All references to the same name form one
+//! condition.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +11,8 @@ use crate::message::Condition;
 use crate::state::TwinRef;
 use crate::{Attribute, DeviceNumber};
 
-/// Imports and people register a twin some time after those that refer to it, seconds.
+/// Delay before a broken reference raises an alarm, because imports and people may register a twin some time after the
+/// twins that refer to it.
 const LASTING_S: u32 = 60;
 
 #[derive(Default)]
@@ -19,7 +21,7 @@ pub(super) struct BrokenReferences {
 }
 
 impl BrokenReferences {
-    /// Adds those of a twin.
+    /// Adds the broken references of `twin`.
     pub(super) fn add(&mut self, twin: TwinRef<'_>, rules: &KindRules<'_>) {
         for (attribute, target) in checked(twin, rules) {
             let fault = match twin.state.device_named(&target) {
@@ -40,7 +42,7 @@ impl BrokenReferences {
     }
 }
 
-/// The twins that a twin refers to. `None`: one of its references is broken.
+/// The twins that `twin` refers to, or `None` if one of its references is broken.
 pub(super) fn intact_targets(twin: TwinRef<'_>, rules: &KindRules<'_>) -> Option<Vec<DeviceNumber>> {
     let intact = |(attribute, target): (&Attribute, String)| {
         let found = twin.state.device_named(&target)?;
@@ -49,7 +51,8 @@ pub(super) fn intact_targets(twin: TwinRef<'_>, rules: &KindRules<'_>) -> Option
     checked(twin, rules).map(intact).collect()
 }
 
-/// References with their targets. Other districts may be in other shards, so references to them are not checked.
+/// The references of `twin` that can be checked, with their targets. References to other districts are skipped, because
+/// those may be in other shards.
 fn checked<'k>(twin: TwinRef<'_>, rules: &KindRules<'k>) -> impl Iterator<Item = (&'k Attribute, String)> {
     let all = rules.references.iter().filter_map(move |attribute| Some((*attribute, twin.target_of(attribute)?)));
     all.filter(move |(_, target)| district_of_short(target) == district_of_short(twin.name()))

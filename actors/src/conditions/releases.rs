@@ -1,4 +1,4 @@
-//! Devices that were not told that Kvarter has stopped steering them.
+//! Conditions for devices that have not been notified that Kvarter has stopped controlling them.
 
 use kvarter_cluster::Timestamp;
 use kvarter_control::kinds::alarm::text;
@@ -9,13 +9,15 @@ use crate::kind::Kind;
 use crate::message::{Condition, HandBack, Release};
 use crate::state::TwinRef;
 
-/// A release is delivered several times within this time.
+/// How long a gateway has to confirm a release. The release is delivered several times within this time.
 const CONFIRMATION_TIMEOUT_US: i64 = 2 * MINUTE_US;
 
-/// A gateway that cannot hand back never confirms, so the alarm ends after this time.
+/// How long the alarm lasts for a gateway that cannot hand devices back. It needs a time limit, because such a gateway
+/// never confirms.
 const IMPOSSIBLE_ALARM_US: i64 = DAY_US;
 
-/// A gateway that is not connected has an alarm of its own, and gets the release when it returns.
+/// The condition of a device with an unconfirmed or undeliverable release. A disconnected gateway causes none: it has
+/// its own alarm, and gets the release when it returns.
 pub(super) fn not_handed_back(kind: &Kind, twin: TwinRef<'_>, now: Timestamp) -> Option<Condition> {
     let age_us = |release: &Release| now.0.saturating_sub(release.end_us);
     let name = |release: &Release| Some(&kind.attribute(AttributeNumber::from_message(release.attribute)?)?.name);

@@ -8,7 +8,7 @@ use crate::state::{ShardState, TwinRef};
 
 const OVERDUE: &str = "repair_overdue";
 
-/// The devices of a station share one alarm.
+/// The condition of a device whose repair is overdue. The devices of a station share one alarm.
 pub(super) fn overdue(twin: TwinRef<'_>, now: Timestamp) -> Option<Condition> {
     let out = twin.out_of_service().filter(|out| out.expected_end_us <= now.0)?;
     let mut condition = Condition::of_twin(OVERDUE, "high", twin, text::REPAIR_OVERDUE);
@@ -19,7 +19,8 @@ pub(super) fn overdue(twin: TwinRef<'_>, now: Timestamp) -> Option<Condition> {
     Some(condition)
 }
 
-/// Whether an alarm was raised before its device was taken out. Clearing it would tell people that the fault is over.
+/// Whether an alarm is suspended because its device is out of service. It must not be cleared, since that would suggest
+/// that the fault is over.
 pub(super) fn is_suspended(alarm: &ActiveAlarm, state: &ShardState) -> bool {
     alarm.rule != OVERDUE && state.device_named(&alarm.cause).is_some_and(TwinRef::is_out_of_service)
 }

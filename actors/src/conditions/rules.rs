@@ -1,4 +1,4 @@
-//! The alarm rules of a kind, and what a rule about values says about one twin.
+//! The parsed alarm rules of a kind, and the evaluation of a rule about values for one twin.
 
 use kvarter_model::interval::{Expectation, SilenceRules};
 
@@ -10,16 +10,18 @@ use kvarter_control::kinds::alarm::text;
 use kvarter_control::kinds::{ideas, open_data, reports};
 use kvarter_control::{AttributeKey, ValueRef};
 
-/// As in [`crate::ReportedValue::quality`].
+/// The [`crate::ReportedValue::quality`] of a value that is out of range.
 const OUT_OF_RANGE: u8 = 3;
-/// A single implausible reading is no alarm, seconds.
+/// How long a value must stay implausible before it raises an alarm, so that a single bad reading does not.
 const IMPLAUSIBLE_S: u32 = 60;
-/// The text attribute that the alarms of rules with `=` quote, if the kind has it.
+/// The text attribute that is quoted in the alarms of equality (`=`) rules, if the kind has it.
 const ERROR_CODE: &str = "errorCode";
 
-/// Metrics that count cases which each need attention, with the metrics that rise with a further case.
+/// Metrics that count cases which each need attention. Each is paired with the metrics that increase when there is a
+/// new case.
 const CASES: [(AttributeKey, &[AttributeKey]); 4] = [
-    // One report may be closed while another becomes overdue.
+    // The number of overdue reports alone can hide a new case, because one report may be closed while another becomes
+    // overdue.
     (reports::OVERDUE_REPORTS.key, &[reports::OVERDUE_REPORTS.key, reports::BROKEN_PROMISES.key]),
     (ideas::OVERDUE_ANSWERS.key, &[ideas::OVERDUE_ANSWERS.key]),
     (ideas::ROUNDS_WITHOUT_KEY.key, &[ideas::ROUNDS_WITHOUT_KEY.key]),
@@ -32,7 +34,7 @@ pub(crate) struct KindRules<'a> {
     of_silence: &'a SilenceRules,
     /// The properties that name other twins.
     pub(super) references: Vec<&'a Attribute>,
-    /// The kind's property of this name. A twin in which it is false is not expected to report.
+    /// The kind's property `hasGateway`, if it has one. A twin in which it is false is not expected to report.
     has_gateway: Option<AttributeNumber>,
 }
 
@@ -64,7 +66,8 @@ impl<'a> KindRules<'a> {
         stated.is_some_and(|value| value.as_ref() == ValueRef::Boolean(false))
     }
 
-    /// Without a reading for this time, a device is silent; `None`: nothing is expected regularly.
+    /// How long the device may go without a reading before it counts as silent, or `None` if it is not expected to
+    /// report regularly.
     pub(crate) fn silent_after_us(&self, twin: TwinRef<'_>) -> Option<i64> {
         self.expectation(twin).map(Expectation::silent_after_us)
     }
@@ -86,7 +89,8 @@ impl<'a> KindRules<'a> {
         conditions
     }
 
-    /// A sensor that reports impossible values is as blind for the rules with limits as a silent one.
+    /// The condition of a sensor that reports an out-of-range value for an attribute with a limit rule. Such a value
+    /// disables that rule just as silence would.
     pub(super) fn out_of_range(&self, twin: TwinRef<'_>) -> Option<Condition> {
         let attribute = self.of_values.iter().find_map(|rule| {
             let Trigger::Beyond { attribute, .. } = rule.trigger else { return None };
@@ -96,7 +100,8 @@ impl<'a> KindRules<'a> {
         Some(Condition { lasting_s: IMPLAUSIBLE_S, ..Condition::of_twin("out_of_range", "medium", twin, &text) })
     }
 
-    /// The same for an uncertain value, unless the kind has its own rule for that.
+    /// The condition of a sensor that reports an uncertain value for an attribute with a limit rule, unless the kind
+    /// has its own rule for that.
     pub(super) fn uncertain(&self, twin: TwinRef<'_>) -> Option<Condition> {
         let has_rule = |attribute| self.of_values.iter().any(|rule| rule.trigger == Trigger::Uncertain { attribute });
         let attribute = self.of_values.iter().find_map(|rule| {
@@ -173,7 +178,7 @@ pub(super) fn evaluate(rule: &AlarmRule, kind: &Kind, twin: TwinRef<'_>) -> Verd
     }
 }
 
-/// Empty unless `metric` is one of [`CASES`].
+/// The counts by which a new case of `metric` is recognised. Empty unless `metric` is one of [`CASES`].
 fn case_counts(kind: &Kind, metric: &str, twin: TwinRef<'_>) -> Vec<i64> {
     let count = |key: &AttributeKey| match kind
         .attribute_named(key.name)
@@ -195,8 +200,8 @@ fn is_uncertain(twin: TwinRef<'_>, attribute: AttributeNumber) -> bool {
     twin.reported_attribute(attribute).is_some_and(ReportedValue::is_uncertain)
 }
 
-/// For an attribute: its desired value in force or its property, or else the reported one, or else the kind's safe state.
-/// An uncertain value is no limit.
+/// The number that a rule's limit stands for. If the limit is an attribute, this is its desired value in force or its
+/// property, else its reported value, else the kind's safe state. An uncertain reported value gives `None`.
 fn limit_in_force(limit: &Limit, kind: &Kind, twin: TwinRef<'_>) -> Option<f64> {
     let number = match limit {
         Limit::Number(number) => return Some(*number),

@@ -1,4 +1,4 @@
-//! The condition of a schedule that cannot steer, as the scheduler has reported it.
+//! The condition of a schedule that cannot control its devices, as the scheduler has reported it.
 
 use kvarter_control::kinds::schedule::PROBLEM;
 
@@ -6,10 +6,11 @@ use crate::kind::Kind;
 use crate::message::Condition;
 use crate::state::TwinRef;
 
-/// A single implausible reading is no alarm, and neither is a schedule that is put shortly before its devices.
+/// Delay before a schedule's problem raises an alarm. It covers a single implausible reading, and a schedule that is
+/// created shortly before its devices.
 const PROBLEM_DELAY_S: u32 = 60;
 
-/// `None` for a schedule that works, and for other records.
+/// The condition of a schedule that reports a problem. Returns `None` for a schedule that works, and for other records.
 pub(super) fn problem(kind: &Kind, record: TwinRef<'_>) -> Option<Condition> {
     if !kind.is_schedule() {
         return None;

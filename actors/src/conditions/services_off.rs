@@ -1,4 +1,4 @@
-//! A service that is off no longer updates its metrics and derived values, so rules about these raise no alarms.
+//! Suppresses alarms about the metrics and derived values of a service that is off, since it no longer updates them.
 
 use std::collections::BTreeSet;
 
@@ -15,7 +15,7 @@ use crate::kind::{Attribute, Class, Kind, MODE_NUMBER, Trigger};
 use crate::setting;
 use crate::state::TwinRef;
 
-/// What each built-in service derives, beside reasons and plans.
+/// The attributes that each built-in service derives, apart from reasons and plans.
 const DERIVED: &[(&str, &[AttributeKey])] = &[
     (
         kinds::BinForecast::NAME,
@@ -43,7 +43,8 @@ const DERIVED: &[(&str, &[AttributeKey])] = &[
     (kinds::Waste::NAME, &[fleet_vehicle::PLANNED_TOURS.key, waste_container::PLANNED_EMPTYINGS.key]),
 ];
 
-/// The Modbus connector's attributes are derived too.
+/// Whether a service derives the attribute. The Modbus connector's attributes are also marked as derived, and are
+/// excluded.
 fn is_derived_by_service(attribute: &Attribute) -> bool {
     attribute.derived && !modbus::is_attribute(&attribute.name)
 }
@@ -53,7 +54,7 @@ fn built_in_service(kind: &Kind, attribute: &Attribute) -> Option<&'static str> 
     DERIVED.iter().find(|(_, keys)| keys.iter().any(is_it)).map(|(service, _)| *service)
 }
 
-/// Also until its first step in another mode, which renews its values.
+/// Whether the service is off. It still counts as off until its first step in another mode has refreshed its values.
 fn is_off(kind: &Kind, service: TwinRef<'_>) -> bool {
     let of_last_step = service.reported_attribute(MODE_NUMBER).map(|reported| reported.value.as_ref());
     setting::mode(kind, Some(service)) == Mode::Off || Mode::named(of_last_step) == Mode::Off
@@ -61,11 +62,11 @@ fn is_off(kind: &Kind, service: TwinRef<'_>) -> bool {
 
 #[derive(Default)]
 pub(super) struct ServicesOff<'a> {
-    /// The districts and the kinds of those in this shard.
+    /// The district and the kind of each service in this shard that is off.
     local: BTreeSet<(&'a str, &'a str)>,
-    /// The kinds of those that serve the whole city.
+    /// The kinds of the city-wide services that are off.
     of_city: Vec<&'a str>,
-    /// The town's own services in this shard, in any mode, with their districts.
+    /// The external services in this shard, in any mode, with their districts.
     external: Vec<(&'a str, &'a Kind)>,
 }
 
@@ -87,7 +88,7 @@ impl<'a> ServicesOff<'a> {
         if let Some(service) = built_in_service(kind, attribute) {
             return is_off(service);
         }
-        // A town's own services do not declare what they derive, so all that may read this kind must be off.
+        // External services do not declare what they derive, so all of those that may read this kind must be off.
         let may_read =
             |service: &Kind| service.inputs.is_empty() || service.inputs.iter().any(|input| input.kind == kind.name);
         let mut sources = self.external.iter().filter(|(of, service)| *of == district && may_read(service)).peekable();
@@ -109,7 +110,7 @@ impl<'a> Scan<'a> {
         let Some(Trigger::Beyond { attribute, .. } | Trigger::Is { attribute, .. }) = trigger else { return false };
         let Some(attribute) = rules.kind.attribute(*attribute) else { return false };
         if rules.kind.class == Class::Service {
-            // A town may want an alarm for the mode itself.
+            // Rules about writable attributes stay active, because a town may want an alarm for the mode itself.
             return !attribute.writable && is_off(rules.kind, twin);
         }
         is_derived_by_service(attribute) && self.services_off.include_source_of(rules.kind, attribute, twin)

@@ -1,7 +1,8 @@
 //! Groups silent devices by their cause.
 //!
-//! Devices behind a silent one that their reference `upstream` names are part of its condition. Many devices of one kind and
-//! district that never reported, or have no gateway, are one condition: they are usually not installed yet.
+//! A silent device whose `upstream` device is silent too becomes part of that device's condition. Many devices of one
+//! kind and district that have never reported, or have no gateway, form one condition, because they are usually not
+//! installed yet.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -16,19 +17,19 @@ use crate::kind::{AlarmRule, Class, Kind};
 use crate::message::Condition;
 use crate::state::TwinRef;
 
-/// The device through which another one is connected or supplied.
+/// The reference to the device through which a device is connected or powered.
 const UPSTREAM: &str = "upstream";
 
-/// Fewer unconnected devices get an alarm each.
+/// Minimum number of unconnected devices that are grouped into one condition. Fewer get one alarm each.
 const GROUP_MIN: usize = 10;
 
 pub(super) struct Silent<'a> {
     pub(super) twin: TwinRef<'a>,
     pub(super) kind: &'a Kind,
     pub(super) expectation: Expectation<'a>,
-    /// The rules whose time has passed. Never empty.
+    /// The silence rules whose timeout has passed. Never empty.
     pub(super) rules: Vec<&'a AlarmRule>,
-    /// `None`: it has never reported.
+    /// The device's last sign of life, or `None` if it has never reported.
     pub(super) last_us: Option<i64>,
 }
 
@@ -41,7 +42,8 @@ impl Silent<'_> {
         self.twin.twin.identity.class == Class::Device && (self.last_us.is_none() || self.twin.session().is_none())
     }
 
-    /// A device that still reported after this one had fallen silent has a fault of its own.
+    /// Whether this device's silence explains that of the device `behind` it. If that one still reported after this one
+    /// had fallen silent, it has a fault of its own.
     fn explains(&self, behind: &Self) -> bool {
         behind
             .last_us
@@ -76,7 +78,7 @@ impl Silent<'_> {
     }
 }
 
-/// In the largest unit that is exact.
+/// Formats an interval in the largest unit that represents it exactly.
 fn interval_text(seconds: u32) -> String {
     match (seconds % HOUR_S, seconds % 60) {
         (0, _) => format!("{} h", seconds / HOUR_S),
@@ -85,7 +87,8 @@ fn interval_text(seconds: u32) -> String {
     }
 }
 
-/// The conditions of silent devices. Devices and groups with an `active` alarm keep it, whatever their number.
+/// Groups the silent devices into conditions. A device or group that already has an `active` alarm keeps it, however
+/// the number of unconnected devices changes.
 pub(super) fn by_cause(silent: &[Silent<'_>], active: &Keys<'_>) -> Vec<Condition> {
     let mut causes: BTreeMap<usize, Vec<&Silent<'_>>> = BTreeMap::new();
     for (index, root) in roots(&upstreams(silent)).into_iter().enumerate() {
@@ -131,7 +134,7 @@ fn group(cause: &str, parts: Vec<Condition>) -> Condition {
     group
 }
 
-/// For each device, the index of the one upstream that explains its silence.
+/// For each silent device, the index of the upstream device that explains its silence, if any.
 fn upstreams(silent: &[Silent<'_>]) -> Vec<Option<usize>> {
     let indexes: HashMap<DeviceNumber, usize> =
         silent.iter().enumerate().map(|(index, device)| (device.twin.number(), index)).collect();
@@ -142,7 +145,8 @@ fn upstreams(silent: &[Silent<'_>]) -> Vec<Option<usize>> {
     silent.iter().map(upstream).collect()
 }
 
-/// For each index, the end of its chain of `upstreams`; for a circle, the member that is reached first. Takes linear time.
+/// For each index, the end of its chain of `upstreams`. For a cycle, this is the member that is reached first. Takes
+/// linear time.
 fn roots(upstreams: &[Option<usize>]) -> Vec<usize> {
     let mut roots: Vec<usize> = (0..upstreams.len()).collect();
     let mut is_visited = vec![false; upstreams.len()];
@@ -165,7 +169,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_chain_of_any_length_and_a_circle_have_one_root() {
+    fn a_chain_of_any_length_and_a_cycle_each_have_one_root() {
         let chain: Vec<_> = (1..1_000).map(Some).chain([None]).collect();
         assert_eq!(roots(&chain), [999; 1_000]);
         assert_eq!(roots(&[Some(1), Some(2), Some(1), Some(3), None, Some(2)]), [1, 1, 1, 3, 4, 1]);

@@ -1,5 +1,8 @@
-//! Says what a condition is about, if it can share its cause with others: a loss of contact, a doubted sensor, or what
-//! follows from these. The service `alarms` compares the subjects. A condition without any is always notified.
+//! Determines the subjects of a condition: the devices, gateways or parts that it is about.
+//!
+//! Only conditions that can share a cause with others get subjects: a loss of contact, an implausible sensor, or a
+//! consequence of these. The `alarms` service compares subjects to group alarms. The alarm of a condition without
+//! subjects is always notified.
 
 use std::collections::BTreeSet;
 
@@ -18,7 +21,8 @@ use crate::{ReportedValue, TwinValue, station};
 
 const SOURCE_FAILING: &str = "source_failing";
 const UNREACHABLE: &str = "modbus_unreachable";
-/// Beside the first rule of silence in each kind. Later ones are meant as reminders.
+/// The rules whose conditions have the device as their subject, in addition to the first silence rule of each kind.
+/// Later silence rules are reminders, and are not grouped.
 const DEVICE_RULES: [&str; 8] = [
     UNREACHABLE,
     "modbus_failing",
@@ -32,21 +36,24 @@ const DEVICE_RULES: [&str; 8] = [
 /// The attributes by which a gateway reports that it has lost a device.
 const OFFLINE: [&str; 2] = ["offline", "stationOffline"];
 
-/// On the twin of a connector, with the name of its part.
+/// The label on a connector's twin that holds the name of its part.
 const CONNECTOR_LABEL: &str = "connector";
-/// The link between all parts and notifiers, which run in the same processes.
+/// A link that all parts and notifiers share, because they run in the same processes.
 const EDGE: &str = "edge";
 
 /// A condition with more devices is too large to be explained by the alarms of single devices.
 const STATION_DEVICES_MAX: u32 = 20;
-/// Also ends a circle of references.
+/// Maximum length of a chain of `upstream` references that is followed. This also ends a cycle.
 const UPSTREAM_DEPTH_MAX: usize = 4;
 
-/// A gateway may report the loss of a device this much later, which is no sign of life of the device.
+/// A gateway may report the loss of a device up to this long after it happened. That report is not a sign of life of
+/// the device.
 const LOSS_REPORT_S: i64 = 120;
-/// Time for a device to follow when the one upstream stops reporting: the usual interval of lamps and cabinets.
+/// How much later than a device its upstream device may have last reported, and still count as the common cause. This
+/// is the typical reporting interval of lamps and cabinets.
 const UPSTREAM_LEAD_S: i64 = 900;
-/// Longer than the period of any steering service.
+/// The time that a service gets to recover from a problem. It is longer than the period of any service that controls
+/// devices.
 const SERVICE_RECOVERY_S: u32 = 1_200;
 
 impl<'a> Scan<'a> {
@@ -94,7 +101,8 @@ impl<'a> Scan<'a> {
         }
     }
 
-    /// `None`: the service's minimum is enough.
+    /// How long a condition may need to end after its cause has ended, or `None` if the alarm service's minimum is
+    /// enough.
     fn recovery_s(&self, condition: &Condition) -> Option<u32> {
         if condition.rule == "service_problem" {
             return Some(SERVICE_RECOVERY_S);
@@ -104,7 +112,7 @@ impl<'a> Scan<'a> {
         if !is_gateway && !self.is_first_silence(&condition.rule, twin) {
             return None;
         }
-        // Silence takes three intervals, so the next report is due within half of that.
+        // The silence timeout is three reporting intervals, so the next report is due within half of it.
         u32::try_from(self.kinds[twin.kind()].silent_after_us(twin)? / 2_000_000).ok()
     }
 
@@ -112,7 +120,7 @@ impl<'a> Scan<'a> {
         self.kinds[twin.kind()].expectation(twin).is_some_and(|expectation| expectation.first_rule().name == rule)
     }
 
-    /// Each of a few members, or one subject for many.
+    /// The subjects of a condition's members: one for each member if there are few, otherwise one for all.
     fn of_members(&self, condition: &Condition) -> Vec<ConditionSubject> {
         let members: Vec<_> = condition.members.iter().filter_map(|name| self.twin_named(name)).collect();
         let mut subjects: Vec<ConditionSubject> = if condition.member_count <= STATION_DEVICES_MAX {
@@ -140,7 +148,7 @@ impl<'a> Scan<'a> {
         }
         let upstream = |(twin, kind): &(TwinRef<'a>, &'a Kind)| self.twin_named(&twin.target(kind, "upstream")?);
         let chain = std::iter::successors(Some((twin, kind)), upstream).skip(1).take(UPSTREAM_DEPTH_MAX);
-        // One that still reports, or never did, is no common cause.
+        // An upstream device that still reports, or that never reported, is not a common cause.
         let stopped = chain.take_while(|(twin, kind)| {
             twin.last_sign_of_life_us(kind).is_some() && alive_s(*twin, kind) <= own_s + UPSTREAM_LEAD_S
         });
@@ -156,7 +164,8 @@ impl<'a> Scan<'a> {
         }
     }
 
-    /// The devices that the problem of a service or a schedule names. `None` if a part of it is about something else.
+    /// The subjects for the devices that the problem text of a service or a schedule names. Returns `None` if a part of
+    /// the problem is about something else.
     fn of_problem(&self, text: &str, owner: TwinRef<'_>, kind: &Kind) -> Option<Vec<ConditionSubject>> {
         let mut text = text.to_owned();
         for input in kind.inputs.iter().filter(|input| input.without.contains(';')) {
@@ -171,10 +180,11 @@ impl<'a> Scan<'a> {
         Some(subjects)
     }
 
-    /// A service also releases a sound pump whose station has failed. The subject is then that station.
+    /// The subject for a device that a problem names. A service also releases a healthy pump whose station has failed;
+    /// the subject is then that station.
     fn of_input(&self, name: &str, owner: TwinRef<'_>) -> Option<ConditionSubject> {
         let Some((twin, kind)) = self.twin_named(&resolve(name, owner.name())) else {
-            // A service of the city also names devices of other shards.
+            // A city-wide service may also name devices of other shards, which are known here only by name.
             return name.contains('/').then(|| subject(name, 0));
         };
         if kind.class != Class::Device {
@@ -192,7 +202,8 @@ impl<'a> Scan<'a> {
     }
 }
 
-/// A problem is stored only as text. It names its devices first: "a, b: `level` is missing", or "a is dry, b is dry".
+/// The device names in a problem, which is stored only as text. Each item starts with a name, as in "a, b: `level` is
+/// missing" or "a is dry, b is dry".
 fn leading_words(problem: &str) -> impl Iterator<Item = &str> {
     problem.split(", ").filter_map(|item| item.split([' ', ':']).next())
 }
@@ -204,7 +215,8 @@ fn subject(name: &str, alive_s: i64) -> ConditionSubject {
 fn alive_s(twin: TwinRef<'_>, kind: &Kind) -> i64 {
     let last_s = twin.last_sign_of_life_us(kind).unwrap_or(twin.registered_us()) / SECOND_US;
     let is_offline = OFFLINE.iter().any(|name| value(twin, kind, name) == Some(ValueRef::Boolean(true)));
-    // The Modbus connector repeats the last values of a lost device as uncertain.
+    // The last report may only be the gateway reporting the loss. For example, the Modbus connector repeats a lost
+    // device's last values as uncertain.
     if is_offline || twin.reported().any(ReportedValue::is_uncertain) { last_s - LOSS_REPORT_S } else { last_s }
 }
 
@@ -218,7 +230,7 @@ fn value<'t>(twin: TwinRef<'t>, kind: &Kind, attribute: &str) -> Option<ValueRef
     twin.value(attribute).map(TwinValue::as_ref).or_else(|| Some(twin.in_force(attribute.number)?.as_ref()))
 }
 
-/// The time in an attribute, or else that of the twin's registration.
+/// The time in seconds that `attribute` holds, or the twin's registration time if it has no value.
 fn seconds(twin: TwinRef<'_>, kind: &Kind, attribute: &str) -> i64 {
     match value(twin, kind, attribute) {
         Some(ValueRef::Integer(time_s)) => time_s,

@@ -1,4 +1,5 @@
-//! Collects the conditions of all shards and nodes. A shard that does not answer delays no alarm of another one.
+//! Collects the conditions of all shards and nodes. A shard that does not answer does not delay the alarms of the
+//! others.
 
 use std::collections::BTreeSet;
 
@@ -15,14 +16,14 @@ use crate::{Catalog, ShardState};
 
 const UNCHECKED: &str = "shard_unchecked";
 
-/// A shard may take this long to elect a leader and answer again.
+/// A shard must fail to answer for this long before an alarm is raised, which gives it time to elect a leader.
 const UNCHECKED_S: u32 = 30;
 
 /// What is wrong in the city.
 #[derive(Clone, Default)]
 pub(crate) struct Findings {
     pub(crate) conditions: Vec<Condition>,
-    /// About active alarms that have no condition. A shard lists only those that are not simply over.
+    /// Details about active alarms whose conditions were not found. A shard lists only those that are not simply over.
     pub(crate) absences: Vec<Absence>,
     /// Districts whose shards did not answer.
     pub(crate) unchecked: BTreeSet<String>,
@@ -55,7 +56,7 @@ impl Findings {
     }
 }
 
-/// The findings about nodes, and those of the `alarms` about which shards must be asked.
+/// Returns the findings about nodes, and the active `alarms` about which the shards must be asked.
 pub(crate) fn begin_survey(cluster: &Cluster, alarms: &ListedTwins<'_>) -> (Findings, Vec<ActiveAlarm>) {
     let mut findings = Findings { conditions: nodes::conditions(cluster), ..Findings::default() };
     let mut active = Vec::new();
@@ -87,12 +88,12 @@ pub(crate) fn survey_alone(
     findings
 }
 
-/// Each with its description.
+/// The active alarms, each with its description.
 fn active_alarms<'a>(alarms: &'a ListedTwins<'_>) -> impl Iterator<Item = (ActiveAlarm, &'a str)> {
     let active = alarms.of_kind("alarm").into_iter().filter(|alarm| alarms.content(*alarm, "status") == "active");
     active.map(move |alarm| {
         let text = |attribute| alarms.content(alarm, attribute);
-        // The list is JSON, and names need no escapes.
+        // Take the first member from the JSON list. Splitting at quotes is enough, because names contain no escapes.
         let member = text("members").split('"').nth(1).unwrap_or_default().to_owned();
         (
             ActiveAlarm { rule: text("rule").to_owned(), cause: text("alertSource").to_owned(), member },
@@ -138,7 +139,8 @@ pub(crate) async fn survey<Answer: Future<Output = Result<Reply, Failure>>>(
     findings
 }
 
-/// The district of a cause that is a twin. Gateways, which may be in several shards, have a space in their cause.
+/// The district of a cause that is a twin's name. A gateway's cause contains a space and has no district, since a
+/// gateway may serve several shards.
 fn district_of(cause: &str) -> Option<&str> {
     cause.split_once('/').filter(|_| !cause.contains(' ')).map(|(district, _)| district)
 }

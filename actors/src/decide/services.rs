@@ -1,4 +1,5 @@
-//! Steps of services: stored state, reported attributes and changes of devices, all at once or not at all.
+//! Decides the steps of services. A step's stored state, reported attributes and changes to devices are committed
+//! together or not at all.
 
 use std::cell::LazyCell;
 use std::collections::BTreeSet;
@@ -21,13 +22,13 @@ use crate::version::{GUARDS_VERSION, PROBLEMS_VERSION, PROGRAMS_VERSION, SERVICE
 use crate::{AttributeNumber, DeviceNumber, Priority, setting};
 use kvarter_control::{STATE_BYTES_MAX, Value, listed};
 
-/// Desired values and commands of one step. Bounds the entry.
+/// Maximum number of desired values, commands and derived values in one step, which bounds the size of the log entry.
 pub const STEP_PARTS_MAX: usize = 20_000;
 
 /// A service in automatic mode takes a step within this time; otherwise it counts as gone.
 pub(crate) const SERVICE_GONE_US: i64 = MINUTE_US;
 
-/// A reported or derived value.
+/// A value that a service reports for its own twin or derives for another twin.
 pub(super) type StepValue = (DeviceNumber, AttributeNumber, Value);
 
 /// The values that a step gives the twin of its service.
@@ -83,7 +84,7 @@ impl Decider<'_> {
         let mut refused = if steered {
             self.steer(step, &guard)
         } else {
-            // On a draft that is discarded.
+            // Outside automatic mode, apply the step to a throwaway decider, only to find out what would be refused.
             Decider::new(&self.scratch, self.catalog, self.limits, self.now).steer(step, &guard)
         };
         refused.extend(unknown);
@@ -116,16 +117,18 @@ impl Decider<'_> {
     /// Applies a delivery of a city-wide service, unless the same or a later one was applied.
     fn deliver(&mut self, delivery: &message::StepService) -> Result<Reply, Failure> {
         check_size(delivery)?;
-        // The fence: a record without a twin, whose state is the cursor of the last delivery.
+        // The fence orders the deliveries. It is a service record without a twin, whose state is the cursor of the last
+        // delivery.
         let record = format!("{}{}", delivery.name, ServiceRecord::FENCE_SUFFIX);
         let cursor = delivery.cursor.unwrap_or_default();
         let order = [&cursor.index.to_be_bytes()[..], &cursor.ordinal.to_be_bytes()].concat();
-        // No call takes as long as this. Later, a lower cursor means that the service's shard was restored from a backup.
+        // The fence only holds for this long, which is longer than any call takes. After that, a lower cursor means
+        // that the service's shard was restored from a backup.
         let is_recent = |stepped_us: i64| self.now.0.saturating_sub(stepped_us) < SERVICE_GONE_US;
         if self.scratch.service(&record).is_some_and(|last| *last.state >= *order && is_recent(last.stepped_us)) {
             return Ok(Reply::ServiceStepTaken(message::ServiceStepTaken::default()));
         }
-        // Twins that were retired since they were listed need no derived values.
+        // Ignore unknown twins: they were retired after the service listed them, and need no derived values.
         let (derived, _) = self.derived(delivery)?;
         self.record_derived(&derived, delivery.observed_us);
         self.push(fact::Fact::ServiceStepped(message::ServiceStepped {
@@ -142,7 +145,8 @@ impl Decider<'_> {
         }))
     }
 
-    /// Writes to a service's twin why its steps fail. The service does not count as running, so its desired values end.
+    /// Records on a service's twin why its steps fail. A failing service does not count as running, so its desired
+    /// values end.
     fn report_failure(&mut self, step: &message::StepService, kind: &Kind) -> Result<Reply, Failure> {
         let number = self.service_twin(step, kind)?;
         let record = self.scratch.service(&step.name);
@@ -187,7 +191,7 @@ impl Decider<'_> {
         Ok((reported, unknown))
     }
 
-    /// Marks refusals that are not the service's error, and returns the rest as text for its twin.
+    /// Marks the refusals that are not the service's fault as transient, and returns the others as a text for its twin.
     fn classify_refusals(&self, step: &message::StepService, refused: &mut [message::RefusedPart]) -> String {
         if refused.is_empty() {
             return listed(step.refused_elsewhere.iter().cloned(), step.refused_elsewhere.len());
@@ -234,7 +238,7 @@ impl Decider<'_> {
             };
         }
         DeviceName::from_short(&step.name).map_err(|error| Failure::invalid("name", error.to_string()))?;
-        // Active before it had a twin: it stays automatic.
+        // A service that was active before services had twins starts in automatic mode.
         let was_active = self.scratch.service(&step.name).is_some_and(|old| old.old_mode == OLD_MODE_ACTIVE);
         let number = DeviceNumber(self.scratch.next_device());
         self.push(fact::Fact::DeviceRegistered(message::DeviceRegistered {
@@ -251,7 +255,7 @@ impl Decider<'_> {
         Ok(number)
     }
 
-    /// Applies the step to devices; returns what was refused.
+    /// Applies the step's changes to devices and records, and returns the parts that were refused.
     fn steer(&mut self, step: &message::StepService, guard: &Guard) -> Vec<message::RefusedPart> {
         let mut refused = Vec::new();
         let records_max = self.free_capacity_for_records(step);
@@ -289,7 +293,7 @@ impl Decider<'_> {
         refused
     }
 
-    /// Every desired value that a device cannot have, and why.
+    /// The attributes of a patch whose values are invalid for the device, each with the reason.
     fn wrong_values(&self, patch: &message::PatchDesired) -> Vec<(String, String)> {
         let kind = self.scratch.device_named(&patch.name).and_then(|device| self.catalog.kind(device.kind()));
         let Some(kind) = kind else { return Vec::new() };
@@ -328,7 +332,8 @@ fn refused_part(place: usize, attribute: &str, failure: Failure) -> message::Ref
     message::RefusedPart { place, failure: Some(failure), attribute: attribute.to_owned(), transient: false }
 }
 
-/// The values, for those attributes of a kind that a service may report.
+/// Validates named values against `kind`. Fails if the kind lacks one of the attributes, if the predicate rejects it,
+/// or if its value is invalid.
 pub(super) fn values_of(
     kind: &Kind,
     values: &[message::NamedValue],
@@ -359,7 +364,8 @@ fn check_size(step: &message::StepService) -> Result<(), Failure> {
     }
 }
 
-/// The first few changes that the step would make, and the number of the others. Personal values are left out.
+/// The advice text of a step: the first few changes that it would make, and the number of the others. Personal values
+/// are hidden.
 fn advice(step: &message::StepService, is_personal: impl Fn(&str, &str) -> bool) -> String {
     let shown = |value: Option<&message::Value>| match value.and_then(Value::from_message) {
         Some(Value::Number(number)) => number.to_string(),
@@ -375,7 +381,7 @@ fn advice(step: &message::StepService, is_personal: impl Fn(&str, &str) -> bool)
     };
     let here = step.wishes.iter().flat_map(|patch| patch.set.iter().map(|set| (&*patch.name, set)));
     let here = here.map(|(twin, set)| change(twin, set, is_personal(twin, &set.name)));
-    // Only built-in services have these, and they know no people.
+    // Only built-in services change devices in other shards, and they handle no personal data.
     let elsewhere =
         step.elsewhere.iter().flat_map(|patch| patch.set.iter().map(|set| change(&patch.name, set, false)));
     let values = here.chain(elsewhere);

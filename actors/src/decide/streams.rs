@@ -13,21 +13,22 @@ use crate::state::Stream;
 use crate::version::{HAND_BACK_VERSION, SESSIONS_VERSION};
 use crate::{ConnectionNumber, DeviceNumber, StreamId, TwinRef};
 
-/// Devices in one request.
+/// Maximum number of devices that one request attaches.
 const ATTACH_MAX: usize = 10_000;
 
 /// Longest subject of a client, bytes.
 const CLIENT_BYTES_MAX: usize = 256;
 
-/// A stream whose connection ended less than this ago will probably be resumed, and makes room for no other.
+/// A stream whose connection ended less than this long ago will probably be resumed, so it is not evicted for a new
+/// stream.
 pub(super) const CLOSED_MIN_US: i64 = 10 * MINUTE_US;
 
-/// Connected streams are opened again regularly, so that they do not expire where they only receive commands. That
-/// makes a fact if they were unused for this fraction of the age at which streams expire.
+/// Connected streams are reopened regularly, so that they do not expire in shards where they only receive commands.
+/// Reopening writes a fact only if the stream was unused for its maximum age divided by this number.
 pub(super) const REFRESH_PART: i64 = 4;
 
-/// Maximum time by which the clock of the node that issued a stream may be ahead of the shard's. No correct clock gives
-/// a later time.
+/// Maximum time by which the clock of the node that issued a stream may be ahead of the shard's. A later issue time
+/// cannot come from a correct clock, and is capped.
 const ISSUED_AHEAD_MAX_US: i64 = 10 * MINUTE_US;
 
 impl Decider<'_> {
@@ -89,8 +90,8 @@ impl Decider<'_> {
             return false;
         }
         let expired_us = self.scratch.streams_expired_us();
-        // No expired stream was issued in the future: accepting such a time would refuse all new streams until then.
-        // Expired streams were issued at least the maximum age ago.
+        // If the recorded issue time of expired streams is in the future, it is wrong, and using it would refuse all
+        // new streams until then. Use the maximum age instead: every expired stream was issued at least that long ago.
         let horizon_us =
             if expired_us > self.now.0 { self.now.0.saturating_sub(self.stream_age_max_us()) } else { expired_us };
         issued_us <= horizon_us
@@ -156,23 +157,24 @@ impl Decider<'_> {
             .names
             .iter()
             .map(|name| match self.authorization(rights).twin(name, Permission::Report) {
-                // Its desired values would be delivered to the gateway.
+                // A gateway would receive the record's desired values, including the personal ones.
                 Ok(device) if self.has_personal(device) => {
                     let error = format!("`{name}` is a record with personal data, and cannot have a gateway");
                     message::AttachedDevice { error, ..Default::default() }
                 }
-                // Its readings would replace the state of its conditions.
+                // A gateway's readings would overwrite the state of the schedule's conditions.
                 Ok(device) if self.is_schedule(device) => {
                     let error = format!("`{name}` is a schedule, and cannot have a gateway");
                     message::AttachedDevice { error, ..Default::default() }
                 }
-                // Its readings would replace its blocks and its result.
+                // A gateway's readings would overwrite the trial's blocks and its result.
                 Ok(device) if self.is_trial(device) => {
                     let error = format!("`{name}` is a trial, and cannot have a gateway");
                     message::AttachedDevice { error, ..Default::default() }
                 }
                 Ok(device) => {
-                    // One that has returned to its name was attached before its gateway listened to that name again.
+                    // Attach a device that has returned to a former name again, because it was first attached before
+                    // its gateway was listening for that name.
                     let has_returned = device.former_names().iter().any(|former| former.name == *name);
                     if has_returned || device.twin.last_session() != Some(id) {
                         opened.push(device.number());
@@ -208,7 +210,8 @@ impl Decider<'_> {
         }
     }
 
-    /// Also true for a retired device, which has no sessions and takes no readings.
+    /// Whether a client with `rights` may report for `device`. This is also true for a retired device, which has no
+    /// sessions and accepts no readings anyway.
     pub(super) fn may_report(&self, rights: &Rights, device: DeviceNumber) -> bool {
         let is_allowed = |twin: TwinRef<'_>| rights.allows(Permission::Report, twin.access_target());
         let takes_gateway =
@@ -216,7 +219,7 @@ impl Decider<'_> {
         rights.is_unrestricted || self.scratch.device(device).is_none_or(|twin| is_allowed(twin) && takes_gateway(twin))
     }
 
-    /// After a change of its labels, ends the sessions of a device whose clients may no longer speak for it.
+    /// After a device's labels have changed, detaches it from the streams whose clients may no longer report for it.
     pub(super) fn detach_from_foreign_streams(&mut self, device: DeviceNumber) {
         let streams: Vec<_> = self.scratch.device(device).iter().flat_map(|twin| twin.twin.sessions()).collect();
         for stream in streams {
@@ -224,7 +227,7 @@ impl Decider<'_> {
         }
     }
 
-    /// Ends the sessions of those `devices` for which the stream's client may not speak.
+    /// Detaches those `devices` from the stream for which its client may not report.
     fn detach_foreign(&mut self, id: StreamId, devices: impl Iterator<Item = DeviceNumber>) {
         let Some(rights) = self.scratch.stream(id).and_then(|stream| stream.rights.clone()) else { return };
         let foreign: BTreeSet<_> = devices.filter(|device| !self.may_report(&rights, *device)).collect();
@@ -263,8 +266,8 @@ fn is_closed_by(stream: &Stream, request: &message::CloseStream) -> bool {
     connection > stream.connection || (connection == stream.connection && stream.is_open)
 }
 
-/// Whether no correct clock can have issued this time. Such a stream counts as expired, since a shard that has not
-/// expired a stream yet could not distinguish it from a new one.
+/// Whether the issue time is too early to come from a correct clock. Such a stream always counts as expired, because a
+/// shard that has never expired a stream would otherwise take it for a new one.
 fn is_of_no_clock(issued_us: i64) -> bool {
     issued_us < CLOCK_MIN_US
 }
@@ -277,7 +280,8 @@ pub(super) fn stream_superseded(id: StreamId, connection: ConnectionNumber) -> F
     Failure::new(FailureReason::Superseded, format!("stream {id} has a later connection than {}", connection.0))
 }
 
-/// Streams are opened first, so an unknown one has expired.
+/// The failure for a stream that the shard does not know. Clients open a stream before they use it, so it must have
+/// expired.
 pub(super) fn stream_unknown(id: StreamId) -> Failure {
     Failure::new(FailureReason::StreamExpired, format!("stream {id} has expired in this shard; open a new one"))
 }

@@ -1,6 +1,6 @@
-//! Changes over time: expiry of commands, receipts and streams.
+//! The periodic sweep, which expires commands, receipts, desired values, records and streams.
 //!
-//! Commands and holds end by shard time. Whatever is deleted waits for the confirmed time.
+//! Commands and holds end by shard time. Deletions wait for the confirmed time, so that a wrong clock destroys no data.
 
 use crate::decide::{Decider, Effect};
 use crate::message::{self, fact};

@@ -1,4 +1,4 @@
-//! The results of requests. The properties of whole batches are in [`batches`].
+//! Tests of the decider's results for single requests. The property tests of whole batches are in [`batches`].
 
 use kvarter_cluster::{ShardId, StateMachine};
 use kvarter_conventions::time::to_micros;
@@ -61,7 +61,7 @@ struct Shard {
     limits: Limits,
     now: Timestamp,
     index: LogIndex,
-    /// The last entry.
+    /// The facts of the last entry.
     facts: message::Facts,
 }
 
@@ -105,14 +105,14 @@ impl Shard {
         decision.reply_at(self.index)
     }
 
-    /// Without `rights`, the caller may do everything.
+    /// Decides and applies a request from `caller`. If `rights` is `None`, the caller may do everything.
     fn ask_as(&mut self, caller: &str, rights: Option<Rights>, request: Request) -> Reply {
         let request = message::ShardRequest::new(ShardId(1), request);
         let request = message::ShardRequest { caller: caller.into(), rights, ..request };
         self.commit(|decider| decider.decide(&request).unwrap()).reply_at(self.index)
     }
 
-    /// In one batch.
+    /// Decides all `requests` in one batch, and applies it.
     fn ask_together<const N: usize>(&mut self, requests: [Request; N]) -> [Decision; N] {
         let requests = requests.map(|request| message::ShardRequest::new(ShardId(1), request));
         self.commit(|decider| requests.map(|request| decider.decide(&request).unwrap()))

@@ -1,4 +1,5 @@
-//! Turns the shard's time back, and notes what that needs to know about people's holds. `apply/time.rs` has the effects.
+//! Writes the fact that turns the shard's time back, and records the times of people's holds that such a correction
+//! needs. `apply/time.rs` explains the mechanism and applies the fact.
 
 use kvarter_cluster::Timestamp;
 use kvarter_conventions::time::MINUTE_US;
@@ -13,7 +14,7 @@ use crate::{Class, DeviceNumber};
 const SWEEP_DELAY_MAX_US: i64 = 5 * MINUTE_US;
 
 impl Decider<'_> {
-    /// Continues from an earlier time. No other fact may follow in this batch.
+    /// Turns the shard's time back to `to`. No other fact may follow in this batch.
     pub(crate) fn turn_back(&mut self, to: Timestamp) {
         self.now = to;
         let records = self.catalog.kinds().filter(|kind| kind.class == Class::Record);
@@ -25,13 +26,15 @@ impl Decider<'_> {
         self.append(message::Fact { fact: Some(fact::Fact::TimeTurnedBack(turned)), ..Default::default() });
     }
 
-    /// [`DesiredValue::set_us`] for a value that is set now. One that an undo brings back keeps its own.
+    /// The `set_us` to store for a value that is being set: the current time for a person's timed hold. A value that an
+    /// undo restores keeps its original time.
     pub(super) fn set_us(&self, device: DeviceNumber, desired: &DesiredValue) -> i64 {
         let is_hold = desired.is_order() && desired.until_us.is_some() && !self.is_personal(device, desired);
         if is_hold && desired.set_us == 0 && self.catalog.knows(TURN_BACK_VERSION) { self.now.0 } else { desired.set_us }
     }
 
-    /// The holds of people among the `ended` values whose time is over. None replaces one that has ended early.
+    /// The records of people's holds among `ended` that have expired. An attribute whose last hold ended early gets no
+    /// new record, so that its alarm is not lost.
     pub(super) fn expired_holds(&self, device: DeviceNumber, ended: &[&Place]) -> Vec<ExpiredHold> {
         let Some(twin) = self.with_noted_holds(device) else { return Vec::new() };
         let expired = ended.iter().filter_map(|place| twin.desired_values.at(place)?.expired(self.now.0));
@@ -40,7 +43,8 @@ impl Decider<'_> {
         new.map(|hold| ExpiredHold { found_early_us: found_early_us(&hold), ..hold }).collect()
     }
 
-    /// Whether the clocks have jumped over this time. The leader would otherwise have swept soon after it.
+    /// Whether the clocks have jumped over `time_us`. It lies in this leadership but is long past, although the leader
+    /// would have swept soon after it.
     fn has_skipped(&self, time_us: i64) -> bool {
         (self.led_since_us..self.now.0.saturating_sub(SWEEP_DELAY_MAX_US)).contains(&time_us)
     }

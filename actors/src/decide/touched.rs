@@ -1,4 +1,5 @@
-//! What the readings of a batch have changed. They are too many to be applied to the decider's scratch state.
+//! Tracks what the readings of a batch have changed. There are too many readings to apply them to the decider's scratch
+//! state.
 
 use fnv::FnvHashMap;
 use smallvec::SmallVec;
@@ -9,10 +10,11 @@ use crate::reading::Reading;
 use crate::state::recent::{Observation, RecentPage, Ring};
 use crate::{AttributeNumber, DeviceNumber, DesiredValue};
 
-/// The devices that a batch has readings of.
+/// The devices for which a batch has readings.
 #[derive(Default)]
 pub(super) struct TouchedDevices {
-    /// In `devices`. Nearly every reading adds an entry, and a map of large entries is slow to grow.
+    /// The index of each device in `devices`. The entries are stored separately because nearly every reading adds one,
+    /// and a map with large entries is slow to grow.
     indexes: FnvHashMap<DeviceNumber, usize>,
     devices: Vec<Touched>,
 }
@@ -22,7 +24,7 @@ impl TouchedDevices {
         self.indexes.get(device).map(|index| &self.devices[*index])
     }
 
-    /// Adds the device, without changes, if it is new.
+    /// Returns the changes of `device`, adding an empty entry if it has none yet.
     pub(super) fn touch(&mut self, device: DeviceNumber) -> &mut Touched {
         let index = *self.indexes.entry(device).or_insert_with(|| {
             self.devices.push(Touched::default());
@@ -36,25 +38,27 @@ impl TouchedDevices {
     }
 }
 
-/// The changes of a device by this batch's readings, on top of its page.
+/// The changes that this batch's readings make to one device, on top of the state in its page.
 #[derive(Clone, Default)]
 pub(super) struct Touched {
-    /// Only the observations of this batch.
+    /// The device's observations in this batch only, for detecting duplicates.
     ring: Ring,
-    /// One for each attribute that this batch stored. Mostly there is only one, which needs no allocation.
+    /// The latest observation of each attribute that this batch has stored. There is usually only one, which needs no
+    /// allocation.
     latest: SmallVec<[Latest; 1]>,
-    /// One for each of those that has a rule of plausibility, or that its gateway has called uncertain.
+    /// The plausibility state of each stored attribute that has a plausibility rule, or that its gateway has marked as
+    /// uncertain.
     pub(super) checked: Vec<Checked>,
     stored: u64,
 }
 
-/// The latest observation of an attribute, and the value before its request.
+/// The latest observation of an attribute, and the attribute's value before the request that contained it.
 #[derive(Clone, Copy)]
 pub(super) struct Latest {
     pub(super) observation: Observation,
-    /// Facts of the batch before the request with it.
+    /// Identifies the request that contained the observation, by the number of facts in the batch before that request.
     request: usize,
-    /// Fingerprint before that request; `None`: there was no value.
+    /// The fingerprint of the attribute's value before that request, or `None` if it had no value.
     before: Option<u64>,
 }
 
@@ -63,15 +67,14 @@ impl Latest {
         desired.is_met_by(self.observation.fingerprint)
     }
 
-    /// Whether the attribute had its desired value before the request that began after so many facts, and no longer
-    /// has.
+    /// Whether `request` moved the attribute away from its desired value, which it had met before.
     pub(super) fn has_left(&self, desired: &DesiredValue, request: usize) -> bool {
         self.request == request && self.before.is_some_and(|before| desired.is_met_by(before)) && !self.meets(desired)
     }
 }
 
 impl Touched {
-    /// Readings of this batch stored in the twin; each raises its version.
+    /// Number of this batch's readings that were stored in the twin. Each raises its version.
     pub(super) fn stored(&self) -> u64 {
         self.stored
     }
@@ -81,8 +84,8 @@ impl Touched {
         self.latest.iter().find(|latest| latest.observation.attribute == attribute)
     }
 
-    /// Compares an observation with the earlier ones, and stores it unless it is a duplicate. `request` is as in
-    /// [`Latest`].
+    /// Compares an observation with the earlier ones, and stores it unless it is a duplicate or late. `request`
+    /// identifies the current request, as in [`Latest`].
     pub(super) fn observe(
         &mut self,
         page: &RecentPage,
@@ -108,7 +111,8 @@ impl Touched {
         self.ring.push(observation);
         #[cfg(test)]
         crate::decide::poison::meet_reading(observation.fingerprint);
-        // One value from a clock that is ahead would hide all correct ones until its time has come.
+        // A value with a time in the future gives way to a correctly timed one. Otherwise it would make all correct
+        // readings count as late until that time.
         let yields =
             |observed_us| Reading::is_ahead(observed_us, now_us) && !Reading::is_ahead(observation.observed_us, now_us);
         if before.is_some_and(|(observed_us, _)| observation.observed_us < observed_us && !yields(observed_us)) {

@@ -1,4 +1,5 @@
-//! What a service reports about its trial, and the end of a trial. What people may write is in `operations/trial.rs`.
+//! Handles what a service reports about its trial, and the end of a trial. `operations/trial.rs` checks what people may
+//! write.
 
 use kvarter_control::Value;
 use kvarter_control::kinds::trial::{RESULT, STATUS, Status};
@@ -10,7 +11,8 @@ use crate::message::{self, Failure};
 use crate::state::desired_values::DesiredValue;
 use crate::{Class, Kind, Priority, TwinRef, trials};
 
-/// The derived values that a step gives the record of a trial. One that was stopped meanwhile gets none, and so no result.
+/// The derived values that a step gives the record of a trial. A trial that was stopped in the meantime gets none, and
+/// so has no result.
 pub(super) fn reported(
     step: &message::StepService,
     record: TwinRef<'_>,
@@ -28,7 +30,7 @@ pub(super) fn reported(
 }
 
 impl Decider<'_> {
-    /// Closes the trials that get their result with these values.
+    /// Finishes the trials whose result is among these derived values.
     pub(super) fn finish_trials(&mut self, reported: &[StepValue]) {
         for (number, ..) in reported.iter().filter(|(_, attribute, _)| attribute.to_message() == RESULT.key.number) {
             let Some((_, kind)) = self.device_with_kind(*number) else { continue };
@@ -41,7 +43,7 @@ impl Decider<'_> {
         }
     }
 
-    /// A result that somebody dislikes must not disappear.
+    /// Refuses to retire a trial, so that nobody can delete an unwelcome result.
     pub(super) fn check_is_no_trial(&self, twin: TwinRef<'_>) -> Result<(), Failure> {
         if self.is_trial(twin) {
             let text =

@@ -1,7 +1,8 @@
-//! Limits callers who may steer a device only with the role `vendor`: they cannot use the priority `emergency`, their
-//! holds end, they set no bounds, and they end or replace only their own values and commands.
+//! Restricts callers whose only permission to control a device comes from the role `vendor`. They cannot use the
+//! priority `emergency` or set bounds, their holds must have an end time, and they may end or replace only their own
+//! values and commands.
 //!
-//! Deliberately not here: whether a caller may steer the device at all, which [`crate::authorization`] checks before.
+//! Deliberately not here: whether a caller may control the device at all, which [`crate::authorization`] checks first.
 
 use std::time::Duration;
 
@@ -32,8 +33,8 @@ struct Steering<'a> {
 }
 
 impl Decider<'_> {
-    /// `FORBIDDEN`: the priority or the hold time is beyond a vendor's limit. `HELD`: the request would end or replace
-    /// what somebody else has set.
+    /// Applies the restrictions for vendors. Fails with `FORBIDDEN` if the priority or the hold time is beyond a
+    /// vendor's limit, and with `HELD` if the request would end or replace what somebody else has set.
     pub(super) fn check_vendor(&self, request: &Request, rights: &Rights) -> Result<(), Failure> {
         let (Request::PatchDesired(message::PatchDesired { name, .. })
         | Request::IssueCommand(message::IssueCommand { name, .. })
@@ -62,8 +63,8 @@ impl Decider<'_> {
         }
     }
 
-    /// Whether a command that has succeeded may hold `wish`. A schedule, or for a vendor anybody, may have set a value since
-    /// it was issued.
+    /// Whether a successful command may store its value as a hold. Since the command was issued, a schedule may have
+    /// taken the slot, or, for a vendor's command, any other holder.
     pub(super) fn may_hold(&self, number: DeviceNumber, command: &message::CommandRecord, desired: &DesiredValue) -> bool {
         let replaced = self.scratch.device(number).and_then(|twin| twin.twin.desired_values.at(&desired.place()));
         let Some(replaced) = replaced else { return true };
@@ -71,7 +72,8 @@ impl Decider<'_> {
     }
 }
 
-/// The part of the check of a vendor's command that needs no state, so that an order is refused before it starts.
+/// The part of the checks on a vendor's command that needs no shard state, so that an order can be refused before it
+/// starts.
 pub fn check_vendor_command(
     rights: &Rights,
     kind: &Kind,
@@ -89,7 +91,8 @@ pub fn check_vendor_command(
 impl Steering<'_> {
     fn check_patch(&self, patch: &message::PatchDesired) -> Result<(), Failure> {
         let priority = priority_of(patch.priority)?;
-        // Another role of the caller allows the others.
+        // Check only the attributes that need the permission to steer. The others were allowed by another role of the
+        // caller.
         let steered = |name: &str| {
             let is_steered = permission_to_patch(self.kind, patch, name) == Permission::Steer;
             self.kind.attribute_named(name).filter(|_| is_steered)
@@ -130,7 +133,7 @@ impl Steering<'_> {
         self.refuse_if_any(replaced.filter(|replaced| !may_replace(self.caller, replaced)))
     }
 
-    /// A new value cancels the commands of its priority that wait for a gateway.
+    /// Refuses a new value that would cancel somebody else's undelivered command of the same priority.
     fn check_overruling(&self, attribute: &Attribute, priority: Priority) -> Result<(), Failure> {
         let foreign = self.twin.open_commands().find(|command| {
             command.caller != self.caller
@@ -167,7 +170,7 @@ fn check_priority(priority: Priority) -> Result<(), Failure> {
     Err(forbidden(text))
 }
 
-/// `hold_ms` is 0 for a hold without an end.
+/// Checks a hold time against the vendor's maximum. `hold_ms` is 0 for a hold without an end, which is refused.
 fn check_hold_time(hold_ms: u64, hold_max: Duration) -> Result<(), Failure> {
     let hold = Duration::from_millis(hold_ms);
     let asked = match hold {
@@ -186,7 +189,8 @@ fn is_own(caller: &str, desired: &DesiredValue) -> bool {
     !caller.is_empty() && (desired.holder.is_named(caller) || desired.caller.as_deref() == Some(caller))
 }
 
-/// Nobody has set the safe state, or the last value that precedes it. Both return when the vendor's value ends.
+/// Whether a vendor may replace a value. Besides its own values, it may replace the safe state and the value that leads
+/// up to it, because no caller has set those. Both return when the vendor's value ends.
 fn may_replace(caller: &str, desired: &DesiredValue) -> bool {
     let precedes_safe_state = desired.priority == Priority::Default && desired.holder.kind() == HolderKind::Unknown && desired.until_us.is_some();
     is_own(caller, desired) || desired.holder.kind() == HolderKind::SafeState || precedes_safe_state

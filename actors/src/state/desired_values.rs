@@ -1,8 +1,32 @@
-//! Desired values of attributes, and their holders.
+//! The desired values of a twin, kept as one priority array per attribute.
 //!
-//! The exact desired values of one attribute are its priority array: at most one for each priority, and the highest is
-//! in force. Beside them stand bounds, one of each kind for each holder; [`crate::decide`] applies them.
-//! A property is stored as the value of the default priority, and marked.
+//! Several parties want to control the same attribute: a service dims a lamp to 50 percent, and an operator asks for 93
+//! percent. If the last write won, the lamp would alternate between the two, and nobody could tell who controls it. So
+//! each attribute has a priority array, as in BACnet, with one slot for each `Priority`. A desired value records its
+//! holder and, optionally, its end time. Only the value with the highest priority is *in force* and is sent to the
+//! device. The lower ones stay stored, so the next one takes over when it ends. After the last one, the device goes to
+//! its kind's safe state or back to its local control (`safe_state.rs`).
+//!
+//! Priorities alone cannot express "at most 60 percent" or "do not switch every few seconds". For that, a desired value
+//! can be a *bound*, which clamps the values of its own and lower priorities, and a kind can declare interlocks and
+//! rate limits. When one of these applies, `decide/limits.rs` stores the resulting value in the top slot,
+//! `Priority::Limit`. The requested value stays below it, and returns when the limit ends. Readers therefore need no
+//! knowledge of limits: the first exact value of an attribute is always the one to deliver.
+//!
+//! Properties, which describe the asset, use the same storage. A property is a marked value of the default priority,
+//! and is never sent to the device.
+//!
+//! Invariants:
+//!
+//! - A slot holds at most one value. An exact value's slot is its attribute and priority, so two holders with the same
+//!   priority overwrite each other, unless `decide/desired.rs` protects the first (a schedule's or a playbook's value).
+//!   A bound's slot also includes its direction and its holder, so the bounds of different holders coexist.
+//! - The values of a twin are sorted by slot: by attribute, then exact values before bounds, then highest priority
+//!   first. Lookups and finding the value in force rely on this order.
+//! - Values are added and removed only by applying facts. An expired value stays in force until the leader's sweep
+//!   commits its end, so replicas agree without reading a clock.
+//!
+//! The decisions are recorded in `actors/docs/decisions/desired-values.md` and `bounds.md`.
 
 use std::sync::Arc;
 
@@ -12,7 +36,7 @@ use prost::Message as _;
 use crate::{AttributeNumber, Priority, message};
 use kvarter_control::{Value, ValueRef};
 
-/// Whether a desired value is the wanted one, or a bound for it.
+/// Whether a desired value is an exact value, or an upper or lower bound for other values.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Bound {
     #[default]
@@ -34,23 +58,25 @@ pub struct DesiredValue {
     pub attribute: AttributeNumber,
     pub priority: Priority,
     pub value: Value,
+    /// Who set the value: `{district}/{service}`, `client:{name}` or `command {id}`. Empty if that is unknown.
     pub holder: Holder,
-    /// `client:{name}` that issued the command, if a command holds the value.
+    /// If a command holds the value, the caller `client:{name}` that issued the command.
     pub caller: Option<Arc<str>>,
-    /// When it ends, microseconds since 1970. `None`: when it is released.
+    /// When the value expires, in microseconds since 1970. `None` means that it lasts until it is released.
     pub until_us: Option<i64>,
-    /// When a person's hold with an end was set; 0: unknown, or another value.
+    /// When a person's timed hold was set, which is needed to correct it after a clock error. Zero for all other
+    /// values, and if the time is unknown.
     pub(crate) set_us: i64,
-    /// Allowed difference of a reported number.
+    /// How far a reported number may differ from this value and still count as meeting it.
     pub(crate) tolerance: f64,
-    /// It describes the asset, and is not sent to the device.
+    /// Whether this is a property, which describes the asset and is not sent to the device.
     pub(crate) is_property: bool,
-    /// What an undo of its command restores.
+    /// What to restore if the command that set this value is undone.
     pub(crate) earlier: Option<Arc<message::Earlier>>,
 }
 
 impl DesiredValue {
-    /// An exact value without holder or end.
+    /// Creates an exact value with no holder and no end time.
     pub(crate) fn new(attribute: AttributeNumber, priority: Priority, value: Value) -> Self {
         Self {
             bound: Bound::Exact,
@@ -67,7 +93,7 @@ impl DesiredValue {
         }
     }
 
-    /// `None`: it has no value, or its attribute or priority is invalid.
+    /// Decodes a desired value. Returns `None` if the message has no value, or an invalid attribute, priority or bound.
     pub fn from_message(desired: &message::DesiredAttribute) -> Option<Self> {
         Some(Self {
             bound: Bound::from_message(desired.bound)?,
@@ -98,13 +124,13 @@ impl DesiredValue {
         }
     }
 
-    /// Whether a gateway must know it although its device reports the value: the hold has an end to wait for, or it is a
-    /// person's order, which the device's local control must not undo.
+    /// Whether the gateway must be sent this value even if the device already reports it. That is the case if the value
+    /// has an end time to wait for, or is a person's order, which the device's local control must not undo.
     pub(crate) fn must_be_known(&self) -> bool {
         self.until_us.is_some() || self.is_order()
     }
 
-    /// Whether it has one of the priorities of people's orders.
+    /// Whether the value has a priority that people use for orders: emergency or operator.
     pub fn is_order(&self) -> bool {
         matches!(self.priority, Priority::Emergency | Priority::Operator)
     }
@@ -113,7 +139,7 @@ impl DesiredValue {
         self.until_us.is_some_and(|until_us| until_us <= now_us)
     }
 
-    /// What the twin keeps of it, if it is a person's hold and is over.
+    /// The record that the twin keeps of this value if it is a person's hold and has expired.
     pub(crate) fn expired(&self, now_us: i64) -> Option<message::ExpiredHold> {
         (self.is_order() && self.is_over(now_us)).then_some(message::ExpiredHold {
             attribute: self.attribute.to_message(),
@@ -124,18 +150,20 @@ impl DesiredValue {
         })
     }
 
-    /// Whether the scheduler has set it. A client may use the same priority, but not a schedule's record as the holder.
+    /// Whether the scheduler has set this value. A client may use the same priority, but cannot name a schedule's
+    /// record as the holder.
     pub(crate) fn is_of_schedule(&self) -> bool {
         let is_held = self.priority == Priority::Schedule && self.bound == Bound::Exact && self.until_us.is_some();
         is_held && self.holder.kind() == HolderKind::Schedule
     }
 
-    /// Whether a service holds it. Only the holders of services and schedules are names of twins.
+    /// Whether a service holds this value. Only services and schedules have a twin's name as their holder name.
     pub(crate) fn is_of_service(&self) -> bool {
         self.holder.is_twin() && !self.is_order() && self.priority != Priority::Limit && !self.is_of_schedule()
     }
 
-    /// Among all values of a twin: each of a schedule that is overridden, with the one that overrides it.
+    /// Finds the schedule values among `all` of a twin's values that are overridden. Each is paired with the value that
+    /// overrides it.
     pub fn outranked_schedules(all: &[Self]) -> impl Iterator<Item = (&Self, &Self)> {
         all.iter().filter(|desired| desired.is_of_schedule()).filter_map(move |scheduled| {
             let mut exact = all.iter().filter(|it| it.attribute == scheduled.attribute && it.bound == Bound::Exact);
@@ -143,14 +171,14 @@ impl DesiredValue {
         })
     }
 
-    /// Whether it stays until a person changes it, which a value of a service or the safe state does not.
+    /// Whether the value stays until a person changes it. Values of services and the safe state do not.
     pub fn is_stated(&self) -> bool {
         let is_of_person =
             matches!(self.priority, Priority::Operator | Priority::Default) && self.holder.kind() != HolderKind::SafeState;
         is_of_person && self.bound == Bound::Exact && self.until_us.is_none()
     }
 
-    /// Its place among the device's desired values.
+    /// The value's slot among the device's desired values.
     pub(crate) fn place(&self) -> Place {
         let (attribute, bound, priority) = (self.attribute, self.bound, self.priority);
         Place { attribute, bound, priority, holder: (bound != Bound::Exact).then(|| self.holder.clone()) }
@@ -165,14 +193,15 @@ impl DesiredValue {
     }
 }
 
-/// Where a desired value stands among those of a device. The exact ones of an attribute come first, the one in force
-/// before the others.
+/// The slot of a desired value, which is also its sort key. The exact values of an attribute sort before its bounds,
+/// and the one in force sorts first.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Place {
     pub(crate) attribute: AttributeNumber,
     bound: Bound,
     pub(crate) priority: Priority,
-    /// Of a bound.
+    /// The holder, if the value is a bound. Each holder has its own slots for bounds, whereas exact values share
+    /// theirs.
     holder: Option<Holder>,
 }
 
@@ -191,7 +220,8 @@ impl Place {
         })
     }
 
-    /// A message without a value. The default priority is written as 0, as before there were others.
+    /// Encodes the slot as a message without a value. The default priority is written as 0, as it was before there were
+    /// other priorities.
     pub(crate) fn to_message(&self) -> message::DesiredAttribute {
         message::DesiredAttribute {
             attribute: self.attribute.to_message(),
@@ -202,13 +232,13 @@ impl Place {
         }
     }
 
-    /// Whether it is the place of the lowest priority, which has an older form in the log.
+    /// Whether this is the exact slot of the default priority, whose end is logged in an older format.
     pub(crate) fn is_default(&self) -> bool {
         self.bound == Bound::Exact && self.priority == Priority::Default
     }
 }
 
-/// A device's desired values in the order of their places. Cheap to clone, and one pointer in each twin.
+/// A device's desired values, sorted by slot. The list is cheap to clone, and takes one pointer in each twin.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct DesiredValues(Option<Arc<Vec<DesiredValue>>>);
 
@@ -221,20 +251,21 @@ impl DesiredValues {
         self.find(place).ok().map(|found| &self.all()[found])
     }
 
-    /// Those of one attribute.
+    /// The values and bounds of one attribute.
     pub(crate) fn of(&self, attribute: AttributeNumber) -> &[DesiredValue] {
         let all = self.all();
         &all[all.partition_point(|it| it.attribute < attribute)..all.partition_point(|it| it.attribute <= attribute)]
     }
 
-    /// The highest for each attribute.
+    /// The exact value with the highest priority for each attribute.
     pub(crate) fn in_force(&self) -> impl Iterator<Item = &DesiredValue> {
         let mut last = None;
         let exact = self.all().iter().filter(|desired| desired.bound == Bound::Exact);
         exact.filter(move |desired| last.replace(desired.attribute) != Some(desired.attribute))
     }
 
-    /// The exact values of an attribute, the highest first. Limits and properties are none.
+    /// The requested values of an attribute, highest priority first: its exact values without limited values and
+    /// properties.
     pub(crate) fn wanted(&self, attribute: AttributeNumber) -> impl Iterator<Item = &DesiredValue> {
         let exact = self.all().iter().filter(move |desired| desired.attribute == attribute && desired.bound == Bound::Exact);
         exact.filter(|desired| desired.priority != Priority::Limit && !desired.is_property)
@@ -245,18 +276,18 @@ impl DesiredValues {
         self.0.is_some() && self.all().iter().all(|desired| desired.is_property)
     }
 
-    /// Whether both are encoded alike. Equality is not enough, since 0 equals −0.
+    /// Whether both lists have the same encoding. Equality is not enough, because 0 equals −0.
     pub(super) fn is_identical(&self, other: &Self) -> bool {
         let bytes = |desired: &DesiredValue| desired.to_message().encode_to_vec();
         self == other && self.all().iter().map(bytes).eq(other.all().iter().map(bytes))
     }
 
-    /// Earliest end of any, microseconds since 1970.
+    /// The earliest end time of any of the values, in microseconds since 1970.
     pub(crate) fn due_us(&self) -> Option<i64> {
         self.all().iter().filter_map(|desired| desired.until_us).min()
     }
 
-    /// Adds a desired value, or replaces the one in its place.
+    /// Adds a desired value, replacing any value in the same slot.
     pub(crate) fn put(&mut self, desired: DesiredValue) {
         let found = self.find(&desired.place());
         let desired_values = Arc::make_mut(self.0.get_or_insert_default());

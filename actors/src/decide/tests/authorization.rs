@@ -15,7 +15,8 @@ fn owned(name: &str, kind: &str, owner: &str) -> message::DeviceRegistration {
 }
 
 impl Shard {
-    /// The text of the failure or of the first rejection; empty if there is none.
+    /// Sends `request` with the given role bindings. Returns the text of the failure or of the first rejection, or an
+    /// empty string on success.
     pub(super) fn error_as(&mut self, bindings: &[Binding], request: Request) -> String {
         match self.ask_as("", Some(Rights::of(bindings)), request) {
             Reply::Failure(failure) => failure.message,
@@ -78,7 +79,7 @@ fn a_step_that_names_a_foreign_device_changes_nothing() {
 }
 
 #[test]
-fn an_operator_with_a_scope_handles_its_alarms_but_makes_none() {
+fn a_scoped_operator_can_annotate_alarms_but_not_create_or_rewrite_them() {
     let mut shard = Shard::new();
     let alarm = labelled("city/stalled", "alarm", "about_kind", "pump");
     let operator = [binding("operator", Some("pump"), None)];

@@ -10,12 +10,12 @@ use crate::conditions::Scan;
 use crate::message::{HandBack, HoldChoice, TakeOutOfService};
 use crate::service::DistrictTwins;
 
-/// For an hour.
+/// A request that takes the device `name` out of service for an hour.
 pub(super) fn taking_out(name: &str) -> TakeOutOfService {
     TakeOutOfService { name: name.into(), note: "impeller".into(), expected_ms: 3_600_000, ..Default::default() }
 }
 
-/// Takes the pump out. Without a speed to keep, it is handed back.
+/// A request that takes the pump out of service, and either keeps its hold at `speed` or, for `None`, hands it back.
 fn choose(speed: Option<f64>) -> Request {
     let kept = speed.map(|speed| ValueRef::Number(speed).to_message());
     let holds = vec![HoldChoice { device: PUMP.into(), attribute: "speed".into(), kept }];
@@ -51,7 +51,7 @@ fn schedule(shard: &mut Shard, device: u32) {
 }
 
 #[test]
-fn a_kept_hold_outlasts_its_end_a_registration_a_restart_and_its_gateway() {
+fn a_kept_hold_survives_its_expiry_a_registration_a_restart_and_a_new_gateway() {
     let mut shard = shard(HandBack::Confirmed);
     service_holds(&mut shard, PUMP, 80.0, 900);
     shard.patch(hold(PUMP, 0.0, Priority::Operator, 60));
@@ -122,7 +122,7 @@ fn a_device_that_is_handed_back_gets_its_release_and_nothing_else() {
 }
 
 #[test]
-fn a_step_needs_a_note_an_end_current_choices_and_no_command_at_the_gateway() {
+fn taking_out_needs_a_note_an_end_current_hold_choices_and_no_delivered_command() {
     let mut shard = shard(HandBack::Confirmed);
     let mut field = |request| shard.refusal(Request::TakeOutOfService(request)).field;
     assert_eq!(field(TakeOutOfService { note: " ".into(), ..taking_out(PUMP) }), "note");
@@ -137,7 +137,7 @@ fn a_step_needs_a_note_an_end_current_choices_and_no_command_at_the_gateway() {
 }
 
 #[test]
-fn a_station_returns_without_the_pump_that_has_its_own_repair() {
+fn putting_back_a_station_skips_a_pump_that_was_taken_out_separately() {
     let mut shard = shard(HandBack::Confirmed);
     shard.register([PUMP, "a/spare"].map(|name| with_properties(name, "pump", &[("station", ValueRef::Text("well"))])));
     shard.register([device("a/well", "flood_level")]);
@@ -149,7 +149,7 @@ fn a_station_returns_without_the_pump_that_has_its_own_repair() {
 }
 
 #[test]
-fn only_an_overdue_end_is_an_alarm_until_it_is_put_back() {
+fn a_device_out_of_service_raises_only_the_overdue_repair_alarm() {
     let mut shard = shard(HandBack::Confirmed);
     shard.submit(&[(0, 4, 1, ValueRef::Text("blocked"))]);
     shard.ask(choose(None));
@@ -176,7 +176,7 @@ fn a_delayed_rule_is_still_checked_and_its_alarm_stays_suspended() {
 }
 
 #[test]
-fn an_end_that_was_set_by_a_wrong_clock_is_corrected_with_it() {
+fn turning_time_back_corrects_the_expected_end_of_a_repair() {
     let mut shard = shard(HandBack::Confirmed);
     shard.now.0 += 400 * DAY_US;
     shard.ask(choose(None));
@@ -186,7 +186,7 @@ fn an_end_that_was_set_by_a_wrong_clock_is_corrected_with_it() {
 }
 
 #[test]
-fn a_service_has_neither_its_readings_nor_a_problem() {
+fn a_service_gets_no_readings_and_no_problem_from_a_device_out_of_service() {
     let mut shard = shard(HandBack::Confirmed);
     shard.ask(choose(None));
     let members = [("pump".to_owned(), [DeviceNumber(0)].into())].into();

@@ -23,15 +23,16 @@ enum Act {
 /// An operation that becomes an [`Act`] once the shard's state is known.
 #[derive(Clone, Debug)]
 enum Op {
-    /// Independent of the state.
+    /// An action that does not depend on the state.
     Act(Act),
-    /// `slip`: 0 for the next batch, otherwise one that is too early or repeated.
+    /// Submits readings. `slip` is 0 for the next batch in sequence; other values give a batch that is too early or
+    /// repeated.
     Submit {
         stream: u128,
         slip: u8,
         rows: Vec<Row<'static>>,
     },
-    /// `None`: the twin's current version.
+    /// Sets a desired value. An `if_version` of `None` stands for the twin's current version.
     Patch {
         name: String,
         level: i64,
@@ -68,7 +69,7 @@ fn id() -> impl Strategy<Value = String> {
     (0u8..30).prop_map(|id| format!("c{id}"))
 }
 
-/// Independent of the state.
+/// A random request that does not depend on the shard's state.
 fn request() -> impl Strategy<Value = Request> {
     let kind = select(&["luminaire", "luminaire", "luminaire", "weather", "toaster"][..]);
     let client = select(&["alice", "alice", "alice", "bob"][..]);
@@ -149,7 +150,7 @@ fn act(op: &Op, state: &ShardState) -> Act {
     }
 }
 
-/// The answer to an action, without its log position.
+/// Runs an action, and returns its reply and effects as text, without log positions.
 fn run(decider: &mut Decider<'_>, act: &Act) -> String {
     match act {
         Act::Ask(request) => {
@@ -195,7 +196,7 @@ impl History {
     fn batch(&mut self, acts: &[Act]) {
         let mut decider = Decider::new(&self.shard.state, &self.shard.catalog, &self.shard.limits, self.shard.now);
         self.answers.extend(acts.iter().map(|act| run(&mut decider, act)));
-        // Before their readings are joined.
+        // Record the facts before `finish` joins their readings, which depends on the batching.
         self.facts.extend(decider.facts.iter().cloned());
         let entry = decider.finish();
         if !entry.facts.is_empty() {
@@ -253,9 +254,9 @@ fn one_batch_equals_batches_of_one(groups: &[Group]) {
     }
 }
 
-/// The property below found both cases.
+/// Two regression cases that the property test below has found.
 #[test]
-fn a_device_is_as_desired_or_not_within_a_batch_as_between_batches() {
+fn meeting_a_desired_value_is_evaluated_alike_within_and_between_batches() {
     let patch = || Op::Patch { name: "a/lamp-1".into(), level: 0, if_version: None, priority: 0, for_ms: 0 };
     let report = |level| Op::Submit { stream: 1, slip: 0, rows: vec![(1, 1, 0, ValueRef::Number(level))] };
     let attachment = Op::Act(ask(attach(1, &["a/lamp-1"])));

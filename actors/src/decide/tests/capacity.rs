@@ -1,4 +1,4 @@
-//! Discarded records give way to new ones, and a lack of room is a condition.
+//! Tests that discarded records are retired for new ones, and that a nearly full district is a condition.
 
 use super::rounds::record;
 use super::*;
@@ -22,7 +22,7 @@ fn lacks(shard: &Shard) -> Vec<String> {
 }
 
 #[test]
-fn the_oldest_discarded_records_give_way_and_no_others() {
+fn only_the_oldest_discarded_records_are_retired_for_new_ones() {
     let mut shard = Shard::new();
     shard.limits.district_devices_max = 100;
     add(&mut shard, "work_order", "mend", 5, "withdrawn");

@@ -48,7 +48,7 @@ fn a_wrong_command_is_refused_with_the_field() {
 }
 
 #[test]
-fn a_receipt_never_goes_back() {
+fn a_command_never_returns_to_an_earlier_state() {
     let mut shard = Shard::with_lamps(1);
     shard.ask(set_level("a/lamp-0", "c1", 30.0, 0));
     let deliver = |shard: &mut Shard| shard.commit(|decider| decider.mark_delivered([(DeviceNumber(0), "c1")]));
@@ -64,7 +64,7 @@ fn a_receipt_never_goes_back() {
     assert_eq!((counters.commands_issued, counters.commands_succeeded, counters.commands_open), (1, 1, 0));
 }
 
-/// The command after its cancellation, and the number of facts for that.
+/// Cancels a command. Returns the command afterwards, and the number of facts that the cancellation wrote.
 fn cancelled(shard: &mut Shard, id: &str) -> (message::Command, usize) {
     let reply = shard.ask(cancel("a/lamp-0", id));
     let Reply::CommandRead(read) = reply else { panic!("{reply:?}") };
@@ -72,7 +72,7 @@ fn cancelled(shard: &mut Shard, id: &str) -> (message::Command, usize) {
 }
 
 #[test]
-fn only_a_command_that_nobody_has_taken_is_cancelled() {
+fn only_an_undelivered_command_can_be_cancelled() {
     let mut shard = Shard::with_lamps(1);
     for id in ["waiting", "delivered", "ended"] {
         shard.ask(set_level("a/lamp-0", id, 30.0, 0));
@@ -88,7 +88,7 @@ fn only_a_command_that_nobody_has_taken_is_cancelled() {
         (command.state, facts)
     });
     assert_eq!(states, [(2, 0), (3, 0)]);
-    // Later answers are ignored, and it is not delivered.
+    // A cancelled command ignores a later acknowledgement or delivery.
     shard.ask(acknowledge(0, "waiting", 1));
     shard.commit(|decider| decider.mark_delivered([(DeviceNumber(0), "waiting")]));
     assert_eq!(state_of(&shard, "waiting"), Some(CommandState::Cancelled));
@@ -171,7 +171,7 @@ pub(super) fn set_mode(shard: &mut Shard, mode: &str) {
 }
 
 #[test]
-fn a_service_steps_on_from_its_cursor_only() {
+fn a_step_must_start_from_the_stored_cursor_of_its_service() {
     let mut shard = Shard::with_lamps(1);
     assert!(!taken(&mut shard, step(0, 6, 0)).steered, "nobody has let it loose");
     assert_eq!(command(&shard, "lighting-6"), None);
@@ -187,7 +187,7 @@ fn a_service_steps_on_from_its_cursor_only() {
 }
 
 #[test]
-fn what_a_service_has_ordered_and_wished_ends_with_it() {
+fn commands_and_desired_values_of_a_service_end_with_the_service() {
     let mut shard = Shard::with_lamps(2);
     taken(&mut shard, step(0, 6, 0));
     set_mode(&mut shard, "automatic");
@@ -207,7 +207,7 @@ fn what_a_service_has_ordered_and_wished_ends_with_it() {
 }
 
 #[test]
-fn a_step_that_is_too_large_or_of_no_service_is_refused_whole() {
+fn an_oversized_or_invalid_step_is_refused_as_a_whole() {
     let mut shard = Shard::with_lamps(1);
     let with = |change: fn(&mut message::StepService)| {
         let mut step = step(0, 6, 0);
@@ -239,7 +239,7 @@ fn each_leadership_raises_the_epoch() {
 }
 
 #[test]
-fn gateways_of_a_lost_cluster_listen_to_the_one_that_goes_on_with_its_backup() {
+fn a_restored_shard_has_a_higher_epoch_than_the_lost_cluster() {
     let mut lost = Shard::new();
     lost.commit(|decider| decider.begin_leadership(NodeId(3)));
     let mut backup = lost.state.clone();
@@ -266,7 +266,7 @@ fn facts_and_commands_name_the_client_that_caused_them() {
     assert_eq!(shard.facts.facts[0].caller, "client:anna");
     let command = shard.state.device(DeviceNumber(0)).unwrap().command("c1").unwrap();
     assert_eq!(command.to_command(DeviceNumber(0)).caller, "client:anna");
-    // What the cluster does by itself names nobody, also in a batch in which a client reads.
+    // The cluster's own facts name no caller, even if they follow a client's read in the same batch.
     let read = message::ShardRequest::new(ShardId(1), read_twin("a/lamp-0"));
     let read = message::ShardRequest { caller: "client:anna".into(), ..read };
     shard.commit(|decider| {

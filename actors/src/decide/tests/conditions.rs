@@ -1,4 +1,4 @@
-//! What is wrong in a shard, grouped by cause.
+//! Tests of the conditions that a scan finds in a shard, and of their grouping by cause.
 
 use kvarter_conventions::time::HOUR_US;
 
@@ -20,7 +20,7 @@ pub(super) fn alarm(rule: &str, cause: &str, member: &str) -> message::ActiveAla
     message::ActiveAlarm { rule: rule.to_owned(), cause: cause.to_owned(), member: member.to_owned() }
 }
 
-/// Whether the service would clear this active alarm.
+/// Whether the alarm service would clear this active alarm.
 pub(super) fn is_over(shard: &Shard, alarm: &message::ActiveAlarm) -> bool {
     let read = scan(shard, std::slice::from_ref(alarm));
     let is_found = read.conditions.iter().any(|it| it.rule == alarm.rule && it.cause == alarm.cause);
@@ -63,7 +63,7 @@ fn all_lamps_without_their_gateway_are_one_condition() {
 }
 
 #[test]
-fn lamps_behind_a_silent_cabinet_are_part_of_it() {
+fn lamps_behind_a_silent_cabinet_are_members_of_its_condition() {
     let mut shard = Shard::new();
     let lamp = |number| labelled(&format!("a/lamp-{number}"), "luminaire", "upstream", "cabinet");
     shard.ask(register((0..3).map(lamp).chain([device("a/cabinet", "cabinet"), device("a/other", "luminaire")])));
@@ -76,7 +76,7 @@ fn lamps_behind_a_silent_cabinet_are_part_of_it() {
     shard.now.0 += later_us;
     shard.submit(&[(4, 1, later_us, ValueRef::Number(50.0))]);
     assert_eq!(found(&shard), [("silent".to_owned(), "a/cabinet".to_owned(), 3)]);
-    // If nothing comes at all, that is the gateway's fault.
+    // If no device reports at all, the condition is attributed to the gateway.
     shard.now.0 += later_us;
     assert_eq!(
         found(&shard).iter().map(|(rule, _, members)| (&**rule, *members)).collect::<Vec<_>>(),
@@ -126,7 +126,7 @@ fn a_derived_value_is_no_sign_of_life() {
 }
 
 #[test]
-fn a_device_that_never_reported_is_silent_by_each_rule_after_its_registration() {
+fn silence_of_a_device_that_never_reported_counts_from_its_registration() {
     let mut shard = Shard::with("pump", &["a/never"]);
     set_rules(&mut shard, "pump", &["dead high: silent for 2h", "late low: silent for 20s clear_after 1m"]);
     assert_eq!(found(&shard), []);
@@ -160,7 +160,7 @@ fn imported_lamps_that_never_report_are_one_condition_until_the_last_one_does() 
 }
 
 #[test]
-fn a_silent_device_stays_so_without_its_gateway_until_it_reports() {
+fn a_silence_alarm_outlasts_the_loss_of_the_gateway_until_the_device_reports() {
     let mut shard = attached("flood_level", &["a/dead", "a/alive"]);
     shard.submit(&[(0, 1, -2 * HOUR_US, ONE), (1, 1, 0, ONE)]);
     let silent = alarm("silent", "a/dead", "");
@@ -176,7 +176,7 @@ fn a_silent_device_stays_so_without_its_gateway_until_it_reports() {
 }
 
 #[test]
-fn the_alarm_of_a_gateway_stays_until_its_devices_have_one_that_works() {
+fn a_gateway_alarm_stays_until_its_devices_have_a_working_gateway() {
     let mut shard = attached("flood_level", &["a/gauge"]);
     shard.submit(&[(0, 1, 0, ONE)]);
     shard.now.0 += HOUR_US;
@@ -221,7 +221,7 @@ fn a_gateway_that_only_repeats_a_reading_is_silent_also_after_its_restart() {
 }
 
 #[test]
-fn an_ignored_value_is_not_over_without_a_connection_or_a_catalog() {
+fn an_ignored_value_alarm_is_not_cleared_without_a_connection_or_a_catalog() {
     let mut shard = attached("luminaire", &["a/lamp"]);
     shard.ask(patch("a/lamp", "dimmingLevel", ONE, 0));
     let ignored = alarm("ignored", "a/lamp", "");
@@ -261,7 +261,7 @@ fn a_full_district_retires_cleared_alarms_and_refuses_no_new_one() {
     assert_eq!(names, ["first", "first second", "second third", "third fourth", "third fourth fifth"]);
 }
 
-/// The first step of a service of this kind, with a metric and a derived value of `a/sensor`.
+/// Takes the first step of a service of `kind`, which reports `metric` and derives a value for `a/sensor`.
 fn derive(shard: &mut Shard, kind: &str, metric: message::NamedValue, derived: message::NamedValue) {
     let step = message::StepService {
         name: "a/service".into(),

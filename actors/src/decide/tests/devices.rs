@@ -75,7 +75,7 @@ fn a_device_of_a_retired_kind_is_refused_as_one_of_a_kind_that_does_not_exist() 
 }
 
 #[test]
-fn devices_of_a_retired_kind_are_counted_as_the_batch_leaves_them() {
+fn counting_devices_of_a_retired_kind_includes_earlier_changes_of_the_batch() {
     let mut shard = Shard::with_lamps(3);
     shard.ask(retire("a/lamp-0"));
     let refused = shard.refusal(count("luminaire"));
@@ -128,7 +128,7 @@ fn a_retired_device_keeps_name_and_kind_and_its_number() {
 }
 
 #[test]
-fn desired_attributes_are_held_to_the_kind() {
+fn desired_values_are_validated_against_the_kind() {
     let mut shard = Shard::with_lamps(1);
     for (attribute, value, expected) in [
         ("activePower", ValueRef::Number(5.0), "`activePower` of a luminaire cannot be written"),

@@ -20,7 +20,8 @@ inputs:
 const GAUGE: u32 = 0;
 const PUMP: u32 = 1;
 
-/// A gauge and a pump in the service's district, and a gauge without readings in another one.
+/// A shard with the service in `mode`, a gauge and a pump in its district, and a gauge without readings in another
+/// district.
 fn shard_in(mode: &str) -> Shard {
     let mut shard = Shard::new();
     let built_in = ["flood_level", "pump"].map(|name| Kind::clone(shard.catalog.kind(name).unwrap()));
@@ -54,7 +55,7 @@ fn text<'a>(shard: &'a Shard, attribute: &str) -> &'a str {
     shard.state.device_named("a/draining").unwrap().value(attribute).and_then(TwinValue::text).unwrap_or_default()
 }
 
-/// Each twin with the number of its trusted values, and whether it is released.
+/// The service's inputs: each twin's name, the number of its trusted values, and whether it is released.
 fn inputs(shard: &Shard) -> Vec<(String, usize, bool)> {
     let request = message::ReadTrustedInputs { name: "a/draining".into(), kind: "draining".into(), replay_us: None };
     let read = external_inputs::read(&shard.state, &shard.catalog, shard.now, &request).unwrap();

@@ -10,7 +10,7 @@ use crate::message::{DeliveredValue, HandBack, PatchDesired};
 pub(super) const PUMP: &str = "a/pump";
 pub(super) const LAMP: &str = "a/lamp";
 
-/// A pump that stands still and a lamp, at the gateway of stream 1. The service `a/lighting` is automatic.
+/// A shard with a stopped pump and a lamp, both attached to stream 1. The service `a/lighting` is automatic.
 pub(super) fn shard(hand_back: HandBack) -> Shard {
     let mut shard = Shard::new();
     shard.ask(register([device(PUMP, "pump"), device(LAMP, "luminaire")]));
@@ -27,7 +27,7 @@ pub(super) fn connect(shard: &mut Shard, stream: u128, hand_back: HandBack) -> V
     attached.effects
 }
 
-/// The next step of the service, with the values and releases of `parts`.
+/// Takes the service's next step, with the desired values and releases of `parts`.
 fn steer(shard: &mut Shard, parts: message::StepService) {
     let cursor = shard.state.service("a/lighting").map_or(0, |service| service.cursor.index);
     let message::StepService { wishes: patches, releases, .. } = parts;
@@ -160,7 +160,7 @@ fn nothing_is_released_while_another_value_holds_or_where_none_was_held() {
 }
 
 #[test]
-fn a_pause_between_changes_does_not_delay_a_release() {
+fn a_rate_limit_does_not_delay_a_release() {
     let mut shard = shard(HandBack::Confirmed);
     let mut pump = Kind::clone(shard.catalog.kind("pump").unwrap());
     pump.attributes[0].change_interval_s = 600;
@@ -172,7 +172,7 @@ fn a_pause_between_changes_does_not_delay_a_release() {
 }
 
 #[test]
-fn stay_off_reaches_a_pump_that_stands_still_also_after_a_restart_of_its_gateway() {
+fn an_order_to_stay_off_is_delivered_to_a_stopped_pump_and_again_to_a_restarted_gateway() {
     let mut shard = shard(HandBack::Confirmed);
     shard.patch(hold(PUMP, 0.0, Priority::Operator, 0));
     assert_eq!(sent(&shard), [(0.0, false)]);
@@ -183,7 +183,7 @@ fn stay_off_reaches_a_pump_that_stands_still_also_after_a_restart_of_its_gateway
 }
 
 #[test]
-fn a_restarted_gateway_that_ends_holds_by_itself_learns_of_a_services_endless_value() {
+fn a_restarted_gateway_that_tracks_holds_is_sent_a_service_value_without_an_end() {
     for (hand_back, activated) in [(HandBack::Confirmed, 1), (HandBack::Unspecified, 0)] {
         let mut shard = shard(hand_back);
         service_holds(&mut shard, PUMP, 0.0, 0);
@@ -192,7 +192,7 @@ fn a_restarted_gateway_that_ends_holds_by_itself_learns_of_a_services_endless_va
 }
 
 #[test]
-fn a_value_comes_with_what_follows_it_without_the_cluster() {
+fn a_delivered_value_includes_its_successors_for_an_outage() {
     let mut shard = shard(HandBack::Confirmed);
     let course = |shard: &Shard, name| {
         let [first] = &shard.pending(name).desired[..] else { panic!("one value is in force") };
@@ -209,7 +209,7 @@ fn a_value_comes_with_what_follows_it_without_the_cluster() {
 }
 
 #[test]
-fn a_device_that_was_not_told_has_an_alarm() {
+fn a_release_that_is_not_confirmed_raises_an_alarm() {
     let has_alarm =
         |shard: &Shard| found(shard).iter().any(|(rule, cause, _)| rule == "not_handed_back" && cause == PUMP);
     for (hand_back, is_at_once) in [(HandBack::Impossible, true), (HandBack::Confirmed, false)] {

@@ -38,7 +38,7 @@ fn level(level: f64, holder: &str) -> Option<(Value, String)> {
 }
 
 #[test]
-fn the_highest_wish_is_in_force_and_the_next_takes_over_when_it_ends() {
+fn the_highest_priority_is_in_force_and_the_next_takes_over_when_it_ends() {
     let mut shard = Shard::with_lamps(1);
     shard.patch(level_patch(Priority::Service, 50.0, Duration::ZERO));
     assert_eq!(shard.patch(level_patch(Priority::Operator, 93.0, Duration::from_secs(60))).outranked_by, []);
@@ -55,7 +55,7 @@ fn the_highest_wish_is_in_force_and_the_next_takes_over_when_it_ends() {
 }
 
 #[test]
-fn whoever_ends_a_wish_ends_it_alone() {
+fn a_release_ends_only_the_value_of_its_own_priority() {
     let mut shard = Shard::with_lamps(1);
     shard.patch(level_patch(Priority::Operator, 93.0, Duration::ZERO));
     shard.patch(level_patch(Priority::Emergency, 100.0, Duration::ZERO));
@@ -66,7 +66,7 @@ fn whoever_ends_a_wish_ends_it_alone() {
 }
 
 #[test]
-fn a_lamp_that_nobody_steers_any_more_comes_to_its_safe_state_after_the_time_of_its_kind() {
+fn a_released_lamp_goes_to_its_safe_state_after_the_delay_of_its_kind() {
     let mut shard = Shard::with_lamps(1);
     shard.patch(level_patch(Priority::Operator, 20.0, Duration::ZERO));
     shard.patch(release(Priority::Operator));
@@ -80,7 +80,7 @@ fn a_lamp_that_nobody_steers_any_more_comes_to_its_safe_state_after_the_time_of_
 }
 
 #[test]
-fn a_device_that_rounds_has_obeyed() {
+fn a_reported_value_within_the_tolerance_meets_the_desired_value() {
     let mut shard = Shard::with_lamps(1);
     shard.patch(level_patch(Priority::Service, 50.0, Duration::ZERO));
     let has_work = |shard: &Shard| shard.state.device_named("a/lamp-0").unwrap().has_work();
@@ -105,7 +105,7 @@ fn a_command_that_was_carried_out_holds_what_it_set() {
 }
 
 #[test]
-fn a_command_holds_what_it_set_for_as_long_as_it_was_told_from_its_success_on() {
+fn the_hold_time_of_a_command_counts_from_its_success() {
     let mut shard = Shard::with_lamps(1);
     shard.ask(register([device("a/plug", "ev_charger")]));
     let order = |id: &str, hold_ms| {
@@ -119,8 +119,8 @@ fn a_command_holds_what_it_set_for_as_long_as_it_was_told_from_its_success_on() 
         shard.ask(acknowledge(0, id, 1));
         assert_eq!(until_us(&shard), hours.map(|hours| shard.now.0 + hours * HOUR_US), "{id}");
     }
-    // Older programs would ignore the time. Until they are upgraded, an explicit one is refused, and one left to the
-    // kind has no end, as before.
+    // Older nodes would ignore a hold time. Until they are upgraded, a command with an explicit hold time is refused,
+    // and one that uses the kind's default holds its value without an end, as before.
     let versions = [None, Some(0), Some(1)].map(|hold_ms| order("version", hold_ms).properties().version);
     assert_eq!(versions, [1, 1, 8]);
     shard.catalog = shard.catalog.clone().at(7, 1);
@@ -137,7 +137,7 @@ fn a_command_holds_what_it_set_for_as_long_as_it_was_told_from_its_success_on() 
 }
 
 #[test]
-fn an_emergency_finds_a_place_when_the_others_are_taken() {
+fn an_emergency_command_is_accepted_beyond_the_limit_on_open_commands() {
     let mut shard = Shard::with_lamps(1);
     for number in 0..8 {
         shard.ask(order(&format!("c{number}"), 93.0, Priority::Operator));
@@ -147,7 +147,7 @@ fn an_emergency_finds_a_place_when_the_others_are_taken() {
 }
 
 #[test]
-fn a_command_that_nobody_has_taken_gives_way_to_what_is_wished_since() {
+fn a_new_desired_value_cancels_undelivered_commands_of_the_same_or_lower_priority() {
     let mut shard = Shard::with_lamps(1);
     let state = |shard: &Shard, id: &str| shard.state.device_named("a/lamp-0").unwrap().command(id).unwrap().state;
     let [accepted, delivered, cancelled] =

@@ -1,4 +1,4 @@
-//! Old readings from files.
+//! Tests of importing old readings from files, and of undoing such imports.
 
 use kvarter_conventions::time::DAY_US;
 
@@ -39,7 +39,7 @@ fn one_bad_reading_refuses_its_import() {
     }
 }
 
-/// One reading of each device, and a shared one of the first.
+/// A request that adds to the import `id` one reading for each device, and a shared reading for the first device.
 fn extension(id: &str, devices: &[&str]) -> Request {
     let readings: Vec<_> = devices.iter().map(|device| (*device, "dimmingLevel", NOW_US - DAY_US, 20.0)).collect();
     let Request::ImportReadings(message::ImportReadings { readings }) = import(&readings) else { panic!("no import") };

@@ -1,4 +1,5 @@
-//! Scans that skip twins find the same as those that read all: conditions, the map, and abandoned values.
+//! Checks that incremental scans, which skip unchanged twins, find the same conditions, map and abandoned values as
+//! full scans.
 
 use std::collections::BTreeMap;
 
@@ -13,11 +14,11 @@ use crate::state::DesiredValue;
 /// Device `n` has the kind `n % 6`.
 const KINDS: [&str; 6] = ["luminaire", "cabinet", "luminaire", "flood_level", "fleet_vehicle", "receiver"];
 const DEVICES: u32 = 12;
-/// Between the first numbers of devices, so that they are on several pages.
+/// The distance between the devices' initial numbers, which spreads them over several pages.
 const GAP: u32 = 24;
-/// The map has two pages, and the second begins within a page of twins.
+/// The device number at which the map's second page begins. It lies in the middle of a page of twins.
 const SECOND_PAGE: u32 = 100;
-/// The value of a report that its gateway calls uncertain.
+/// The `value` of a `Step::Report` that stands for a reading which its gateway marks as uncertain.
 const UNCERTAIN: u8 = 4;
 const SERVICE: &str = "a/lighting";
 
@@ -74,7 +75,7 @@ fn kind(device: u32) -> &'static str {
     KINDS[device as usize % KINDS.len()]
 }
 
-/// A shard, and what its scans and the caller of its map remember.
+/// A shard, together with the state that its incremental scans and the client of its map keep between calls.
 #[derive(Default)]
 struct Watched {
     shard: Shard,
@@ -82,7 +83,7 @@ struct Watched {
     active: Vec<message::ActiveAlarm>,
     holders: Holders,
     lags_us: BTreeMap<u128, i64>,
-    /// The pages of the map by their first numbers, each with its memo and what it shows of each device.
+    /// The client's copy of each map page, by its first device number: the page's memo, and its row for each device.
     map: BTreeMap<u32, (bytes::Bytes, Rows)>,
 }
 
@@ -121,7 +122,7 @@ impl Watched {
     }
 
     fn ask(&mut self, request: Request) {
-        // Many steps are refused, which changes nothing.
+        // The reply is ignored: many random steps are refused, and a refusal changes nothing.
         self.shard.ask(request);
     }
 
@@ -243,7 +244,7 @@ impl Watched {
         let request = ReadMap { recorded, behind_us: self.lags_us.get(&3).copied().unwrap_or(0), ..ReadMap::default() };
         let reader = Reader { rights, ..self.shard.reader() };
         for (from, next) in [(0, Some(SECOND_PAGE)), (SECOND_PAGE, None)] {
-            // It fits no state, and only says where the page ends.
+            // This memo matches no state, so it forces a full read. It only fixes where the page ends.
             let outdated =
                 bytes::Bytes::from(MapMemo { applied: u64::MAX, next, ..MapMemo::default() }.encode_to_vec());
             let expected = read_map(&reader, ReadMap { from, memo: outdated.clone(), ..request.clone() });
@@ -274,7 +275,7 @@ fn rows_of(read: &MapRead) -> Rows {
     read.devices.iter().enumerate().map(|(index, device)| (*device, row(index))).collect()
 }
 
-/// To read only twins with the label `seen=yes`.
+/// Rights to read only the twins with the label `seen=yes`.
 fn narrow_rights() -> Rights {
     let scope = kvarter_access::Scope { labels: [("seen".to_owned(), "yes".to_owned())].into(), ..Default::default() };
     Rights::of(&[kvarter_access::Binding { role: "operator".to_owned(), scope: Some(scope), ..Default::default() }])
@@ -309,7 +310,7 @@ fn compare_after(first: &[ShardEvent], second: &[ShardEvent]) {
 }
 
 #[test]
-fn scans_find_what_came_with_a_snapshot() {
+fn scans_find_changes_that_arrived_in_a_snapshot() {
     let defect = ShardEvent::Report { stream: 1, device: 0, attribute: 4, value: 0, age_s: 0 };
     compare_after(&[], &[defect, ShardEvent::Snapshot, ShardEvent::Steer { device: None }]);
 }

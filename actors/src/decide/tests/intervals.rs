@@ -1,4 +1,4 @@
-//! Set and learnt intervals, as alarms and reads show them.
+//! Tests of configured and learned reporting intervals, as alarms and reads show them.
 
 use kvarter_conventions::time::HOUR_US;
 use kvarter_model::interval::{IntervalSource, SET_MAX_S};
@@ -8,7 +8,7 @@ use super::*;
 use crate::conditions::{Notes, Scan};
 use crate::version::INTERVALS_VERSION;
 
-/// Lets devices report an attribute now, and then waits.
+/// Submits a reading for each pair of device and attribute in `sources`, and then advances the time by `wait_us`.
 fn report(shard: &mut Shard, sources: &[(u32, u16)], wait_us: i64) {
     let offset_us = shard.now.0 - NOW_US;
     for (device, attribute) in sources {
@@ -32,7 +32,7 @@ fn assert_expected(shard: &Shard, name: &str, interval_s: u32, source: IntervalS
     assert_eq!((reporting.interval_s, reporting.source), (interval_s, source as u32));
 }
 
-/// Returns the error.
+/// Registers a device with an expected interval. Returns the error, or an empty string on success.
 fn set(shard: &mut Shard, name: &str, kind: &str, expected_interval_s: Option<u32>) -> String {
     shard.register([message::DeviceRegistration { expected_interval_s, ..device(name, kind) }]).outcomes.remove(0).error
 }
@@ -55,7 +55,7 @@ fn hourly_and_daily_sensors_raise_no_alarm_until_one_dies() {
 }
 
 #[test]
-fn one_new_sensor_that_stops_among_hourly_ones_is_silent_but_several_may_be_daily() {
+fn one_quiet_new_sensor_among_hourly_peers_is_silent_but_several_are_not() {
     let names: Vec<String> = (0..60).map(|number| format!("a/gauge-{number}")).collect();
     let all: Vec<(u32, u16)> = (0..60).map(|device| (device, 2)).collect();
     for (quiet, expected) in [(1, vec!["a/gauge-0 reports nothing"]), (4, vec![])] {
@@ -90,7 +90,7 @@ fn a_connectors_only_sensor_is_not_silent_until_its_backlog_stops() {
 }
 
 #[test]
-fn a_device_that_shows_the_interval_of_its_kind_has_learnt_it() {
+fn an_observed_interval_equal_to_that_of_the_kind_counts_as_learnt() {
     let mut shard = attached("water_gauge", &["a/inflow"]);
     (0..6).for_each(|_| report(&mut shard, &[(0, 2)], HOUR_US / 4));
     assert_expected(&shard, "a/inflow", 900, IntervalSource::Learnt);
@@ -120,7 +120,7 @@ fn a_kind_without_intervals_is_watched_once_one_is_set() {
 }
 
 #[test]
-fn learning_does_not_delay_the_alarm_of_what_a_steering_service_reads() {
+fn a_learnt_interval_does_not_delay_the_silence_alarm_of_a_service_input() {
     let mut shard = attached("water_gauge", &["a/pressure", "a/inflow"]);
     let mut notes = Notes::default();
     (0..3).for_each(|_| report(&mut shard, &[(0, 1), (1, 2)], HOUR_US));

@@ -1,11 +1,12 @@
-//! Limits of the kind for changes of desired values.
+//! Tests of the limits on desired values: rate limits, bounds and interlocks.
 
 use kvarter_conventions::time::SECOND_US;
 
 use super::*;
 use crate::state::desired_values::Bound;
 
-/// A pump whose speed may change by 40 % in a minute, and a signal whose phase stays for 10 s.
+/// A shard with a pump whose speed may change by 40 % a minute, and a traffic signal whose time plan must stay for at
+/// least 10 s.
 fn shard() -> Shard {
     let mut shard = Shard::new();
     let limited = |kind: &std::sync::Arc<crate::Kind>| {
@@ -33,7 +34,7 @@ fn in_force(shard: &Shard, name: &str) -> Option<f64> {
     shard.state.device_named(name).unwrap().desired().next()?.value.as_ref().number()
 }
 
-/// The values in force after each of these seconds.
+/// Sweeps at each of these `seconds` from now, and returns the device's value in force after each sweep.
 fn course(shard: &mut Shard, name: &str, seconds: &[i64]) -> Vec<Option<f64>> {
     let start = shard.now;
     let at = |second: &i64| {
@@ -45,7 +46,7 @@ fn course(shard: &mut Shard, name: &str, seconds: &[i64]) -> Vec<Option<f64>> {
 }
 
 #[test]
-fn a_device_is_told_the_end_of_the_wanted_value_and_not_that_of_a_limit() {
+fn a_delivery_has_the_end_time_of_the_requested_value_and_not_of_its_limit() {
     for for_ms in [0, 3_600_000] {
         let mut shard = shard();
         shard.ask(set("a/pump", "speed", ValueRef::Number(0.0), Priority::Service));
@@ -64,13 +65,13 @@ fn a_large_change_takes_effect_in_steps() {
     shard.ask(set("a/pump", "speed", ValueRef::Number(100.0), Priority::Emergency));
     assert_eq!(in_force(&shard, "a/pump"), Some(40.0));
     assert_eq!(course(&mut shard, "a/pump", &[59, 60, 120, 150]), [40.0, 80.0, 100.0, 100.0].map(Some));
-    // Also when a value ends: the next one is far away.
+    // The rate limit also applies when a value ends and the next one in the priority array is far away.
     shard.patch(clearing("a/pump", "speed", Priority::Emergency));
     assert_eq!(course(&mut shard, "a/pump", &[0, 60, 120, 180]), [60.0, 20.0, 0.0, 0.0].map(Some));
 }
 
 #[test]
-fn a_value_stays_for_its_shortest_time_whoever_asks() {
+fn the_minimum_time_between_changes_applies_to_operators_too() {
     let mut shard = shard();
     let plan = |plan| ValueRef::Integer(plan);
     shard.ask(set("a/signal", "currentTimePlan", plan(1), Priority::Service));
@@ -83,7 +84,7 @@ fn a_value_stays_for_its_shortest_time_whoever_asks() {
 }
 
 #[test]
-fn an_emergency_is_not_said_to_wait_for_the_limit_that_it_ends() {
+fn an_emergency_is_not_reported_as_outranked_by_the_limit_that_it_ends() {
     let mut shard = shard();
     shard.catalog = Catalog::built_in();
     let mut bound = desiring("a/pump", "speed", ValueRef::Number(40.0), Priority::Operator);
@@ -108,14 +109,14 @@ fn commands_keep_to_the_limits() {
 }
 
 #[test]
-fn callers_have_no_priority_of_limits() {
+fn callers_cannot_use_the_limit_priority() {
     let mut shard = shard();
     let refused = shard.refusal(set("a/pump", "speed", ValueRef::Number(1.0), Priority::Limit));
     assert_eq!(refused.field, "priority");
 }
 
 #[test]
-fn bounds_of_several_holders_apply_together_and_the_more_important_decides() {
+fn bounds_of_several_holders_apply_together_and_the_higher_priority_wins() {
     let mut shard = shard();
     shard.catalog = Catalog::built_in();
     let bound = |holder: &str, bound: Bound, limit: f64, priority: Priority| {
@@ -143,7 +144,7 @@ fn bounds_of_several_holders_apply_together_and_the_more_important_decides() {
 }
 
 #[test]
-fn a_battery_rests_at_the_ends_of_its_band_whoever_asks() {
+fn interlocks_stop_a_full_or_empty_battery_even_at_emergency_priority() {
     for (power, charges) in [(50.0, [11.0, 10.0, 9.0, 30.0]), (-50.0, [89.0, 90.0, 100.0, 5.0])] {
         let mut shard = shard();
         shard.ask(register([device("a/store", "battery")]));

@@ -1,4 +1,4 @@
-//! Links for drivers and crews.
+//! Tests of the rules that protect the access links of drivers and crews.
 
 use super::commands::{step, taken};
 use super::rounds::record;

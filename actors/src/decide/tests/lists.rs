@@ -111,7 +111,7 @@ fn added_devices_are_retired_in_parts_unless_they_are_in_use() {
 }
 
 #[test]
-fn an_added_device_stays_if_one_that_stays_refers_to_it() {
+fn an_undo_keeps_an_added_device_that_a_remaining_device_refers_to() {
     let mut shard = Shard::new();
     let pump = |name, tank| with_properties(name, "water_pump", &[("tank", ValueRef::Text(tank))]);
     shard.ask(import_list("wrong", [pump("a/p1", "t1"), device("a/t1", "water_tank"), device("a/t2", "water_tank")]));
@@ -120,7 +120,7 @@ fn an_added_device_stays_if_one_that_stays_refers_to_it() {
 }
 
 #[test]
-fn a_whole_chain_of_added_devices_stays_if_one_that_stays_refers_to_its_end() {
+fn an_undo_keeps_a_chain_of_added_devices_that_a_remaining_device_refers_to() {
     let mut shard = Shard::new();
     let supplied = |name, upstream| with_properties(name, "luminaire", &[("upstream", ValueRef::Text(upstream))]);
     shard.ask(import_list("wrong", [lamp(0, 3.0), supplied("a/lamp-1", "a/lamp-0"), supplied("a/lamp-2", "a/lamp-1")]));
@@ -164,7 +164,7 @@ fn a_list_stays_in_scope_when_the_old_twins_of_its_moved_devices_are_forgotten()
 }
 
 #[test]
-fn a_list_keeps_no_copy_of_what_a_record_says() {
+fn a_list_keeps_no_copy_of_the_content_of_a_record() {
     let mut shard = Shard::new();
     let order = |text| with_properties("a/order", "work_order", &[("description", ValueRef::Text(text))]);
     shard.ask(register([order("Call Mette")]));
@@ -194,7 +194,7 @@ fn a_full_shard_forgets_its_oldest_list() {
 }
 
 #[test]
-fn changes_without_room_are_counted_and_large_lists_replace_older_ones() {
+fn changes_beyond_the_size_limit_are_counted_and_large_lists_replace_older_ones() {
     let mut shard = Shard::new();
     for round in 0..30 {
         let labels = (0..8).map(|key| (format!("k{key}"), format!("{round:064}")));

@@ -55,7 +55,7 @@ fn free(name: &str) -> Request {
 }
 
 #[test]
-fn a_hold_and_a_reading_of_the_last_entry_come_along() {
+fn a_move_carries_over_holds_and_a_reading_from_the_same_entry() {
     let mut source = shard(HandBack::Confirmed);
     source.register([labelled(PUMP, "pump", "street", "Kajen")]);
     source.patch(hold(PUMP, 30.0, Priority::Operator, 600));
@@ -82,7 +82,7 @@ fn a_hold_and_a_reading_of_the_last_entry_come_along() {
 }
 
 #[test]
-fn a_gateway_that_does_not_follow_is_gone() {
+fn a_gateway_that_does_not_attach_a_moved_device_counts_as_gone() {
     let mut source = shard(HandBack::Confirmed);
     source.ask(register([device("a/spare", "luminaire")]));
     let mut destination = Shard::new();
@@ -111,7 +111,7 @@ fn the_value_of_a_service_is_handed_back_under_the_new_name() {
 }
 
 #[test]
-fn a_hold_after_the_dry_run_or_an_open_command_keeps_the_device() {
+fn an_unconfirmed_hold_or_an_open_command_prevents_a_move() {
     let mut source = shard(HandBack::Confirmed);
     source.patch(hold(PUMP, 30.0, Priority::Operator, 0));
     let holds = preview(&mut source, PUMP, NEW).holds;
@@ -196,7 +196,7 @@ fn late_steps_change_nothing_after_further_moves() {
 }
 
 #[test]
-fn a_repair_comes_along_unless_it_is_that_of_a_station() {
+fn a_device_under_repair_can_move_unless_its_whole_station_is_out_of_service() {
     let mut source = shard(HandBack::Confirmed);
     for (name, station) in [(PUMP, false), (LAMP, true)] {
         let out = message::TakeOutOfService {
@@ -258,7 +258,7 @@ fn the_last_name_of_a_retired_device_must_be_freed_for_another_device() {
 }
 
 #[test]
-fn a_dry_run_counts_the_room_that_earlier_devices_take() {
+fn a_dry_run_counts_earlier_devices_against_the_district_limit() {
     let mut shard = Shard::with("pump", &["a/one", "a/two", "a/three"]);
     shard.limits.district_devices_max = 3;
     let moves = [("a/one", "b/one"), ("a/two", "b/two"), ("a/three", "a/four")];
@@ -286,7 +286,7 @@ fn a_restore_leaves_one_twin_whichever_shard_was_saved_first() {
 }
 
 #[test]
-fn a_second_move_shows_when_the_first_has_arrived() {
+fn the_intermediate_arrival_time_is_known_after_a_second_move() {
     let mut second = Shard::new();
     let mut third = Shard::new();
     relocate(&mut Shard::with("pump", &[PUMP]), PUMP, &mut second, NEW);

@@ -18,7 +18,7 @@ fn playbook(document: &str) -> Request {
 }
 
 #[test]
-fn a_wrong_playbook_is_refused_with_its_place_and_cause() {
+fn an_invalid_playbook_is_refused_with_the_location_and_cause_of_the_error() {
     let mut shard = Shard::new();
     for document in kvarter_services::EXAMPLE_PLAYBOOKS {
         crate::operations::read_playbook(document, &shard.catalog).unwrap();
@@ -40,7 +40,7 @@ fn a_wrong_playbook_is_refused_with_its_place_and_cause() {
 }
 
 #[test]
-fn nobody_steers_through_a_playbook_what_their_role_may_not() {
+fn writing_a_playbook_needs_the_permission_to_steer_its_devices() {
     let mut shard = Shard::new();
     let engineer = [binding("engineer", None, None), binding("operator", Some("pump"), None)];
     let of_pumps = PLAYBOOK.replace("luminaire", "pump").replace("dimmingLevel", "speed");
@@ -57,7 +57,7 @@ fn nobody_steers_through_a_playbook_what_their_role_may_not() {
 }
 
 #[test]
-fn a_value_of_a_playbook_stands_against_services_but_not_against_people() {
+fn a_playbook_value_can_be_overridden_by_people_but_not_by_services() {
     let mut shard = Shard::with_lamps(1);
     let mut set = |holder: &str, priority: Priority| {
         let patch = desiring("a/lamp-0", "dimmingLevel", ValueRef::Number(50.0), priority);
@@ -71,7 +71,7 @@ fn a_value_of_a_playbook_stands_against_services_but_not_against_people() {
 }
 
 #[test]
-fn only_operators_release_warnings_which_keep_the_rules_of_cap_and_never_change() {
+fn warnings_need_an_operator_must_be_valid_cap_and_cannot_be_changed() {
     let warning = |changed: (&'static str, ValueRef<'static>)| {
         let codes = [
             ("messageType", "Alert"),

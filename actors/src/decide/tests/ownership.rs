@@ -6,7 +6,7 @@ use crate::message::PatchDesired;
 
 const NAME: &str = "city/record";
 
-/// Empty if the request is accepted.
+/// Sends `request` as a person. Returns the error, or an empty string if the request is accepted.
 fn error(shard: &mut Shard, request: Request) -> String {
     match shard.ask_as("client:anna", None, request) {
         Reply::Failure(failure) => failure.message,

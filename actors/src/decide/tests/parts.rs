@@ -18,13 +18,13 @@ fn enrolment(part: &str) -> Request {
     register([twin])
 }
 
-/// `NOW` in the `content` stands for the time.
+/// Patches the record of the part `bins`. `NOW` in `content` is replaced by the current time in seconds.
 fn write(shard: &mut Shard, content: &str) {
     let content = content.replace("NOW", &(shard.now.0 / SECOND_US).to_string());
     assert_eq!(shard.error_of_patch(BINS, &content), "");
 }
 
-/// The rules, each with whether its condition is easing.
+/// Advances the time, and returns the rule of each condition together with its `is_easing` flag.
 fn conditions_after(shard: &mut Shard, seconds: i64) -> Vec<String> {
     shard.now.0 += seconds * SECOND_US;
     let found = Scan::new(&shard.state, &shard.catalog, shard.now).finish(&[]).conditions;

@@ -137,7 +137,7 @@ fn a_personal_value_without_an_end_replaces_a_hold_of_the_same_value() {
 }
 
 #[test]
-fn a_value_from_before_the_mark_gets_the_lifetime_too() {
+fn a_value_set_before_its_attribute_became_personal_gets_the_lifetime_too() {
     let mut shard = Shard::with("work_order", &[ORDER]);
     let mut unmarked = Kind::clone(shard.catalog.kind("work_order").unwrap());
     unmarked.attributes.iter_mut().for_each(|attribute| attribute.personal_days = 0);
@@ -179,7 +179,7 @@ fn an_erasure_ends_the_text_at_every_priority_and_does_not_write_it() {
 }
 
 #[test]
-fn an_erasure_of_many_values_says_how_many_remain() {
+fn an_erasure_of_many_values_reports_how_many_remain() {
     let mut shard = Shard::new();
     let order = |number| annas(&format!("a/order-{number}"));
     shard.ask_together([register((0..600).map(order)), register((600..1_002).map(order))]);
@@ -190,7 +190,7 @@ fn an_erasure_of_many_values_says_how_many_remain() {
 const ADDRESS: &str = "anna@example.org";
 const HER_TEXT: &str = "The lamp at my bedroom flickers";
 
-/// `author` is the value of that label; empty: there is none.
+/// A record in the district `city`. `author` is the value of its author label, or empty for no label.
 fn record(name: &str, kind: &str, author: &str, texts: &[(&str, &str)]) -> message::DeviceRegistration {
     let properties = texts.iter().map(|(name, text)| ((*name).to_owned(), ValueRef::Text(text).to_message())).collect();
     let mut record = message::DeviceRegistration { properties, ..device(&format!("city/{name}"), kind) };
@@ -200,7 +200,8 @@ fn record(name: &str, kind: &str, author: &str, texts: &[(&str, &str)]) -> messa
     record
 }
 
-/// Anna has written `hers` and two ideas. She only follows `his`, which names her.
+/// A shard in which Anna has written the report `hers` and two ideas. She only follows the report `his`, which names
+/// her.
 fn with_citizens() -> Shard {
     let mut shard = Shard::new();
     let follower =
@@ -285,7 +286,7 @@ fn a_repeated_erasure_needs_no_text_and_spares_what_was_set_later() {
 }
 
 #[test]
-fn a_change_says_when_it_has_cleared_what_a_citizen_wrote() {
+fn a_patch_that_clears_text_from_a_citizen_reports_it_as_erased() {
     let mut shard = with_citizens();
     let mut clear = |name: &str, attributes: &[&str]| {
         let clear = attributes.iter().map(|attribute| (*attribute).to_owned()).collect();

@@ -32,7 +32,7 @@ fn shard_with(kind: &str) -> Shard {
     shard
 }
 
-/// Submits levels with their minutes in one request, and returns their qualities.
+/// Submits pairs of minute and level in one request, and returns the qualities of the readings.
 fn report(shard: &mut Shard, levels: &[(i64, f64)]) -> Vec<u8> {
     let row = |(minute, level): &(i64, f64)| (0, 1, minute * MINUTE_US - DAY_US / 2, ValueRef::Number(*level));
     shard.submit(&levels.iter().map(row).collect::<Vec<_>>());
@@ -80,7 +80,7 @@ fn an_old_uncertain_value_does_not_read_as_merely_stale() {
 }
 
 #[test]
-fn a_cluster_with_older_programs_has_the_state_that_it_has_without_rules() {
+fn plausibility_rules_have_no_effect_while_older_nodes_are_in_the_cluster() {
     let mut with_rule = shard_with(TANK);
     let mut without_rule = shard_with(&TANK.replace("plausible:", "# plausible:"));
     for shard in [&mut with_rule, &mut without_rule] {
@@ -90,7 +90,8 @@ fn a_cluster_with_older_programs_has_the_state_that_it_has_without_rules() {
     assert_eq!(with_rule.pages(), without_rule.pages());
 }
 
-/// Submits levels a minute apart, in requests of `size`. A negative one is uncertain on the word of its gateway.
+/// Submits levels a minute apart, `size` per request, and returns their qualities. A negative level is sent as its
+/// absolute value, marked as uncertain by the gateway.
 fn report_with_doubts(shard: &mut Shard, levels: &[f64], size: usize) -> Vec<u8> {
     let mut qualities = Vec::new();
     for part in each_minute(levels).chunks(size) {
@@ -140,7 +141,7 @@ fn slow_tank() -> String {
 }
 
 #[test]
-fn a_pace_is_learnt_in_any_batches_and_outlasts_a_doubt_of_the_gateway() {
+fn a_pace_is_learnt_with_any_batch_size_and_survives_an_uncertain_reading() {
     let levels = [&[20.0; 5][..], &[30.0, -30.0], &[40.0; 5]].concat();
     for size in [1, 4, 12] {
         let qualities = report_with_doubts(&mut shard_with(&slow_tank()), &levels, size);

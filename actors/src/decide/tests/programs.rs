@@ -1,4 +1,5 @@
-//! The programs of external services: one copy steps, a failed one loses its devices, and advice gains nothing.
+//! Tests of the programs of external services: only one copy takes steps, a failed program loses its devices, and
+//! advice does not count as a gain.
 
 use kvarter_cluster::Timestamp;
 use kvarter_conventions::time::SECOND_US;
@@ -33,7 +34,8 @@ fn set_mode(shard: &mut Shard, mode: &str) {
     shard.ask(patch(NAME, "mode", ValueRef::Text(mode), 0));
 }
 
-/// An empty `holder` stands for a released client.
+/// A step of the program copy `holder`. An empty `holder` stands for a client from an earlier release, which takes no
+/// lease.
 fn step_of(holder: &str, expected_step: u64) -> StepService {
     let (name, kind, holder) = (NAME.to_owned(), "watering".to_owned(), holder.to_owned());
     StepService { name, kind, holder, expected_step, lease_ms: 20_000, observed_us: NOW_US, ..StepService::default() }
@@ -52,7 +54,7 @@ fn patch_of(device: &str, attribute: &str, for_ms: u64) -> message::PatchDesired
     message::PatchDesired { name: device.to_owned(), set, for_ms, ..Default::default() }
 }
 
-/// The values that the service holds after a sweep under a leader that began at `led_since_us`.
+/// The number of values that the service holds after a sweep by a leader that took office at `led_since_us`.
 fn held_after_sweep(shard: &mut Shard, led_since_us: i64) -> usize {
     shard.commit(|decider| decider.end_abandoned(led_since_us, 100));
     shard.state.devices(DeviceNumber(0)).flat_map(TwinRef::desired_values).filter(|desired| desired.holder.is_named(NAME)).count()
@@ -74,7 +76,7 @@ fn totals(shard: &Shard) -> [Option<f64>; 2] {
 }
 
 #[test]
-fn one_copy_steps_until_its_lease_is_over_and_none_from_an_old_state() {
+fn only_the_lease_holder_steps_and_a_step_from_an_old_state_is_refused() {
     let mut shard = shard_in("automatic");
     assert_eq!(taken(&mut shard, step_of("first", 1)).step, 2);
     assert!(!is_taken(&mut shard, step_of("first", 1)), "a repeat");
@@ -110,7 +112,7 @@ fn no_lease_is_kept_while_an_older_program_may_lead() {
 }
 
 #[test]
-fn a_silent_program_raises_an_alarm_and_loses_all_its_devices_unless_it_is_of_a_released_client() {
+fn a_silent_program_raises_an_alarm_and_loses_its_devices_if_it_took_a_lease() {
     for (holder, held) in [("copy", 0), ("", 2)] {
         let mut shard = shard_in("automatic");
         let patches = vec![patch_of("a/pump", "speed", 3_600_000), patch_of("a/lamp", "dimmingLevel", 0)];
@@ -187,7 +189,7 @@ fn what_a_program_adds_to_its_total_while_it_advises_never_counts_as_saved() {
 }
 
 #[test]
-fn a_rare_total_that_covers_steps_of_advice_is_no_saving() {
+fn a_total_that_includes_unreported_advice_does_not_count_as_saved() {
     let mut shard = shard_in("advise");
     taken(&mut shard, step_of("", 0));
     set_mode(&mut shard, "automatic");
@@ -229,7 +231,7 @@ fn a_step_with_an_invalid_change_raises_an_alarm_and_gains_nothing_then_or_later
 }
 
 #[test]
-fn the_failure_of_a_built_in_service_is_known_in_any_wording_until_its_next_step() {
+fn a_built_in_service_counts_as_failed_until_its_next_step_whatever_its_problem_text() {
     let mut shard = Shard::new();
     for has_failed in [true, false] {
         let problem = Some("it is broken".to_owned());

@@ -1,4 +1,5 @@
-//! Properties, references and titles: how they are set, read and found, and that no device has to do with them.
+//! Tests of properties, references and titles: how they are set, read and searched, and that they are never sent to a
+//! device.
 
 use super::conditions::attached;
 use super::*;
@@ -27,7 +28,7 @@ fn release(name: &str, attribute: &str) -> Request {
     Request::PatchDesired(clearing(name, attribute, Priority::Operator))
 }
 
-/// Rules and causes.
+/// The shard's conditions, each as its rule and cause.
 fn conditions(shard: &Shard) -> Vec<String> {
     super::conditions::found(shard).iter().map(|(rule, cause, _)| format!("{rule} {cause}")).collect()
 }
@@ -83,7 +84,7 @@ fn an_invalid_property_registers_nothing() {
 }
 
 #[test]
-fn a_persons_value_wins_over_the_reported_one_and_its_gateway_may_leave() {
+fn a_stated_property_overrides_the_reported_one_and_needs_no_connected_gateway() {
     let mut shard = attached("water_tank", &["a/tower"]);
     shard.submit(&[(0, 2, 0, ValueRef::Number(300.0))]);
     assert_eq!(value(&shard, "a/tower", "capacity"), Some(Value::Number(300.0)));
@@ -126,7 +127,7 @@ fn an_imported_limit_raises_its_alarm_and_returns_after_a_temporary_one() {
 }
 
 #[test]
-fn references_and_their_labels_are_found_and_reported_while_they_name_nothing() {
+fn references_in_properties_and_labels_are_searchable_and_reported_while_broken() {
     let mut shard = Shard::new();
     shard.ask(register([
         with_properties("a/new", "water_pump", &[("tank", ValueRef::Text("a/tower"))]),

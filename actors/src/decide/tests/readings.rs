@@ -1,4 +1,4 @@
-//! The outcomes of readings.
+//! Tests of how readings are classified as stored, late, duplicate or rejected.
 
 use kvarter_conventions::time::MINUTE_US;
 
@@ -75,7 +75,7 @@ fn a_value_from_a_clock_that_is_ahead_yields_to_the_next_right_one() {
     assert_eq!(shard.submit(&[(0, LEVEL, 0, level(1.0)), (0, LEVEL, 9 * MINUTE_US, level(99.0))]).outcomes, [1, 1]);
     assert_eq!(shard.submit(&[(0, LEVEL, 1, level(2.0))]).outcomes, [1]);
     assert_eq!(value_of(&shard, LEVEL), (crate::Value::Number(2.0), 1, 1));
-    // Also within one batch.
+    // A value from a clock that is ahead also gives way within a single batch.
     let rows = [(0, LEVEL, 8 * MINUTE_US, level(98.0)), (0, LEVEL, 2, level(3.0)), (0, LEVEL, 1, level(4.0))];
     assert_eq!(shard.submit(&rows).outcomes, [1, 1, 2]);
     assert_eq!(value_of(&shard, LEVEL), (crate::Value::Number(3.0), 2, 1));
@@ -92,7 +92,7 @@ fn readings_of_one_clock_stay_in_its_order_however_far_it_is_ahead() {
 }
 
 #[test]
-fn readings_of_a_retired_device_are_refused_to_who_can_attach_it_again() {
+fn readings_of_a_retired_device_are_refused_if_the_client_can_attach_it_again() {
     let mut shard = Shard::with_lamps(2);
     shard.ask(retire("a/lamp-0"));
     let rows = [(0, LEVEL, 0, level(1.0)), (1, LEVEL, 0, level(1.0)), (u32::MAX, LEVEL, 0, level(1.0))];
@@ -117,7 +117,7 @@ fn a_repeated_observation_is_counted_and_not_stored_again() {
 }
 
 #[test]
-fn repeats_are_known_by_the_last_eight_observations_and_the_current_value() {
+fn duplicates_are_detected_among_the_last_eight_observations_and_the_current_value() {
     let mut shard = Shard::with_lamps(1);
     let first = (0, POWER, 0, level(1.0));
     let rows: Vec<_> = (1..=8).map(|step| (0, LEVEL, step, level(0.0))).collect();
@@ -130,7 +130,7 @@ fn repeats_are_known_by_the_last_eight_observations_and_the_current_value() {
 }
 
 #[test]
-fn a_version_in_a_batch_counts_the_readings_before() {
+fn a_twin_version_includes_earlier_readings_of_the_same_batch() {
     let mut shard = Shard::with_lamps(1);
     let last = shard.state.stream(StreamId(1)).unwrap().totals.sequence;
     let readings = submit(1, last, last + 1, &[(0, LEVEL, 0, level(1.0)), (0, LEVEL, 1, level(2.0))]);
@@ -141,7 +141,7 @@ fn a_version_in_a_batch_counts_the_readings_before() {
 }
 
 #[test]
-fn a_part_that_no_entry_could_hold_is_refused() {
+fn a_batch_of_readings_too_large_for_an_entry_is_refused() {
     let mut shard = Shard::with_lamps(1);
     let text = "x".repeat(crate::PART_BYTES_MAX / 5_000);
     let rows = vec![(0, STATE, 0, ValueRef::Text(&text)); 5_000];

@@ -44,7 +44,7 @@ fn a_value_three_intervals_old_reads_as_stale() {
 }
 
 #[test]
-fn a_twin_tells_its_open_commands_and_its_connectivity() {
+fn a_twin_shows_its_open_commands_and_its_connectivity() {
     let mut shard = Shard::with_lamps(1);
     shard.now.0 += 5;
     shard.ask(attach(1, &["a/lamp-0"]));
@@ -86,7 +86,7 @@ fn a_list_is_read_page_by_page() {
 }
 
 #[test]
-fn a_page_is_closed_when_it_is_long() {
+fn a_list_page_ends_at_its_size_limit() {
     let mut shard = Shard::new();
     let labels = (0..8).map(|label| (format!("l{label:030}"), "x".repeat(64))).collect::<BTreeMap<_, _>>();
     let devices = (0..1_000).map(|number| message::DeviceRegistration {
@@ -106,7 +106,7 @@ fn a_page_is_closed_when_it_is_long() {
 }
 
 #[test]
-fn devices_are_named_by_number_also_when_they_are_retired() {
+fn names_can_be_looked_up_by_number_even_for_retired_devices() {
     let mut shard = Shard::with_lamps(4);
     shard.ask(retire("a/lamp-3"));
     let page = list(&shard.reader(), message::ListTwins { devices: vec![3, 900, 1], ..message::ListTwins::default() });
@@ -146,7 +146,7 @@ fn a_list_shows_what_its_filter_lets_through() {
 }
 
 #[test]
-fn a_list_shows_who_is_held_by_whom() {
+fn a_list_can_be_filtered_by_the_priority_and_holder_of_holds() {
     let mut shard = Shard::with_lamps(4);
     for (lamp, priority, holder) in
         [(0, 2, "client:anna"), (0, 3, "a/lighting"), (1, 3, "a/lighting"), (2, 2, "command 7")]
@@ -177,7 +177,7 @@ fn several_twins_are_read_at_once() {
 }
 
 #[test]
-fn twins_that_no_message_can_carry_are_refused_and_fewer_are_read() {
+fn a_read_too_large_for_one_message_is_refused_and_a_smaller_one_succeeds() {
     let mut shard = Shard::new();
     let names: Vec<_> = (0..1_000).map(|number| format!("a/order-{number}")).collect();
     shard.ask(register(names.iter().map(|name| device(name, "work_order"))));

@@ -14,7 +14,7 @@ fn status(shard: &Shard) -> Option<Value> {
 }
 
 #[test]
-fn a_persons_word_stands_above_that_of_a_service() {
+fn a_status_set_by_an_operator_overrides_that_of_a_service() {
     let mut shard = Shard::with("work_order", &["a/order"]);
     set_status(&mut shard, Priority::Service, "open");
     assert_eq!(status(&shard), Some(Value::Text("open".into())));
@@ -53,7 +53,7 @@ fn names_of_retired_twins_are_known_as_long_as_facts_about_them_are_kept() {
 }
 
 #[test]
-fn records_are_no_devices_of_their_district() {
+fn records_and_devices_are_counted_separately_in_a_district() {
     let mut shard = Shard::with("work_order", &["a/order"]);
     assert_eq!(shard.state.counters().devices, 0);
     shard.limits.district_devices_max = 1;

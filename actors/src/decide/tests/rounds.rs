@@ -10,7 +10,7 @@ use crate::setting;
 const ROUND: &str = "city/round-parks";
 const BOX: &str = "city/box-1";
 
-/// From `name=value,name=value`. An empty value is absent.
+/// Parses `name=value,name=value`. An empty value stands for removing the attribute.
 fn values(text: &str) -> impl Iterator<Item = (String, message::Value)> {
     text.split(',').filter_map(|pair| pair.split_once('=')).map(|(name, value)| {
         let typed = value.parse().map_or(ValueRef::Text(value), ValueRef::Integer);
@@ -34,7 +34,7 @@ pub(super) fn setting(name: &str, text: &str) -> PatchDesired {
 }
 
 impl Shard {
-    /// Empty if the request is accepted.
+    /// Sends `request` as an admin. Returns the error, or an empty string if the request is accepted.
     pub(super) fn error(&mut self, request: Request) -> String {
         self.error_as(&[super::authorization::binding("admin", None, None)], request)
     }
@@ -47,7 +47,7 @@ impl Shard {
         self.error(Request::PatchDesired(PatchDesired { is_of_portal: true, ..setting(name, text) }))
     }
 
-    /// Tries a patch and a registration.
+    /// Asserts that writing `text` is refused with `cause`, both as a patch and as a registration.
     #[track_caller]
     fn assert_refused(&mut self, name: &str, text: &str, cause: &str) {
         let kind = self.state.device_named(name).unwrap().kind().to_owned();
@@ -102,7 +102,7 @@ fn only_the_portal_writes_ballots_and_results() {
 }
 
 #[test]
-fn what_decides_the_count_is_fixed_under_ballots() {
+fn settings_that_affect_the_count_cannot_change_once_voting_has_begun() {
     let mut shard = voting();
     shard.assert_refused(ROUND, "codeKey=third", "vote again");
     shard.assert_refused(ROUND, "codeKey=", "vote again");
@@ -202,7 +202,7 @@ fn a_portals_clock_does_not_end_a_round() {
 }
 
 #[test]
-fn a_portals_clock_does_not_date_a_cancellation() {
+fn a_cancellation_time_far_from_the_confirmed_time_is_refused() {
     let mut shard = voting();
     assert_eq!(shard.error_of_patch(ROUND, "status=cancelled"), "");
     for offset_us in [-DAY_US, DAY_US] {

@@ -67,7 +67,7 @@ fn creating_a_schedule_can_be_repeated_and_replaces_only_a_removed_one() {
 }
 
 #[test]
-fn an_operator_keeps_the_schedules_of_her_district_and_no_others() {
+fn an_operator_can_edit_only_the_schedules_of_her_own_district() {
     let mut shard = Shard::new();
     let operator = [in_quay("operator", None, None)];
     assert_eq!(shard.error_as(&operator, put(RECORD, PUMPS)), "");
@@ -83,7 +83,7 @@ fn an_operator_keeps_the_schedules_of_her_district_and_no_others() {
 }
 
 #[test]
-fn nobody_steers_through_a_schedule_what_their_role_may_not() {
+fn writing_a_schedule_needs_the_permission_to_steer_its_devices() {
     let mut shard = Shard::new();
     let engineer = || binding("engineer", None, None);
     let own_pumps = PUMPS.replace(r#""set""#, r#""labels":{"owner":"me"},"set""#);

@@ -7,7 +7,7 @@ use crate::message::{ExchangeSensor, ReadingRejection};
 
 const METER: &str = "a/meter";
 
-/// It has reported 100 m³ as `old`.
+/// A shard with a water meter whose sensor `old` has reported 100 m³.
 fn meter() -> Shard {
     let mut shard = Shard::new();
     shard.register([labelled(METER, "water_meter", "dev_eui", "old")]);
@@ -31,7 +31,7 @@ fn total_after(shard: &mut Shard, count: f64) -> f64 {
 }
 
 #[test]
-fn stated_counts_lose_no_use_whether_the_new_meter_is_lower_or_higher() {
+fn stated_counts_continue_the_total_whether_the_new_meter_starts_lower_or_higher() {
     for start in [0.0, 101.0, 5_000.0] {
         let mut shard = meter();
         shard.ask(exchange("new", Some(102.0), Some(start)));
@@ -45,7 +45,7 @@ fn stated_counts_lose_no_use_whether_the_new_meter_is_lower_or_higher() {
 }
 
 #[test]
-fn without_counts_the_first_sound_reading_of_the_new_meter_continues_the_total() {
+fn without_counts_the_first_valid_reading_of_the_new_meter_continues_the_total() {
     let mut shard = meter();
     shard.ask(exchange("new", None, None));
     let late = shard.submit(&[(0, 1, SECOND_US, ValueRef::Number(101.0))]);

@@ -10,7 +10,7 @@ fn patch_of(device: &str, values: &[(&str, ValueRef<'_>)]) -> PatchDesired {
     PatchDesired { name: device.to_owned(), set, ..Default::default() }
 }
 
-/// The next step of `a/lighting`, without requests.
+/// The next step of `a/lighting`, which asks for no changes.
 fn quiet(cursor: u64) -> message::StepService {
     message::StepService { commands: Vec::new(), ..step(cursor - 1, cursor, 0) }
 }
@@ -30,7 +30,7 @@ fn seen(shard: &Shard) -> message::Twin {
 }
 
 #[test]
-fn what_a_service_can_not_have_is_told_in_every_mode() {
+fn refused_parts_of_a_step_are_reported_in_every_mode() {
     for mode in [Mode::Off, Mode::Advise, Mode::Automatic] {
         let mut shard = Shard::with_lamps(2);
         taken(&mut shard, quiet(1));
@@ -73,7 +73,7 @@ fn what_a_service_can_not_have_is_told_in_every_mode() {
 }
 
 #[test]
-fn that_a_device_has_just_gone_or_is_held_is_no_mistake_of_a_service() {
+fn refusals_for_a_held_or_recently_retired_device_are_transient() {
     let mut shard = Shard::with_lamps(3);
     taken(&mut shard, quiet(1));
     set_mode(&mut shard, "automatic");
@@ -87,7 +87,8 @@ fn that_a_device_has_just_gone_or_is_held_is_no_mistake_of_a_service() {
         let parts = taken(shard, asked).refused;
         parts.iter().map(|part| (part.place, part.transient)).collect::<Vec<_>>()
     };
-    // The desired value for the held lamp stays pending; the command for it is refused.
+    // The desired value for the held lamp is accepted below the hold. The command for that lamp and the value for the
+    // retired lamp are refused as transient.
     assert_eq!(ask(&mut shard, 2), [(1, true), (2, true)]);
     assert_eq!(refused(&shard), None);
     shard.now.0 += 60_000_000;
@@ -96,7 +97,7 @@ fn that_a_device_has_just_gone_or_is_held_is_no_mistake_of_a_service() {
 }
 
 #[test]
-fn a_twin_says_whether_its_service_runs_and_since_when_it_does_not() {
+fn a_service_twin_shows_whether_it_runs_and_when_it_last_stepped() {
     let mut shard = Shard::with_lamps(1);
     let newer = shard.catalog.clone();
     shard.catalog = newer.clone().at(7, 0);
@@ -117,7 +118,7 @@ fn a_twin_says_whether_its_service_runs_and_since_when_it_does_not() {
 }
 
 #[test]
-fn a_kind_that_had_an_attribute_of_its_own_in_that_place_keeps_it() {
+fn refusals_are_not_written_to_a_custom_attribute_with_the_same_number() {
     let text = "
 name: lighting
 class: service

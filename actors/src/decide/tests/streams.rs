@@ -14,7 +14,7 @@ fn totals_of(reply: &Reply) -> message::StreamTotals {
     }
 }
 
-/// `connection`: number from a client that counts them, otherwise 0.
+/// A request to open a stream. `connection` is the connection's number, or 0 for a client that does not count them.
 fn open_by(stream: u128, node: u64, connection: u64) -> Request {
     Request::OpenStream(message::OpenStream { node, connection, ..opening(stream) })
 }
@@ -30,7 +30,7 @@ fn expire(shard: &mut Shard) {
 }
 
 #[test]
-fn a_part_is_accepted_once_and_in_order() {
+fn a_batch_of_readings_is_accepted_once_and_in_order() {
     let mut shard = Shard::with_lamps(1);
     let rows = [(0, 1, 0, ValueRef::Number(1.0))];
     let gap = shard.refusal(submit(1, 4, 5, &rows));
@@ -53,7 +53,7 @@ fn a_stream_is_resumed_on_another_node_by_its_client_alone() {
     assert_eq!(shard.refusal(open(1, "thief", 2)).reason(), FailureReason::Forbidden);
     assert_eq!(totals_of(&shard.ask(open(1, "gateway", 2))).stored, 1);
     assert_eq!(shard.state.stream(StreamId(1)).unwrap().node, NodeId(2));
-    // The previous connection of the stream ends late.
+    // A late close from the stream's previous connection must change nothing.
     shard.ask(close_by(1, 1, 0));
     assert!(shard.facts.facts.is_empty());
     shard.ask(close_by(1, 2, 0));
@@ -64,7 +64,7 @@ fn a_stream_is_resumed_on_another_node_by_its_client_alone() {
 fn the_end_of_an_older_connection_on_the_same_node_closes_nothing() {
     let mut shard = Shard::with_lamps(1);
     shard.ask(open_by(1, 1, 1));
-    // The requests arrive out of order.
+    // The second connection opens before the close of the first one arrives.
     shard.ask(open_by(1, 1, 2));
     shard.ask(close_by(1, 1, 1));
     assert!(shard.facts.facts.is_empty());
@@ -82,7 +82,7 @@ fn an_older_connection_does_not_take_a_stream_back_to_its_node() {
 }
 
 #[test]
-fn an_opening_behind_the_end_of_its_connection_comes_too_late() {
+fn an_open_request_that_arrives_after_the_close_of_its_connection_is_refused() {
     let mut shard = Shard::with_lamps(1);
     shard.ask(open_by(1, 1, 1));
     shard.ask(close_by(1, 2, 2));
@@ -93,7 +93,7 @@ fn an_opening_behind_the_end_of_its_connection_comes_too_late() {
 }
 
 #[test]
-fn a_client_that_does_not_count_its_connections_is_where_it_was_heard_last() {
+fn a_stream_without_connection_numbers_is_on_the_node_that_opened_it_last() {
     let mut shard = Shard::with_lamps(1);
     shard.ask(open_by(1, 1, 7));
     shard.ask(open_by(1, 2, 0));
@@ -109,7 +109,7 @@ fn a_client_that_does_not_count_its_connections_is_where_it_was_heard_last() {
 proptest! {
     /// Each connection opens and closes, with any number of repetitions, and the requests arrive in any order.
     #[test]
-    fn a_stream_is_where_its_latest_connection_is_however_requests_overtake_each_other(
+    fn a_stream_follows_its_latest_connection_in_any_order_of_requests(
         arrivals in vec((1_u64..6, any::<bool>()), 0..40),
         is_over in any::<bool>(),
     ) {
@@ -155,7 +155,7 @@ fn a_stream_that_is_opened_again_now_and_then_does_not_expire() {
     let mut shard = Shard::with_lamps(1);
     shard.ask(attach(1, &["a/lamp-0"]));
     for _ in 0..100 {
-        // As often as a gateway's node does.
+        // Reopen the stream as often as a gateway's node does.
         shard.sweep_after(shard.limits.stream_age_max / 8);
         shard.ask(open(1, "gateway", 1));
     }
@@ -176,20 +176,20 @@ fn an_expired_stream_is_not_mistaken_for_a_new_one() {
 }
 
 #[test]
-fn a_stream_that_never_was_in_a_shard_did_not_expire_there_with_a_younger_one() {
+fn an_unused_stream_can_be_opened_even_after_a_younger_one_has_expired() {
     let mut shard = Shard::with_lamps(1);
     expire(&mut shard);
     let older = message::OpenStream { issued_us: NOW_US - 1, connection: 1, ..opening(2) };
     assert_eq!(shard.refusal(Request::OpenStream(older.clone())).reason(), FailureReason::StreamExpired);
     let unused = message::OpenStream { unused: true, ..older.clone() };
     assert_eq!(totals_of(&shard.ask(Request::OpenStream(unused))), message::StreamTotals::default());
-    // From then on it expires like any other stream.
+    // Once the stream has been opened in this shard, it expires like any other.
     expire(&mut shard);
     assert_eq!(shard.refusal(Request::OpenStream(older)).reason(), FailureReason::StreamExpired);
 }
 
 #[test]
-fn a_ticket_of_1970_has_expired_also_where_no_stream_ever_did() {
+fn a_stream_issued_in_1970_counts_as_expired_even_if_no_stream_has_expired_yet() {
     let mut shard = Shard::with_lamps(1);
     assert_eq!(shard.state.streams_expired_us(), 0);
     for issued_us in [1, 60 * 1_000_000] {
@@ -202,7 +202,7 @@ fn open_issued(stream: u128, issued_us: i64) -> Request {
 }
 
 #[test]
-fn a_ticket_from_the_future_closes_the_shard_to_nobody() {
+fn an_issue_time_in_the_future_does_not_block_new_streams() {
     let mut shard = Shard::with_lamps(1);
     shard.ask(open_issued(2, i64::MAX));
     expire(&mut shard);
@@ -210,14 +210,14 @@ fn a_ticket_from_the_future_closes_the_shard_to_nobody() {
     assert!(shard.state.streams_expired_us() <= shard.now.0);
     let now_us = shard.now.0;
     assert_eq!(totals_of(&shard.ask(open_issued(3, now_us))), message::StreamTotals::default());
-    // What had expired by then still has.
+    // A stream that was issued before the expiry still counts as expired.
     assert_eq!(shard.refusal(open_issued(4, NOW_US)).reason(), FailureReason::StreamExpired);
 }
 
 #[test]
-fn a_shard_that_was_closed_by_a_ticket_from_the_future_is_open_again() {
+fn a_future_issue_time_stored_by_an_older_release_does_not_block_new_streams() {
     let mut shard = Shard::with_lamps(1);
-    // Written by older programs, which accepted any time of issue.
+    // Write the fact directly, as older nodes did: they accepted any issue time.
     let opened = message::StreamOpened {
         stream: StreamId(2).to_message(),
         client: "gateway".into(),
@@ -265,7 +265,7 @@ fn reached(shard: &Shard, stream: u128) -> Vec<u32> {
 }
 
 #[test]
-fn what_waits_for_a_device_goes_through_the_gateway_that_is_left() {
+fn pending_deliveries_move_to_the_remaining_gateway() {
     for expires in [false, true] {
         let mut shard = Shard::with_lamps(2);
         shard.ask(attach(1, &["a/lamp-0", "a/lamp-1"]));
@@ -322,7 +322,7 @@ proptest! {
     /// Gateways connect, disconnect and expire in any order; leaders change, and replicas are restored from their
     /// pages.
     #[test]
-    fn a_device_is_reached_through_the_gateway_that_came_last_of_those_that_are_there(
+    fn a_device_is_reached_through_the_connected_gateway_that_attached_it_last(
         turns in vec((1_u128..7, 0_u8..5, any::<bool>()), 0..40),
     ) {
         let mut shard = Shard::with_lamps(1);
@@ -356,7 +356,7 @@ proptest! {
 }
 
 #[test]
-fn devices_with_work_are_activated_when_their_stream_comes() {
+fn devices_with_work_are_activated_when_they_are_attached_or_their_stream_reopens() {
     let mut shard = Shard::with_lamps(2);
     shard.ask(set_level("a/lamp-1", "c", 10.0, 0));
     let decisions = shard.ask_together([attach(1, &["a/lamp-0", "a/lamp-1"]), open(1, "gateway", 2)]);
@@ -374,7 +374,7 @@ fn a_shard_keeps_a_bounded_number_of_streams() {
 }
 
 #[test]
-fn at_the_limit_the_closed_stream_that_was_used_longest_ago_makes_room() {
+fn at_the_limit_the_least_recently_used_closed_stream_is_evicted() {
     let mut shard = Shard::with_lamps(1);
     shard.limits.streams_max = 3;
     for stream in [2, 3] {
@@ -393,7 +393,7 @@ fn at_the_limit_the_closed_stream_that_was_used_longest_ago_makes_room() {
 }
 
 #[test]
-fn at_the_limit_a_stream_without_devices_makes_room_before_an_older_one_with_devices() {
+fn at_the_limit_a_stream_without_devices_is_evicted_before_an_older_one_with_devices() {
     let mut shard = Shard::with_lamps(1);
     shard.limits.streams_max = 2;
     let (stream, names) = (StreamId(1).to_message(), vec!["a/lamp-0".to_owned()]);

@@ -9,7 +9,7 @@ use crate::state::CommandState;
 const YEAR_US: i64 = 365 * DAY_US;
 
 impl Shard {
-    /// Sweeps at a time that is not confirmed.
+    /// Moves the clock ahead without moving the confirmed time, and sweeps under a new leader.
     fn jump(&mut self, by_us: i64) {
         self.now.0 += by_us;
         self.commit(|decider| {
@@ -42,7 +42,7 @@ impl Shard {
 }
 
 #[test]
-fn holds_keep_their_true_ends_and_those_that_ended_early_are_named() {
+fn turning_back_keeps_the_true_end_of_holds_and_reports_those_that_ended_early() {
     let mut shard = Shard::with_lamps(4);
     shard.hold_lamp(0, 1);
     shard.hold_lamp(1, 8);
@@ -59,7 +59,7 @@ fn holds_keep_their_true_ends_and_those_that_ended_early_are_named() {
 }
 
 #[test]
-fn a_hold_whose_end_a_running_leader_skips_is_named_at_once() {
+fn a_hold_ended_by_a_clock_jump_under_a_running_leader_is_reported_at_once() {
     let mut shard = Shard::with_lamps(2);
     shard.hold_lamp(0, 1);
     shard.hold_lamp(1, 2);
@@ -85,7 +85,7 @@ fn a_hold_on_a_record_follows_the_time_like_any_other() {
 }
 
 #[test]
-fn what_was_over_before_any_sweep_does_not_come_back() {
+fn turning_back_does_not_revive_holds_or_commands_that_expired_before_a_sweep() {
     let mut shard = Shard::with_lamps(2);
     shard.hold_lamp(0, 1);
     shard.ask(set_level("a/lamp-1", "before", 1.0, 60_000));
@@ -111,7 +111,7 @@ fn an_unconfirmed_time_hides_personal_values_and_deletes_nothing() {
 }
 
 #[test]
-fn what_happened_in_the_wrong_time_ages_by_the_right_one() {
+fn times_stored_during_a_clock_jump_are_moved_back_with_the_shard_time() {
     let mut shard = Shard::with_lamps(1);
     shard.jump(YEAR_US);
     shard.submit(&[(0, 1, YEAR_US - HOUR_US, ValueRef::Number(1.0))]);
@@ -125,7 +125,7 @@ fn what_happened_in_the_wrong_time_ages_by_the_right_one() {
 }
 
 #[test]
-fn the_facts_of_a_wrong_time_keep_their_bytes() {
+fn the_encoding_of_time_correction_facts_is_stable() {
     let records_until_us = [("k".to_owned(), 3)].into();
     let turned =
         fact::Fact::TimeTurnedBack(message::TimeTurnedBack { time_us: 1, names_until_us: 2, records_until_us });

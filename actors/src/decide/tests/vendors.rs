@@ -40,7 +40,7 @@ fn undo(id: &str) -> Request {
 }
 
 impl Shard {
-    /// The text of the failure; empty if there is none.
+    /// Sends `request` as `caller`. Returns the text of the failure, or an empty string on success.
     fn error_of(&mut self, caller: &str, request: Request) -> String {
         let rights = (caller == VENDOR).then(|| Rights::of([&vendor()]));
         let Reply::Failure(failure) = self.ask_as(caller, rights, request) else { return String::new() };
@@ -139,7 +139,7 @@ fn a_late_success_of_a_vendors_command_leaves_the_value_that_the_town_has_set_si
 }
 
 #[test]
-fn a_vendor_steers_through_no_service_and_no_incident() {
+fn a_vendor_cannot_control_devices_through_a_service_or_an_incident() {
     let mut shard = Shard::with_lamps(1);
     let step = message::StepService { name: "a/lighting".into(), kind: "lighting".into(), ..Default::default() };
     shard.ask(Request::StepService(Box::new(step)));
