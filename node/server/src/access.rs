@@ -1,5 +1,6 @@
-//! The policy on this node: follows its document in the meta group, and changes it. A node that is cut off keeps the last
-//! one. The rules are in `kvarter-access`; `api/boundary.rs` applies them to calls.
+//! This node's copy of the access policy. The policy is stored as a document in the meta group; this module follows
+//! that document and changes it. A node that is cut off keeps the last policy it saw. The rules are in
+//! `kvarter-access`, and `api/boundary.rs` applies them to calls.
 
 mod client_clocks;
 pub(crate) mod erasures;
@@ -23,9 +24,9 @@ use tokio::time::{sleep, timeout};
 pub(crate) use self::client_clocks::ClientClocks;
 pub(crate) use self::uses::{SeenUses, Uses};
 
-/// Name among the meta group's documents. Without it, the policy is [`Policy::initial`].
+/// Name of the policy's document in the meta group. If the document does not exist, the policy is [`Policy::initial`].
 pub(crate) const DOCUMENT: &str = "access/policy";
-/// Attempts to change a document while others change the meta group's documents too.
+/// Maximum number of attempts to change a document when concurrent changes to the meta group's documents conflict.
 const CHANGE_ATTEMPTS_MAX: u32 = 10;
 /// Maximum wait until this node sees a change of the meta group.
 const SEEN_MAX: Duration = Duration::from_secs(2);
@@ -40,13 +41,13 @@ pub(crate) enum AccessError {
     NeedsUpgrade { is_held: bool },
 }
 
-/// Clones share it.
+/// Handle to the access policy of this node. Clones share the same policy.
 #[derive(Clone)]
 pub(crate) struct Access {
     cluster: Arc<Cluster>,
-    /// From the node's settings.
+    /// Role bindings from the node's settings. They are added to the stored policy.
     configured: Arc<[Binding]>,
-    /// With the version of the documents that it was read from.
+    /// The current policy, and the version of the meta group's documents that it was read from.
     current: Arc<watch::Sender<(u64, Arc<Policy>)>>,
     uses: Uses,
 }
@@ -67,18 +68,19 @@ impl Access {
         }
     }
 
-    /// If the node's settings have ended the initial binding, stores that. A node that starts without those settings then
-    /// does not open the cluster again.
+    /// A new cluster has an initial binding that makes every client with a certificate an admin. An admin in the node's
+    /// settings disables that binding, and this function then removes it from the stored policy too. Otherwise a node
+    /// that starts without those settings would open the cluster again.
     pub(crate) async fn store_end_of_initial_binding(self) {
         let is_hidden =
             || read(&self.cluster.meta(), &[]).is_open_to_certificates() && !self.policy().is_open_to_certificates();
-        // It fails until the cluster has version 9 and a leader.
+        // The change fails until the cluster has version 9 and a leader, so it is retried.
         while !self.configured.is_empty() && is_hidden() && self.change(|_, _| Ok(())).await.is_err() {
             sleep(SEEN_MAX).await;
         }
     }
 
-    /// Takes over the document that this node has applied. Wakes open streams only if the policy differs.
+    /// Reloads the policy from this node's replica of the meta group. Wakes open streams only if the policy differs.
     pub(crate) fn refresh(&self) {
         self.current.send_if_modified(|(version, policy)| {
             let meta = self.cluster.meta();
@@ -97,8 +99,8 @@ impl Access {
         Arc::clone(&self.current.borrow().1)
     }
 
-    /// Returns the first result of `check`, which runs now, whenever the policy changes, and when a binding or a credential
-    /// of `identity` ends.
+    /// Waits until `check` returns a value, and returns that value. `check` runs now, whenever the policy changes, and
+    /// when a binding or a credential of `identity` expires.
     pub(crate) async fn watch<T>(&self, identity: &Identity, check: impl Fn(&Policy, i64) -> Option<T>) -> T {
         let mut changes = self.current.subscribe();
         loop {
@@ -108,9 +110,9 @@ impl Access {
                 return result;
             }
             let next_us = policy.next_change_us(identity, now_us).unwrap_or(i64::MAX);
-            // The wall clock may be set meanwhile.
+            // Wake up at least once a minute, because the wall clock may be adjusted during the pause.
             let pause = Duration::from_micros(next_us.abs_diff(now_us)).min(Duration::from_secs(60));
-            // The sender is in `self`, so only the time can run out.
+            // `self` holds the sender, so the only possible error is the timeout, which is expected.
             drop(timeout(pause, changes.changed()).await);
         }
     }
@@ -119,7 +121,8 @@ impl Access {
         self.cluster.ports().clock.now().0
     }
 
-    /// The time by which certificates end. As in TLS, a jump that waits ends none.
+    /// The time against which the expiry of certificates is checked. As in TLS, an unconfirmed clock jump does not
+    /// expire any certificate.
     pub(crate) fn certificate_time_us(&self) -> i64 {
         if self.cluster.calendar().jump().is_some() { self.confirmed_us() } else { self.now_us() }
     }
@@ -132,13 +135,13 @@ impl Access {
         &self.uses
     }
 
-    /// What all nodes that answer have seen of credentials.
+    /// Collects the latest uses of credentials from all nodes that answer.
     pub(crate) async fn all_uses(&self) -> SeenUses {
         self.uses.of_all(&self.cluster).await
     }
 
-    /// Stores the policy as `change` leaves it, which gets the time, and returns when it holds on this node. `change` runs
-    /// again if another change came first.
+    /// Applies `change` to the policy, stores the result, and returns once it is in force on this node. `change` also
+    /// receives the current time, and runs again if a concurrent change was stored first.
     pub(crate) async fn change<T>(
         &self,
         mut change: impl FnMut(&mut Policy, i64) -> Result<T, ChangeError>,
@@ -153,12 +156,13 @@ impl Access {
             let result = change(&mut policy, now_us)?;
             policy.note_page_key(&page_key, now_us);
             let stored = policy.without_configured();
-            // An older program would drop the longest hold when it writes the policy.
+            // A node with an older release would drop a vendor's maximum hold time when it writes the policy.
             if meta.version() < VENDORS_VERSION && stored.bindings.iter().any(|binding| binding.hold_max().is_some()) {
                 let problem = upgrade::refusal("the role `vendor`", VENDORS_VERSION, meta.is_version_held());
                 return Err(ChangeError::Limit { problem }.into());
             }
-            // A node with an older program would deny the renewals of leases.
+            // A node with an older release does not know the role `part`, and would refuse to renew the leases of edge
+            // parts.
             if meta.version() < PARTS_VERSION && stored.bindings.iter().any(|binding| binding.role == Role::PART) {
                 let problem = upgrade::refusal("the role `part`", PARTS_VERSION, meta.is_version_held());
                 return Err(ChangeError::Limit { problem }.into());
@@ -168,7 +172,7 @@ impl Access {
         changed.await
     }
 
-    /// Stores the content that `change` makes of the latest documents.
+    /// Stores the content that `change` computes from the latest documents under `name`. Retries on a conflict.
     async fn change_document<T>(
         &self,
         name: &str,
@@ -177,7 +181,7 @@ impl Access {
         for _ in 0..CHANGE_ATTEMPTS_MAX {
             let meta = self.cluster.meta();
             let (content, result) = change(&meta)?;
-            // Also without a difference: only the meta group knows whether this node's document is the latest.
+            // Write even if the content is unchanged: only the meta group knows whether this node's copy is the latest.
             let documents = vec![(name.to_owned(), Some(Bytes::from(content)))];
             match self.cluster.put_documents(documents, Some(meta.documents_version)).await {
                 Ok(version) => {
@@ -191,7 +195,7 @@ impl Access {
         Err(MetaError::Unavailable { reason: "its documents change all the time".to_owned() }.into())
     }
 
-    /// Whether a node has the key with which a page has signed a session.
+    /// Whether any node of the cluster still has `key`, a key with which the web page signs sessions.
     pub(crate) fn has_page_key(&self, key: &str) -> bool {
         self.cluster.meta().nodes.keys().any(|node| self.page_key(*node).is_some_and(|own| own == key))
     }
@@ -202,7 +206,7 @@ impl Access {
 
     async fn await_version(&self, version: u64) {
         let mut changes = self.cluster.meta_changes();
-        // If it takes longer, `follow` takes the document over.
+        // A timeout is harmless: `follow` loads the new document as soon as it arrives.
         drop(timeout(SEEN_MAX, changes.wait_for(|meta| meta.documents_version >= version)).await);
         self.refresh();
     }
@@ -212,7 +216,8 @@ pub(crate) fn stored_policy(documents: &BTreeMap<String, Bytes>) -> Result<Polic
     documents.get(DOCUMENT).map_or_else(|| Ok(Policy::initial()), |bytes| Policy::decode(&**bytes))
 }
 
-/// A damaged document gives nobody any right; an admin in the node's settings can replace it.
+/// Reads the policy and adds the bindings from the node's settings. A damaged document grants no rights; an admin in
+/// the node's settings can replace it.
 fn read(meta: &MetaView, configured: &[Binding]) -> Policy {
     let stored = stored_policy(&meta.documents).unwrap_or_else(|error| {
         tracing::error!(%error, "the stored roles are damaged: only those in `access.grants` hold");

@@ -1,7 +1,8 @@
 //! The HTTP port for probes and monitoring: `/livez`, `/readyz` and `/metrics`. Plain text, no TLS, no secrets.
 //!
-//! It answers from the start of the process to its end, so a node that is replaying or draining is alive but not ready.
-//! Liveness depends on this node's own progress alone: it must not be killed for a fault that a restart does not fix.
+//! The port answers for the whole life of the process, so a node that is replaying or draining is alive but not ready.
+//! Liveness depends only on this node's own progress, because a node must not be killed for a fault that a restart does
+//! not fix.
 
 use std::convert::Infallible;
 use std::fmt;
@@ -22,19 +23,19 @@ use crate::api::accepted;
 use crate::liveness::Liveness;
 use crate::telemetry::MetricsPage;
 
-/// Concurrent connections; further ones wait in the listener's backlog.
+/// Maximum number of concurrent connections. Further ones wait in the listener's backlog.
 const CONNECTIONS_MAX: usize = 64;
 /// A client that sends no request for this long is disconnected.
 const HEADER_WAIT: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Readiness {
-    /// Replaying its log and joining the cluster.
+    /// The node is replaying its log and joining the cluster.
     Starting,
     Ready,
-    /// Leaving: clients should use another node.
+    /// The node is shutting down, and clients should use another node.
     Draining,
-    /// No longer a member of the cluster: the process should be ended.
+    /// The node is no longer a member of the cluster, and its process should be stopped.
     Removed,
 }
 
@@ -49,7 +50,7 @@ impl fmt::Display for Readiness {
     }
 }
 
-/// Answers until it is dropped.
+/// Serves the probes and the metrics on `listener` until the future is dropped.
 pub(crate) async fn serve(
     listener: TcpListener,
     readiness: watch::Receiver<Readiness>,

@@ -1,9 +1,9 @@
 //! The public API of a node: package `kvarter.v1` over gRPC with TLS, with health and reflection.
 //!
-//! Start at [`serve`]. Every call passes [`boundary`], which gives its handler a [`caller::Caller`] and no other way to the
-//! city. Each service is a thin module: it checks and converts a request, passes it on, and converts the answer back. The
-//! exception is [`gateway`], which holds the server half of streams. Deliberately not here: the rules of the city and of
-//! roles.
+//! Start at [`serve`]. Every call passes [`boundary`], which gives the handler a [`caller::Caller`], its only access to
+//! the city's data. Each gRPC service is a thin module: it validates and converts a request, passes it on, and converts
+//! the response. The exception is [`gateway`], which implements the server side of gateway streams. The rules of the
+//! city and of roles are deliberately not here.
 
 mod access;
 mod admin;
@@ -90,34 +90,35 @@ use crate::history::History;
 use crate::metrics::LeaderChanges;
 use crate::telemetry::CallMeter;
 
-/// A peer that is silent for this long gets a keepalive ping ...
+/// A client that has been silent for this long is sent a keepalive ping.
 const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(4);
-/// ... and loses its connection when it does not answer within this time.
+/// A client that does not answer a keepalive ping within this time is disconnected.
 const KEEPALIVE_TIMEOUT: Duration = Duration::from_secs(4);
-/// Concurrent calls on one connection.
+/// Maximum number of concurrent calls on one connection.
 const CONNECTION_CALLS_MAX: u32 = 1_024;
-/// Bytes that a client may send ahead on one connection. A gateway stream that is not read does not block the others.
+/// HTTP/2 flow-control window of one connection. It spans several stream windows, so that a gateway stream that is not
+/// being read does not block the others.
 const CONNECTION_WINDOW_BYTES: u32 = STREAMS_PER_CONNECTION * STREAM_WINDOW_BYTES;
-/// h2 treats a peer with many small unread messages as an attacker and closes the connection with all its calls: it
-/// counts what each message lacks to 256 bytes, up to half of the connection's window. An adaptive window begins too
-/// small for that.
+/// The connection window must be large enough for one small unread message per call. Otherwise h2 takes the client for
+/// an attacker and closes the connection with all its calls: h2 adds up how far each unread message falls short of 256
+/// bytes, and allows a total of half the window. An adaptive window starts too small for that.
 const _: () = assert!(CONNECTION_CALLS_MAX * 256 <= CONNECTION_WINDOW_BYTES / 2);
 /// Pause after a connection could not be accepted.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
-/// After `stop`, callers have this long to receive their last answers.
+/// After the API is told to stop, callers have this long to receive their last responses.
 const CLOSE_WAIT: Duration = Duration::from_secs(5);
 
-/// When the tasks of the API end, and the tracker that waits for them.
+/// The shutdown signals for the API's tasks, and a tracker to wait for those tasks.
 #[derive(Clone, Default)]
 pub(crate) struct Lifetime {
-    /// Accept nothing new, and ask clients to move their streams.
+    /// Cancelled when the API should refuse new streams and ask clients to move their open streams to other nodes.
     pub(crate) drain: CancellationToken,
-    /// End everything; cancelled after `drain`.
+    /// Cancelled after `drain`, when all remaining calls and tasks should end.
     pub(crate) stop: CancellationToken,
     pub(crate) tasks: TaskTracker,
 }
 
-/// What the API tells of.
+/// The components of the node that the API's handlers use.
 pub(crate) struct Parts {
     pub(crate) city: City,
     pub(crate) history: History,
@@ -126,12 +127,12 @@ pub(crate) struct Parts {
     pub(crate) leader_changes: LeaderChanges,
     pub(crate) reporter: Reporter,
     pub(crate) languages: Languages,
-    /// `None`: this node serves no page.
+    /// Issues the login links of the web page. `None` if this node does not serve the page.
     pub(crate) links: Option<Arc<Links>>,
 }
 
-/// The methods of the API behind their boundary. `calls` measures and traces each call. Also starts the tasks that
-/// carry out orders, revoke drivers' links and close orphaned streams.
+/// Builds the router with all API methods behind the access boundary. `calls` measures and traces each call. Also
+/// starts the background tasks that carry out orders, revoke drivers' links and close orphaned streams.
 pub(crate) async fn router(parts: Parts, calls: CallMeter, lifetime: &Lifetime) -> Result<Router, ReflectionError> {
     let routes = routes(&parts, lifetime).await?;
     let boundary = Boundary::new(&parts, lifetime.clone());
@@ -147,7 +148,8 @@ pub(crate) async fn router(parts: Parts, calls: CallMeter, lifetime: &Lifetime) 
     Ok(calls.around(routes.into_axum_router().layer(from_fn(admitted)).layer(from_fn(hinted))))
 }
 
-/// Serves the API on `listener` until `lifetime.stop`, and returns when every stream has ended and its shards know.
+/// Serves the API on `listener` until `lifetime.stop`. Returns when every stream has ended and its shards have been
+/// notified.
 ///
 /// From `lifetime.drain` on, health reports *not serving*, new streams are refused, and clients of open ones are asked to
 /// move.
@@ -164,8 +166,8 @@ pub(crate) async fn serve(
         .http2_keepalive_interval(Some(KEEPALIVE_INTERVAL))
         .http2_keepalive_timeout(Some(KEEPALIVE_TIMEOUT))
         .max_concurrent_streams(CONNECTION_CALLS_MAX)
-        // Callers cancel calls to an overloaded node. All calls of a connection may be cancelled at once; that is no
-        // attack.
+        // Callers cancel their calls when a node is overloaded, possibly all calls of a connection at once. h2 must not
+        // mistake that for a rapid-reset attack.
         .http2_max_pending_accept_reset_streams(Some(CONNECTION_CALLS_MAX as usize))
         .add_routes(router.into());
     let incoming = TcpIncoming::from(listener).with_nodelay(Some(true)).with_keepalive(Some(KEEPALIVE_INTERVAL));
@@ -189,7 +191,8 @@ pub(crate) async fn serve(
     served
 }
 
-/// The connection, unless it could not be accepted, for example because the process has no file descriptor left.
+/// Returns the accepted connection. If accepting failed, for example for lack of file descriptors, logs the error,
+/// pauses briefly and returns `None`.
 pub(crate) async fn accepted(connection: io::Result<TcpStream>) -> Option<TcpStream> {
     match connection {
         Ok(connection) => Some(connection),
@@ -213,7 +216,7 @@ async fn routes(parts: &Parts, lifetime: &Lifetime) -> Result<Routes, Reflection
         tonic_reflection::server::Builder::configure()
             .register_encoded_file_descriptor_set(kvarter_api::FILE_DESCRIPTOR_SET)
             .register_encoded_file_descriptor_set(tonic_health::pb::FILE_DESCRIPTOR_SET)
-            // `google.rpc`: the details of errors, which no method names.
+            // Register `google.rpc` for the error details, which no method refers to.
             .register_encoded_file_descriptor_set(tonic_types::pb::FILE_DESCRIPTOR_SET)
     };
     let (health, health_service) = tonic_health::server::health_reporter();
@@ -235,7 +238,7 @@ async fn routes(parts: &Parts, lifetime: &Lifetime) -> Result<Routes, Reflection
     };
     Ok(Routes::new(health_service)
         .add_service(reflection().build_v1()?)
-        // Many tools still ask only for this version.
+        // Many tools still use only version `v1alpha` of gRPC reflection.
         .add_service(reflection().build_v1alpha()?)
         .add_service(limited!(access_service_server::AccessServiceServer, access::AccessControl))
         .add_service(limited!(audit_service_server::AuditServiceServer, audit::AuditEntries(parts.audit.clone())))

@@ -1,4 +1,5 @@
-//! The callers whose clocks differ from the cluster's time, as complaints of this node: one for each machine.
+//! Detects callers whose clocks differ from the cluster's time. The node reports one complaint (a problem that becomes
+//! an alarm) for each affected machine.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -11,15 +12,16 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 
 const TOLERANCE_US: u64 = MINUTE_US.unsigned_abs();
-/// After a caller's last call with a wrong time. A right one ends nothing, since several programs can share a subject
-/// and an address.
+/// How long a wrong clock is remembered after the caller's last call with a wrong time. A call with the right time does
+/// not clear it, since several programs can share a subject and an address.
 const KEPT: Duration = Duration::from_secs(40);
-/// Calls that waited during a pause of this node seem to be behind, but they arrive together.
+/// How long a caller's clock must appear to be behind before it is reported. Calls that were queued while this node was
+/// paused also appear to be behind, but they all arrive at once.
 const BEHIND_FOR_MIN: Duration = Duration::from_secs(4);
-/// Further callers share one complaint.
+/// Maximum number of callers that are tracked by name. All further callers share one complaint.
 const NAMED_MAX: usize = 16;
 
-/// Clones share it.
+/// The callers that recently sent a wrong time. Clones share the same table.
 #[derive(Clone, Default)]
 pub(crate) struct ClientClocks(Arc<Mutex<BTreeMap<Owner, WrongClock>>>);
 
@@ -32,12 +34,13 @@ enum Owner {
 struct WrongClock {
     first_call: Instant,
     last_call: Instant,
-    /// As of the last call.
+    /// The time that the caller stated in its last call.
     stated_us: i64,
 }
 
 impl WrongClock {
-    /// It is compared again, since the cluster's time may have been the wrong one.
+    /// Whether the caller's clock is certainly wrong. The clock is compared with the cluster's time again, since it may
+    /// have been the cluster's time that was wrong.
     fn is_proven(&self, now_us: i64) -> bool {
         let elapsed_us = to_micros(self.last_call.elapsed());
         let shown_us = self.stated_us.saturating_add(elapsed_us);

@@ -1,5 +1,6 @@
-//! The list of erasures in the meta group, which a restored cluster repeats. It has digests and names of records, and never
-//! what was erased. `backup/later.rs` merges the lists of backups.
+//! The list of past erasures of personal data, kept in the meta group so that a cluster restored from a backup can
+//! repeat them. The list holds digests and names of records, never the erased data. `backup/later.rs` merges the lists
+//! of several backups.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -16,26 +17,29 @@ use super::{Access, AccessError};
 use crate::api::call_context::own_context;
 use crate::api::{ask, route};
 
-/// Name among the meta group's documents.
+/// Name of the document in the meta group that holds the list of erasures.
 pub(crate) const DOCUMENT: &str = "access/erasures";
-/// Three times as long as backups reach back by default. A digest confirms a guessed address, so it expires.
+/// How long an erasure stays on the list: three times the default retention of backups. Entries have to expire, because
+/// a digest could be used to confirm a guessed address.
 const KEPT_US: i64 = 90 * DAY_US;
-/// Every erasure writes the whole list. Each sort has its own limit, so that visitors of the portal cannot displace digests.
+/// Limits on the length of the list, which is rewritten in full for every erasure. Digests and records have separate
+/// limits, so that erasures caused by visitors of the portal cannot displace digests.
 const DIGESTS_MAX: usize = 1_000;
 const RECORDS_MAX: usize = 5_000;
-/// A shard hashes all its personal values for each digest.
+/// Maximum number of erasures in one request to a shard. It is small because the shard hashes all its personal values
+/// once for each digest.
 const REQUEST_ERASURES_MAX: usize = 20;
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
 
 #[derive(Clone, PartialEq, Message)]
 pub(crate) struct Erasures {
-    /// The oldest first.
+    /// The past erasures, oldest first.
     #[prost(message, repeated, tag = "1")]
     pub(crate) entries: Vec<PastErasure>,
-    /// The time of the latest one that the limits have removed.
+    /// Time of the latest erasure that was dropped from the list because of its age or the length limits.
     #[prost(int64, optional, tag = "2")]
     pub(crate) forgotten_us: Option<i64>,
-    /// Set by a restore: those after this time have yet to be repeated.
+    /// Set by a restore: the erasures after this time still have to be repeated.
     #[prost(int64, optional, tag = "3")]
     pub(crate) repeat_after_us: Option<i64>,
 }
@@ -89,7 +93,8 @@ impl Access {
         self.change_erasures(|erasures| erasures.add(entries)).await
     }
 
-    /// Notes that a change has cleared a citizen's words. That change stands, so a failure is only logged.
+    /// Adds an entry to the list of erasures after a change has cleared a citizen's texts from `record`. That change is
+    /// already committed, so a failure here is only logged.
     pub(crate) async fn note_cleared(&self, record: String, attributes: Vec<String>) {
         if attributes.is_empty() {
             return;
@@ -100,7 +105,7 @@ impl Access {
         }
     }
 
-    /// Repeats the erasures that a restore may have undone. Every node does so, which does no harm.
+    /// Repeats the erasures that a restore may have undone. Every node runs this, which is harmless.
     pub(crate) async fn repeat_erasures(self, city: City) {
         let mut is_logged = false;
         while let Err(error) = self.try_to_repeat(&city).await {
@@ -136,7 +141,7 @@ impl Access {
     }
 }
 
-/// Returns the number of values that it has ended.
+/// Repeats the erasures `past` in every shard, and returns the number of erased values.
 async fn repeat_in_shards(city: &City, past: &[PastErasure]) -> Result<usize, Failure> {
     let mut values = 0;
     for shard in route::shards(city) {

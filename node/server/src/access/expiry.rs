@@ -1,5 +1,5 @@
-//! Finds the certificates that expire soon or have expired: those that this node uses, and those that clients have shown.
-//! Start at [`Expiry::start`]. The results are complaints of the node, and so become alarms.
+//! Finds certificates that expire soon or have expired, both this node's own and those that clients have presented.
+//! Start at [`Expiry::start`]. The node reports the results as complaints, which become alarms.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -19,21 +19,22 @@ use super::uses::Use;
 use super::{Uses, read};
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
-/// Clients with a complaint of their own; one more stands for the rest. Complaints travel in each report to peers.
+/// Maximum number of clients that get their own complaint; one further complaint covers the rest. The number is limited
+/// because complaints are sent in every report to peers.
 const NAMED_CLIENTS_MAX: usize = 10;
-/// The limit of a common name in RFC 5280.
+/// Maximum length of a certificate's common name, according to RFC 5280.
 const NAME_CHARS_MAX: usize = 64;
-/// How the subject of an authority from `kvarter certs` begins.
+/// Prefix of the subject of a certificate authority that `kvarter certs` created.
 const OWN_AUTHORITY: &str = "CN=kvarter authority ";
 
-/// The dates of the TLS material in use, and the latest complaints. Clones share it.
+/// The validity dates of the certificates in use, and the latest complaints about them. Clones share the same state.
 #[derive(Clone, Default)]
 pub(crate) struct Expiry(Arc<Mutex<ExpiryState>>);
 
 #[derive(Default)]
 struct ExpiryState {
     node: Vec<DatedCertificate>,
-    /// Empty if the page has no certificate of its own.
+    /// Certificate chain of the web page. Empty if the page has no certificate of its own.
     page: Vec<DatedCertificate>,
     authorities: Vec<DatedCertificate>,
     earlier_copies_end_s: Option<i64>,
@@ -59,7 +60,7 @@ async fn watch(cluster: Arc<Cluster>, uses: Uses) {
             policy = read(&meta, &[]);
         }
         let clock_us = cluster.ports().clock.now().0;
-        // Clients go by their clocks, so they refuse the node even while a jump waits.
+        // Use the clock even if a jump is unconfirmed: clients validate this node's certificate by their own clocks.
         let refusal = uses.expiry.0.lock().invalidity(clock_us / SECOND_US);
         if refusal != logged
             && let Some(cause) = &refusal
@@ -67,7 +68,8 @@ async fn watch(cluster: Arc<Cluster>, uses: Uses) {
             tracing::error!(cause, "if this machine's clock is right, clients refuse this node: see `kvarter certs`");
         }
         logged = refusal;
-        // A renewal at a time that is not confirmed could get wrong dates.
+        // During an unconfirmed clock jump, use the confirmed time. A complaint could otherwise prompt a renewal, and
+        // the new certificate could get wrong dates.
         let now_us = if cluster.calendar().jump().is_some() { cluster.confirmed_time().0 } else { clock_us };
         let mut complaints = uses.expiry.0.lock().check(now_us / SECOND_US);
         complaints.extend(uses.inspect(|seen| check_clients(seen, &policy, now_us)));
@@ -77,7 +79,7 @@ async fn watch(cluster: Arc<Cluster>, uses: Uses) {
 }
 
 impl Expiry {
-    /// Begins the checks in `tasks`, and returns the one of `uses`.
+    /// Spawns the periodic expiry checks in `tasks`, and returns the `Expiry` that belongs to `uses`.
     pub(crate) fn start(identity: &TlsIdentity, cluster: &Arc<Cluster>, uses: &Uses, tasks: &mut JoinSet<()>) -> Self {
         uses.expiry.set_node(identity);
         tasks.spawn(uses.clone().copy_from_peers(Arc::clone(cluster)));
@@ -102,8 +104,9 @@ impl Expiry {
         self.0.lock().complaints.clone()
     }
 
-    /// In DER; empty while unknown. `kvarter certs` puts it first, and the dates of the others may be from a wrong clock.
-    /// In another program's file, it is the one that ends last.
+    /// Returns the newest certificate authority in DER, or nothing while it is unknown. In a file from `kvarter certs`,
+    /// that is the first authority, since the dates of the others may come from a wrong clock. In a file from another
+    /// program, it is the authority that expires last.
     pub(crate) fn newest_authority(&self) -> Vec<u8> {
         let state = self.0.lock();
         let own = state.authorities.first().filter(|first| first.subject.starts_with(OWN_AUTHORITY));
@@ -113,7 +116,7 @@ impl Expiry {
 }
 
 impl ExpiryState {
-    /// Why the node's certificate is not valid at `now_s`.
+    /// Returns why the node's certificate is not valid at `now_s`, or `None` if it is valid.
     fn invalidity(&self, now_s: i64) -> Option<String> {
         if let Some(early) = self.node.iter().find(|it| now_s < it.start_s) {
             return Some(text::certificate_early(time(early.start_s)));
@@ -148,7 +151,8 @@ impl ExpiryState {
     }
 }
 
-/// Of a client's certificates, the one that ends last counts, unless the client has used a token since.
+/// Returns complaints about client certificates that expire soon or have expired. Only a client's certificate with the
+/// latest expiry is checked, and none if the client has switched to a token since using it.
 fn check_clients(seen: &BTreeMap<String, Use>, policy: &Policy, now_us: i64) -> Vec<String> {
     let admitted = || seen.values().filter(|used| policy.admit(&used.identity, now_us).is_ok());
     let mut last = BTreeMap::<&str, &Use>::new();
@@ -167,7 +171,7 @@ fn check_clients(seen: &BTreeMap<String, Use>, policy: &Policy, now_us: i64) -> 
     let now_s = now_us / SECOND_US;
     let ends = last.into_iter().filter_map(|(subject, used)| Some((used.until_us? / SECOND_US, subject)));
     let mut due: Vec<_> = ends.filter(|(end_s, _)| *end_s < now_s + CERTIFICATE_LEFT_MIN_S).collect();
-    // The latest first, so that clients that are long gone do not hide the next one.
+    // Sort the latest expiry first, so that clients that are long gone do not hide one that is about to expire.
     due.sort_unstable_by(|one, other| other.cmp(one));
     let named = due.iter().take(NAMED_CLIENTS_MAX).map(|&(end_s, subject)| {
         let name = subject.trim_start_matches("client:").chars().filter(|it| !it.is_control());
@@ -205,7 +209,7 @@ mod tests {
 
     use super::*;
 
-    /// 2030-01-01
+    /// 2030-01-01 in Unix seconds.
     const END_S: i64 = 1_893_456_000;
 
     fn call(uses: &Uses, client: &str, end_s: i64) {

@@ -1,6 +1,7 @@
-//! When and from where each credential was last used. Each node keeps what it has seen in a file, and lists ask all nodes.
-//! This is not replicated, since every call would then be a write. Nodes copy the uses of clients from each other, so that
-//! the ends of their certificates outlive any server. Backups have those too.
+//! Tracks when and from where each credential was last used. Each node keeps what it has seen in a local file, and a
+//! listing asks all nodes. The data is not replicated through Raft, since every call would then be a write. Nodes copy
+//! the entries of clients from each other, so that the expiry dates of client certificates survive the loss of any
+//! server. Backups contain those entries too.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -26,11 +27,12 @@ use super::ClientClocks;
 use super::expiry::Expiry;
 use crate::peer_router::USES_TAG;
 
-/// Credentials whose last use a node remembers; the one that was unused for the longest time makes room.
+/// Maximum number of credentials whose last use a node remembers. The least recently used one is evicted first.
 pub(crate) const USES_MAX: usize = 10_000;
-/// A crash loses the uses of this time.
+/// How often the table of uses is written to its file. A crash loses the uses since the last write.
 const SAVE_INTERVAL: Duration = Duration::from_secs(60);
-/// The alarm about a certificate outlasts the first use of its successor by this time.
+/// How often a node copies the uses of clients from its peers. The alarm about an expiring certificate can remain for
+/// this long after the replacement certificate was first used.
 const COPY_INTERVAL: Duration = Duration::from_secs(30);
 const ASK_DEADLINE: Duration = Duration::from_secs(1);
 
@@ -42,42 +44,43 @@ pub(crate) struct Use {
     pub(crate) last_us: i64,
     #[prost(string, tag = "3")]
     pub(crate) address: String,
-    /// The end of a certificate.
+    /// Expiry time of the credential, if it is a certificate.
     #[prost(int64, optional, tag = "4")]
     pub(crate) until_us: Option<i64>,
 }
 
-/// The format of the file, and of the answer to another node.
+/// The table of last uses, as stored in the file and as sent to other nodes.
 #[derive(Clone, PartialEq, Message)]
 struct Table {
-    /// By id of the credential, or by subject if there is none.
+    /// The last use of each credential, keyed by the credential's id, or by the subject if there is no id.
     #[prost(btree_map = "string, message", tag = "5")]
     uses: BTreeMap<String, Use>,
 }
 
-/// The latest uses on several nodes.
+/// The latest uses of credentials, merged from several nodes.
 pub(crate) struct SeenUses {
-    /// As in the file.
+    /// The latest use of each credential, keyed by the credential's id, or by the subject if there is no id.
     pub(crate) latest: BTreeMap<String, Use>,
     pub(crate) silent_nodes: Vec<NodeId>,
 }
 
-/// Clones share it.
+/// This node's table of the last use of each credential. Clones share the same table.
 #[derive(Clone)]
 pub(crate) struct Uses {
     file: Arc<PathBuf>,
     table: Arc<Mutex<Table>>,
-    /// Not in the file.
+    /// Callers with wrong clocks. Kept in memory only.
     pub(crate) clocks: ClientClocks,
-    /// Not in the file.
+    /// Expiry checks of certificates. Kept in memory only.
     pub(crate) expiry: Expiry,
 }
 
 impl Uses {
-    /// In a node's data directory.
+    /// Name of the file with the table of uses, in a node's data directory.
     pub(crate) const FILE: &str = "credential-uses";
 
-    /// A file that cannot be read is logged, and later replaced.
+    /// Loads the table from `file`. If the file cannot be read, the error is logged and the next save replaces the
+    /// file.
     pub(crate) fn open(file: PathBuf) -> Self {
         let table = std::fs::read(&file).and_then(|bytes| Table::decode(&*bytes).map_err(io::Error::other));
         let table = table.unwrap_or_else(|error| {
@@ -97,7 +100,7 @@ impl Uses {
     pub(crate) fn note(&self, identity: &Identity, address: Option<IpAddr>, until_us: Option<i64>, now_us: i64) {
         let key = if identity.credential.is_empty() { &identity.subject } else { &identity.credential };
         let uses = &mut self.table.lock().uses;
-        // Busy callers are noted once a second.
+        // Update a busy caller's entry at most once a second.
         if uses.get(key).is_some_and(|known| known.last_us.abs_diff(now_us) < SECOND_US.unsigned_abs()) {
             return;
         }
@@ -108,12 +111,12 @@ impl Uses {
         forget_excess(uses);
     }
 
-    /// Calls wait while `read` runs.
+    /// Runs `read` on the locked table. API calls are blocked until it returns.
     pub(super) fn inspect<T>(&self, read: impl FnOnce(&BTreeMap<String, Use>) -> T) -> T {
         read(&self.table.lock().uses)
     }
 
-    /// Regularly takes over what the other nodes have seen of clients.
+    /// Periodically merges the other nodes' entries for clients into this node's table.
     pub(crate) async fn copy_from_peers(self, cluster: Arc<Cluster>) {
         loop {
             let mut seen = self.of_all(&cluster).await.latest;
@@ -128,7 +131,8 @@ impl Uses {
         self.table.lock().encode_to_vec().into()
     }
 
-    /// The uses of clients' certificates, and of the tokens that may have replaced them, without addresses.
+    /// Encodes the entries that a backup keeps: the uses of client certificates, and of the tokens that may have
+    /// replaced them. Network addresses are left out.
     pub(crate) fn for_backup(&self) -> String {
         let mut uses = self.table.lock().uses.clone();
         uses.retain(|_, used| used.identity.subject.starts_with("client:"));
@@ -144,7 +148,7 @@ impl Uses {
         STANDARD.encode(Table { uses }.encode_to_vec())
     }
 
-    /// Makes one of several results of [`Self::for_backup`].
+    /// Merges several results of [`Self::for_backup`] into one.
     pub(crate) fn join_backups<'a>(backups: impl IntoIterator<Item = &'a String>) -> String {
         STANDARD.encode(Self::file_from_backups(backups))
     }
@@ -178,7 +182,7 @@ impl Uses {
         seen
     }
 
-    /// Writes the file regularly, and once more after `stop`.
+    /// Saves the table to its file periodically, and once more when `stop` is cancelled.
     pub(crate) async fn keep(self, stop: CancellationToken) {
         let mut saved = self.encode();
         while !stop.is_cancelled() {
@@ -203,7 +207,8 @@ impl Uses {
 fn merge(uses: &mut BTreeMap<String, Use>, others: BTreeMap<String, Use>) {
     for (key, other) in others {
         let known = uses.entry(key).or_default();
-        // A node that has seen only a session of the page does not know the end of its certificate.
+        // Keep a known expiry time. A node that has seen a credential only through a session of the web page does not
+        // know when its certificate expires.
         let until_us = known.until_us.max(other.until_us);
         if known.last_us <= other.last_us {
             *known = other;
@@ -226,7 +231,7 @@ fn forget_excess(uses: &mut BTreeMap<String, Use>) {
 }
 
 impl SeenUses {
-    /// The callers whose certificates have not expired.
+    /// Returns the identities of all seen callers, except those whose certificates have expired.
     pub(crate) fn identities(&self, now_us: i64) -> Vec<Identity> {
         let current = self.latest.values().filter(|known| known.until_us.is_none_or(|until_us| until_us > now_us));
         current.map(|known| known.identity.clone()).collect()

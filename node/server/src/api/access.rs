@@ -1,4 +1,5 @@
-//! AccessService: roles and credentials. The policy decides what a caller may change; here are the conversions.
+//! AccessService: manages roles and credentials. The policy decides what a caller may change; this module converts
+//! requests and responses.
 
 mod conversion;
 mod credentials;
@@ -133,15 +134,15 @@ impl AccessService for AccessControl {
     }
 }
 
-/// Changes the policy for `caller`, unless that removes the last admin. `apply` also gets the last uses of credentials, and
-/// the time.
+/// Changes the policy for `caller`, unless that would remove the last admin. `apply` also receives the last uses of
+/// credentials and the current time.
 pub(super) async fn change<T>(
     caller: &Caller,
     mut apply: impl FnMut(&mut Policy, &SeenUses, i64) -> Result<T, ChangeError>,
 ) -> Result<T, Status> {
     let uses = caller.access().all_uses().await;
     let changed = caller.access().change(|policy, now_us| {
-        // Its credential may have been revoked since the call began.
+        // The caller's credential may have been revoked since the call began.
         let admitted = policy.admit(caller.identity(), now_us);
         admitted.map_err(|refusal| ChangeError::Forbidden { problem: format!("your credential {refusal}") })?;
         let used: Vec<Identity> = uses.identities(now_us);

@@ -1,4 +1,4 @@
-//! ClusterAdmin: the state of the cluster for its operators.
+//! ClusterAdmin: lets operators inspect and manage the cluster.
 
 use std::iter;
 use std::sync::Arc;
@@ -46,7 +46,7 @@ pub(crate) struct Admin {
     pub(crate) reporter: Reporter,
     pub(crate) roll_call: RollCall,
     pub(crate) leader_changes: LeaderChanges,
-    /// Empty: this node serves no page.
+    /// Address of the web page. Empty if this node does not serve the page.
     pub(crate) page_address: String,
 }
 
@@ -162,7 +162,7 @@ impl ClusterAdmin for Admin {
         let (caller, request) = Caller::of(request)?;
         caller.whole_city(&[BackUp])?;
         let (history, audit) = (self.history.clone(), self.audit.clone());
-        // Within the stream, since it may take longer than a client waits for one to open.
+        // Read the file inside the stream, since reading may take longer than a client waits for a stream to open.
         let read = stream::once(async move { backup_files::read(&history, &audit, request).await });
         let parts = read.flat_map(|read| match read {
             Ok((name, content)) => {
@@ -249,7 +249,7 @@ impl ClusterAdmin for Admin {
             });
             iter::once(meta).chain(of_city).collect()
         };
-        // A hash reads the whole state.
+        // Run on a blocking thread, because computing a hash reads the whole state.
         let replicas = tokio::task::spawn_blocking(read).await;
         let replicas = replicas.map_err(|error| status::broken_contract(format!("a state hash failed: {error}")))?;
         Ok(Response::new(ListLocalReplicasResponse { node, replicas }))
@@ -273,7 +273,7 @@ fn actor_to_public(actor: kvarter_actors::ActorStatus) -> ActorStatus {
     }
 }
 
-/// `bytes`, split into messages that every client accepts.
+/// Splits `bytes` into chunks that fit every client's message size limit.
 fn split(mut bytes: Bytes) -> impl Iterator<Item = Bytes> {
     iter::from_fn(move || Some(bytes.split_to(bytes.len().min(BACKUP_MESSAGE_BYTES))).filter(|part| !part.is_empty()))
 }
@@ -285,7 +285,8 @@ fn meta_status(cluster: &Cluster, with_hash: bool) -> ReplicaStatus {
     ReplicaStatus { shard: ShardId::META.0, applied_index: applied.0, state_hash, ..ReplicaStatus::default() }
 }
 
-/// Index and hash belong together; the counters may be one entry newer.
+/// Returns the status of one replica. The applied index and the hash are consistent; the counters may be one entry
+/// newer.
 fn replica_status(replica: &ShardHandle, with_hash: bool) -> ReplicaStatus {
     let (applied, state_hash) = if with_hash {
         let (applied, hash) = replica.state_hash();

@@ -1,5 +1,5 @@
-//! Limits for each caller on this node: calls and readings a second, and open streams. They keep one greedy client from
-//! slowing the others. Admins of the whole city have none.
+//! Per-caller limits on this node: calls per second, readings per second, and open streams. They keep one greedy client
+//! from slowing down the others. Admins of the whole city are not limited.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,12 +14,12 @@ use tonic::Status;
 use crate::api::status;
 use crate::config;
 
-/// A caller that was idle may use the rate of this time at once.
+/// Burst size: a caller that was idle may spend this much time's worth of its rate at once.
 const BURST: Duration = Duration::from_secs(2);
-/// A refusal is sent this late, so that a client that ignores it cannot keep the node busy with further calls.
+/// A refusal is delayed by this long, so that a client that ignores it cannot keep the node busy with further calls.
 const REFUSAL_DELAY: Duration = Duration::from_millis(250);
 
-/// The allowances by subject.
+/// The rate limiters and stream limits of all callers, by subject.
 pub(super) struct Allowances {
     settings: config::Access,
     by_subject: Mutex<BTreeMap<String, Arc<Allowance>>>,
@@ -31,7 +31,7 @@ struct Allowance {
     streams: Arc<Semaphore>,
 }
 
-/// What one call holds of its caller's allowance.
+/// One call's handle to its caller's limits. For a streaming call, it holds one of the caller's stream permits.
 pub(super) struct Share {
     allowance: Arc<Allowance>,
     _stream: Option<OwnedSemaphorePermit>,
@@ -42,7 +42,7 @@ impl Allowances {
         Self { settings, by_subject: Mutex::default() }
     }
 
-    /// Admits a call that counts as `calls`, or refuses it as OVERLOADED.
+    /// Admits a call and charges `calls` units of the caller's rate for it, or refuses it as OVERLOADED.
     pub(super) async fn take(&self, subject: &str, calls: u32, is_stream: bool) -> Result<Share, Status> {
         let config::Access { calls_per_second, streams_max, .. } = self.settings;
         let allowance = self.of(subject);
@@ -77,17 +77,17 @@ impl Allowances {
 }
 
 impl Share {
-    /// Counts readings. Returns until when the caller has to wait with further ones, if it has sent too many.
+    /// Charges `count` readings to the caller's rate. If the caller has sent too many, returns when it may send more.
     pub(super) fn spend_readings(&self, count: usize) -> Option<Instant> {
         self.allowance.readings.spend(u32::try_from(count).unwrap_or(u32::MAX), Instant::now())
     }
 }
 
-/// A limit for each second, by the generic cell rate algorithm.
+/// A rate limiter that uses the generic cell rate algorithm (GCRA).
 struct Rate {
-    /// What one unit costs.
+    /// The time that one unit costs: one second divided by the rate.
     interval: Duration,
-    /// When all that was spent is paid for.
+    /// The time at which all units spent so far are paid off (the theoretical arrival time in GCRA).
     paid_at: Mutex<Instant>,
 }
 
@@ -100,7 +100,7 @@ impl Rate {
         *self.paid_at.lock() <= now
     }
 
-    /// Spends nothing if the burst is used up.
+    /// Spends `count` units and returns true, unless the burst is already used up.
     fn try_spend(&self, count: u32, now: Instant) -> bool {
         let is_within = *self.paid_at.lock() < now + BURST;
         if is_within {
@@ -109,7 +109,7 @@ impl Rate {
         is_within
     }
 
-    /// If the burst is used up now, returns when more may be spent.
+    /// Spends `count` units unconditionally. If that exceeds the burst, returns when more may be spent.
     fn spend(&self, count: u32, now: Instant) -> Option<Instant> {
         let mut paid_at = self.paid_at.lock();
         *paid_at = now.max(*paid_at) + self.interval * count;

@@ -1,4 +1,4 @@
-//! How the services of the API send requests to a shard.
+//! Typed requests from the API's handlers to the leader of a shard.
 
 use kvarter_actors::message::{self, Failure, FailureReason, ShardRequest, shard_reply::Reply, shard_request::Request};
 use kvarter_actors::{CallContext, City, Criticality};
@@ -16,7 +16,7 @@ pub(crate) trait Question {
 
     fn request(self) -> Request;
 
-    /// `None` if `reply` answers another request.
+    /// Extracts the answer from `reply`. Returns `None` if `reply` belongs to another type of request.
     fn answer(reply: Reply) -> Option<Self::Answer>;
 }
 
@@ -75,7 +75,7 @@ pub(crate) async fn ask<Q: Question>(
     Q::answer(reply).ok_or_else(|| unexpected(shard))
 }
 
-/// Like [`ask`], for callers that decide by the failure.
+/// Like [`ask`], but returns the shard's `Failure`, for callers that handle its reasons differently.
 pub(crate) async fn try_ask<Q: Question>(
     city: &City,
     shard: ShardId,
@@ -87,7 +87,7 @@ pub(crate) async fn try_ask<Q: Question>(
     Q::answer(reply).ok_or_else(unexpected)
 }
 
-/// All pages of the twins that `list` selects, for the node itself.
+/// Reads all pages of the twins that `list` selects, with the node's own unrestricted rights.
 pub(crate) async fn all_twins(
     city: &City,
     shard: ShardId,
@@ -96,7 +96,7 @@ pub(crate) async fn all_twins(
     all_twins_as(city, shard, list, &own_context()).await
 }
 
-/// All pages of the twins that `list` selects, with the rights and the deadline of `context`.
+/// Reads all pages of the twins that `list` selects, with the rights and the deadline of `context`.
 pub(crate) async fn all_twins_as(
     city: &City,
     shard: ShardId,

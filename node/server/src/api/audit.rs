@@ -19,10 +19,10 @@ use crate::api::conversion::{microseconds, timestamp};
 use crate::api::{name, status};
 use crate::audit::{Audit, AuditCursor, AuditFilter, AuditPage, Entry, Outcome};
 
-/// Entries on one page.
+/// Maximum number of entries on one page.
 const PAGE_SIZE_MAX: u32 = 1_000;
 
-/// The boundary admits only callers who may read all of it.
+/// Implements AuditService. It filters nothing by rights: the boundary admits only callers that may read the whole log.
 pub(crate) struct AuditEntries(pub(crate) Audit);
 
 #[tonic::async_trait]
@@ -91,7 +91,8 @@ fn given(text: &str) -> Option<&str> {
     (!text.is_empty()).then_some(text)
 }
 
-/// The subject as entries have it. The pseudonym of an erased person still finds its entries.
+/// Converts a subject that a user typed to the form stored in audit entries. The pseudonym of an erased person is
+/// accepted too, and still finds that person's entries.
 fn subject(typed: &str, policy: &Policy) -> Result<String, Status> {
     let subject = Subject::parse(typed).map_err(|error| status::invalid("subject", error.to_string()))?;
     match (policy.resolve(&subject), &subject) {

@@ -1,5 +1,5 @@
-//! Who a caller is: by the session of the node's own page, by a token, or by a certificate. Whether it is still admitted
-//! is the policy's decision.
+//! Identifies a caller by a session of the node's web page, by a token, or by a client certificate. Whether that caller
+//! is still admitted is decided by the policy, not here.
 
 use std::net::IpAddr;
 
@@ -18,17 +18,18 @@ use x509_parser::prelude::{FromDer, X509Certificate};
 
 use crate::api::status;
 
-/// What a client's certificate says.
+/// The fields of a client certificate that authentication uses.
 pub(crate) struct Certificate {
-    /// `client:{name}`
+    /// The certificate's common name, in the form `client:{name}`.
     pub(crate) subject: String,
-    /// Of its SubjectPublicKeyInfo.
+    /// SHA-256 digest of the certificate's SubjectPublicKeyInfo.
     pub(crate) key_digest: Digest,
     pub(crate) until_us: i64,
 }
 
 impl Certificate {
-    /// `None`: it is malformed, or not a client's. A node's certificate is valid only on the peers' port.
+    /// Parses a certificate. Returns `None` if it is malformed or does not belong to a client. A node's certificate is
+    /// valid only on the peer port.
     pub(crate) fn read(der: &[u8]) -> Option<Self> {
         let (_, certificate) = X509Certificate::from_der(der).ok()?;
         let subject = certificate.subject().iter_common_name().next()?.as_str().ok()?;
@@ -43,7 +44,8 @@ impl Certificate {
     }
 }
 
-/// The caller of `request`, and the end of its certificate if it used one. A token takes precedence over a certificate.
+/// Returns the caller of `request`, and the expiry time of its certificate if it used one. A token takes precedence
+/// over a certificate.
 pub(super) fn authenticate<T>(
     request: &Request<T>,
     policy: &Policy,
@@ -65,7 +67,7 @@ pub(super) fn authenticate<T>(
     Ok((Identity { subject, proof: Proof::Certificate.into(), credential, until_us, ..Identity::default() }, until_us))
 }
 
-/// Where the caller's connection comes from, or its browser.
+/// Returns the caller's IP address. For a call through the web page, that is the browser's address.
 pub(super) fn address<T>(request: &Request<T>) -> Option<IpAddr> {
     if let Some(BrowserAddress(address)) = request.extensions().get() {
         return Some(*address);
@@ -84,16 +86,16 @@ fn of_token(header: &[u8], policy: &Policy) -> Result<Identity, Status> {
     holder.map_err(|refusal| status::unauthenticated(format!("the token {refusal}")))
 }
 
-/// The page has checked the session's signature.
+/// Returns the identity of a web page session. The page has already verified the session's signature.
 pub(crate) fn of_session(session: &Session, policy: &Policy, now_us: i64) -> Result<Identity, Status> {
     let identity = if session.identity.is_empty() {
-        // Earlier releases made links only for certificates.
+        // A session without an identity is from an earlier release, which issued login links only for certificates.
         Some(Identity { subject: session.client.clone(), proof: Proof::Certificate.into(), ..Identity::default() })
     } else {
         URL_SAFE_NO_PAD.decode(&session.identity).ok().and_then(|bytes| Identity::decode(&*bytes).ok())
     };
     let identity = identity.ok_or_else(|| status::session_ended("the session is damaged"))?;
-    // For other calls, TLS checks this when they connect.
+    // A session expires with the certificate that opened it. For other calls, TLS checks the expiry on connecting.
     if identity.until_us.is_some_and(|until_us| until_us <= now_us) {
         return Err(refused(&identity, Refusal::Expired));
     }
@@ -101,15 +103,16 @@ pub(crate) fn of_session(session: &Session, policy: &Policy, now_us: i64) -> Res
     Ok(Identity { only_reads: identity.only_reads || !session.control, groups, ..identity })
 }
 
-/// A session of the page that acts as `identity`, and ends with its credential.
+/// Creates a session of the web page that acts as `identity` and ends when its credential does.
 pub(super) fn session_of(identity: &Identity, control: bool) -> Session {
-    // Groups might not fit into a cookie. The credential has them.
+    // Leave out the groups, which might not fit into a cookie. They are restored from the stored credential.
     let encoded = URL_SAFE_NO_PAD.encode(Identity { groups: Vec::new(), ..identity.clone() }.encode_to_vec());
     let control = control && !identity.only_reads;
     Session { client: identity.subject.clone(), control, identity: encoded, is_personal: false }
 }
 
-/// The session for which the credential of `identity` was made. Only the person's roles limit it.
+/// Creates the session of a person who has logged in with the credential of `identity`. Only the person's roles limit
+/// it.
 pub(crate) fn personal_session(identity: &Identity, login_us: i64) -> Session {
     Session { is_personal: true, ..session_of(&Identity { login_us, ..identity.clone() }, true) }
 }

@@ -1,4 +1,5 @@
-//! AvailabilityService. The device's shard decides each step, and enforces it afterwards.
+//! AvailabilityService: takes devices out of service, puts them back, and exempts them from services. The device's
+//! shard decides each change and enforces it afterwards.
 
 use kvarter_actors::message;
 use kvarter_actors::version::AVAILABILITY_VERSION;
@@ -60,7 +61,7 @@ impl AvailabilityService for Availability {
     }
 }
 
-/// The shard of a device, and its name there.
+/// Returns the shard of the device with the name `public`, and the device's short name.
 async fn locate(caller: &Caller, public: &str) -> Result<(ShardId, String), Status> {
     if !caller.catalog().knows(AVAILABILITY_VERSION) {
         return Err(status::limit(caller.catalog().refusal("repairs and exemptions", AVAILABILITY_VERSION)));
@@ -80,7 +81,7 @@ fn choice_from_public(public: v1::HoldChoice) -> Result<message::HoldChoice, Sta
 }
 
 fn answer(caller: &Caller, changed: message::AvailabilityChanged, is_dry_run: bool) -> Response<AvailabilityChange> {
-    // The request does not name all devices of a station, so their entry replaces that of the call.
+    // The request does not name all devices of a station, so audit the affected devices instead of the request.
     caller.audit().mark_as_routine();
     if !is_dry_run {
         let items = caller.audit().items();

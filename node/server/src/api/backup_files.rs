@@ -41,7 +41,7 @@ pub(super) fn of_shard(
     })
 }
 
-/// The name and the content.
+/// Reads a history or audit file for a backup, and returns its name and content.
 pub(super) async fn read(
     history: &History,
     audit: &Audit,
@@ -67,7 +67,7 @@ fn listed(files: Vec<(String, u64)>) -> Vec<File> {
 fn portal_files(state: &ShardState, catalog: &Catalog) -> Vec<String> {
     let mut files = Vec::new();
     for report in state.of_kind("report", DeviceNumber(0)) {
-        // The links are personal, and the photos end with them.
+        // The photo links are personal data. Once they are erased, the photos are deleted too.
         if !text(report, "photoLinks", catalog).is_empty() {
             let ids = text(report, "photos", catalog).split_whitespace();
             files.extend(ids.map(|id| portal_store::photo(last_part(report.name()), id)));
@@ -78,7 +78,7 @@ fn portal_files(state: &ShardState, catalog: &Catalog) -> Vec<String> {
         let extensions: &[&str] = match text(round, "status", catalog) {
             _ if fingerprint.is_empty() => &[],
             "counted" => &[VOTE_BALLOTS, VOTE_OUTCOME],
-            // Earlier releases destroyed its key at once.
+            // Earlier releases destroyed the key of a cancelled round immediately, so there is no file to back up.
             "cancelled" if text(round, "keyState", catalog).is_empty() => &[],
             _ => &[VOTE_SEALED_KEY],
         };
@@ -87,7 +87,7 @@ fn portal_files(state: &ShardState, catalog: &Catalog) -> Vec<String> {
     files
 }
 
-/// Empty if it has none.
+/// Returns the text value of `attribute` in `record`, or an empty string if there is none.
 fn text<'a>(record: TwinRef<'a>, attribute: &str, catalog: &Catalog) -> &'a str {
     let attribute = catalog.kind(record.kind()).and_then(|kind| kind.attribute_named(attribute));
     attribute.and_then(|attribute| record.value(attribute)?.text()).unwrap_or_default()

@@ -1,7 +1,8 @@
-//! The one boundary of the API. Every call passes it, whether it comes over gRPC or over the page's HTTP.
+//! The access boundary of the API. Every call passes through it, whether it arrives over gRPC or over the web page's
+//! HTTP.
 //!
-//! It finds out who the caller is, checks its limits and what the method needs, and gives the handler a [`Caller`].
-//! Changes and denials go to the audit log. A call that is meant for another town gets no further.
+//! The boundary authenticates the caller, checks its rate limits and the permissions that the method needs, and gives
+//! the handler a [`Caller`]. Changes and denials go to the audit log. A call that is meant for another town is refused.
 
 use std::sync::Arc;
 
@@ -50,12 +51,13 @@ impl Boundary {
     }
 
     pub(super) async fn admit(self, request: Request, next: Next) -> Response {
-        // Before the token is checked: another town does not know it, and the client would give up for good.
+        // Check the town before the token. Another town's token is unknown here, and an authentication error would make
+        // the client give up for good.
         if request.headers().get(TOWN_KEY).is_some_and(|meant| *meant != town::id(&self.cluster.meta())) {
             return status::other_town().into_http();
         }
         let call = AuditedCall::begin(&self.auditor, &request);
-        // A body cannot be borrowed across an `await`.
+        // Split off the body, which cannot be borrowed across an `await`.
         let (head, body) = request.into_parts();
         let head = Request::from_parts(head, ());
         match self.caller(&head, &call).await {
@@ -71,8 +73,8 @@ impl Boundary {
         }
     }
 
-    /// The caller of an earlier call to the method at `path`, for work that outlasts the call. It has its current rights.
-    /// Whether it is still admitted is not checked here.
+    /// Recreates the caller of an earlier call to the method at `path`, for work that outlasts the call. The caller
+    /// gets its current rights. Whether the policy still admits it is not checked here.
     pub(super) fn resume(&self, identity: &Identity, path: &str, request: &[u8]) -> Caller {
         let policy = self.access.policy();
         let groups = policy.credentials.get(&identity.credential).map(|it| it.groups.clone()).unwrap_or_default();

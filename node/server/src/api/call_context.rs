@@ -8,16 +8,16 @@ use kvarter_conventions::time::HOUR;
 
 /// Deadline of a call that sets none.
 pub(crate) const DEADLINE_DEFAULT: Duration = Duration::from_secs(5);
-/// The same for calls that touch many devices.
+/// Deadline of a call that sets none and touches many devices.
 pub(crate) const DEADLINE_BATCH: Duration = Duration::from_secs(10);
-/// No call holds resources longer, whatever deadline it sets.
+/// Upper limit on every deadline, so that no call holds resources for longer.
 const DEADLINE_MAX: Duration = Duration::from_secs(60);
 
-/// The context of a call with the caller's own deadline (`grpc-timeout`), or `deadline_default` when it sets none.
-/// It names no caller yet.
+/// Builds the context of a call with the caller's own deadline (`grpc-timeout`), or `deadline_default` if it sets none.
+/// The caller's subject and rights are filled in later.
 pub(crate) fn context<T>(request: &Request<T>, deadline_default: Duration) -> CallContext {
     let deadline = match grpc_timeout(request.headers()) {
-        // The answer has to be sent before the caller gives up.
+        // Finish slightly early, so that the response arrives before the caller gives up.
         Some(timeout) => timeout.min(DEADLINE_MAX) - (timeout.min(DEADLINE_MAX) / 10).min(Duration::from_millis(50)),
         None => deadline_default,
     };
@@ -30,7 +30,7 @@ pub(crate) fn context<T>(request: &Request<T>, deadline_default: Duration) -> Ca
     }
 }
 
-/// The context of a request that the node makes for itself, and for no caller.
+/// The context of a request that the node makes on its own behalf.
 pub(crate) fn own_context() -> CallContext {
     CallContext { deadline: DEADLINE_DEFAULT, ..CallContext::default() }
 }
@@ -48,11 +48,11 @@ fn criticality(metadata: &HeaderMap) -> Option<Criticality> {
 /// The W3C `traceparent` of the request, in version 00; empty when there is none or it is malformed.
 fn traceparent(metadata: &HeaderMap) -> String {
     let context = metadata.get("traceparent").and_then(|value| kvarter_trace::parse_traceparent(value.to_str().ok()?));
-    // It may be stored, and a later version can be of any length.
+    // Rewrite the header as version 00: it may be stored, and later versions can have any length.
     context.map(|ids| format!("00-{}-{}-{:02x}", ids.trace_id(), ids.span_id(), ids.trace_flags())).unwrap_or_default()
 }
 
-/// The gRPC wire format: up to eight digits and a unit.
+/// Parses the `grpc-timeout` header, which has up to eight digits and a unit.
 fn grpc_timeout(metadata: &HeaderMap) -> Option<Duration> {
     let value = metadata.get("grpc-timeout")?.to_str().ok()?;
     let (digits, unit) = value.split_at_checked(value.len().checked_sub(1)?)?;

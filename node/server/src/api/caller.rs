@@ -1,7 +1,7 @@
-//! The city as one caller may see and change it. Handlers have this, and no other way to the city.
+//! A caller's view of the city, restricted to its rights. This is the only access to the city that handlers have.
 //!
-//! Requests to shards carry the caller's rights, and the answering node checks them. `caller/paths.rs` has the other ways
-//! on which data leave a node.
+//! Requests to shards carry the caller's rights, and the answering node checks them. `caller/paths.rs` has the other
+//! paths by which data leaves a node.
 
 mod paths;
 
@@ -31,10 +31,11 @@ use crate::history::{History, SummaryPolicy};
 use crate::map::Maps;
 use crate::wording::Wording;
 
-/// Shards protect these records. Another default, lifetime or command in their kinds would get around that.
+/// Kinds that only an admin may change. Shards protect the records of these kinds, and a different default, lifetime or
+/// command in the kind would bypass that protection.
 const KINDS_WITH_RULES: [&str; 3] = ["ballot_box", "idea_round", "link"];
 
-/// The parts of the node that know the whole city.
+/// The components of the node that have unrestricted access to the whole city.
 pub(super) struct Node {
     city: City,
     history: History,
@@ -56,9 +57,9 @@ impl Node {
 pub(crate) struct Caller {
     node: Opaque<Node>,
     identity: Arc<Identity>,
-    /// `None`: the caller has no limits.
+    /// This call's handle to the caller's rate limits. `None` if the caller is not limited.
     share: Option<Arc<Share>>,
-    /// With the caller's subject, and its rights when the call began.
+    /// The context for requests to shards, with the caller's subject and its rights when the call began.
     context: CallContext,
     call: Arc<AuditedCall>,
 }
@@ -76,7 +77,7 @@ impl Caller {
         Self { node, identity: Arc::new(identity), share: share.map(Arc::new), context, call }
     }
 
-    /// The caller of `request`, and its message.
+    /// Splits `request` into its caller and its message, and marks the call as handled for the audit log.
     pub(crate) fn of<T>(mut request: Request<T>) -> Result<(Self, T), Status> {
         let caller = request.extensions_mut().remove();
         let caller: Self = caller.ok_or_else(|| status::broken_contract("a call has not passed the boundary"))?;
@@ -92,12 +93,13 @@ impl Caller {
         Rights::or_unrestricted(self.context.rights.as_ref())
     }
 
-    /// The policy. Its methods check what this caller may see and change of it.
+    /// Returns the access policy. The policy's own methods check what this caller may see and change in it.
     pub(crate) fn access(&self) -> &Access {
         &self.node.access
     }
 
-    /// For what the boundary cannot see of this call: the outcomes for single twins, and the end of a stream.
+    /// Returns the call's audit state, to record what the boundary cannot see: outcomes for single twins, and a
+    /// stream's end.
     pub(crate) fn audit(&self) -> &Arc<AuditedCall> {
         &self.call
     }
@@ -106,7 +108,7 @@ impl Caller {
         self.node.city.cluster().ports()
     }
 
-    /// How long this node's files can have what was removed from the state.
+    /// How long data that was removed from the state can remain in this node's files.
     pub(crate) fn scrubbed_within(&self) -> Duration {
         self.node.city.cluster().scrubbed_within()
     }
@@ -128,7 +130,8 @@ impl Caller {
         caller
     }
 
-    /// This caller with no other right than to read `scope`. Only for open data, whose handler removes what is closed.
+    /// Returns this caller with its rights replaced by the right to read `scope`. Use it only for open data, whose
+    /// handler removes everything that is not public.
     pub(super) fn as_reader_of(&self, scope: Scope) -> Self {
         let binding = Binding { role: "reader".to_owned(), scope: Some(scope), ..Binding::default() };
         let mut caller = self.clone();
@@ -136,7 +139,7 @@ impl Caller {
         caller
     }
 
-    /// Kinds describe no twin, so every caller with a role sees all.
+    /// Returns the whole catalog. Kinds contain no data of twins, so every caller with a role may see all of them.
     pub(crate) fn catalog(&self) -> Arc<Catalog> {
         self.node.city.catalog().borrow().clone()
     }
@@ -197,9 +200,10 @@ impl Caller {
         Err(status::forbidden(format!("changing the kind `{kind}` needs the role {roles} for all twins of that kind")))
     }
 
-    /// The shard of a district that exists and can have twins that the caller may read.
+    /// Returns the shard of `district`. Fails if the district does not exist, or the caller may read nothing in it.
     pub(crate) async fn shard_of(&self, district: &str) -> Result<ShardId, Status> {
-        // The records of all alarms are in one district, which every cluster has.
+        // Every caller may address the district `city`: it holds the records of all alarms, and exists in every
+        // cluster.
         if district != CITY && !self.rights().allows_in(Permission::Read, district) {
             return Err(status::as_denial(status::no_district(district)));
         }
@@ -211,7 +215,7 @@ impl Caller {
         route::shards(&self.node.city)
     }
 
-    /// Whether the caller may register `device`, as far as that can be told without its shard.
+    /// Checks whether the caller may register `device`, as far as that is possible without asking its shard.
     pub(crate) fn check_may_register(&self, device: &message::DeviceRegistration) -> Result<(), Failure> {
         match self.catalog().kind(&device.kind) {
             _ if self.rights().is_unrestricted => Ok(()),
@@ -225,7 +229,8 @@ impl Caller {
         self.node.city.assign_district(district).await
     }
 
-    /// The outcomes, in the order of `moves`. The shards of both names check the caller's rights.
+    /// Moves devices, and returns the outcomes in the order of `moves`. The shards of both the old and the new name
+    /// check the caller's rights.
     pub(crate) async fn move_devices(
         &self,
         moves: Vec<message::DeviceMove>,
@@ -242,7 +247,8 @@ impl Caller {
         freed.map_err(|failure| status::of_failure(&failure))
     }
 
-    /// Carries an admin's choice of summaries over to the new names. Only for moves that have passed a dry run.
+    /// Extends the policy for history summaries, which an admin has set, to the devices' new names. Call it only for
+    /// moves that have passed a dry run.
     pub(crate) async fn extend_summary_policy(&self, moves: &[message::DeviceMove]) -> Result<(), Status> {
         let cluster = self.node.city.cluster();
         let meta = cluster.read_meta().await.map_err(|error| status::of_meta_error(&error))?;
@@ -263,12 +269,13 @@ impl Caller {
         ask::all_twins_as(&self.node.city, shard, list, &self.context).await
     }
 
-    /// Like [`Self::ask`], for handlers that decide by the failure.
+    /// Like [`Self::ask`], but returns the shard's `Failure`, for handlers that treat its reasons differently.
     pub(crate) async fn try_ask<Q: Question>(&self, shard: ShardId, question: Q) -> Result<Q::Answer, Failure> {
         ask::try_ask(&self.node.city, shard, question, self.context.clone()).await
     }
 
-    /// Counts readings against the caller's limit. Returns until when it has to wait with further ones.
+    /// Counts readings against the caller's rate limit. If the limit is exceeded, returns when the caller may send
+    /// more.
     pub(crate) fn spend_readings(&self, count: usize) -> Option<Instant> {
         self.share.as_ref()?.spend_readings(count)
     }
@@ -303,8 +310,8 @@ impl Caller {
         })
     }
 
-    /// Returns when the caller is no longer admitted, or has other rights than when its call began. Its client then opens
-    /// the stream again, and all is checked anew.
+    /// Returns when the caller is no longer admitted, or its rights have changed since the call began. The client then
+    /// reopens its stream, and all checks run again.
     pub(crate) async fn rights_ended(&self) -> Status {
         let check = |policy: &kvarter_access::Policy, now_us| match policy.admit(&self.identity, now_us) {
             Err(refusal) => Some(refused(&self.identity, refusal)),

@@ -17,7 +17,8 @@ use crate::api::conversion::timestamp;
 use crate::api::roll_call::RollCall;
 use crate::backup;
 
-/// Every client needs the nodes and shards to route its calls. Districts and complaints depend on `rights`.
+/// Builds the cluster status. Nodes and shards are always included, because every client needs them to route its calls.
+/// Districts and the problems that nodes report are filtered by `rights`.
 pub(super) async fn of(city: &City, rights: &Rights, roll_call: &RollCall) -> ClusterStatus {
     let sees_all = [Permission::Read, Permission::ManageNodes].into_iter().any(|one| rights.allows_everywhere(one));
     let cluster = city.cluster();
@@ -126,7 +127,7 @@ fn ago(cluster: &Cluster, time: Duration) -> Timestamp {
     timestamp(now.saturating_sub(to_micros(time)))
 }
 
-/// A node that hangs cannot add that complaint itself.
+/// Returns the problems that `node` has reported. A hang is added here, since a hung node cannot report that itself.
 fn complaints(cluster: &Cluster, node: NodeId) -> Vec<String> {
     let hang = cluster.is_stalled(node).then(|| text::NODE_HANGS.to_owned());
     hang.into_iter().chain(cluster.complaints(node)).collect()

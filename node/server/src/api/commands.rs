@@ -21,10 +21,10 @@ use crate::api::conversion::command;
 use crate::api::response_stream::ResponseStream;
 use crate::api::{ask, name, status};
 
-/// A command changes only a few times.
+/// Capacity of the response buffer of `WatchCommand`. It is small because a command changes only a few times.
 const WATCH_MESSAGES_MAX: usize = 8;
 
-/// Reports of waves that wait for a slow caller.
+/// Maximum number of progress reports of `IssueCommands` that are buffered for a slow caller.
 const PROGRESS_MESSAGES_MAX: usize = 2;
 
 pub(crate) struct Commands;
@@ -86,14 +86,14 @@ impl CommandService for Commands {
     }
 }
 
-/// The command called `name`, and the shard of its device.
+/// Parses the command name `name`, and returns its device, its id and the device's shard.
 async fn find(caller: &Caller, name: &str) -> Result<(DeviceName, CommandId, ShardId), Status> {
     let (device, id) = name::parse_command(name, "name")?;
     let shard = caller.shard_of(device.district()).await?;
     Ok((device, id, shard))
 }
 
-/// The command called `name`, in its shard's current state.
+/// Reads the current state of the command called `name` from its shard.
 async fn read(caller: &Caller, name: &str) -> Result<Watch, Status> {
     let (device, id, shard) = find(caller, name).await?;
     let read = message::ReadCommand { name: device.short(), id: id.as_str().to_owned() };
@@ -105,7 +105,7 @@ fn command_in(read: message::CommandRead, shard: ShardId) -> Result<message::Com
     read.command.ok_or_else(|| ask::unexpected(shard))
 }
 
-/// The caller's own id, or a new one.
+/// Returns the command id that the caller chose, or a random one if `asked` is empty.
 fn command_id(caller: &Caller, asked: &str) -> Result<CommandId, Status> {
     let id = if asked.is_empty() { format!("{:032x}", caller.ports().random.next_u128()) } else { asked.to_owned() };
     CommandId::parse(&id).ok_or_else(|| status::invalid("request_id", format!("`{id}` is not `[A-Za-z0-9-]{{1,64}}`")))

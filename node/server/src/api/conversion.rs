@@ -1,5 +1,6 @@
-//! Converts between the messages of the public API and those of the city: numbers to names, `e7` to degrees,
-//! microseconds to timestamps. Conversions from the public side name the wrong field; conversions to it cannot fail.
+//! Converts between the messages of the public API and the internal ones of shards: numbers to names, `e7` coordinates
+//! to degrees, microseconds to timestamps. A conversion from the public form fails with an error that names the invalid
+//! field; a conversion to the public form cannot fail.
 
 pub(crate) mod command;
 pub(crate) mod filter;
@@ -12,7 +13,7 @@ use kvarter_cluster::ShardId;
 pub(crate) use kvarter_records::conversion::{kind, microseconds, timestamp, value};
 use prost_types::Timestamp;
 
-/// The ordinal of a position after all facts of its entry.
+/// The ordinal that stands for the position after all facts of a log entry.
 pub(crate) const ORDINAL_LAST: u32 = u32::MAX;
 
 /// Like [`timestamp`], but absent for 0, which means that something has not happened.
@@ -20,8 +21,8 @@ pub(crate) fn timestamp_if_any(time_us: i64) -> Option<Timestamp> {
     (time_us != 0).then(|| timestamp(time_us))
 }
 
-/// The public name of a number of the city; both sides use the same numbers. `UNSPECIFIED` for numbers that this
-/// program does not know.
+/// Converts an internal enum number to the public enum, which uses the same numbers. Returns `UNSPECIFIED` for a number
+/// that this release does not know.
 #[inline]
 pub(crate) fn named<E: TryFrom<i32> + Default>(number: u32) -> E {
     i32::try_from(number).ok().and_then(|number| E::try_from(number).ok()).unwrap_or_default()

@@ -42,7 +42,8 @@ impl FeedService for Feeds {
     }
 }
 
-/// Reads all facts of its shards. Its filter leaves out those that the subscriber may not read.
+/// A subscription to the feeds of some shards. It reads all their facts, and its filter removes those that the
+/// subscriber may not read.
 pub(crate) struct Subscription {
     city: City,
     cursors: BTreeMap<ShardId, Cursor>,
@@ -63,7 +64,7 @@ impl Subscription {
         Ok(Self { city, cursors, filter })
     }
 
-    /// Serves it to its end. The returned status is for the subscriber.
+    /// Serves the subscription until it ends. Returns the error status for the subscriber, if any.
     pub(crate) async fn serve(self, messages: mpsc::Sender<FeedMessage>) -> Option<Status> {
         let Self { city, cursors, filter } = self;
         let beginnings = cursors.iter().map(|(shard, cursor)| cursor.to_public(*shard)).collect();

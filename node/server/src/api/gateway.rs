@@ -1,6 +1,48 @@
-//! DeviceGateway: the streams on which gateways speak for their devices.
+//! DeviceGateway: the streams on which gateways send their devices' readings, and receive commands and desired values.
 //!
-//! [`stream`] holds the rules of a stream, as a state machine without IO; [`connection`] runs it on sockets and shards.
+//! # The problem
+//!
+//! A gateway has one connection to one node, but its devices can be in many shards, whose leaders are on any node. The
+//! connection, that node or a leader can fail at any time, often leaving it unknown whether a request was applied. A
+//! request that the node has given up on can still reach its shard minutes later. Despite this, each reading must be
+//! counted exactly once, and commands must keep reaching the devices.
+//!
+//! # The approach
+//!
+//! A *stream* outlives its connections. Its durable state is replicated in the shards, and a node holds nothing that
+//! the client cannot send again. The client resumes the stream on any node with its *ticket*, attaches its devices
+//! again, and resends the batches that were not fully acknowledged. Attaching gives a device an *alias*, the number
+//! that both sides then use instead of its name.
+//!
+//! The node keeps one *shard session* for each shard of the stream's devices. A session opens the stream in its shard,
+//! attaches devices, and submits that shard's part of each batch. It has one such request in flight, and retries it
+//! after transient failures. Readings that arrive meanwhile are merged into the next request. Sessions are independent,
+//! so a shard without a leader delays no other until the stream's limits are reached.
+//!
+//! In the other direction, a shard delivers to the open stream that attached the device last. If a device is retired
+//! and registered again, it gets a new number in its shard. The shard then refuses the whole request with the old
+//! number, and the session attaches the device again by name and repeats the request.
+//!
+//! # Invariants
+//!
+//! - The client numbers its batches, and all readings of a batch for one shard travel in one request. The shard stores
+//!   the last sequence number that it accepted, and accepts only the request that continues from there. So a retry or a
+//!   resend never counts a reading twice. A reading is acknowledged as stored only after its shard has committed it.
+//! - The client also numbers its connections, because the clocks of different nodes could not order them. A shard
+//!   refuses opens and readings with a lower number than it has stored, and ignores such a close. So a late request
+//!   cannot end a resumed stream, move it back to the old node, or use up a sequence number. Older clients send the
+//!   number 0, and lack this protection.
+//! - On one node, at most one connection serves a stream. A new connection waits until the old one has ended.
+//! - Deliveries carry their leader's epoch, and a session drops those older than the latest epoch it has seen. Commands
+//!   and desired values that expire while queued are dropped just before they would be written.
+//! - The requests that a stream buffers are bounded. The node stops reading when too many are unanswered, or when the
+//!   client does not take its responses. HTTP/2 flow control then slows the client down.
+//!
+//! # Where to start
+//!
+//! [`stream`] holds the rules of a stream, as a state machine without I/O, and [`connection`] runs it against the
+//! socket and the shards. The decision records `connections.md` and `attachments.md` in `actors/docs/decisions`
+//! describe the shard's side.
 
 mod aliases;
 mod attach;
@@ -70,7 +112,7 @@ impl DeviceGateway for Gateways {
     }
 }
 
-/// Serves one connection to its end. The returned status is for the client.
+/// Serves one connection of a gateway until it ends. Returns the error status for the client, if any.
 pub(crate) async fn serve(
     city: City,
     registry: &StreamRegistry,

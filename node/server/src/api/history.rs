@@ -1,5 +1,5 @@
-//! HistoryService. `selection` lists the devices of a request, `devices` reads them in slices of time, and `groups`
-//! combines those. `policy` says which summaries are kept.
+//! HistoryService: reads the history of many devices. `selection` lists the devices of a request, `devices` reads them
+//! in time slices, and `groups` aggregates them. `policy` manages which devices keep summaries.
 
 mod devices;
 mod groups;
@@ -24,9 +24,9 @@ use crate::api::response_stream::ResponseStream;
 use crate::api::status;
 use crate::history::History;
 
-/// Buffered messages to the caller.
+/// Capacity of the buffer of response messages to the caller.
 const MESSAGES_MAX: usize = 4;
-/// A message is sent when it stands for so many points. Encoding a larger one would delay other calls.
+/// A response message is sent once it covers this many points. Encoding a larger one would delay other calls.
 const MESSAGE_POINTS: usize = 1_000;
 
 pub(crate) struct Histories(pub(crate) History);

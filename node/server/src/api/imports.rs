@@ -1,4 +1,4 @@
-//! ImportService: old readings, lists of devices, and the undo of both.
+//! ImportService: imports historical readings, previews lists of devices, and undoes imports of both.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -23,9 +23,9 @@ use crate::api::list_preview::ListPreviews;
 use crate::api::{name, status, timestamp};
 use crate::audit::Outcome;
 
-/// Readings in one request.
+/// Maximum number of readings in one request.
 const READINGS_MAX: usize = 10_000;
-/// Imports in one answer.
+/// Maximum number of imports in one response.
 const LISTED_MAX: usize = 5_000;
 
 pub(super) struct Imports(pub(super) ListPreviews);
@@ -106,7 +106,7 @@ impl ImportService for Imports {
     }
 }
 
-/// Counts readings against the limits of a request and of the caller.
+/// Checks the number of readings against the limit per request, and charges them to the caller's rate limit.
 fn admit(caller: &Caller, count: usize) -> Result<(), Status> {
     if !(1..=READINGS_MAX).contains(&count) {
         return Err(status::invalid("readings", format!("{count} readings, not 1 to {READINGS_MAX}")));
@@ -119,7 +119,7 @@ fn admit(caller: &Caller, count: usize) -> Result<(), Status> {
     Ok(())
 }
 
-/// The district of `parent`, which is empty for all, and the shards to ask.
+/// Returns the district that `parent` names, or an empty string for all districts, and the shards to ask.
 async fn shards_of(caller: &Caller, parent: &str) -> Result<(String, Vec<ShardId>), Status> {
     let district = name::parse_parent(parent, "parent")?.map(|district| district.short());
     let shards = match &district {
@@ -129,7 +129,8 @@ async fn shards_of(caller: &Caller, parent: &str) -> Result<(String, Vec<ShardId
     Ok((district.unwrap_or_default(), shards))
 }
 
-/// Each request takes back a part of a list. The last answer is about the whole.
+/// Undoes an import in one shard. An imported list of devices is undone in parts, one request each, and the last answer
+/// covers the whole list.
 async fn undo_in(
     caller: &Caller,
     shard: ShardId,
@@ -161,8 +162,9 @@ async fn undo_part(
     Ok(undone)
 }
 
-/// Restores the moved devices of `part` where they are now, and returns the request that completes the part. The list's
-/// shard keeps the changes until then, so a repeat continues after a failure.
+/// Undoes the changes to those devices of `part` that have moved since, in their current shards. Returns the request
+/// that completes the part. The import's own shard keeps the changes on record until then, so a repeated undo continues
+/// after a failure.
 async fn follow_moves(
     caller: &Caller,
     undo: &message::UndoImport,
@@ -189,7 +191,7 @@ async fn follow_moves(
     Ok(message::UndoImport { followed: Some(part), kept, ..request })
 }
 
-/// The last name to which each of these `names` leads, if its device has moved.
+/// Maps each of `names` whose device has moved to the device's current name, following chains of moves.
 async fn present_names(caller: &Caller, names: BTreeSet<String>) -> Result<BTreeMap<String, String>, Status> {
     let mut links = BTreeMap::<String, String>::new();
     let mut open = names.clone();
@@ -206,7 +208,7 @@ async fn present_names(caller: &Caller, names: BTreeSet<String>) -> Result<BTree
         open.retain(|name| !links.contains_key(name));
     }
     let with_last = |name: String| {
-        // Links that were read during a move back can form a cycle.
+        // Limit the chain's length: links that were read while a device moved back can form a cycle.
         let last = std::iter::successors(links.get(&name), |next| links.get(*next)).take(links.len()).last()?;
         Some((name, last.clone()))
     };

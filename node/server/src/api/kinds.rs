@@ -16,7 +16,7 @@ use crate::api::caller::Caller;
 use crate::api::conversion::kind;
 use crate::api::status;
 
-/// Of one call of `RecogniseTexts`.
+/// Maximum number of texts, and their total size, in one call of `RecogniseTexts`.
 const TEXTS_MAX: usize = 100;
 const TEXTS_BYTES_MAX: usize = 64 << 10;
 
@@ -74,7 +74,8 @@ impl KindService for Kinds {
     }
 }
 
-/// With its translations. Attributes that a program owns are not writable, so that clients offer no form for them.
+/// Converts a kind to its public form, with translations. Attributes that a program maintains are marked as not
+/// writable, so that clients offer no form for them.
 fn shown(stored: &kvarter_actors::Kind, languages: Languages) -> Kind {
     let mut shown = translation::shown(stored, languages);
     for attribute in &mut shown.attributes {

@@ -1,4 +1,5 @@
-//! Tells callers where to send the next call: the metadata `kvarter-leader` and `kvarter-draining` of answers.
+//! Adds the response metadata `kvarter-leader` and `kvarter-draining`, which tell callers where to send their next
+//! call.
 
 use axum::extract::Request;
 use axum::middleware::Next;
@@ -12,7 +13,8 @@ use crate::api::route;
 const LEADER: HeaderName = HeaderName::from_static(kvarter_api::LEADER_KEY);
 const DRAINING: HeaderName = HeaderName::from_static(kvarter_api::DRAINING_KEY);
 
-/// Adds the public address of the answering node if it is another one and, after `drain`, that this node is draining.
+/// Middleware that adds routing hints to a response: the leader's public address if the call was forwarded to another
+/// node, and, after `drain`, that this node is draining.
 pub(crate) async fn add_hints(city: City, drain: CancellationToken, mut request: Request, next: Next) -> Response {
     let forwarding = Forwarding::default();
     request.extensions_mut().insert(forwarding.clone());

@@ -1,7 +1,9 @@
-//! Ties links for drivers and crews to their authors: writes the author into a registration, and revokes a link when
-//! its author could no longer make it, or a restore has undone its revocation. Links of earlier releases have no author.
+//! Ties the access links of drivers and crews to their authors. The author is written into the link when it is
+//! registered. A link is revoked when its author would no longer be allowed to create it, or when a restore has undone
+//! its revocation. Links from earlier releases have no author.
 //!
-//! Deliberately not here: what an author needs (`kvarter-access`), and that nobody changes a link (the shard).
+//! Deliberately not here: the rights that an author needs (see `kvarter-access`), and the rule that links cannot be
+//! changed (the shard enforces it).
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -26,10 +28,11 @@ const AUTHOR_IDENTITY: &str = "authorIdentity";
 const VEHICLE: &str = "vehicle";
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
-/// A poll reads the leader's own replica, and asks no other node.
+/// Allowed staleness when polling the links, so that the leader reads its own replica without asking another node.
 const STALENESS_MS: u32 = 1_000;
 
-/// Makes the caller the author, if `record` gives a link any content.
+/// If `record` registers a link with any properties, checks that the caller may create it and stores the caller as its
+/// author.
 pub(super) fn add_author(caller: &Caller, record: &mut message::DeviceRegistration) -> Result<(), Status> {
     if record.kind != KIND || record.properties.is_empty() {
         return Ok(());
@@ -48,7 +51,7 @@ pub(super) fn add_author(caller: &Caller, record: &mut message::DeviceRegistrati
     Ok(())
 }
 
-/// As the portal reads a link.
+/// Classifies a link by the same rule as the portal: it is for a vehicle if it names one, and otherwise for a crew.
 fn sort_of(vehicle: Option<&message::Value>) -> LinkSort {
     match vehicle.and_then(ValueRef::from_message) {
         Some(ValueRef::Text(name)) if !name.trim().is_empty() => LinkSort::Vehicle,
@@ -56,14 +59,14 @@ fn sort_of(vehicle: Option<&message::Value>) -> LinkSort {
     }
 }
 
-/// Works on the node that leads the shard of the links.
+/// Background task that revokes links. It is active only on the node that leads the shard with the links.
 pub(super) struct Revoker {
     pub(super) city: City,
     pub(super) access: Access,
 }
 
 impl Revoker {
-    /// Never returns. It may be dropped at any moment.
+    /// Polls the links forever. The future may be dropped at any moment.
     pub(super) async fn run(self) {
         let mut suspects = BTreeSet::new();
         loop {
@@ -75,8 +78,8 @@ impl Revoker {
         }
     }
 
-    /// Returns the links that must end. It revokes only those that the previous poll returned, since this
-    /// node may learn of a new role later than of the link.
+    /// Returns the links that should be revoked, and revokes those that the previous poll also returned (`suspects`).
+    /// Two polls are needed because this node may learn of a new link before it learns of its author's new role.
     async fn poll(&self, suspects: &BTreeSet<String>) -> Result<BTreeSet<String>, Status> {
         let mut found = BTreeSet::new();
         let kind = self.city.catalog().borrow().kind(KIND).cloned();
@@ -107,14 +110,14 @@ impl Revoker {
             link.desired.iter().find(|desired| desired.attribute == number)?.value.as_ref()
         };
         let ValueRef::Text(encoded) = ValueRef::from_message(value(AUTHOR_IDENTITY)?)? else { return None };
-        // A damaged author is nobody, and so has no role.
+        // An author that cannot be decoded becomes the empty identity, which has no role, so the link is revoked.
         let author = STANDARD_NO_PAD.decode(encoded).ok().and_then(|bytes| Identity::decode(&*bytes).ok());
         let author = author.unwrap_or_default();
         self.access.policy().check_author(&author, sort_of(value(VEHICLE)), self.access.now_us()).err()
     }
 }
 
-/// With the highest priority, so that no other status stays in force.
+/// Builds the patch that revokes `link`. It has the highest priority, so that no other status can override it.
 fn revocation(link: &str) -> message::PatchDesired {
     let value = Some(ValueRef::Text("revoked").to_message());
     message::PatchDesired {

@@ -1,7 +1,8 @@
-//! `PreviewList`: has a child process read a list of devices, since parsers of foreign files must not run in a node.
+//! `PreviewList`: parses an uploaded list of devices in a child process, since parsers of untrusted files must not run
+//! inside a node.
 //!
-//! The child is this program's hidden command `read-list`. It gets a [`ListJob`], and then sends [`ListProgress`] until it
-//! has the preview. Each message on the pipes follows its length, a big-endian `u32`.
+//! The child is this program's hidden command `read-list`. It receives a [`ListJob`], and then sends [`ListProgress`]
+//! messages until one contains the preview. Each message on the pipes is prefixed with its length, a big-endian `u32`.
 
 use std::io;
 use std::path::PathBuf;
@@ -23,15 +24,16 @@ use super::conversion::twin;
 use super::twins::batch;
 use super::{name, status};
 
-/// With the expansion by JSON, this fits into a request.
+/// Maximum size of the uploaded file. It still fits into a request after encoding as JSON has expanded it.
 const CONTENT_BYTES_MAX: usize = 2 << 20;
-/// The largest message from the child.
+/// Maximum size of a message from the child process.
 const PROGRESS_BYTES_MAX: u32 = 16 << 20;
 
 pub(super) struct ListPreviews {
-    /// For the child's temporary files, which have no names. A node may have no other directory to write to.
+    /// Directory for the child's unnamed temporary files. It is passed explicitly because a node may have no other
+    /// writable directory.
     directory: PathBuf,
-    /// Held while a child runs.
+    /// Locked while a child process runs, so that only one runs at a time.
     turn: Mutex<()>,
 }
 
@@ -66,12 +68,12 @@ impl ListPreviews {
         Ok(preview)
     }
 
-    /// Dropping the future kills the child.
+    /// Runs `job` in a child process. Dropping the future kills the child.
     async fn read(&self, caller: &Caller, job: &ListJob) -> Result<PreviewListResponse, Status> {
         let _turn = self.turn.lock().await;
         let not_started = |error| status::limit(format!("this node cannot start a process to read the file: {error}"));
         let mut command = Command::new(own_program().map_err(not_started)?);
-        // The node's environment may have secrets.
+        // Clear the child's environment, because the node's may contain secrets.
         command.arg("read-list").env_clear().env("TMPDIR", &self.directory).kill_on_drop(true);
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
         let mut child = command.spawn().map_err(not_started)?;
@@ -82,7 +84,8 @@ impl ListPreviews {
     }
 }
 
-/// The outer error is that of the pipes, which are closed afterwards.
+/// Sends `job` to the child and answers its requests for twins until it returns the preview. The outer error is an I/O
+/// error on the pipes, which are closed on return.
 async fn exchange(
     caller: &Caller,
     job: &ListJob,
@@ -103,7 +106,8 @@ async fn exchange(
     }
 }
 
-/// On Linux this is the running version, also when an upgrade has replaced its file.
+/// Returns the path of this program. On Linux it refers to the running version, even if an upgrade has replaced the
+/// file.
 fn own_program() -> io::Result<PathBuf> {
     if cfg!(target_os = "linux") { Ok(PathBuf::from("/proc/self/exe")) } else { std::env::current_exe() }
 }
@@ -123,7 +127,8 @@ async fn receive(output: &mut ChildStdout) -> io::Result<ListProgress> {
     ListProgress::decode(bytes.as_slice()).map_err(io::Error::other)
 }
 
-/// Logs how the child has ended. A bad file ends it by a signal or a panic, and never with the exit code 1.
+/// Logs why the child ended early, and returns the status for the caller. Exit code 1 means a problem of this node: a
+/// bad file ends the child only by a signal or a panic.
 async fn broken_off(child: Child, error: &io::Error) -> Status {
     if let Ok(Output { status: exit, stderr, .. }) = child.wait_with_output().await {
         let stderr = String::from_utf8_lossy(&stderr);

@@ -1,4 +1,4 @@
-//! MapService: what a map shows, as a stream.
+//! MapService: streams the data that a map of the city shows.
 
 use kvarter_api::v1::map_service_server::MapService;
 use kvarter_api::v1::{MapUpdate, WatchMapRequest};

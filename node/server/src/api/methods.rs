@@ -1,6 +1,7 @@
-//! What each method of the API needs before its handler runs. A method that is not in the table cannot be called.
+//! The table of permissions that each API method requires before its handler runs. A method that is not in the table
+//! cannot be called.
 //!
-//! This is only the first check. Which twins a call may touch is checked where they are: see `caller.rs`.
+//! This is only the first check. Which twins a call may touch is checked by the node that holds them: see `caller.rs`.
 
 use std::time::Duration;
 
@@ -13,27 +14,28 @@ use kvarter_access::{Rights, Role};
 use self::Need::{AnyRole, Everywhere, Nothing, Scheduling, Somewhere};
 use crate::api::call_context::{DEADLINE_BATCH, DEADLINE_DEFAULT};
 
-/// A call about many twins, or a search of history, counts as this many against the caller's limit.
+/// A call about many twins, or a history query, counts as this many calls for the caller's rate limit.
 const BATCH_CALLS: u32 = 10;
 
 #[derive(Clone, Copy)]
 enum Need {
-    /// The caller only has to be admitted.
+    /// The caller needs a valid credential, but no role.
     Nothing,
     AnyRole,
-    /// One of these permissions, in any scope.
+    /// The caller needs one of these permissions, in any scope.
     Somewhere(&'static [Permission]),
-    /// One of these permissions, for the whole city.
+    /// The caller needs one of these permissions for the whole city.
     Everywhere(&'static [Permission]),
-    /// `steer` in any scope. The handler refuses a vendor, so a denial does not name that role.
+    /// The caller needs `steer` in any scope. This has its own error message, which does not suggest the role `vendor`,
+    /// because the handler refuses vendors.
     Scheduling,
 }
 
 pub(super) struct Method {
     need: Need,
-    /// For a call that sets none.
+    /// The deadline for calls that do not set their own.
     pub(super) deadline: Duration,
-    /// How many calls it counts as.
+    /// How many calls one call of this method counts as for the caller's rate limit.
     pub(super) calls: u32,
     pub(super) is_stream: bool,
 }
@@ -72,7 +74,8 @@ impl Method {
         })
     }
 
-    /// What `rights` lack for this method, as the end of a sentence about their holder.
+    /// Describes what `rights` lack for this method, as a phrase that follows the caller's name. Returns `None` if they
+    /// suffice.
     pub(super) fn lack(&self, rights: &Rights) -> Option<String> {
         let (permissions, scope) = match self.need {
             Nothing => return None,

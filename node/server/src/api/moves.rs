@@ -1,5 +1,6 @@
-//! MoveService. `survey` reads what may be affected, `plan` works out the effects and the writes, and `run` carries them
-//! out. Deliberately not here: how a twin changes its shard, which is `City::move_devices`.
+//! MoveService: renames devices and moves them between districts. `survey` reads what may be affected, `plan` works out
+//! the effects and the writes, and `run` carries them out. Deliberately not here: how a twin changes its shard, which
+//! is `City::move_devices`.
 
 mod bystanders;
 mod effects;
@@ -25,7 +26,7 @@ use self::survey::Survey;
 use crate::api::caller::Caller;
 use crate::api::{name, status};
 
-/// Devices in one request: a full district.
+/// Maximum number of devices in one request, enough for a full district.
 const MOVES_MAX: usize = 20_000;
 
 pub(crate) struct Moves;
@@ -46,7 +47,7 @@ impl MoveService for Moves {
         let run = Box::pin(run::Run::prepare(&caller, moves)).await?;
         let response =
             if dry_run { run.preview() } else { Box::pin(run.advance(&caller, &confirmed_hold_ids)).await? };
-        // The entry with the changed twins replaces that of the call.
+        // The move has written its own audit entry with the changed twins, so skip the generic entry for the call.
         caller.audit().mark_as_routine();
         Ok(Response::new(response))
     }

@@ -11,10 +11,10 @@ use tonic::Status;
 
 use crate::api::status;
 
-/// Parent that stands for all districts.
+/// The `parent` value that stands for all districts.
 const ALL_DISTRICTS: &str = "districts/-";
 
-/// Parses a name of the caller's type; `field` is where the request has it.
+/// Parses a resource name of type `N`. `field` is the request field that an error names.
 pub(crate) fn parse<N: FromStr<Err = MalformedName>>(name: &str, field: &str) -> Result<N, Status> {
     name.parse().map_err(|error: MalformedName| status::invalid(field, error.to_string()))
 }

@@ -1,6 +1,8 @@
-//! OpenDataService. The record of a data set is the right to read what it publishes, so the portal needs no role for that.
+//! OpenDataService: serves published data. A data set's record itself grants the right to read what it publishes, so
+//! the portal needs no role for those twins.
 //!
-//! Answers are built from the published parts, and not by removing the others: a new field of twins stays closed.
+//! Responses are built by copying the published parts, not by removing the others, so that a new field of twins stays
+//! private.
 
 use kvarter_access::Scope;
 use kvarter_actors::completeness_of;
@@ -81,7 +83,7 @@ fn open_history(history: TwinHistory) -> TwinHistory {
     TwinHistory { points: points.collect(), warnings: history.warnings, ..Default::default() }
 }
 
-/// What a data set names, as far as its kind still allows it.
+/// The kind and attributes that a data set publishes, limited to those that the kind still allows to be public.
 struct Publication {
     kind: String,
     attributes: Vec<String>,
@@ -142,7 +144,7 @@ impl Publication {
     }
 }
 
-/// An indicator keeps its last value when its completeness falls to 0.
+/// Marks indicators whose completeness is 0 as stale, since an indicator keeps its last value when its data stops.
 fn mark_indicators_without_data(reported: &mut [ReportedAttribute]) {
     let zeros = reported.iter().filter(|one| one.value.as_ref().and_then(Value::number) == Some(0.0));
     let zeros: Vec<_> = zeros.map(|one| one.attribute.clone()).collect();

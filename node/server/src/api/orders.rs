@@ -1,7 +1,8 @@
-//! OrderService: starts, lists, halts and undoes orders.
+//! OrderService: starts, lists, halts and undoes orders. An order is a durable job that sends one command to many
+//! devices, in waves.
 //!
-//! `plan` checks what a caller asks for, `checkpoint` is an order's state without IO, `records` stores it, and `runner`
-//! carries it out on the leader of the records' shard.
+//! `plan` validates a caller's request, `checkpoint` is an order's state machine without I/O, `records` stores that
+//! state, and `runner` carries orders out on the node that leads the shard with their records.
 
 mod checkpoint;
 mod plan;
@@ -27,15 +28,17 @@ pub(super) use self::runner::Runner;
 use crate::api::caller::Caller;
 use crate::api::{name, status};
 
-/// Orders that have not ended. Each follows a wave of commands on one node.
+/// Maximum number of unfinished orders. Each of them watches a wave of commands, all on the same node.
 const ACTIVE_MAX: usize = 32;
-/// All orders. Their records count against the limit of the district that also has the alarms.
+/// Maximum number of stored orders. Their records count towards the twin limit of the district that also holds the
+/// alarms.
 const KEPT_MAX: usize = 2_000;
 
 const PAGE_SIZE_DEFAULT: u32 = 50;
 const PAGE_SIZE_MAX: u32 = 500;
 
-/// The records are read and written as the cluster, so each method checks the caller's rights itself.
+/// Implements OrderService. The records of orders are read and written with unrestricted rights, so each method must
+/// check the caller's rights itself.
 pub(super) struct Orders(pub(super) Records);
 
 #[tonic::async_trait]
@@ -110,7 +113,7 @@ impl OrderService for Orders {
 }
 
 impl Orders {
-    /// An order that the caller may not read fails like one that does not exist.
+    /// Reads the order `name`. An order that the caller may not read gives the same error as one that does not exist.
     async fn readable(&self, caller: &Caller, name: &str) -> Result<Record, Status> {
         let name = name::parse_device(name, "name")?;
         match self.0.read(&name).await? {
@@ -130,7 +133,8 @@ impl Orders {
         ))
     }
 
-    /// Calls at the same moment may each find room.
+    /// Checks the limits on the number of orders. Concurrent calls may all pass, so the limits can be exceeded
+    /// slightly.
     async fn check_capacity(&self) -> Result<(), Status> {
         let records = self.0.all().await?;
         if records.iter().filter(|record| !record.checkpoint.order.has_ended()).count() >= ACTIVE_MAX {
@@ -144,7 +148,8 @@ impl Orders {
     }
 }
 
-/// The same on every node for a repeated call, and different for each author.
+/// Derives an order's name from its author and request id. A repeated call gets the same name on every node, and
+/// different authors get different names.
 fn name_of(author: &Identity, request_id: &str) -> Result<DeviceName, Status> {
     let key = CommandId::parse(request_id);
     let key = key.ok_or_else(|| status::invalid("request_id", "it is not `[A-Za-z0-9-]{1,64}`"))?;
@@ -160,13 +165,14 @@ fn is_author(caller: &Caller, record: &Record) -> bool {
     record.checkpoint.order.author == caller.identity().subject
 }
 
-/// An author may have selected devices of several scopes.
+/// Whether the caller has `permission` for the order. Its author needs the permission only in some scope, since the
+/// author may have selected devices from several scopes.
 fn may(caller: &Caller, permission: Permission, record: &Record) -> bool {
     caller.rights().allows(permission, record.access_target())
         || is_author(caller, record) && caller.rights().allows_somewhere(permission)
 }
 
-/// A vendor halts and undoes only its own orders.
+/// Whether the caller may halt or undo the order. A vendor may do that only for its own orders.
 fn may_steer(caller: &Caller, record: &Record) -> bool {
     let is_vendor = caller.rights().hold_max(record.access_target()).is_some();
     may(caller, Permission::Steer, record) && (!is_vendor || is_author(caller, record))

@@ -1,4 +1,4 @@
-//! Subjects, scopes and bindings between the public API and the policy.
+//! Converts subjects, scopes and bindings between the public API and the policy.
 
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ pub(crate) fn subject_from_public(text: &str) -> Result<Subject, Status> {
     Subject::parse(text).map_err(|error| status::invalid("subject", error.to_string()))
 }
 
-/// Passes the stored form of the subject `text`, or every subject if `text` is empty.
+/// Returns a predicate that matches the stored form of the subject `text`, or every subject if `text` is empty.
 pub(super) fn subject_filter(text: &str, policy: &Policy) -> Result<impl Fn(&str) -> bool + use<>, Status> {
     let is_all = text.is_empty();
     let wanted = if is_all { None } else { policy.resolve(&subject_from_public(text)?) };

@@ -44,7 +44,8 @@ pub(super) async fn list(caller: &Caller, request: &ListCredentialsRequest) -> R
     })
 }
 
-/// Each use lets a node sign the session anew, so only the key of an unused one is known.
+/// Whether a valid session can no longer be used, because no node has the key that signed it. Only unused sessions are
+/// checked: each use lets a node sign the session again, after which its key is unknown.
 fn has_lost_its_key(credential: &v1::Credential, policy: &Policy, caller: &Caller) -> bool {
     let key = policy.credentials.get(&credential.id).map_or("", |stored| &stored.page_key);
     let is_unused = credential.state() == CredentialState::Valid && credential.last_use_time.is_none();
@@ -70,7 +71,7 @@ pub(super) async fn add(caller: &Caller, request: AddCredentialRequest) -> Resul
         if grace_us.is_some() {
             check_is_known(&subject, policy, uses)?;
         }
-        // The name in a certificate is given.
+        // Only tokens are checked for confusable names, since a certificate's name is already fixed.
         if proof == Proof::Token {
             check_is_distinct(&subject, policy, uses, now_us)?;
         }
@@ -97,7 +98,7 @@ pub(super) async fn revoke(
         let mut meant = known(policy, uses);
         meant.retain(|it| it.subject == subject && (request.id.is_empty() || it.credential == request.id));
         let valid: Vec<_> = meant.iter().filter(|identity| policy.admit(identity, now_us).is_ok()).cloned().collect();
-        // What has expired only by an unconfirmed time may become valid again.
+        // Revoke expired credentials too: one that expired only by an unconfirmed clock jump may become valid again.
         let confirmed_us = caller.access().confirmed_us();
         for identity in &meant {
             if policy.admit(identity, now_us) == Err(Refusal::Expired) {
@@ -115,7 +116,8 @@ pub(super) async fn revoke(
     Ok(RevokeCredentialsResponse { revoked: revoked.await? })
 }
 
-/// One identity for each credential of the policy, and for each other certificate or login that a node has seen.
+/// Returns one identity for each credential in the policy, and for each other certificate or login that a node has
+/// seen.
 pub(super) fn known(policy: &Policy, uses: &SeenUses) -> Vec<Identity> {
     let is_stored = |identity: &Identity| identity.proof() != Proof::Certificate && !identity.credential.is_empty();
     let seen = uses.latest.iter().map(|(key, seen)| (key, seen.identity.clone())).filter(|(_, it)| !is_stored(it));
@@ -123,7 +125,7 @@ pub(super) fn known(policy: &Policy, uses: &SeenUses) -> Vec<Identity> {
     seen.chain(stored).collect::<BTreeMap<_, _>>().into_values().collect()
 }
 
-/// One identity without a credential's id for each client that is revoked and not among `known`.
+/// Returns a placeholder identity, without a credential id, for each revoked client that is not among `known`.
 fn unseen_certificates(policy: &Policy, known: &[Identity]) -> Vec<Identity> {
     let known: BTreeSet<_> = known.iter().map(|identity| &identity.subject).collect();
     let unseen = policy.revoked_us.keys().filter(|subject| subject.starts_with("client:") && !known.contains(subject));
@@ -131,7 +133,8 @@ fn unseen_certificates(policy: &Policy, known: &[Identity]) -> Vec<Identity> {
     unseen.map(|subject| Identity { subject: subject.clone(), proof, ..Identity::default() }).collect()
 }
 
-/// Refuses a new client that people would mistake for one in use. Names are not folded, since certificates have capitals.
+/// Refuses a new client whose name differs only in case from an active one, since people would confuse them. Names are
+/// not simply lowercased, because existing certificates contain capitals.
 fn check_is_distinct(subject: &str, policy: &Policy, uses: &SeenUses, now_us: i64) -> Result<(), ChangeError> {
     let mut alike = known(policy, uses);
     alike.retain(|identity| identity.subject.to_lowercase() == subject.to_lowercase());
@@ -145,7 +148,7 @@ fn check_is_distinct(subject: &str, policy: &Policy, uses: &SeenUses, now_us: i6
     }
 }
 
-/// A mistyped name must not look like a rotation.
+/// Fails if `subject` has neither a credential nor a role. A mistyped name must not look like a successful rotation.
 fn check_is_known(subject: &str, policy: &Policy, uses: &SeenUses) -> Result<(), ChangeError> {
     let has_credential = known(policy, uses).iter().any(|identity| identity.subject == subject);
     let has_binding = policy.bindings.iter().any(|binding| binding.subject == subject);
@@ -191,7 +194,7 @@ fn to_public(identity: &Identity, policy: &Policy, uses: &SeenUses, now_us: i64)
         id: identity.credential.clone(),
         subject: identity.subject.clone(),
         subject_name: policy.name_of(&identity.subject).unwrap_or_default().to_owned(),
-        // Both enums have the same numbers.
+        // The stored `Proof` and the public credential type use the same enum numbers.
         r#type: identity.proof,
         state: state.into(),
         create_time: timestamp_if_any(stored.map_or(identity.login_us, |stored| stored.created_us)),

@@ -1,6 +1,7 @@
-//! Erases a person from the policy and from the records in all shards, and notes that for restores.
+//! Erases a person's data from the policy and from the records in all shards, and records the erasure so that it can be
+//! repeated after a restore.
 //!
-//! The text must appear in no error, log line, trace or audit record.
+//! The text to be erased must not appear in any error, log line, trace or audit record.
 
 use kvarter_access::Policy;
 use kvarter_actors::TEXTS_BYTES_MAX;
@@ -16,7 +17,7 @@ use crate::api::caller::Caller;
 use crate::api::conversion::timestamp;
 use crate::api::status;
 
-/// Values that the answer names. It counts all.
+/// Maximum number of values that the response lists by name. Its counts include all values.
 const NAMED_MAX: usize = 1_000;
 
 pub(super) async fn erase(caller: &Caller, request: ErasePersonalDataRequest) -> Result<Erasure, Status> {
@@ -24,12 +25,12 @@ pub(super) async fn erase(caller: &Caller, request: ErasePersonalDataRequest) ->
     if text.trim().is_empty() || text.len() > TEXTS_BYTES_MAX {
         return Err(status::invalid("text", format!("must have 1 to {TEXTS_BYTES_MAX} bytes")));
     }
-    // First, since only this can be refused.
+    // Erase from the policy first, since that is the only step that can be refused.
     let person = if dry_run {
         Policy::clone(&caller.access().policy()).erase(&text, caller.access().now_us())
     } else {
         let person = change(caller, |policy, _, now_us| Ok(policy.erase(&text, now_us))).await?;
-        // Also if nothing is found: a backup may have the text.
+        // Record the erasure even if nothing is found, because a backup may still contain the text.
         let digest = PastErasure::of_text(&text, caller.ports().random.next_u128(), caller.access().now_us());
         note(caller, &[digest]).await.map_err(|failed| incomplete(&failed))?;
         person
@@ -46,7 +47,7 @@ pub(super) async fn erase(caller: &Caller, request: ErasePersonalDataRequest) ->
     Ok(Erasure { files_clean_time: Some(timestamp(caller.access().now_us().saturating_add(within_us))), ..erasure })
 }
 
-/// Adds what it finds to `erasure`.
+/// Erases the text in one shard, and adds what was found to `erasure`.
 async fn erase_in(
     caller: &Caller,
     shard: ShardId,
@@ -77,7 +78,8 @@ fn name(values: &[message::ErasedValue], named: &mut Vec<ErasedValue>) {
     }
 }
 
-/// The values that the digest of the text would not find again, by record.
+/// Returns one entry per record for the erased values that differ from the text itself. After a restore, the digest of
+/// the text would not find those values again.
 fn followed(values: &[message::ErasedValue], time_us: i64) -> Vec<PastErasure> {
     let followed: Vec<_> = values.iter().filter(|value| value.is_followed).collect();
     let of_record = |values: &[&message::ErasedValue]| PastErasure {
@@ -93,7 +95,8 @@ async fn note(caller: &Caller, entries: &[PastErasure]) -> Result<(), Status> {
     caller.access().note_erasures(entries).await.map_err(status::of_access_error)
 }
 
-/// The policy and other shards may have changed, whatever this shard says.
+/// The error for an erasure that failed partway. Its outcome is unknown whatever `failed` says, because the policy and
+/// other shards may already have changed.
 fn incomplete(failed: &Status) -> Status {
     status::unknown(format!("the erasure is incomplete, so repeat it: {}", failed.message()))
 }

@@ -1,4 +1,4 @@
-//! Says which binding gives a subject a permission, or what is missing.
+//! Explains which role binding gives a subject a permission, or which role the subject lacks.
 
 use kvarter_access::{Binding, Identity, Permission, Policy, Proof, Rights, Role, Scope, Subject, Target};
 use kvarter_actors::message;
@@ -68,7 +68,8 @@ async fn read(caller: &Caller, twin: &str) -> Result<message::Twin, Status> {
     read.twin.ok_or_else(|| ask::unexpected(shard))
 }
 
-/// The subject with the credential that it used last, since groups and the binding of certificates depend on that.
+/// Returns the identity of `subject` with the credential that it used last. The credential matters because it
+/// determines the groups, and whether the binding for all certificates applies.
 async fn identity_of(subject: &Subject, policy: &Policy, caller: &Caller) -> Identity {
     let stored = policy.resolve(subject).unwrap_or_default();
     let uses = caller.access().all_uses().await;
@@ -92,7 +93,7 @@ fn remedy(who: &str, permission: Permission, target: Option<Target<'_>>) -> Stri
         let rights = Rights::of([&binding]);
         target.map_or_else(|| rights.allows_everywhere(permission), |target| rights.allows(permission, target))
     };
-    // An alarm is not in the district of its record.
+    // Fall back to a city-wide scope. The scope of an alarm is its device's district, not the district of its record.
     let narrowest = [scope, Scope::default()].into_iter().find_map(|scope| {
         let role = Role::ALL.iter().filter(|role| gives(role, &scope)).min_by_key(|role| role.permissions().count())?;
         Some(format!("kvarter role grant {} {who} {scope}", role.name))

@@ -35,20 +35,21 @@ use crate::audit::{Audit, Entry, LOG_IN, Outcome};
 
 /// Methods that external services call all the time. Only their denials are recorded.
 const ROUTINE: [&str; 2] = ["GetServiceState", "StepService"];
-/// Methods whose handlers record what they have done with [`AuditedCall::items`].
+/// Methods whose handlers record an outcome for each twin with [`AuditedCall::items`].
 const ITEMISED: [&str; 2] = ["BatchRegisterDevices", "IssueCommands"];
-/// Stands for health, reflection, and paths that callers make up.
+/// The method name recorded for health checks, reflection, and paths that do not exist.
 const UNKNOWN_METHOD: &str = "other";
-/// Methods of entries that are no calls of the API.
+/// Method names that occur in audit entries but are not methods of the API.
 const OTHER_METHODS: [&str; 2] = [LOG_IN, UNKNOWN_METHOD];
 
-/// A request that the boundary refuses is read for its entry if it is this small, and arrives in this time.
+/// When the boundary refuses a call, the request is still read for the audit entry, but only up to this size and for
+/// this long.
 const REFUSED_BYTES: usize = 64 << 10;
 const REFUSED_WAIT: Duration = Duration::from_secs(1);
-/// What gRPC puts before a message: a flag and the length.
+/// Length of the prefix of a gRPC message: a compression flag and the message's length.
 const PREFIX_BYTES: usize = 5;
 
-/// By path.
+/// The descriptors of all API methods, by HTTP path.
 static METHODS: LazyLock<HashMap<String, MethodDescriptor>> = LazyLock::new(|| {
     let pool = DescriptorPool::decode(kvarter_api::FILE_DESCRIPTOR_SET).expect("the API's own descriptors decode");
     let methods = pool.services().flat_map(|service| service.methods().collect::<Vec<_>>());
@@ -59,32 +60,33 @@ pub(super) fn is_method(name: &str) -> bool {
     METHODS.values().map(MethodDescriptor::name).chain(OTHER_METHODS).any(|known| known.eq_ignore_ascii_case(name))
 }
 
-/// What all audited calls of a node need.
+/// The state that all audited calls of a node share.
 pub(crate) struct Auditor {
     pub(crate) audit: Audit,
     pub(crate) access: Access,
     pub(crate) catalog: watch::Receiver<Arc<Catalog>>,
 }
 
-/// One call, from the boundary to the end of its stream.
+/// The audit state of one call, from its arrival at the boundary to the end of its response stream.
 pub(crate) struct AuditedCall {
     auditor: Arc<Auditor>,
     method: Option<&'static MethodDescriptor>,
     address: Option<IpAddr>,
     authorization: Option<HeaderValue>,
-    /// Subject and credential.
+    /// The caller's subject and credential id, set once the caller is authenticated.
     caller: OnceLock<(String, String)>,
-    /// As far as it has arrived. Empty for a stream of requests.
+    /// The bytes of the request that have arrived so far. Stays empty for client-streaming methods.
     request: Mutex<Vec<u8>>,
     is_routine: AtomicBool,
-    /// A handler has got the request. Otherwise nothing has changed, whatever the status says.
+    /// Whether a handler has received the request. If not, the call has changed nothing, whatever its status says.
     is_handled: AtomicBool,
 }
 
-/// Records a call as `unknown` if it is dropped before the call's end, as happens when the caller leaves.
+/// Guard that records a call when it is dropped. If that happens before the call ends, for example because the caller
+/// disconnects, the outcome is `unknown`.
 struct Running<'a> {
     call: &'a AuditedCall,
-    /// From before the call, which may erase the person that it names.
+    /// The policy from before the call, since the call may erase the person that its request names.
     policy: Arc<Policy>,
     ending: Ending,
 }
@@ -93,7 +95,7 @@ struct Running<'a> {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Ending(Outcome, String);
 
-/// The outcomes of a call for single twins. Dropping it records one entry for each outcome.
+/// Collects a call's outcome for each twin. When dropped, it records one audit entry for each distinct outcome.
 pub(crate) struct Items {
     call: Arc<AuditedCall>,
     outcomes: Mutex<BTreeMap<String, Outcome>>,
@@ -114,7 +116,8 @@ impl AuditedCall {
         })
     }
 
-    /// An earlier call to the method at `path`, whose work continues. Only its [`Self::items`] are recorded.
+    /// Recreates the audit state of an earlier call to the method at `path`, whose work continues in the background.
+    /// Only its [`Self::items`] are recorded.
     pub(crate) fn resume(auditor: &Arc<Auditor>, path: &str, message: &[u8]) -> Arc<Self> {
         let length = u32::try_from(message.len()).expect("a request is short").to_be_bytes();
         Arc::new(Self {
@@ -129,7 +132,7 @@ impl AuditedCall {
         })
     }
 
-    /// The caller has proved who it is, even if it is not admitted.
+    /// Notes who the caller is once it is authenticated, even if the policy then refuses it.
     pub(crate) fn identify(&self, identity: &Identity) {
         self.caller.get_or_init(|| (identity.subject.clone(), identity.credential.clone()));
     }
@@ -154,12 +157,12 @@ impl AuditedCall {
         response
     }
 
-    /// Records a call that the boundary answers with `status`.
+    /// Records a call that the boundary refuses with `status`, and returns the response.
     pub(crate) async fn refuse(&self, body: Body, status: Status) -> Response {
         let ending = Ending::of(&status);
-        // Strangers and callers beyond their limits cause no work.
+        // Do not spend work on reading the requests of unauthenticated or rate-limited callers.
         let is_worth_reading = ending.0 == Outcome::Denied && self.caller.get().is_some() && self.has_one_request();
-        // Also recorded if the caller leaves meanwhile.
+        // The guard records the refusal even if the caller disconnects while its request is being read.
         let _running = Running { call: self, policy: self.auditor.access.policy(), ending };
         if is_worth_reading && let Ok(Ok(bytes)) = timeout(REFUSED_WAIT, to_bytes(body, REFUSED_BYTES)).await {
             *self.request.lock() = bytes.into();
@@ -203,7 +206,7 @@ impl AuditedCall {
         Entry { objects, summary, ..entry }
     }
 
-    /// A digest of the token, if that has identified nobody.
+    /// Returns a digest of the call's token if that token did not authenticate anybody.
     fn unknown_token(&self) -> Option<u64> {
         if self.caller.get().is_some() {
             return None;
@@ -212,7 +215,7 @@ impl AuditedCall {
         hashed.as_ref().first_chunk().copied().map(u64::from_be_bytes)
     }
 
-    /// The first message, which is the one that the handler gets.
+    /// Decodes the first message of the request body, which is the one that the handler receives.
     fn message(&self) -> Option<DynamicMessage> {
         let request = self.request.lock();
         let ([_flag, length @ ..], rest) = request.split_first_chunk::<PREFIX_BYTES>()?;
@@ -240,7 +243,7 @@ fn is_recorded(method: &MethodDescriptor, outcome: Outcome) -> bool {
 }
 
 impl Ending {
-    /// The text of the status is not kept, since it may quote the request.
+    /// Keeps the outcome and the error reason of `status`. Its message is dropped, since it may quote the request.
     fn of(status: &Status) -> Self {
         let reason = status.get_details_error_info().map(|info| info.reason).unwrap_or_default();
         Self(Outcome::of(status), reason)
@@ -259,7 +262,7 @@ impl Outcome {
 }
 
 impl Items {
-    /// Replaces an earlier outcome for `twin`, which is a full name.
+    /// Sets the outcome for `twin`, which is a full name. Replaces an earlier outcome for the same twin.
     pub(crate) fn note(&self, twin: impl Into<String>, outcome: Outcome) {
         self.outcomes.lock().insert(twin.into(), outcome);
     }

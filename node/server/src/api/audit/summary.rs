@@ -1,7 +1,8 @@
-//! Describes any request for the audit log by reflection: its objects, and a short text. Pure.
+//! Summarises any request for the audit log, using protobuf reflection. The result is the objects that the request
+//! affects and a short text. This module does no I/O.
 //!
-//! Texts are left out unless their field is listed here, and bytes always. So a new field brings no secret and no personal
-//! data into the log.
+//! String fields are left out unless they are listed here, and bytes fields are always left out. So a new field cannot
+//! leak secrets or personal data into the log.
 
 use std::collections::BTreeSet;
 
@@ -12,25 +13,26 @@ use kvarter_conventions::time::{DAY_S, HOUR_S};
 use kvarter_conventions::{CommandName, DeviceName, DistrictName, ServiceName};
 use prost_reflect::{DynamicMessage, FieldDescriptor, ReflectMessage as _, Value};
 
-/// Characters of a summary. A longer one is cut.
+/// Maximum number of characters in a summary. A longer one is truncated.
 const SUMMARY_CHARS_MAX: usize = 500;
-/// Characters of one text in it, and of a kind's name.
+/// Maximum number of characters of one string in a summary, and of a kind's name.
 const TEXT_CHARS: usize = 64;
-/// Elements of a list that are described. Handlers refuse longer lists, except that of readings.
+/// Maximum number of list elements that are described. Handlers refuse longer lists, except lists of readings.
 const ELEMENTS_MAX: usize = 1_000;
-/// Values that are looked up in the catalog, which is slow.
+/// Maximum number of values per request that are looked up in the catalog, because the lookup is slow.
 const VALUES_MAX: usize = 64;
-/// Stands for what is not recorded.
+/// Placeholder for content that is left out of the log.
 const HIDDEN: &str = "…";
 
-/// Fields with the name of a twin, a district or a command.
+/// Fields that contain the name of a twin, a district or a command.
 const NAMES: [&str; 6] = ["name", "names", "device", "parent", "add", "remove"];
 const SUBJECTS: [&str; 2] = ["subject", "person"];
-/// Fields whose texts are chosen by engineers, and are shown.
+/// String fields that are safe to show in the log, because engineers choose their contents.
 const SHOWN: [&str; 7] = ["action", "attribute", "clear", "districts", "kind", "kinds", "labels"];
-/// The same in a schedule or a rota. Receivers may have the names of people, and are left out.
+/// String fields of a schedule or a rota that are safe to show. Receivers are left out, since they may be people's
+/// names.
 const SHOWN_TIMES: [&str; 8] = ["country", "days", "except", "first_day", "handover", "hours", "weekdays", "when"];
-/// Fields that do not describe the change.
+/// Fields that are skipped because they do not describe the change.
 const IGNORED: [&str; 7] =
     ["consistency", "if_version", "page_size", "page_token", "request_id", "timeout", "wave_size"];
 
@@ -39,13 +41,14 @@ pub(super) struct Summary<'a> {
     policies: [&'a Policy; 2],
     objects: BTreeSet<String>,
     words: Vec<String>,
-    /// No more words are taken.
+    /// Whether the summary has reached its maximum length, so that further words are dropped.
     is_full: bool,
     value_count: usize,
 }
 
 impl<'a> Summary<'a> {
-    /// The objects and the text of `request`. People get the pseudonym that one of `policies` has for them.
+    /// Returns the objects that `request` affects, and its summary text. People are named by the pseudonym that one of
+    /// `policies` has for them.
     pub(super) fn of(
         request: &DynamicMessage,
         catalog: &'a Catalog,
@@ -89,7 +92,7 @@ impl<'a> Summary<'a> {
             self.objects.insert(device.to_string());
             return self.push_word(format!("{choice}={}:{attribute}", device.short()));
         }
-        // A desired value, an argument or a condition.
+        // A message with a `value` field is a desired value, an argument or a condition. Show the value under its name.
         let value_name = descriptor.get_field_by_name("value").and_then(|_| text("attribute").or_else(|| text("name")));
         for (field, value) in message.fields() {
             match (field.name(), &value_name, value) {
@@ -120,7 +123,8 @@ impl<'a> Summary<'a> {
         }
     }
 
-    /// A schedule, or a request that names one. Its objects are its record and the devices that it names.
+    /// Describes a schedule, or a request that names one. The objects are the schedule's record and the devices it
+    /// names.
     fn schedule(&mut self, message: &DynamicMessage, record: &DeviceName) {
         self.objects.insert(record.to_string());
         if message.descriptor().name() == "PauseScheduleRequest"
@@ -138,7 +142,8 @@ impl<'a> Summary<'a> {
                     self.objects.extend(names.filter_map(|name| DeviceName::from_short(&name).ok()).map(String::from));
                 }
                 ("otherwise", _) => {
-                    // A word is said once, but a value of `else` may repeat one of `set`.
+                    // Words are deduplicated, but a value of `else` may repeat one of `set`, so collect these
+                    // separately.
                     let mut words = std::mem::take(&mut self.words);
                     self.push_word("else".to_owned());
                     self.field(&field, field.name(), value);
@@ -148,14 +153,15 @@ impl<'a> Summary<'a> {
                 (name, _) => self.field(&field, name, value),
             }
         }
-        // A search shows only the objects that it asks for. These come last, since they may fill the text.
+        // Name the devices in the text too, because a search shows only the objects that it asked for. They come last,
+        // since they may fill the text.
         own_devices.retain(|device| DeviceName::from_short(&format!("{}/{device}", record.district())).is_ok());
         if !own_devices.is_empty() {
             self.push_word(format!("devices={}", own_devices.join(",")));
         }
     }
 
-    /// A request about a trial, whose names are short. Its object is the service or the trial that it names.
+    /// Describes a request about a trial. The object is the service or trial that it names, by a short name.
     fn trial(&mut self, message: &DynamicMessage) {
         for (field, value) in message.fields() {
             match (field.name(), value) {
@@ -168,7 +174,7 @@ impl<'a> Summary<'a> {
         }
     }
 
-    /// `key` is the name under which `value` is shown.
+    /// Describes one field of a request. `key` is the name under which `value` is shown.
     fn field(&mut self, field: &FieldDescriptor, key: &str, value: &Value) {
         let shown = match value {
             Value::List(values) => {
@@ -224,8 +230,9 @@ impl<'a> Summary<'a> {
         });
     }
 
-    /// The value of the attribute or argument `name`, unless it is a place or a free text. Only free texts can be personal.
-    /// A request does not say the twin's kind, so the enum values of all kinds count.
+    /// Formats the value of the attribute or argument `name`. Returns `None` for a location or a free text; only free
+    /// texts can be personal data. A request does not state the twin's kind, so the enum values of all kinds are
+    /// accepted.
     fn value(&self, name: &str, value: v1::Value) -> Option<String> {
         let attributes = self
             .catalog
@@ -252,7 +259,8 @@ impl<'a> Summary<'a> {
     }
 }
 
-/// A token may have been typed instead of its id, and a name instead of a role.
+/// Whether `text` is safe to show. Ids and roles are checked first, because a user may have typed a token instead of
+/// its id, or a person's name instead of a role.
 fn is_shown(field: &str, text: &str) -> bool {
     match field {
         "id" => text.bytes().all(|byte| byte.is_ascii_hexdigit()),
@@ -262,7 +270,7 @@ fn is_shown(field: &str, text: &str) -> bool {
     }
 }
 
-/// The twin or the district that `name` means. `None`: it is malformed.
+/// Returns the twin or district that `name` refers to, or `None` if the name is malformed.
 fn object(name: &str) -> Option<String> {
     let of_command = || Some(name.parse::<CommandName>().ok()?.parts().0);
     let of_service = || DeviceName::from_short(&name.parse::<ServiceName>().ok()?.short()).ok();
@@ -270,7 +278,7 @@ fn object(name: &str) -> Option<String> {
     twin.map(String::from).or_else(|| name.parse::<DistrictName>().ok().map(String::from))
 }
 
-/// `operator` for `PRIORITY_OPERATOR`.
+/// Returns the short form of an enum value, such as `operator` for `PRIORITY_OPERATOR`.
 fn enum_word(field: &FieldDescriptor, number: i32) -> Option<String> {
     let kind = field.kind();
     let values = kind.as_enum()?;

@@ -1,5 +1,6 @@
-//! The ways on which data leave a node beside requests to shards. Each gets the whole city here, together with the rights
-//! by which it filters. Nothing else takes the city out of a [`Caller`].
+//! The paths by which data leaves a node other than requests to shards, such as feeds, maps and history. Each path is
+//! given unrestricted access to the city here, together with the rights by which it must filter. No other code takes
+//! the city out of a [`Caller`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -27,33 +28,34 @@ use crate::api::twins::batch::NAMES_MAX;
 use crate::api::{ask, cluster_status, status};
 use crate::history::{HistoryQuery, Tenure, WantedSeries};
 
-/// Buffered messages to a subscriber; each has a few thousand facts at most.
+/// Capacity of the message buffer for a feed subscriber. Each message has a few thousand facts at most.
 const FEED_MESSAGES_MAX: usize = 32;
-/// Buffered messages to a watcher of the map.
+/// Capacity of the message buffer for a client that watches the map.
 const MAP_MESSAGES_MAX: usize = 4;
-/// Buffered answers to a gateway; further ones wait in the stream's own backlog.
+/// Capacity of the response buffer for a gateway. Further responses wait in the stream's own backlog.
 const GATEWAY_MESSAGES_MAX: usize = 16;
 
 impl Caller {
-    /// The facts about the twins that the caller may read.
+    /// Subscribes to the feed, limited to facts about twins that the caller may read.
     pub(crate) async fn subscribe(&self, request: SubscribeRequest) -> Result<ResponseStream<FeedMessage>, Status> {
         self.admit_stream()?;
         let subscription = Subscription::open(self.node.city.clone(), self, request).await?;
         Ok(self.stream(FEED_MESSAGES_MAX, |messages| subscription.serve(messages)))
     }
 
-    /// The map of the twins that the caller may read.
+    /// Streams updates of the map, limited to twins that the caller may read.
     pub(crate) fn watch_map(&self) -> Result<ResponseStream<MapUpdate>, Status> {
         self.admit_stream()?;
         let map = self.node.maps.of(self.rights());
         Ok(self.stream(MAP_MESSAGES_MAX, |messages| map.watch(messages)))
     }
 
-    /// History has no kinds or labels. So a caller who may read only a part of the district must be able to read the twin
-    /// now, and gets nothing of a retired one with the same name. Its rows under former names belong to the twin.
+    /// Reads the history of one device, including the rows stored under its former names. History stores no kinds or
+    /// labels, so rights cannot be checked against it. A caller with a limited scope must therefore be able to read the
+    /// current twin, and gets no data of a retired twin with the same name.
     pub(crate) async fn history(&self, device: &DeviceName, query: HistoryQuery) -> Result<TwinHistory, Status> {
         let shard = self.shard_of(device.district()).await?;
-        // Alarms are in the districts of their devices.
+        // Rights for the whole district are not enough, because an alarm is scoped by its device's district.
         let is_only_for_current = !self.rights().allows_everywhere(Permission::Read);
         let twin = if is_only_for_current {
             self.ask(shard, message::ReadTwin { name: device.short(), consistency: None }).await?.twin
@@ -87,7 +89,8 @@ impl Caller {
         Ok(history)
     }
 
-    /// For a name without a twin: the other names of its device, as far as this node knows them.
+    /// For a name without a twin, returns a warning that gives the device's other names, as far as this node knows
+    /// them.
     fn history_elsewhere(&self, shard: ShardId, name: &str) -> Option<String> {
         let view = self.node.city.view(shard)?;
         let record = view.state.name_record(name)?;
@@ -100,8 +103,8 @@ impl Caller {
         })
     }
 
-    /// The same for the sorted `series` of one shard. Unless the caller may read the whole city, they must be of twins that
-    /// a shard has just shown to it.
+    /// Reads the histories of several sorted `series` of one shard. This does not check rights: unless the caller may
+    /// read the whole city, the series must belong to twins that a shard has just returned to the caller.
     pub(crate) fn histories(
         &self,
         shard: ShardId,
@@ -112,7 +115,8 @@ impl Caller {
         self.node.history.read_many(&self.node.city, shard, HistoryQuery { is_only_for_current, ..query }, series)
     }
 
-    /// `None`: no twin has moved to this name. Like history, it needs no leader.
+    /// Reads the twin called `name`, or returns `None` if no twin has moved to this name. Like reading history, this
+    /// works without a leader.
     async fn twin_if_moved(&self, shard: ShardId, name: String) -> Result<Option<message::Twin>, Status> {
         let is_unmoved = self.node.city.view(shard).is_some_and(|view| view.state.name_record(&name).is_none());
         if is_unmoved || !self.catalog().knows(DEVICE_MOVES_VERSION) {
@@ -125,8 +129,8 @@ impl Caller {
         }
     }
 
-    /// What moves have left of these `{district}/{device}`, whatever the caller's rights. Danger: use them only to find
-    /// twins, and read those as the caller.
+    /// Returns the records that device moves have left for these names (`{district}/{device}`). Danger: this ignores
+    /// the caller's rights. Use the records only to find twins, and then read those twins as the caller.
     pub(crate) async fn name_records(&self, names: BTreeSet<String>) -> Result<Vec<message::NameRecord>, Status> {
         let mut records = Vec::new();
         if !self.catalog().knows(DEVICE_MOVES_VERSION) {
@@ -165,12 +169,13 @@ impl Caller {
         Ok(Vec::from_iter(shards))
     }
 
-    /// Follows a command that a shard has just shown to the caller.
+    /// Starts following a command. This does not check rights, so a shard must just have returned the command to the
+    /// caller.
     pub(crate) fn follow(&self, shard: ShardId, device: DeviceName, id: CommandId, current: message::Command) -> Watch {
         Watch { city: self.node.city.clone(), shard, device, id, current }
     }
 
-    /// A gateway's stream. Its requests to shards carry the caller's rights.
+    /// Serves a gateway's stream. The stream's requests to shards carry the caller's rights.
     pub(crate) fn connect(
         &self,
         registry: StreamRegistry,
@@ -186,13 +191,14 @@ impl Caller {
         Ok(gateway::in_time(responses, Arc::clone(&self.ports().clock)))
     }
 
-    /// Nodes and shards, and the districts that the caller may see.
+    /// Returns the status of all nodes and shards, and of the districts that the caller may see.
     pub(crate) async fn cluster_status(&self, roll_call: &RollCall) -> ClusterStatus {
         let open_to_certificates = self.node.access.policy().is_open_to_certificates();
         ClusterStatus { open_to_certificates, ..cluster_status::of(&self.node.city, self.rights(), roll_call).await }
     }
 
-    /// For backups and the administration of nodes: everything, if one of `permissions` holds for the whole city.
+    /// Gives unrestricted access to the city if the caller has one of `permissions` for the whole city. Used for
+    /// backups and the administration of nodes.
     pub(crate) fn whole_city(&self, permissions: &[Permission]) -> Result<&City, Status> {
         if permissions.iter().any(|permission| self.rights().allows_everywhere(*permission)) {
             return Ok(&self.node.city);
@@ -200,7 +206,7 @@ impl Caller {
         Err(status::forbidden(format!("this needs the role {} for the whole city", Role::names_with(permissions[0]))))
     }
 
-    /// `messages`, or an error as soon as [`Self::rights_ended`].
+    /// Passes `messages` on, but ends them with an error as soon as [`Self::rights_ended`] returns.
     pub(crate) fn while_allowed<T: Send + 'static>(
         self,
         messages: BoxStream<'static, Result<T, Status>>,

@@ -1,7 +1,7 @@
-//! Issues one command to every device of a list, in waves.
+//! Issues one command to every device of a selection, in waves: groups of devices that are commanded one after another.
 //!
-//! No state is kept here. The ids of the commands follow from the caller's key, so a caller that repeats the call, here
-//! or on another node, finds the commands that were issued and continues after them.
+//! No state is kept here. Command ids are derived from the caller's request id, so a repeated call, on this node or
+//! another, finds the commands that were already issued and continues after them.
 
 use std::sync::Arc;
 
@@ -21,7 +21,7 @@ use crate::api::caller::Caller;
 use crate::api::status;
 use crate::api::twins::list::{self, Page, Selection};
 
-/// A checked request to command many devices.
+/// A validated request to command many devices.
 pub(crate) struct Bulk {
     caller: Caller,
     selection: Selection,
@@ -52,8 +52,8 @@ impl Bulk {
         })
     }
 
-    /// Sends the progress of each wave until the last one has ended, too many commands have failed, or the caller is
-    /// gone. The returned status is for the caller.
+    /// Runs the waves and sends a progress report after each, until the last wave has ended, too many commands have
+    /// failed, or the caller is gone. Returns the error status for the caller, if any.
     pub(crate) async fn run(self, progress: mpsc::Sender<IssueCommandsProgress>) -> Option<Status> {
         let mut page_token = String::new();
         let mut latest = IssueCommandsProgress::default();
@@ -64,7 +64,7 @@ impl Bulk {
             };
             let (outcomes, next) = match wave {
                 Ok(wave) => wave,
-                // The waves before were issued, whatever happened to this one.
+                // Earlier waves were already issued, so the error must not suggest that nothing was applied.
                 Err(status) if latest.wave > 0 && !self.is_dry_run => return Some(broken_off(&status)),
                 Err(status) => return Some(status),
             };
@@ -94,17 +94,18 @@ impl Bulk {
         }
     }
 
-    /// Issues the commands of a page and waits until they end. Also returns the token of the next page.
+    /// Runs one wave: issues the commands for one page of devices and waits until they end. Also returns the next
+    /// page's token.
     async fn wave(&self, page_token: &str) -> Result<(Vec<(DeviceName, WaveOutcome)>, String), Status> {
         let caller = self.caller.with_deadline(DEADLINE_BATCH);
         let page = list::page(&caller, &self.selection, page_token, self.wave_size).await?;
         let Page { twins, next_page_token, .. } = page;
         twins.iter().try_for_each(|twin| wave::check_vendor(&caller, twin, &self.order))?;
         let devices = twins.into_iter().filter_map(|twin| {
-            // A shard holds no malformed names.
+            // This drops no device, because a shard holds no malformed names.
             DeviceName::from_short(&twin.name).ok()
         });
-        // The wave is recorded when the last of its commands is issued, long before they end.
+        // The wave's audit entry is written as soon as its last command is issued, long before the commands end.
         let audited = Arc::new(self.caller.audit().items());
         let outcomes = devices.zip(std::iter::repeat(audited)).map(async |(device, audited)| {
             let outcome = if self.is_dry_run { WaveOutcome::Dry } else { self.command(&device, audited).await? };
@@ -130,8 +131,8 @@ impl Bulk {
     }
 }
 
-/// The status when an order ends after some commands were issued. Repeated with its key, here or on another node, it
-/// continues after them.
+/// The status for a call that failed after some commands were issued. If the call is repeated with the same request id,
+/// on any node, it continues after those commands.
 fn broken_off(status: &Status) -> Status {
     status::unknown(format!("some commands were issued before the call failed: {}", status.message()))
 }

@@ -17,7 +17,7 @@ use crate::api::{ask, partition_check, status};
 
 /// Pause before a failed feed is opened again.
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
-/// Consecutive failed reads before the watcher gets an error: another node may have more success.
+/// Number of consecutive failed reads after which the watcher gets an error, so that it can try another node.
 const READ_FAILURES_MAX: u32 = 3;
 
 /// A command that is followed to its end.
@@ -30,8 +30,8 @@ pub(crate) struct Watch {
 }
 
 impl Watch {
-    /// Sends the command and each change, until it has ended or the caller is gone. The returned status is for the
-    /// caller.
+    /// Sends the command's current state and then each change, until the command has ended or the caller is gone.
+    /// Returns the error status for the caller, if any.
     pub(crate) async fn run(mut self, commands: mpsc::Sender<Command>) -> Option<Status> {
         loop {
             if commands.send(self.to_public()).await.is_err() || self.has_ended() {
@@ -64,7 +64,8 @@ impl Watch {
                 self.current = changed;
                 return Ok(());
             }
-            // The feed failed, or no longer reaches back this far. The shard has the command's current state.
+            // The feed failed, or no longer reaches back this far. Read the command's current state from the shard
+            // instead.
             sleep(RETRY_PAUSE).await;
             let read = message::ReadCommand { name: self.device.short(), id: self.id.as_str().to_owned() };
             let read = ask::ask(&self.city, self.shard, read, own_context()).await;
@@ -75,13 +76,13 @@ impl Watch {
                 }
                 Ok(_) => failures = 0,
                 Err(status) if status.code() == Code::NotFound || failures == READ_FAILURES_MAX => return Err(status),
-                // There is no leader at the moment.
+                // The shard probably has no leader at the moment, so try again.
                 Err(_) => failures += 1,
             }
         }
     }
 
-    /// The next change in the feed; `None` if the feed fails.
+    /// Waits for the command's next change in the feed. Returns `None` if the feed fails.
     async fn follow(&self) -> Option<message::Command> {
         let after = self.current.position.map_or(0, |position| position.index);
         let mut feed = self.city.feed(self.shard, LogIndex(after));
@@ -94,7 +95,7 @@ impl Watch {
     }
 }
 
-/// The command after the last of its changes in `entry`.
+/// Returns the command's state after its last change in `entry`, or `None` if the entry does not change it.
 fn change_in(entry: &FeedEntry, current: &message::Command) -> Option<message::Command> {
     let mut ordinal = 0;
     let mut changed = None;

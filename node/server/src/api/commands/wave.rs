@@ -1,4 +1,5 @@
-//! What `IssueCommands` and orders share: the command for all devices, and its way to one device and to its end.
+//! Code that `IssueCommands` and orders share: validating the command template, issuing it to one device, and waiting
+//! for its outcome. Both command many devices in waves, one group of devices after another.
 
 use std::time::Duration;
 
@@ -22,12 +23,12 @@ use crate::audit;
 const WAVE_DEFAULT: u32 = 50;
 pub(crate) const WAVE_MAX: u32 = 200;
 
-/// Attempts to issue a command that was not, or perhaps not, accepted.
+/// Maximum number of attempts to issue a command that was not accepted, or whose outcome is unknown.
 const ATTEMPTS_MAX: u32 = 6;
-/// Pause before the next attempt, unless the shard names one.
+/// Pause before the next attempt to issue a command, unless the shard asks for a longer one.
 const ATTEMPT_PAUSE: Duration = Duration::from_millis(200);
 
-/// The fields of a request that say what each device gets.
+/// The fields of a request that describe the command that each device gets.
 pub(crate) struct Template {
     pub(crate) action: String,
     pub(crate) arguments: Vec<v1::Argument>,
@@ -44,7 +45,7 @@ pub(crate) enum WaveOutcome {
 }
 
 impl Template {
-    /// The command for devices of `kind`, without a name and an id.
+    /// Validates the template against `kind`, and returns the command with its device name and id left empty.
     pub(crate) fn checked(self, kind: &Kind) -> Result<message::IssueCommand, Status> {
         let arguments = command::arguments_from_public(self.arguments, "arguments")?;
         check_command(kind, &self.action, &arguments).map_err(|failure| status::of_failure(&failure))?;
@@ -66,7 +67,8 @@ pub(crate) fn kind_named<'c>(catalog: &'c Catalog, name: &str) -> Result<&'c Kin
     kind.ok_or_else(|| status::invalid_kind("kind", name))
 }
 
-/// Refuses a vendor's command as a whole, which its shards would refuse for each device.
+/// Checks a command against the restrictions of the role `vendor`, so that the request fails once instead of being
+/// refused by the shards for each device.
 pub(crate) fn check_vendor(
     caller: &Caller,
     twin: &message::Twin,
@@ -94,7 +96,7 @@ pub(crate) fn audited_outcome<T>(answer: &Result<T, Failure>) -> audit::Outcome 
     answer.as_ref().err().map_or(audit::Outcome::Done, |failure| audit::Outcome::of(&status::of_failure(failure)))
 }
 
-/// Issues `template` to `device`, or finds the command from before.
+/// Issues `template` to `device`. If a command with this `id` was issued before, returns that command instead.
 pub(crate) async fn issue(
     caller: &Caller,
     shard: ShardId,
@@ -110,7 +112,8 @@ pub(crate) async fn issue(
     Ok(caller.follow(shard, device.clone(), id.clone(), issued?))
 }
 
-/// Once the command may exist, only an answer of its shard is more certain than `UNKNOWN`.
+/// Issues a command, retrying after transient failures. If the attempts run out and one of them had an unknown outcome,
+/// the result is `UNKNOWN`, because the command may exist.
 async fn issue_repeatedly(
     caller: &Caller,
     shard: ShardId,
@@ -124,7 +127,7 @@ async fn issue_repeatedly(
             Err(failure) => failure,
         };
         attempts += 1;
-        // The id makes repeating safe: the command is issued once, whatever earlier attempts did.
+        // Retrying is safe: thanks to its id, the command is issued only once, whatever earlier attempts did.
         if !is_transient(&failure) {
             return Err(failure);
         }
@@ -160,13 +163,13 @@ pub(crate) fn count(totals: &mut IssueCommandsTotals, outcome: &WaveOutcome) {
             CommandState::Failed => totals.failed += 1,
             CommandState::Expired => totals.expired += 1,
             CommandState::Cancelled => totals.cancelled += 1,
-            // A final state that this program does not know.
+            // The command ended in a state that this release does not know, so count it as refused.
             CommandState::Accepted | CommandState::Delivered | CommandState::Unspecified => totals.refused += 1,
         },
     }
 }
 
-/// The commands that count against the limit of failures.
+/// Returns the number of commands that count towards the limit of failures.
 pub(crate) fn failures(totals: &IssueCommandsTotals) -> u64 {
     totals.failed + totals.expired + totals.refused
 }

@@ -1,4 +1,4 @@
-//! Commands: their states and priorities, and the messages to devices.
+//! Converts commands, their states and priorities, and the messages that are delivered to devices.
 
 use std::time::Duration;
 
@@ -10,10 +10,10 @@ use tonic::Status;
 use super::{named, position, timestamp, timestamp_if_any, twin, value};
 use crate::api::{name, status};
 
-/// Arguments of one command, whatever its kind.
+/// Maximum number of arguments of one command, for any kind of device.
 const ARGUMENTS_MAX: usize = 64;
 
-/// `device` is `{district}/{device}`.
+/// Converts a command to its public form. `device` is the short name, `{district}/{device}`.
 pub(crate) fn to_public(command: message::Command, device: &str, shard: ShardId) -> v1::Command {
     v1::Command {
         name: name::command(device, &command.id),
@@ -36,7 +36,7 @@ pub(crate) fn is_final(state: u32) -> bool {
     CommandState::from_message(state).is_some_and(CommandState::is_ended)
 }
 
-/// The priority of a request; absent means default.
+/// Converts the priority of a request. An unspecified priority becomes the priority `default`.
 pub(crate) fn priority_from_public(priority: i32, field: &str) -> Result<u32, Status> {
     match v1::Priority::try_from(priority) {
         Ok(v1::Priority::Unspecified) => Ok(v1::Priority::Default as u32),
@@ -47,7 +47,7 @@ pub(crate) fn priority_from_public(priority: i32, field: &str) -> Result<u32, St
     }
 }
 
-/// The time of a request in milliseconds, rounded up; 30 s when absent.
+/// Converts a command's timeout to milliseconds, rounded up. The default is 30 s.
 pub(crate) fn timeout_from_public(timeout: Option<prost_types::Duration>, field: &str) -> Result<u32, Status> {
     let Some(timeout) = timeout else { return Ok(milliseconds(COMMAND_TIMEOUT_DEFAULT)) };
     let duration = Duration::try_from(timeout)
@@ -57,7 +57,8 @@ pub(crate) fn timeout_from_public(timeout: Option<prost_types::Duration>, field:
     duration.map(milliseconds).ok_or_else(wrong)
 }
 
-/// How long the command controls the attributes that it sets, milliseconds; 0: as long as its kind says.
+/// Converts a command's hold time, for which it controls the attributes that it sets, to milliseconds. Zero means the
+/// default hold time of the device's kind.
 pub(crate) fn hold_time_from_public(time: Option<prost_types::Duration>, field: &str) -> Result<Option<u64>, Status> {
     match time {
         Some(time) if time == prost_types::Duration::default() => Ok(Some(0)),
@@ -94,7 +95,7 @@ pub(crate) fn arguments_from_public(
     arguments.into_iter().enumerate().map(from_public).collect()
 }
 
-/// A command to the device under `alias`.
+/// Builds the message that delivers a command to the device with `alias`.
 pub(crate) fn delivery(
     command: message::CommandDelivery,
     alias: u32,
@@ -113,10 +114,10 @@ pub(crate) fn delivery(
     }
 }
 
-/// Desired attributes for the device under `alias`.
+/// Builds the message that delivers desired values to the device with `alias`.
 pub(crate) fn desired(desired: message::DesiredDelivery, alias: u32, shard: ShardId, epoch: u64) -> v1::DesiredState {
     let attributes = desired.attributes.into_iter().map(delivered).collect();
-    // The time is added when the message is written.
+    // `send_time` is filled in when the message is written to the connection.
     v1::DesiredState { alias, attributes, shard: shard.0, epoch, send_time: None, traceparent: desired.traceparent }
 }
 

@@ -1,5 +1,5 @@
-//! Filters of lists. They are checked against the catalog here, so that a mistyped name is an error instead of matching
-//! nothing.
+//! Converts the filters of twin listings. They are checked against the catalog here, so that a mistyped name is an
+//! error instead of matching nothing.
 
 use kvarter_actors::version::AVAILABILITY_VERSION;
 use kvarter_actors::{Attribute, Catalog, ValueError, ValueRef, ValueType, check_labels, message};
@@ -14,8 +14,8 @@ const CONDITIONS_MAX: usize = 16;
 const SEARCH_BYTES_MAX: usize = 256;
 const RADIUS_MAX_M: f64 = 1_000_000.0;
 
-/// The filter under `field` of a request for devices of `kind`; an empty `kind` means all. `None` if it passes
-/// everything.
+/// Validates and converts the filter in `field` of a request for devices of `kind`. An empty `kind` means all kinds.
+/// Returns `None` if the filter matches everything.
 pub(crate) fn from_public(
     filter: Option<v1::TwinFilter>,
     kind: &str,
@@ -95,7 +95,7 @@ fn condition_from_public(
     Err(status::invalid(field, problem))
 }
 
-/// Checks that the reported values of `attribute` can be compared with `given` in this way.
+/// Checks that the reported values of `attribute` can be compared with `given` by the operator `comparison`.
 fn compares(attribute: &Attribute, comparison: u32, given: ValueRef<'_>) -> Result<(), String> {
     let has_order = matches!(attribute.value_type, ValueType::Number | ValueType::Integer);
     if comparison > 2 && !has_order {

@@ -1,4 +1,4 @@
-//! The inputs and the steps of external services, for the API and for replays.
+//! Converts the inputs and steps of external services. Used by the API and by replays.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -17,9 +17,10 @@ use tonic::Status;
 use crate::api::conversion::{self, command, twin, value};
 use crate::api::{name, status};
 
-/// With a standby that asks every few seconds, a takeover needs less than 30 s.
+/// Default duration of an external service's lease. A standby instance that asks every few seconds then takes over in
+/// less than 30 s.
 const LEASE_DEFAULT: Duration = Duration::from_secs(20);
-/// Shorter than the silence after which a service has failed.
+/// Maximum duration of a lease. It is shorter than the silence after which a service counts as failed.
 const LEASE_MAX: Duration = Duration::from_secs(60);
 const HOLDER_BYTES_MAX: usize = 128;
 
@@ -47,7 +48,7 @@ pub fn inputs_to_public(read: message::TrustedInputsRead) -> ServiceInputs {
     }
 }
 
-/// The step of `service`, which lives in `shard`.
+/// Validates and converts a step of the external service `service`, which lives in `shard`.
 pub fn step_from_public(
     request: StepServiceRequest,
     service: &DeviceName,
@@ -114,7 +115,7 @@ fn lease_ms(time: Option<prost_types::Duration>) -> Result<u32, Status> {
     Ok(u32::try_from(lease.as_millis()).expect("at most a minute"))
 }
 
-/// The value of the device's attribute `reason`.
+/// Converts the reason that a service gives for a decision into a value of the device's attribute `reason`.
 fn reason(
     given: DeviceReason,
     service: &DeviceName,
@@ -189,7 +190,7 @@ fn values(values: BTreeMap<String, Value>, field: &str) -> Result<Vec<message::N
     values.into_iter().map(named).collect()
 }
 
-/// `{district}/{device}` and its values.
+/// Returns the device's short name, `{district}/{device}`, and its converted values.
 fn of_device(
     device: DeviceValues,
     service: &DeviceName,
@@ -220,7 +221,8 @@ fn records(records: Vec<Device>) -> Result<Vec<message::DeviceRegistration>, Sta
     records.into_iter().enumerate().map(record).collect()
 }
 
-/// The device `name`, which must be in the service's district, since others may be in other shards.
+/// Returns the short name of the device `name`. The device must be in the service's district, since other districts may
+/// be in other shards.
 fn neighbour(name: &str, service: &DeviceName, field: &str) -> Result<String, Status> {
     let device = name::parse_device(name, field)?;
     if device.district() != service.district() {

@@ -1,4 +1,4 @@
-//! Twins, devices and their registration.
+//! Converts twins, devices and device registrations.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -14,13 +14,13 @@ use super::{named, timestamp, timestamp_if_any, value};
 use crate::api::{name, status};
 use crate::wording::{Worded, Wording};
 
-/// Attribute changes in one patch, set and cleared together.
+/// Maximum number of attributes that one patch may set and clear in total.
 pub(crate) const PATCH_ATTRIBUTES_MAX: usize = 256;
 
 const HOLD_TIME_MIN: Duration = Duration::from_secs(1);
 const HOLD_TIME_MAX: Duration = Duration::from_hours(366 * 24);
 
-/// A twin with the attribute names from `catalog`.
+/// Converts a twin to its public form, replacing attribute numbers with the names from `catalog`.
 pub(crate) fn to_public(twin: message::Twin, catalog: &Catalog, wording: &Wording, now_s: i64) -> v1::Twin {
     let kind = catalog.kind(&twin.kind).map(AsRef::as_ref);
     let properties = kind.map(|kind| properties(&twin, kind)).unwrap_or_default();
@@ -127,7 +127,7 @@ fn out_of_service_to_public(out: message::OutOfService) -> v1::OutOfService {
     }
 }
 
-/// What people have stated for the properties of a twin.
+/// Returns the property values that people have entered for a twin.
 fn properties(twin: &message::Twin, kind: &Kind) -> BTreeMap<String, v1::Value> {
     let properties = kind.attributes.iter().filter(|attribute| attribute.property);
     let stated = properties.filter_map(|attribute| {
@@ -138,7 +138,7 @@ fn properties(twin: &message::Twin, kind: &Kind) -> BTreeMap<String, v1::Value> 
     stated.collect()
 }
 
-/// `name` is `{district}/{device}`.
+/// Builds the public description of a device. `name` is the short name, `{district}/{device}`.
 pub(crate) fn device_to_public(name: &str, kind: &str, description: Description) -> v1::Device {
     let Description { location, labels, title, route, expected_interval_s, .. } = description;
     let labels = std::sync::Arc::unwrap_or_clone(labels);
@@ -169,13 +169,13 @@ pub(crate) fn desired_to_public(desired: message::DesiredAttribute, kind: Option
     }
 }
 
-/// The default priority of a desired value is not written.
+/// Converts a stored priority to its public form. The default priority is not stored explicitly, so zero stands for it.
 pub(crate) fn priority_to_public(priority: u32) -> v1::Priority {
     Priority::from_message(priority).map_or(v1::Priority::Unspecified, |priority| named(priority.to_message()))
 }
 
-/// The attribute's name, or its number while this node does not know a kind or extension that the shard's leader
-/// already knows.
+/// Returns the attribute's name. Falls back to its number while this node has not yet learned of a kind, or an
+/// extension of a kind, that the shard's leader already knows.
 pub(crate) fn attribute_name(kind: Option<&Kind>, number: u32) -> String {
     attribute(kind, number).map_or_else(|| format!("#{number}"), |attribute| attribute.name.clone())
 }
@@ -184,7 +184,8 @@ fn attribute(kind: Option<&Kind>, number: u32) -> Option<&Attribute> {
     kind?.attribute(AttributeNumber::from_message(number)?)
 }
 
-/// A device to register, under `field` of the request. Its shard checks kind, labels and properties.
+/// Converts a device to register, found in `field` of the request. Its kind, labels and properties are checked later,
+/// by its shard.
 pub fn registration_from_public(
     device: v1::Device,
     field: &str,
@@ -205,7 +206,7 @@ pub fn registration_from_public(
     Ok((name, registration))
 }
 
-/// Values to set, under `field` of the request.
+/// Converts the desired values to set, found in `field` of the request.
 pub(crate) fn desired_from_public(
     values: Vec<v1::DesiredValue>,
     field: &str,
@@ -220,7 +221,8 @@ pub(crate) fn desired_from_public(
     values.into_iter().enumerate().map(from_public).collect()
 }
 
-/// How long a desired value lasts, milliseconds; 0: no end.
+/// Converts the hold time of a desired value to milliseconds. Returns 0 if there is none, so that the value never
+/// expires.
 pub(crate) fn hold_time_from_public(time: Option<prost_types::Duration>, field: &str) -> Result<u64, Status> {
     let Some(time) = time else { return Ok(0) };
     let duration = Duration::try_from(time).ok().filter(|duration| (HOLD_TIME_MIN..=HOLD_TIME_MAX).contains(duration));
@@ -228,7 +230,7 @@ pub(crate) fn hold_time_from_public(time: Option<prost_types::Duration>, field: 
     duration.and_then(|duration| u64::try_from(duration.as_millis()).ok()).ok_or_else(wrong)
 }
 
-/// `None`: linearizable.
+/// Converts the requested read consistency. If none is given, the read is linearizable.
 pub(crate) fn consistency_from_public(consistency: Option<v1::ReadConsistency>) -> message::Consistency {
     let staleness_max_ms = consistency.map_or(0, |consistency| consistency.staleness_max_ms);
     message::Consistency { staleness_max_ms }

@@ -9,7 +9,7 @@ use tonic::Status;
 use crate::api::conversion::ORDINAL_LAST;
 use crate::api::status;
 
-/// The last fact that a reader has seen.
+/// The position of the last fact that a reader has seen: a log index, and an ordinal within that entry.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Cursor {
     pub(crate) index: LogIndex,
@@ -17,12 +17,12 @@ pub(crate) struct Cursor {
 }
 
 impl Cursor {
-    /// After all facts of the entry at `index`.
+    /// Returns the cursor after all facts of the entry at `index`.
     pub(crate) fn behind(index: LogIndex) -> Self {
         Self { index, ordinal: ORDINAL_LAST }
     }
 
-    /// The entry after which to continue. An entry that was seen in part is read again.
+    /// Returns the index of the entry after which reading continues. An entry that was only partly seen is read again.
     pub(crate) fn after(self) -> LogIndex {
         if self.ordinal == ORDINAL_LAST { self.index } else { LogIndex(self.index.0.saturating_sub(1)) }
     }
@@ -44,16 +44,16 @@ impl Cursor {
 /// Where a subscription begins in one shard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Begin {
-    /// After a fact that the caller has seen. Facts that were removed since are reported as a gap.
+    /// Begin after a fact that the caller has seen. Later facts that are no longer retained are reported as a gap.
     Behind(Cursor),
-    /// At the oldest fact that is kept.
+    /// Begin at the oldest fact that is still retained.
     FirstKept,
-    /// With the next fact.
+    /// Begin at the current end of the feed, so that only new facts are sent.
     End,
 }
 
-/// Where to begin in each of the city's `shards`, from the fields of a request. Without cursors, these are the `wanted`
-/// ones.
+/// Determines where a subscription begins in each shard. With `cursors`, only their shards are read, which must be
+/// among `shards`. Without cursors, the `wanted` shards are read.
 pub(crate) fn begins(
     cursors: &[Position],
     from_beginning: bool,

@@ -1,4 +1,4 @@
-//! Which devices a subscriber wants facts about, and may read.
+//! Decides which devices a subscriber gets facts about, by its requested filter and by its rights.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,7 +17,8 @@ pub(crate) struct Filter {
     kinds: BTreeSet<String>,
     labels: BTreeMap<String, String>,
     rights: Rights,
-    /// Reasons and plans. Programs from before there were any take each reported value for a reading of the device.
+    /// Whether to pass the attributes in which services store reasons and plans. Clients must ask for them, because
+    /// older clients would mistake them for readings of the device.
     pub(crate) passes_reasons: bool,
 }
 
@@ -38,7 +39,7 @@ impl Filter {
         })
     }
 
-    /// The districts that can pass; empty: all.
+    /// Returns the districts that the filter selects. If there are none, all districts pass.
     pub(crate) fn districts(&self) -> impl Iterator<Item = &str> {
         self.districts.iter().map(String::as_str)
     }
@@ -49,7 +50,8 @@ impl Filter {
         (!labels.is_empty()).then(|| message::TwinFilter { labels, ..message::TwinFilter::default() })
     }
 
-    /// Whether a device's labels, or those of an alarm, can decide if the subscriber may read it.
+    /// Whether the subscriber's rights are limited to a scope, so that the labels of a device or alarm can decide what
+    /// it may read.
     pub(crate) fn is_scoped(&self) -> bool {
         !self.rights.allows_everywhere(Permission::Read)
     }

@@ -1,4 +1,4 @@
-//! Names and kinds of the devices of a shard, whose facts contain only numbers.
+//! The names and kinds of a shard's devices. A feed reader needs them because facts refer to devices only by number.
 
 use std::sync::Arc;
 
@@ -9,19 +9,20 @@ use kvarter_conventions::DeviceName;
 
 use super::filter::Filter;
 
-/// The devices that a reader of one shard knows. Filled before facts are translated, and kept for the next ones.
+/// A feed reader's cache of one shard's devices, by device number. It is filled before facts are translated.
 pub(crate) type Identities = FnvHashMap<u32, Identity>;
 
 pub(crate) struct Identity {
-    /// `{district}/{device}`
+    /// The short name, `{district}/{device}`.
     pub(crate) name: String,
-    /// `districts/{district}/devices/{device}`
+    /// The name in the API, `districts/{district}/devices/{device}`.
     pub(crate) public_name: String,
-    /// Absent while this node does not know the kind.
+    /// The device's kind, or `None` while this node does not know that kind.
     pub(crate) kind: Option<Arc<Kind>>,
     /// Whether the device passes the subscriber's filter.
     pub(crate) passes: bool,
-    /// Whether it has personal attributes that the subscriber does not get. Of an unknown kind, any may be personal.
+    /// Whether the device has personal attributes that the subscriber must not get. If its kind is unknown, every
+    /// attribute counts as personal.
     hides_personal: bool,
     hides_reasons: bool,
 }

@@ -20,26 +20,27 @@ use super::translation::{Lookup, StreamDevices, Translation, devices_of, streams
 use crate::api::ask::{self, Question};
 use crate::api::{partition_check, status};
 
-/// A cursor that has moved is sent at least this often, even when the filter passes nothing.
+/// When the cursor has advanced, it is sent to the subscriber at least this often, even if no fact passes the filter.
 const CURSOR_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a subscriber may leave its messages unread.
 const SLOW_WAIT: Duration = Duration::from_secs(10);
 /// Pause before a failed feed is opened again.
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
-/// Consecutive failures before the subscriber gets an error: another node may have more success.
+/// Number of consecutive failures after which the subscriber gets an error, so that it can try another node.
 const FAILURES_MAX: u32 = 5;
-/// For asking another replica about devices.
+/// Deadline for asking another replica about devices.
 const IDENTITY_DEADLINE: Duration = Duration::from_secs(2);
-/// A local replica reports the feed's end only if it is no older.
+/// The local replica is used to find the end of the feed only if it is at most this stale.
 const END_STALENESS_MAX: Duration = Duration::from_secs(1);
-/// For asking the replicas what they keep. One that is down costs this much time.
+/// Deadline for asking the replicas which entries they retain. A replica that is down delays the answer by this much.
 const BOUNDS_DEADLINE: Duration = Duration::from_millis(500);
-/// Devices in one query.
+/// Maximum number of devices that one query asks another replica about.
 const IDENTITIES_MAX: usize = 1_000;
-/// Names and kinds never change, and labels rarely, so any replica may answer.
+/// How stale a replica may be when asked about devices. Names and kinds never change and labels rarely do, so almost
+/// any replica may answer.
 const IDENTITY_STALENESS_MAX_MS: u32 = 60_000;
 
-/// The status for the subscriber at the end; `None` if it is gone.
+/// How a subscription ends: the error status for the subscriber, or `None` if the subscriber is gone.
 pub(crate) type End = Option<Status>;
 
 pub(crate) struct Reader<'a> {
@@ -49,15 +50,15 @@ pub(crate) struct Reader<'a> {
     messages: mpsc::Sender<FeedMessage>,
     identities: Identities,
     cursor: Cursor,
-    /// The cursor that the subscriber knows, and since when.
+    /// The cursor that was last sent to the subscriber, and when it was sent.
     sent_cursor: Cursor,
     sent_at: Instant,
-    /// Failures since entries were last passed on.
+    /// Number of failures since entries were last passed to the subscriber.
     failures: u32,
 }
 
 impl<'a> Reader<'a> {
-    /// A reader that continues after `cursor`, which the subscriber knows.
+    /// Creates a reader that continues after `cursor`. The subscriber must already know that cursor.
     pub(crate) fn new(
         city: &'a City,
         shard: ShardId,
@@ -90,7 +91,7 @@ impl<'a> Reader<'a> {
                         }
                         if catalog.has_changed().unwrap_or(false) {
                             catalog.borrow_and_update();
-                            // Kinds may have changed.
+                            // The catalog has changed, so the cached kinds of devices may be outdated.
                             self.identities.clear();
                         }
                         match self.learn(&entries, feed.position()).await {
@@ -115,7 +116,7 @@ impl<'a> Reader<'a> {
         }
         match failure.reason() {
             FailureReason::Gone => self.jump_to_first_kept().await?,
-            // When no replica answers, waiting on this node is useless.
+            // End the subscription if no replica answers, because waiting on this node is then useless.
             _ => drop(bounds(self.city, self.shard).await?),
         }
         sleep(RETRY_PAUSE).await;
@@ -147,8 +148,9 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
-    /// Finds out which devices `entries` are about, including retired ones, and which of them a stream connected. Asks
-    /// the local replica, or else another one. After a failure, facts about some device could not be sent.
+    /// Looks up the devices that `entries` are about, including retired ones, and returns the devices of each gateway
+    /// stream in them. Asks the local replica if it is current, or else another one. If this fails, the entries cannot
+    /// be translated.
     async fn learn(&mut self, entries: &[FeedEntry], through: LogIndex) -> Result<StreamDevices, Failure> {
         let catalog = self.city.catalog().borrow().clone();
         // A local replica that is behind the entries does not know all their devices.
@@ -192,16 +194,18 @@ impl<'a> Reader<'a> {
         Ok(streams)
     }
 
-    /// Some of `devices`. The first is among them if the answering replica knows it.
+    /// Asks a replica for the twins of a batch of `devices`. The lowest device number is always among the results if
+    /// that replica knows it.
     async fn ask_for_devices(&self, devices: &BTreeSet<u32>) -> Result<Vec<message::Twin>, Failure> {
         let stale = message::Consistency { staleness_max_ms: IDENTITY_STALENESS_MAX_MS };
         let list = message::ListTwins {
             devices: devices.iter().copied().take(IDENTITIES_MAX).collect(),
             from_device: devices.first().copied().unwrap_or_default(),
             limit: u32::try_from(IDENTITIES_MAX).expect("a small constant"),
-            // Old labels must not show a device that has left the subscriber's scope.
+            // A subscriber with a limited scope needs a consistent read: stale labels could reveal a device that has
+            // left its scope.
             consistency: (!self.filter.is_scoped()).then_some(stale),
-            // Ensures that no program answers that does not report labels yet.
+            // Sending the label filter ensures that no node answers whose release is too old to report labels.
             filter: self.filter.of_labels().map(Box::new),
             ..message::ListTwins::default()
         };
@@ -242,7 +246,7 @@ fn devices_of_stream(state: &ShardState, stream: &[u8]) -> Vec<u32> {
     stream.map_or_else(Vec::new, |stream| stream.devices.iter().map(|device| device.0).collect())
 }
 
-/// The cursor that `begin` stands for.
+/// Resolves the starting point `begin` to a concrete cursor.
 pub(crate) async fn begin(city: &City, shard: ShardId, begin: Begin) -> Result<Cursor, Status> {
     match begin {
         Begin::Behind(cursor) => checked(city, shard, cursor).await,
@@ -258,12 +262,13 @@ pub(crate) async fn begin(city: &City, shard: ShardId, begin: Begin) -> Result<C
     }
 }
 
-/// The cursor, unless its shard certainly has not reached it, as after a restore from an older state.
+/// Returns `cursor`, or an error if it is certainly beyond the end of the shard's log, as after a restore from a
+/// backup.
 async fn checked(city: &City, shard: ShardId, cursor: Cursor) -> Result<Cursor, Status> {
     if city.view(shard).is_some_and(|view| cursor.index <= view.applied) {
         return Ok(cursor);
     }
-    // A replica may lag behind what the caller saw on another one. A confirmed leader has everything.
+    // Ask the leader, which has every entry. The local replica may just lag behind the one that the caller read before.
     let list = message::ListTwins { devices: vec![0], limit: 1, ..message::ListTwins::default() };
     let context = CallContext { deadline: BOUNDS_DEADLINE, ..CallContext::default() };
     match ask::try_ask(city, shard, list, context).await {
@@ -272,12 +277,14 @@ async fn checked(city: &City, shard: ShardId, cursor: Cursor) -> Result<Cursor, 
             let problem = format!("the feed of {shard} ends at {end}, the cursor is ahead at {cursor}");
             Err(status::invalid("cursors", problem))
         }
-        // Nobody can answer at the moment. A cursor ahead of the shard finds no replica to read from.
+        // Accept the cursor, also if no leader can answer now. If it is ahead of the shard, reading from it fails
+        // later.
         Ok(_) | Err(_) => Ok(cursor),
     }
 }
 
-/// Before the first entry that any replica keeps. A replica that received a snapshot keeps fewer than the others.
+/// Returns the cursor before the oldest entry that any replica retains. A replica that received a snapshot retains
+/// fewer entries than the others.
 async fn first_kept(city: &City, shard: ShardId) -> Result<Cursor, Status> {
     Ok(Cursor::behind(LogIndex(bounds(city, shard).await?.first.0.saturating_sub(1))))
 }

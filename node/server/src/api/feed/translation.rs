@@ -1,8 +1,9 @@
-//! Translates the facts of a shard's log into those that subscribers see. Pure.
+//! Translates the facts in a shard's log into the facts that subscribers see. This module does no I/O.
 //!
-//! Every fact of an entry has an ordinal, and each reading has its own. Bookkeeping facts have ordinals too but are not
-//! shown. Facts about streams and sessions are shown as changed connectivity of their devices, many under one ordinal.
-//! So a device may be reported as connected, or disconnected, more than once.
+//! Every fact in a log entry has an ordinal, its position in the entry, and each reading counts as one fact.
+//! Bookkeeping facts have ordinals too, but are not shown. A fact about a gateway stream or its sessions is shown as a
+//! connectivity change of each of its devices, all under one ordinal. A device may therefore be reported as connected,
+//! or disconnected, more than once.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +20,7 @@ use super::identities::{Identities, Identity};
 use crate::api::conversion::{self, command, twin, value};
 use crate::api::name;
 
-/// A message is closed at this many facts; facts of one ordinal stay together.
+/// A message is completed once it has this many facts. Facts with the same ordinal always stay in one message.
 const MESSAGE_FACTS_MAX: usize = 2_000;
 
 /// The devices of the streams that opened or closed in some entries, by stream id.
@@ -30,14 +31,14 @@ pub(crate) struct Lookup<'a> {
     pub(crate) shard: ShardId,
     pub(crate) filter: &'a Filter,
     pub(crate) catalog: &'a Catalog,
-    /// The devices whose sessions a stream carries, as far as known at present.
+    /// The devices that each gateway stream is currently known to carry.
     pub(crate) stream_devices: &'a StreamDevices,
 }
 
 pub(crate) struct Translation<'a> {
     lookup: Lookup<'a>,
     identities: &'a mut Identities,
-    /// Facts up to here are left out.
+    /// Facts up to and including this position are skipped, because the subscriber has seen them.
     cursor: Cursor,
     messages: Vec<FeedMessage>,
     facts: Vec<v1::Fact>,
@@ -75,7 +76,8 @@ impl<'a> Translation<'a> {
         self.cursor = self.cursor.max(Cursor::behind(entry.index));
     }
 
-    /// The messages so far. The last one contains the cursor even when it has no facts.
+    /// Returns the translated messages, and the cursor after the last added entry. The cursor advances even if no fact
+    /// is shown.
     pub(crate) fn finish(mut self) -> (Vec<FeedMessage>, Cursor) {
         if !self.facts.is_empty() {
             self.close(self.cursor);
@@ -122,7 +124,7 @@ impl<'a> Translation<'a> {
 
     fn fact(&mut self, place: &Place, logged: &Logged) {
         if let Logged::DeviceRegistered(registered) = logged {
-            // Also needed when this fact was seen: later ones are about the device.
+            // Remember the device even if the subscriber has seen this fact, because later facts refer to it.
             let (catalog, filter) = (self.lookup.catalog, self.lookup.filter);
             let message::DeviceRegistered { name, kind, labels, .. } = registered;
             self.identities.insert(registered.device, Identity::new(Target { name, kind, labels }, catalog, filter));
@@ -166,7 +168,7 @@ impl<'a> Translation<'a> {
             Logged::SessionsClosed(closed) => self.connectivity(place, &closed.device, false),
             Logged::StreamOpened(opened) => self.stream_connectivity(place, &opened.stream, true),
             Logged::StreamClosed(closed) => self.stream_connectivity(place, &closed.stream, false),
-            // No more facts about it follow.
+            // No further facts about this device will follow, so remove it from the cache.
             Logged::DeviceForgotten(forgotten) => drop(self.identities.remove(&forgotten.device)),
             Logged::LeadershipBegan(_)
             | Logged::ReadingsReported(_)
@@ -215,7 +217,8 @@ impl<'a> Translation<'a> {
     }
 }
 
-/// `None`: only attributes that the subscriber does not get have changed.
+/// Translates a change of desired values. Returns `None` if it affects only attributes that are hidden from the
+/// subscriber.
 fn desired(changed: &message::DesiredChanged, identity: &Identity) -> Option<fact::Fact> {
     let kind = identity.kind.as_deref();
     let values = |values: &[message::DesiredAttribute]| {
@@ -237,7 +240,7 @@ pub(crate) fn streams_of(facts: &message::Facts) -> impl Iterator<Item = &[u8]> 
     })
 }
 
-/// The devices of the facts, once for each fact.
+/// Returns the numbers of the devices that `facts` refer to. A number may occur more than once.
 pub(crate) fn devices_of(facts: &message::Facts) -> impl Iterator<Item = u32> {
     facts.facts.iter().filter_map(|logged| logged.fact.as_ref()).flat_map(|logged| {
         let (one, many): (Option<u32>, &[u32]) = match logged {
@@ -250,7 +253,7 @@ pub(crate) fn devices_of(facts: &message::Facts) -> impl Iterator<Item = u32> {
             Logged::DesiredChanged(changed) => (Some(changed.device), &[]),
             Logged::CommandIssued(issued) => (Some(issued.device), &[]),
             Logged::CommandChanged(changed) => (Some(changed.device), &[]),
-            // The fact itself names the device.
+            // A registration contains the device's name and kind, so no lookup is needed.
             Logged::DeviceRegistered(_) => (None, &[]),
             Logged::LeadershipBegan(_)
             | Logged::ReadingsAccepted(_)

@@ -1,4 +1,4 @@
-//! What subscribers see of entries, and where they resume.
+//! Tests of which facts subscribers see in log entries, and of resuming from a cursor.
 
 use std::sync::Arc;
 
@@ -152,7 +152,7 @@ fn all_devices_of_an_entry_are_asked_for() {
 }
 
 proptest! {
-    /// From any `next`, a subscriber receives exactly the facts that it has not seen.
+    /// A subscriber that resumes from any message's `next` cursor receives exactly the facts that it has not seen.
     #[test]
     fn resuming_misses_and_repeats_nothing(
         sizes in prop::collection::vec(0_u32..4_000, 1..5),

@@ -5,17 +5,18 @@ use super::shard_session::ShardSessionId;
 /// Highest alias that a client may choose.
 pub(crate) const ALIAS_MAX: u32 = 1_048_575;
 
-/// In the device column, marks an alias whose device was refused. Shards reject it as an unknown device, because device
-/// numbers are dense from 0 and never reach it. It is no alias either: they end at [`ALIAS_MAX`].
+/// In the device column of readings, marks an alias whose device was refused. Shards reject it as an unknown device,
+/// because device numbers count up from 0 and never get this high. It cannot be an alias either, since those end at
+/// [`ALIAS_MAX`].
 pub(crate) const DEVICE_NONE: u32 = u32::MAX;
 
 const LANE_NONE: u32 = u32::MAX;
 
-/// Aliases of one page of the table.
+/// Number of aliases in one page of the alias table.
 const PAGE: usize = 64;
 
-/// Maps aliases to shard sessions and device numbers. Aliases should be dense; each sparse one takes a page of the
-/// table.
+/// Maps aliases to shard sessions and device numbers. Clients should choose dense aliases, because each isolated one
+/// allocates a whole page of the table.
 #[derive(Default)]
 pub(crate) struct Aliases {
     pages: Vec<Option<Box<[Slot; PAGE]>>>,
@@ -25,9 +26,9 @@ pub(crate) struct Aliases {
 struct Slot {
     session: u32,
     device: u32,
-    /// The device is not, or no longer, registered. Its readings still go to the shard, which alone knows whether it
-    /// accepted them on an earlier connection, and whether the device is registered by now. The alias is free for
-    /// another device.
+    /// Whether the device is not, or no longer, registered. Its readings still go to the shard, because only the shard
+    /// knows whether it accepted them on an earlier connection, and whether the device is registered by now. The client
+    /// may reuse the alias for another device.
     is_refused: bool,
 }
 

@@ -9,21 +9,22 @@ use super::shard_session::AttachShare;
 
 pub(crate) struct Attaching {
     pub(crate) alias: u32,
-    /// Its shard and `{district}/{device}`, or why it has none.
+    /// The device's shard and short name (`{district}/{device}`), or the reason why no shard was found for it.
     pub(crate) place: Result<(ShardId, String), String>,
-    /// No earlier connection of the stream requested it.
+    /// Whether the client says that no earlier connection of the stream asked to attach this device.
     pub(crate) is_first: bool,
 }
 
-/// The incomplete answers, oldest first.
+/// The answers to `AttachDevices` requests that have not been sent yet, oldest first.
 #[derive(Default)]
 pub(crate) struct AttachAnswers {
     answers: VecDeque<Answer>,
-    /// Number of the oldest answer.
+    /// The number of the oldest answer in `answers`. Answers are numbered in the order of their requests.
     first: u64,
-    /// Devices of all answers, including those already refused, plus one for each answer.
+    /// The number of devices in all unsent answers, including refused devices, plus one for each answer.
     size: usize,
-    /// The highest sequence that a shard had accepted when this connection reached it.
+    /// The highest batch sequence number that any shard had already accepted when this connection opened the stream
+    /// there.
     accepted: u64,
 }
 
@@ -55,7 +56,8 @@ impl AttachAnswers {
         }
     }
 
-    /// Adds a shard's answer for its share: an error for each device, empty if attached.
+    /// Records a shard's answer for its share of a request. `errors` has one entry per device, which is empty if the
+    /// device was attached.
     pub(crate) fn answered(&mut self, share: &AttachShare, errors: Vec<String>, shard: ShardId) {
         let Some(answer) = self.answer(share.attach) else { return };
         answer.open_count -= share.devices.len();
@@ -66,7 +68,7 @@ impl AttachAnswers {
         }
     }
 
-    /// The oldest answer, if it is complete.
+    /// Removes and returns the oldest answer, if it is complete.
     pub(crate) fn next_complete(&mut self) -> Option<DevicesAttached> {
         let answer = self.answers.pop_front_if(|answer| answer.open_count == 0)?;
         self.first += 1;
@@ -74,7 +76,7 @@ impl AttachAnswers {
         Some(DevicesAttached { devices: answer.devices, next_sequence: self.accepted.saturating_add(1) })
     }
 
-    /// The pending devices, plus one for each request.
+    /// Returns the number of devices in unanswered requests, plus one for each request.
     pub(crate) fn size(&self) -> usize {
         self.size
     }

@@ -1,4 +1,4 @@
-//! The responses of a gateway stream that its client has not taken yet. Pure.
+//! The queue of responses that a gateway has not read yet. This module does no I/O.
 
 use std::collections::VecDeque;
 
@@ -6,14 +6,14 @@ use kvarter_api::v1::{ConnectResponse, connect_response::Message};
 
 use super::stream::READINGS_IN_FLIGHT_MAX;
 
-/// Responses that wait for a slow client before nothing new is read or delivered.
+/// When this many responses are waiting for a slow client, the stream stops reading requests and accepting deliveries.
 const RESPONSES_MAX: usize = 256;
 
 /// A queue with a soft limit: the answers to requests that were read before it was full are still added.
 #[derive(Default)]
 pub(super) struct Backlog {
     responses: VecDeque<ConnectResponse>,
-    /// Readings that the responses acknowledge.
+    /// Total number of readings that the queued responses acknowledge.
     readings: usize,
 }
 
@@ -22,8 +22,8 @@ impl Backlog {
         self.responses.is_empty()
     }
 
-    /// Whether the stream may take further requests and deliveries. One acknowledgement can stand for thousands of
-    /// readings, so these count, too: a client that does not read gets no more than another window of them stored.
+    /// Whether the stream may accept further requests and deliveries. One response can acknowledge thousands of
+    /// readings, so those are limited too: a client that stops reading gets at most one more window of readings stored.
     pub(super) fn has_capacity(&self) -> bool {
         self.responses.len() < RESPONSES_MAX && self.readings < READINGS_IN_FLIGHT_MAX
     }

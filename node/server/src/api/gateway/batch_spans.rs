@@ -1,4 +1,5 @@
-//! The spans of a stream's sampled batches of readings, from their arrival to their last acknowledgement.
+//! Trace spans for a stream's sampled batches of readings. Each lasts from the batch's arrival to its last
+//! acknowledgement.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,11 +11,12 @@ use super::stream::Stream;
 
 struct BatchSpan {
     span: Span,
-    /// Those that have yet to answer. `None` stands for readings of devices that are not attached.
+    /// The shards that have not acknowledged the batch yet. `None` stands for readings of devices that are not
+    /// attached.
     shards: BTreeSet<Option<ShardId>>,
 }
 
-/// By sequence. The stream's limit on unacknowledged readings bounds them.
+/// The open spans, by batch sequence number. The stream's limit on unacknowledged readings bounds their number.
 #[derive(Default)]
 pub(super) struct BatchSpans(BTreeMap<u64, BatchSpan>);
 
@@ -28,8 +30,8 @@ impl BatchSpans {
         }
     }
 
-    /// The trace for the request that submits the batches up to `sequence` to `shard`: that of the first sampled batch.
-    /// The others get a link to it.
+    /// Returns the `traceparent` for the request that submits the batches up to `sequence` to `shard`. The request
+    /// joins the trace of the first sampled batch, and the spans of the other batches get a link to that one.
     pub(super) fn on_submit(&self, shard: ShardId, sequence: u64) -> String {
         let mut submitted = self.0.range(..=sequence).filter(|(_, batch)| batch.shards.contains(&Some(shard)));
         let Some((_, first)) = submitted.next() else { return String::new() };
@@ -49,7 +51,7 @@ impl BatchSpans {
     }
 }
 
-/// The gateway sends these batches again on its next connection.
+/// Marks the spans of unacknowledged batches as failed. The gateway sends those batches again on its next connection.
 impl Drop for BatchSpans {
     fn drop(&mut self) {
         self.0.values().for_each(|batch| batch.span.fail("disconnected"));

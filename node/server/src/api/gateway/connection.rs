@@ -37,22 +37,25 @@ use crate::api::{Lifetime, ask, name, route, status};
 use crate::audit::Outcome;
 use crate::backup::town::Town;
 
-/// Deadline of one attempt; a request is repeated until the stream ends.
+/// Deadline of one attempt to send a request to a shard. Attempts are repeated until the stream ends.
 const TRY_DEADLINE: Duration = Duration::from_secs(2);
-/// For reporting to a shard that a stream has ended. If that fails, its leader notices later.
+/// Deadline for notifying a shard that a stream has ended. If that fails, the shard's leader notices it later by
+/// itself.
 const CLOSE_DEADLINE: Duration = Duration::from_secs(2);
-/// After a client is asked to move, its connection stays open at least this long, for what the client has already sent
-/// ...
+/// After a client is asked to move to another node, its connection stays open at least this long, so that requests
+/// already on their way are still handled.
 const MOVE_MIN: Duration = Duration::from_millis(500);
-/// ... and at most this long, for what is not answered yet.
+/// After a client is asked to move, its connection stays open at most this long to finish unanswered requests.
 const MOVE_MAX: Duration = Duration::from_secs(5);
-/// Between two hints that another node leads, with jitter. After a node joins or leaves, leaders change for a while.
+/// Maximum pause, before jitter, between two hints to the client that another node leads its shards. The pause is long
+/// because leaders keep changing for a while after a node joins or leaves.
 const HINT_PAUSE_MAX: Duration = Duration::from_secs(30);
-/// Between two refreshes of a stream in its shards, with jitter, so that a shard to which it sends nothing keeps it ...
+/// Maximum pause, before jitter, between two refreshes of a stream in its shards. Refreshing keeps a shard from
+/// forgetting a connected stream that sends it nothing.
 const REFRESH_PAUSE_MAX: Duration = Duration::from_hours(1);
-/// ... and at most this fraction of the age at which shards forget a stream.
+/// The pause between refreshes is also at most the age at which shards forget a stream, divided by this number.
 const REFRESH_PART: u32 = 8;
-/// Between two checks of what is due, such as whether the node is cut off from the others.
+/// Maximum pause between two rounds of periodic checks, such as whether this node is cut off from the others.
 const CHECK_INTERVAL_MAX: Duration = Duration::from_secs(1);
 
 /// A stream while it is connected to this node.
@@ -71,17 +74,17 @@ pub(crate) struct Connection {
     calls: FuturesUnordered<BoxFuture<'static, (CallId, Result<Reply, Failure>)>>,
     mailbox: Option<StreamMailbox>,
     meta: watch::Receiver<Arc<MetaView>>,
-    /// Devices of districts that this node does not know yet, and how long it waits for them.
+    /// An attach request that names districts this node does not know yet, and the time until which it waits for them.
     waiting: Option<(AttachDevices, Instant)>,
     /// When to check next where the leaders are.
     hint_at: Instant,
-    /// When to report next to the shards that the stream still exists.
+    /// When the shards should next be notified that the stream still exists.
     refresh_at: Instant,
     /// When to check next whether this node can still serve the stream.
     check_at: Instant,
-    /// The tick for which readings wait.
+    /// The time of the next tick, if readings are waiting for it.
     tick_at: Option<Instant>,
-    /// When the client was asked to move.
+    /// When the client was asked to move to another node.
     moving_since: Option<Instant>,
 }
 
@@ -121,7 +124,7 @@ impl Connection {
             spans: BatchSpans::default(),
             backlog: Backlog::default(),
             // `FuturesUnordered` wakes its task again whenever it has polled all of its futures, as it would after each
-            // new call. One that is never woken prevents that.
+            // new call. Keeping one future in it that is never woken avoids those needless wake-ups.
             calls: FuturesUnordered::from_iter([pending().boxed()]),
             waiting: None,
             hint_at: Instant::now(),
@@ -131,8 +134,8 @@ impl Connection {
         }
     }
 
-    /// Runs the stream until it ends. Reports that to its shards, unless a newer connection took over. Returns the
-    /// status for the client, if any.
+    /// Runs the stream until it ends, and then notifies its shards, unless a newer connection took over. Returns the
+    /// error status for the client, if any.
     pub(crate) async fn run(mut self, claim: &StreamClaim, lifetime: &Lifetime, caller: &Caller) -> Option<Status> {
         self.respond(connect_response::Message::Opened(StreamOpened {
             stream: self.ticket.to_string(),
@@ -142,9 +145,9 @@ impl Connection {
         let end = self.run_until_end(claim, lifetime, caller).await;
         let shards: Vec<_> = self.stream.shards().collect();
         let (city, ticket, request) = (self.city.clone(), self.ticket, self.stream.close());
-        // Withdraws pending requests and the receiver of deliveries before shards learn of the end.
+        // Drop the pending requests and the mailbox for deliveries before the shards learn that the stream has ended.
         drop(self);
-        // Shards that cannot be reached are not informed.
+        // Leave the stream open in the shards if a newer connection took over, or if the shards cannot be reached.
         if !matches!(end, End::Superseded | End::CutOff(_)) {
             tokio::select! {
                 () = claim.superseded.cancelled() => {}
@@ -170,7 +173,8 @@ impl Connection {
         let mut drained = FuturesUnordered::from_iter([lifetime.drain.cancelled()]);
         let mut alarm = pin!(sleep_until(self.check_at));
         let mut is_open = true;
-        // While the client is above its limit, nothing is read, and flow control makes it wait.
+        // While the client is above its rate limit, nothing is read until this time, and flow control makes the client
+        // wait.
         let mut reads_at = None;
         loop {
             let has_capacity = self.backlog.has_capacity();
@@ -266,7 +270,7 @@ impl Connection {
         self.stream.shards().all(|shard| self.city.is_cut_off(shard)).then_some(first)
     }
 
-    /// Tells the client about a better node, if a hint is due.
+    /// Advises the client to connect to another node if that node leads its shards, and if a hint is due.
     fn hint(&mut self) {
         let may_hint = self.backlog.has_capacity() && self.moving_since.is_none() && self.stream.has_attached();
         if self.hint_at > Instant::now() || !may_hint {
@@ -300,7 +304,7 @@ impl Connection {
         Err(Ended::Misuse { field, problem: problem.to_owned() })
     }
 
-    /// Attaches the waiting devices once all their districts are known, or the time to wait is over.
+    /// Attaches the waiting devices once all their districts are known, or the wait has timed out.
     fn retry_attach(&mut self) -> Result<(), Ended> {
         let Some((attach, until)) = self.waiting.take() else { return Ok(()) };
         let places: Vec<_> = attach
@@ -332,7 +336,7 @@ impl Connection {
         self.stream.attach(attaching.collect())
     }
 
-    /// `None`: the district does not exist, or the client may not see it.
+    /// Returns the shard of `district`, or `None` if the district does not exist or the client may not see it.
     fn shard_of(&self, district: &str) -> Option<ShardId> {
         if self.is_visible(district) { self.city.shard_of(district) } else { None }
     }
@@ -354,12 +358,12 @@ impl Connection {
                     };
                     self.respond(message);
                     if attached > 0 {
-                        // After a full request the client has more, and the leaders for those devices are not known
-                        // yet.
+                        // Send no hint after a request of the maximum size. The client then has more devices to attach,
+                        // and their leaders are not known yet.
                         if attached < ATTACH_DEVICES_MAX {
                             self.hint();
                         }
-                        // More devices may follow; the next hint covers them all.
+                        // More devices may follow, so check again soon with a hint that covers all of them.
                         self.hint_at = self.hint_at.min(about(CHECK_INTERVAL_MAX, &self.city));
                     }
                 }
@@ -370,7 +374,7 @@ impl Connection {
 
     fn call(&mut self, call: CallId, shard: ShardId, request: Request, pause: Duration) {
         let city = self.city.clone();
-        // A stream lasts for days, so its requests do not join the trace of its call.
+        // A stream lasts for days, so its requests to shards do not join the trace of the `Connect` call.
         let (criticality, traceparent) = match &request {
             Request::SubmitReadings(submit) => (self.context.criticality, self.spans.on_submit(shard, submit.sequence)),
             _ => (None, String::new()),
@@ -399,7 +403,7 @@ impl Connection {
     fn respond(&mut self, message: connect_response::Message) {
         let response = ConnectResponse { message: Some(message) };
         if self.backlog.is_empty() {
-            // The loop that awaits `closed` detects a client that is gone.
+            // A closed channel is ignored here, because the main loop detects that the client is gone.
             if let Err(mpsc::error::TrySendError::Full(response)) = self.responses.try_send(response) {
                 self.backlog.push(response);
             }
@@ -426,7 +430,7 @@ impl End {
     }
 }
 
-/// How many readings a request counts as.
+/// Returns how many readings a request counts as for the caller's rate limit.
 fn cost(request: &ConnectRequest) -> usize {
     let count = match &request.message {
         Some(connect_request::Message::Readings(batch)) => batch.readings.len(),
@@ -437,7 +441,7 @@ fn cost(request: &ConnectRequest) -> usize {
     count.max(1)
 }
 
-/// Sends the oldest response of the backlog when there is room. Cancel safe.
+/// Waits for capacity in `responses`, and then sends the oldest response of the backlog. Cancel safe.
 async fn send_first(responses: &mpsc::Sender<ConnectResponse>, backlog: &mut Backlog) -> Result<(), End> {
     let permit = responses.reserve().await.map_err(|_closed| End::Lost)?;
     if let Some(response) = backlog.pop() {
@@ -462,12 +466,12 @@ async fn close(city: &City, ticket: StreamTicket, request: &CloseStream, shards:
     join_all(closes).await;
 }
 
-/// When to report next to the shards that the stream still exists.
+/// Returns when the shards should next be notified that the stream still exists.
 fn refresh_at(city: &City) -> Instant {
     about(REFRESH_PAUSE_MAX.min(city.stream_age_max() / REFRESH_PART), city)
 }
 
-/// Between half of `pause` and all of it from now, so that many streams do not retry at the same time.
+/// Returns a random time between half of `pause` and all of it from now, so that streams do not all retry at once.
 fn about(pause: Duration, city: &City) -> Instant {
     Instant::now() + jittered(pause, city.cluster().ports().random.next_u64())
 }

@@ -15,11 +15,11 @@ use super::stream_context::{CallId, Effect};
 use super::ticket::StreamTicket;
 use crate::api::name;
 
-/// Turns of the client and of a shard; each takes a message from the input.
+/// Maximum number of turns per fuzzer input. In each turn, the client and then a shard take one message from the input.
 const TURNS_MAX: usize = 256;
 
-/// Reads `bytes` as alternating requests of a client and answers of shards, each after its length. One that does not
-/// decode counts as a missing answer, and ends the requests.
+/// Reads `bytes` as length-prefixed messages that alternate between client requests and shard answers. An answer that
+/// does not decode counts as lost, and a request that does not decode ends the run.
 pub fn requests(mut bytes: &[u8]) {
     let ticket = StreamTicket { id: StreamId(42), issued: Timestamp(1) };
     let (client, connection) = ("client:fuzz".to_owned(), ConnectionNumber(1));
@@ -72,6 +72,6 @@ fn run(stream: &mut Stream, calls: &mut VecDeque<CallId>) {
             Effect::Send(_) => {}
         }
     }
-    // Whatever clients and shards send, the stream's own counts stay right.
+    // Whatever clients and shards send, the stream's counters must stay consistent: an idle stream can always read.
     assert!(!stream.is_idle() || stream.may_read());
 }

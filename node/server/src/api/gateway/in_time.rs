@@ -1,6 +1,6 @@
-//! Checks the deadline of a command and the end of a desired value just before they are written. Either can have passed if
-//! the client has stopped reading, or if a new leader delivers a value before it ends it. Desired values get the time at
-//! which they are written.
+//! Drops expired commands and desired values just before they are written to a gateway. They can have expired if the
+//! client has stopped reading, or if a new leader delivers a value before it has processed the value's expiry. Desired
+//! values are also stamped with the time at which they are written.
 
 use std::future::ready;
 use std::sync::Arc;
@@ -13,7 +13,8 @@ use tonic::Status;
 use crate::api::conversion;
 use crate::api::response_stream::ResponseStream;
 
-/// Responses for the transport, without the commands and desired values that have ended by then. The shard ends those.
+/// Filters `responses`, removing the commands and desired values that have expired by the time the transport takes
+/// them. The shard ends those by itself.
 pub(crate) fn in_time(
     responses: ResponseStream<ConnectResponse>,
     clock: Arc<dyn Clock>,
@@ -39,12 +40,13 @@ fn has_passed(time: Option<prost_types::Timestamp>, now: prost_types::Timestamp)
     time.is_some_and(|time| (time.seconds, time.nanos) <= (now.seconds, now.nanos))
 }
 
-/// Removes the values whose end has passed. They would take a device that its gateway has already handed back.
+/// Removes expired desired values. They would take control of a device that its gateway has already released.
 ///
-/// Nothing replaces them here, since they may have been renewed. The shard delivers the renewal, the next value or the release.
+/// They are not replaced with releases here, since they may have been renewed. The shard delivers the renewal, the next
+/// value or the release.
 fn remove_ended(attributes: &mut Vec<DesiredAttribute>, now: prost_types::Timestamp) {
     for attribute in attributes.iter_mut().filter(|attribute| has_passed(attribute.until_time, now)) {
-        // A leader with an older program sends no priorities, and marks a release only by its time.
+        // A leader with an older release sends no priorities, and marks a release only by an end time in the past.
         attribute.released |= attribute.priority() == Priority::Unspecified;
     }
     attributes.retain(|attribute| attribute.released || !has_passed(attribute.until_time, now));
@@ -90,7 +92,7 @@ mod tests {
         Message::Desired(DesiredState { attributes, send_time, ..DesiredState::default() })
     }
 
-    /// What a client gets that only begins to read at [`NOW_US`].
+    /// Returns the messages that a client receives if it only starts reading at [`NOW_US`].
     async fn read(sent: Vec<Message>) -> Vec<Message> {
         let clock = Arc::new(TestClock::default());
         let sent: Vec<_> = sent.into_iter().map(|message| Ok(ConnectResponse { message: Some(message) })).collect();

@@ -1,4 +1,4 @@
-//! The names of a shard session's devices, by alias and the other way round.
+//! A two-way map between the aliases and the names of a shard session's devices.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -6,10 +6,10 @@ use xxhash_rust::xxh3::xxh3_64;
 
 #[derive(Default)]
 pub(super) struct Names {
-    /// `{district}/{device}`
+    /// The short name, `{district}/{device}`, of each alias.
     by_alias: HashMap<u32, Box<str>>,
-    /// The hash of each name, with its alias. While a stream resumes, most deliveries are looked up by name, so a scan
-    /// would take quadratic time.
+    /// The reverse index: the hash of each name, with its alias. While a stream resumes, most deliveries are looked up
+    /// by name, so scanning `by_alias` would take quadratic time.
     by_hash: BTreeSet<(u64, u32)>,
 }
 

@@ -1,4 +1,5 @@
-//! Sends acknowledgements of commands and releases to one shard. Pure; at most one request is in flight.
+//! Sends a gateway's acknowledgements of commands and releases to one shard, with at most one request in flight. This
+//! module does no I/O.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -10,25 +11,25 @@ use kvarter_actors::message::{
 use super::aliases::{Aliases, DEVICE_NONE};
 use super::shard_session::{PAUSES, is_passing};
 
-/// Acknowledgements in one request.
+/// Maximum number of acknowledgements in one request to the shard.
 const REQUEST_ACKNOWLEDGEMENTS_MAX: usize = 1_000;
 
-/// Confirms the release of `attribute` whose value ended at `end_us`.
+/// Builds the acknowledgement that confirms the release of `attribute`, whose desired value ended at `end_us`.
 pub(crate) fn confirmation(attribute: u32, end_us: i64) -> Acknowledgement {
     Acknowledgement { release: Some(Release { attribute, value: None, end_us }), ..Acknowledgement::default() }
 }
 
-/// Acknowledgements for one shard. The stream that adds them bounds their number.
+/// The acknowledgements waiting to be sent to one shard. The stream limits how many there are.
 #[derive(Default)]
 pub(crate) struct Outbox {
-    /// By alias, since the device may still be being attached.
+    /// Queued acknowledgements with the alias of their device, which may not have a device number yet.
     waiting: VecDeque<(u32, Acknowledgement)>,
     in_flight: Vec<Acknowledgement>,
     failures: u32,
 }
 
 impl Outbox {
-    /// Adds an acknowledgement by the device under `alias`, whose number is filled in when it is sent.
+    /// Queues an acknowledgement from the device with `alias`. The device number is filled in when it is sent.
     pub(crate) fn push(&mut self, alias: u32, acknowledgement: Acknowledgement) {
         self.waiting.push_back((alias, acknowledgement));
     }
@@ -37,8 +38,8 @@ impl Outbox {
         self.waiting.len() + self.in_flight.len()
     }
 
-    /// The next request, if none is in flight. Call only while no device of the shard waits to be attached:
-    /// acknowledgements of devices that are not attached then are dropped, since no shard could assign them.
+    /// Returns the next request, if none is in flight. Call this only while no device of the shard is waiting to be
+    /// attached: acknowledgements of unattached devices are dropped, because they have no device number.
     pub(crate) fn advance(&mut self, aliases: &Aliases) -> Option<Request> {
         if !self.in_flight.is_empty() {
             return None;
@@ -53,7 +54,8 @@ impl Outbox {
         (!self.in_flight.is_empty()).then(|| self.request())
     }
 
-    /// Takes the answer. Returns the same request again, with a pause, if it may succeed later.
+    /// Handles the shard's answer. After a transient failure, returns the same request again with the pause before
+    /// retrying.
     ///
     /// A permanent refusal discards the acknowledgements: the command has ended or is forgotten.
     pub(crate) fn answered(&mut self, answer: Result<Reply, Failure>) -> Option<(Request, Duration)> {

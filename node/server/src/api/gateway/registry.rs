@@ -1,5 +1,5 @@
-//! The streams that are connected to this node, each with at most one connection. The newest connection wins: by the
-//! client's count, or else by arrival.
+//! Tracks the streams that are connected to this node, and allows each at most one connection. The newest connection
+//! wins. It is determined by the client's connection numbers or, if the client sends none, by the order of arrival.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -18,16 +18,16 @@ struct Holder {
     client: String,
     connection: ConnectionNumber,
     superseded: CancellationToken,
-    /// Held by the stream's active connection; later ones wait for it in order.
+    /// A lock that the stream's active connection holds. Later connections wait for it in order.
     turn: Arc<Turn<()>>,
 }
 
-/// The right of one connection to speak for a stream; released when dropped.
+/// The exclusive right of one connection to serve a stream on this node. It is released when dropped.
 pub(crate) struct StreamClaim {
     stream: StreamId,
     registry: StreamRegistry,
-    /// Cancelled when a newer connection of the stream takes over: end at once, and leave the stream open in its
-    /// shards.
+    /// Cancelled when a newer connection of the stream takes over. The holder must then end at once, and leave the
+    /// stream open in its shards.
     pub(crate) superseded: CancellationToken,
     turn: Option<OwnedMutexGuard<()>>,
 }
@@ -41,8 +41,8 @@ pub(crate) enum ClaimError {
 }
 
 impl StreamRegistry {
-    /// Takes the stream over from the client's previous connection, and waits until that one has ended, so that it
-    /// cannot undo what the new one does.
+    /// Takes the stream over from the client's previous connection. Waits until the previous connection has ended, so
+    /// that it cannot undo what the new one does.
     pub(crate) async fn claim(
         &self,
         stream: StreamId,
@@ -50,12 +50,14 @@ impl StreamRegistry {
         connection: ConnectionNumber,
     ) -> Result<StreamClaim, ClaimError> {
         let (mut claim, turn) = self.replace(stream, client, connection)?;
-        // Waits even if this claim is superseded too: the next one waits for this one, and so for all before it.
+        // Wait for the lock even if this claim is superseded too, so that the next claim also waits for all earlier
+        // ones.
         claim.turn = Some(turn.lock_owned().await);
         if claim.superseded.is_cancelled() { Err(ClaimError::Superseded { stream }) } else { Ok(claim) }
     }
 
-    /// Replaces the previous claim, which still holds the turn.
+    /// Registers a new claim and cancels the previous one. Also returns the stream's lock, which the previous claim may
+    /// still hold.
     fn replace(
         &self,
         stream: StreamId,
@@ -71,7 +73,7 @@ impl StreamRegistry {
             if connection != ConnectionNumber::UNCOUNTED && previous.connection > connection {
                 return Err(ClaimError::Superseded { stream });
             }
-            // Under the lock, so that a claim that is dropped now does not remove its successor's entry.
+            // Cancel under the lock, so that a claim that is dropped right now does not remove its successor's entry.
             previous.superseded.cancel();
             turn = Arc::clone(&previous.turn);
         }

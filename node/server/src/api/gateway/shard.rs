@@ -1,4 +1,4 @@
-//! A real shard without a cluster, for tests of streams: it applies its decisions at once.
+//! A shard with the real decision logic but no cluster, for tests of streams. It applies its decisions at once.
 
 use std::sync::LazyLock;
 
@@ -6,7 +6,7 @@ use kvarter_actors::message::{self, Failure, fact::Fact, shard_reply::Reply, sha
 use kvarter_actors::{Catalog, Decider, Limits, ShardState, ValueRef};
 use kvarter_cluster::{LogIndex, StateMachine, Timestamp};
 
-/// 2026-01-01 UTC.
+/// The time of all tests: 2026-01-01 UTC.
 pub(crate) const NOW: Timestamp = Timestamp(1_767_225_600_000_000);
 
 static CATALOG: LazyLock<Catalog> = LazyLock::new(Catalog::built_in);

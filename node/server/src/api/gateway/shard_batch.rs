@@ -1,4 +1,5 @@
-//! A shard batch: the readings of consecutive batches that belong to one shard, in columns, and their acknowledgements.
+//! A shard batch collects, in columns, the readings of consecutive client batches that belong to one shard. It also
+//! turns the shard's answer into acknowledgements for those batches.
 //!
 //! This is the hot path of ingest: a reading costs a push into each column, and texts share one buffer.
 
@@ -20,11 +21,12 @@ use super::aliases::{Aliases, DEVICE_NONE};
 use super::stream::{BATCH_READINGS_MAX, Ended};
 use crate::api::conversion::value;
 
-/// A shard batch takes no further batch beyond this size, so that it packs well into log entries. The batch that
-/// crosses the bound is still added whole, unless the shard batch might exceed [`JOINED_BYTES_MAX`].
+/// Once a shard batch has this size, it takes no further client batch, so that it packs well into log entries. The
+/// client batch that crosses the limit is still added whole, unless the total might exceed [`JOINED_BYTES_MAX`].
 pub(crate) const PART_BYTES_FULL: usize = 512 * 1024;
 
-/// Only a single batch makes a larger shard batch. Leaders that support no more than cluster version 8 refuse those.
+/// Maximum size of a shard batch that joins several client batches. Only a single client batch can make a larger one,
+/// which leaders that support at most cluster version 8 refuse.
 const JOINED_BYTES_MAX: usize = 1_200 * 1024;
 
 const _: () = assert!(
@@ -32,29 +34,29 @@ const _: () = assert!(
     "any batch that the API accepts fits into a shard batch of its own"
 );
 
-/// The base of a shard batch's times is limited to these microseconds, so that a first reading with an absurd time does
-/// not affect the others.
+/// Valid range of a shard batch's base time, in microseconds. Times are stored as offsets from the first reading's
+/// time, which is clamped to this range so that an absurd value does not corrupt the others.
 const BASE_US: RangeInclusive<i64> = 0..=1 << 60;
 
 /// Texts are copied into buffers of at most this size, since a shard may get only a small part of a batch.
 const TEXT_BUFFER_BYTES_MAX: usize = 32 * 1024;
 
-/// Readings for one shard. All readings of one batch for a shard are in one shard batch, so that the batch's sequence
-/// alone tells the shard whether it has them.
+/// The readings for one request to a shard. A client batch's readings for that shard are never split across shard
+/// batches, so the batch's sequence number alone tells the shard whether it already has them.
 #[derive(Default)]
 pub(crate) struct ShardBatch {
-    /// Column `device` holds aliases.
+    /// The readings in columns. Here, the column `device` holds aliases instead of device numbers.
     readings: message::Readings,
-    /// Room for further texts.
+    /// Preallocated buffer for the text values of further readings.
     text_buffer: BytesMut,
-    /// Index of each reading within its batch.
+    /// The index of each reading within its client batch.
     indexes: Vec<u32>,
     shares: Vec<Share>,
     bytes: usize,
     is_closed: bool,
 }
 
-/// The readings of one batch in a shard batch.
+/// How many readings of a shard batch came from the client batch `sequence`.
 struct Share {
     sequence: u64,
     readings: usize,
@@ -76,14 +78,14 @@ impl BatchSize {
         Self { readings: batch.readings.len(), text_bytes: batch.readings.iter().map(text_bytes).sum() }
     }
 
-    /// In a shard batch.
+    /// Returns how many bytes these readings take in a shard batch.
     fn bytes(self) -> usize {
         READING_BYTES * self.readings + self.text_bytes
     }
 }
 
 impl ShardBatch {
-    /// An empty one with room for the readings of `batch`.
+    /// Creates an empty shard batch with capacity for the readings of `batch`.
     pub(crate) fn with_capacity(batch: BatchSize) -> Self {
         let mut readings = message::Readings::default();
         readings.reserve(batch.readings);
@@ -102,7 +104,7 @@ impl ShardBatch {
         }
         self.indexes.push(index);
         self.bytes += READING_BYTES;
-        // Numbers that no attribute can have become 0, which is unknown too.
+        // An impossible attribute number becomes 0, which the shard also rejects as unknown.
         let attribute = AttributeNumber::from_message(reading.attribute).unwrap_or_default();
         let alias = DeviceNumber(reading.alias);
         match value_of(reading) {
@@ -121,23 +123,26 @@ impl ShardBatch {
         }
     }
 
-    /// Marks readings under the alias as having no device, because the alias is now used for another one.
+    /// Marks the readings with the alias `forgotten` as having no device, because that alias now belongs to another
+    /// device.
     pub(crate) fn forget(&mut self, forgotten: u32) {
         let under_it = self.readings.device.iter_mut().filter(|alias| **alias == forgotten);
         under_it.for_each(|alias| *alias = DEVICE_NONE);
     }
 
-    /// Its aliases that satisfy `is_so`, each once.
+    /// Returns the distinct aliases in this shard batch that satisfy the predicate.
     pub(crate) fn aliases(&self, is_so: impl Fn(u32) -> bool) -> BTreeSet<u32> {
         self.readings.device.iter().copied().filter(|alias| is_so(*alias)).collect()
     }
 
-    /// Accepts no further readings: from now on the shard may have these.
+    /// Closes the shard batch to further readings. Once it has been sent, the shard may have accepted it, so it must
+    /// not grow.
     pub(crate) fn close(&mut self) {
         self.is_closed = true;
     }
 
-    /// The readings to send to the shard, once the devices of all aliases are known.
+    /// Returns the readings to send to the shard, with aliases replaced by device numbers. Call it only once the shard
+    /// has answered for all aliases.
     pub(crate) fn readings(&self, aliases: &Aliases) -> message::Readings {
         let mut readings = self.readings.clone();
         readings.device.iter_mut().for_each(|device| *device = aliases.device(*device));
@@ -148,7 +153,7 @@ impl ShardBatch {
         self.shares.is_empty()
     }
 
-    /// Whether readings of the batch `sequence` fit.
+    /// Whether readings of the client batch `sequence` may be added to this shard batch.
     #[inline]
     pub(crate) fn takes(&self, sequence: u64, batch: BatchSize) -> bool {
         let is_same = self.shares.last().is_some_and(|share| share.sequence == sequence);
@@ -156,12 +161,12 @@ impl ShardBatch {
         !self.is_closed && (is_same || has_capacity)
     }
 
-    /// Sequence of the last batch in it; 0 if empty.
+    /// Returns the sequence number of the last client batch in this shard batch, or 0 if it is empty.
     pub(crate) fn sequence(&self) -> u64 {
         self.shares.last().map_or(0, |share| share.sequence)
     }
 
-    /// The acknowledgements of all its batches, from the shard's answer.
+    /// Turns the shard's answer into one acknowledgement for each client batch.
     pub(crate) fn acknowledge(
         self,
         shard: ShardId,
@@ -256,7 +261,8 @@ fn point_value(point: &Point) -> ValueRef<'static> {
     value::point_from_public(point).map_or(ValueRef::Number(f64::NAN), ValueRef::Point)
 }
 
-/// The attribute's number with [`UNCERTAIN_OFFSET`], if the gateway has marked the reading in either way.
+/// Returns the attribute's number plus [`UNCERTAIN_OFFSET`] if the gateway has marked the reading as uncertain, either
+/// by that offset or by the value's type.
 fn uncertain_attribute(reading: &Reading) -> Option<u32> {
     match reading.value {
         _ if reading.attribute >= UNCERTAIN_OFFSET => Some(reading.attribute),
@@ -282,7 +288,7 @@ fn rejection_to_public(rejection: i32) -> ReadingRejectionReason {
         message::ReadingRejection::UnknownAttribute => ReadingRejectionReason::UnknownAttribute,
         message::ReadingRejection::WrongType => ReadingRejectionReason::WrongType,
         message::ReadingRejection::NotANumber => ReadingRejectionReason::NotANumber,
-        // Released Python gateways end with an exception at a reason that they do not know.
+        // Use a reason that released Python gateways know, because they crash on an unknown one.
         message::ReadingRejection::AbsurdTime | message::ReadingRejection::BeforeExchange => {
             ReadingRejectionReason::AbsurdTime
         }

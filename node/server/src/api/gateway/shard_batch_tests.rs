@@ -1,4 +1,4 @@
-//! Shard batches: readings in columns.
+//! Tests of shard batches: storing readings in columns, and acknowledging them.
 
 use kvarter_actors::{ValueRef, message};
 use kvarter_api::v1::{

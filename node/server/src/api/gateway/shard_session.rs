@@ -1,8 +1,9 @@
-//! A shard session: the connection of a stream to one shard. Pure; at most one request is in flight.
+//! A shard session is the part of a gateway stream that talks to one shard. It does no I/O, and has at most one request
+//! in flight, apart from that of its outbox.
 //!
-//! It opens the stream in its shard, then attaches devices, then submits shard batches. Readings that arrive meanwhile
-//! join the next shard batch. A request that fails without an answer is repeated unchanged: every request of a session
-//! is idempotent in the shard.
+//! A session opens the stream in its shard, then attaches devices, then submits shard batches. Readings that arrive
+//! meanwhile join the next shard batch. A request that fails without an answer is repeated unchanged, which is safe
+//! because all of these requests are idempotent in the shard.
 
 mod deliveries;
 
@@ -25,11 +26,11 @@ use super::tick::Departure;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct ShardSessionId(pub(crate) u32);
 
-/// Pauses after failures; jitter is added where they are slept.
+/// Backoff after failed requests. The connection adds jitter when it sleeps.
 pub(crate) const PAUSES: Backoff = Backoff { first: Duration::from_millis(25), max: Duration::from_secs(1) };
 
-/// Repeats of an attachment while a move is pending: about ten seconds. The device is refused after them, so that a
-/// destination without a leader does not stop the stream's other devices.
+/// How often an attach request is repeated while one of its devices is being moved, about ten seconds in total. After
+/// that the device is refused, so that a destination shard without a leader does not block the stream's other devices.
 const MOVE_WAITS_MAX: u32 = 18;
 
 pub(crate) struct ShardSession {
@@ -37,48 +38,50 @@ pub(crate) struct ShardSession {
     pub(crate) shard: ShardId,
     /// The alias of each attached device number, for deliveries.
     aliases: HashMap<u32, u32>,
-    /// A device that is retired and registered again keeps its name, but gets another number.
+    /// The devices' names. They identify a device that is retired and registered again, which gets a new device number.
     names: Names,
     is_opened: bool,
     /// Whether the stream was ever opened in the shard on this connection.
     was_opened: bool,
     /// Whether to open the stream again, so that the shard does not forget it.
     is_refresh_due: bool,
-    /// The shard's totals for the stream, as last reported.
+    /// The stream's last accepted sequence number and reading counts, as the shard last reported them.
     totals: StreamTotals,
     attaches: VecDeque<AttachShare>,
     shard_batches: VecDeque<ShardBatch>,
-    /// When the last of them is sent. The others take no more readings, and do not wait.
+    /// When the last shard batch in the queue is sent. Earlier ones take no more readings, and never wait for a tick.
     departure: Departure,
     in_flight: InFlight,
     failures: u32,
-    /// Since the last attachment that met no pending move.
+    /// Number of consecutive answers to attach requests that reported a pending device move.
     move_waits: u32,
     /// Highest epoch seen in a delivery from the shard.
     epoch: u64,
     /// Commands for devices that are not attached yet, oldest first. The shard knows the devices of a resumed stream
     /// before this connection does.
     early: VecDeque<(u64, message::Delivery)>,
-    /// The same for desired values, the latest of each device. The shard does not repeat all of them.
+    /// The latest desired values for each device that is not attached yet. They are kept because the shard does not
+    /// repeat all of them.
     early_desired: BTreeMap<u32, (u64, message::Delivery)>,
-    /// Acknowledgements of commands and releases.
+    /// Acknowledgements of commands and releases that are on their way to the shard.
     pub(crate) outbox: Outbox,
 }
 
 /// The devices of one `AttachDevices` that belong to the session's shard.
 pub(crate) struct AttachShare {
-    /// Number of the `AttachDevices` in the stream.
+    /// The number of the `AttachDevices` request within this connection.
     pub(crate) attach: u64,
     pub(crate) devices: Vec<AttachingDevice>,
 }
 
 pub(crate) struct AttachingDevice {
-    /// Position in the `AttachDevices`.
+    /// The device's index in the `AttachDevices` request.
     pub(crate) position: usize,
     pub(crate) alias: u32,
-    /// `{district}/{device}`
+    /// The device's short name, `{district}/{device}`.
     pub(crate) name: String,
-    /// No earlier connection of the stream attached it, and a shard was found for every device of this one.
+    /// True if no earlier connection of the stream attached this device, and this connection has so far found a shard
+    /// for every device.
     pub(crate) is_first: bool,
 }
 
@@ -86,7 +89,8 @@ enum InFlight {
     Nothing,
     Open,
     Attach(AttachShare),
-    /// Devices that were not, or are no longer, registered. The shard batch with their readings waits.
+    /// A new attempt to attach devices that were not, or are no longer, registered. The shard batch with their readings
+    /// waits for the answer.
     AttachAgain(Vec<u32>, ShardBatch),
     Submit(ShardBatch),
 }
@@ -141,7 +145,8 @@ impl ShardSession {
         }
     }
 
-    /// Sets when the next readings are sent, unless they join earlier ones.
+    /// Sets when the next readings are sent. Has no effect if readings are already queued, since the new ones join
+    /// those.
     pub(super) fn plan(&mut self, departure: Departure) {
         if self.shard_batches.is_empty() {
             self.departure = departure;
@@ -152,14 +157,14 @@ impl ShardSession {
         self.departure == Departure::NextTick && !self.shard_batches.is_empty()
     }
 
-    /// Gives readings that wait for a tick another departure.
+    /// If readings are waiting for a tick, sets their sending time to `departure` instead.
     pub(super) fn stop_waiting(&mut self, departure: Departure) {
         if self.awaits_tick() {
             self.departure = departure;
         }
     }
 
-    /// Opens an open stream again after the answer to the request in flight.
+    /// Schedules another open request, so that the shard does not forget the stream. It follows the request in flight.
     pub(crate) fn refresh(&mut self) {
         self.is_refresh_due = self.is_opened;
     }
@@ -174,7 +179,7 @@ impl ShardSession {
         self.is_opened || !matches!(self.in_flight, InFlight::Nothing)
     }
 
-    /// Sends the next request if none is in flight; the same for the outbox.
+    /// Sends the session's next request if none is in flight, and likewise the outbox's next request.
     pub(crate) fn advance(&mut self, ctx: &mut StreamContext) {
         if matches!(self.in_flight, InFlight::Nothing) {
             self.in_flight = self.next_in_flight(ctx);
@@ -220,7 +225,7 @@ impl ShardSession {
         InFlight::Nothing
     }
 
-    /// Sends the request in flight to the shard, after a pause.
+    /// Sends, or resends, the current request to the shard after `pause`.
     fn put(&self, pause: Duration, ctx: &mut StreamContext) {
         let stream = ctx.identity.ticket.id.to_message();
         let request = match &self.in_flight {
@@ -248,15 +253,16 @@ impl ShardSession {
         ctx.call(CallId::ShardSession(self.id), self.shard, request, pause);
     }
 
-    /// Whether the shard never knew the stream. Devices of earlier connections are attached before new ones.
+    /// Whether it is certain that the shard never knew the stream. This relies on clients attaching the devices of
+    /// earlier connections before new ones.
     fn is_unused(&self) -> bool {
         !self.was_opened && self.attaches.iter().flat_map(|share| &share.devices).all(|device| device.is_first)
     }
 
-    /// Takes the answer to the request in flight.
+    /// Handles the shard's answer to the request in flight.
     pub(crate) fn answered(&mut self, answer: Result<Reply, Failure>, ctx: &mut StreamContext) -> Result<(), Ended> {
         let reply = match answer {
-            // Its readings wait until it is certain under which name the device goes on.
+            // A device is being moved. Retry later, so that its readings wait until its final name is certain.
             Ok(Reply::DevicesAttached(attached)) if self.waits_for_move(&attached) => {
                 return self.failed(Failure::new(FailureReason::Overloaded, "a device is being moved"), ctx);
             }
@@ -305,7 +311,7 @@ impl ShardSession {
         is_pending && self.move_waits <= MOVE_WAITS_MAX
     }
 
-    /// Takes the answer to the outbox's request.
+    /// Handles the shard's answer to the outbox's request.
     pub(crate) fn outbox_answered(&mut self, answer: Result<Reply, Failure>, ctx: &mut StreamContext) {
         match self.outbox.answered(answer) {
             Some((request, pause)) => ctx.call(CallId::Outbox(self.id), self.shard, request, pause),
@@ -388,17 +394,18 @@ impl ShardSession {
         Ok(())
     }
 
-    /// Handles that the shard has more of the stream than this session knew: an earlier attempt or connection
-    /// succeeded.
+    /// Handles a shard that has already accepted more batches than this session knew, because an earlier attempt or
+    /// connection succeeded.
     fn overtaken(&mut self, failure: Failure) -> Result<(), Ended> {
         let InFlight::Submit(shard_batch) = std::mem::replace(&mut self.in_flight, InFlight::Nothing) else {
             return Err(Ended::Refused(failure));
         };
         match failure.totals.as_deref().copied() {
             Some(totals) if totals.sequence > self.totals.sequence => self.totals = totals,
-            // The shard cannot have less than it acknowledged: continuing would hide a loss.
+            // The shard reports no more than it has already acknowledged, so it may have lost readings. Continuing
+            // would hide that.
             Some(_) => return Err(Ended::Refused(failure)),
-            // Opening the stream again returns the totals.
+            // The failure does not include the totals, so open the stream again to get them.
             None => self.is_opened = false,
         }
         self.shard_batches.push_front(shard_batch);

@@ -1,4 +1,4 @@
-//! The node's side of a gateway stream: a state machine without clock and IO.
+//! The node's side of a gateway stream, as a state machine without a clock or I/O.
 //!
 //! Input from the client enters through [`Stream::attach`], [`Stream::readings`] and [`Stream::acknowledgements`],
 //! input from shards through [`Stream::answered`] and [`Stream::deliver`]. Output is a queue of [`Effect`]s, which
@@ -21,19 +21,21 @@ use super::tick::{Departure, Pipelining};
 use super::ticket::StreamTicket;
 use crate::api::microseconds;
 
-/// Readings that may await their acknowledgement. Beyond this no batch is read; the last one read may exceed it.
+/// Maximum number of unacknowledged readings. At this limit no further batch is read, but the last one read may exceed
+/// it.
 pub(crate) const READINGS_IN_FLIGHT_MAX: usize = 65_536;
-/// With this many in flight, no reading waits for a tick: the client would soon have to stop sending.
+/// With this many unacknowledged readings, none waits for a tick, because the client would soon have to stop sending.
 const TICK_READINGS_MAX: usize = READINGS_IN_FLIGHT_MAX / 2;
-/// Readings in one batch.
+/// Maximum number of readings in one batch.
 pub(crate) const BATCH_READINGS_MAX: usize = 4_096;
-/// Devices in one `AttachDevices`. When as many wait to be attached, no further request is read.
+/// Maximum number of devices in one `AttachDevices`. When this many are waiting to be attached, no further request is
+/// read.
 pub(crate) const ATTACH_DEVICES_MAX: usize = 10_000;
-/// Acknowledgements of commands in one message.
+/// Maximum number of command acknowledgements in one message.
 const MESSAGE_ACKNOWLEDGEMENTS_MAX: usize = 1_000;
-/// Acknowledgements of commands that may wait for their shards before no further request is read.
+/// When this many command acknowledgements are waiting for their shards, no further request is read.
 const ACKNOWLEDGEMENTS_MAX: usize = 20_000;
-/// Bytes of `CommandAcknowledgement.detail`.
+/// Maximum length of `CommandAcknowledgement.detail`, in bytes.
 const DETAIL_BYTES_MAX: usize = 256;
 
 /// The identity of a stream, as sent to its shards.
@@ -46,7 +48,8 @@ pub(crate) struct StreamIdentity {
 }
 
 impl StreamIdentity {
-    /// `unused`: the stream never had a device in the shard.
+    /// Builds the request that opens the stream in a shard. `unused` says that the stream never had a device in that
+    /// shard.
     pub(crate) fn open(&self, unused: bool) -> message::OpenStream {
         message::OpenStream {
             stream: self.ticket.id.to_message(),
@@ -68,7 +71,7 @@ pub(crate) enum Ended {
     /// A shard refuses the stream.
     #[error("refused: {}", .0.message)]
     Refused(Failure),
-    /// A shard's answer has another number of outcomes than there were readings.
+    /// The number of outcomes in a shard's answer differs from the number of readings sent.
     #[error("{shard} answered {outcomes} outcomes for {readings} readings")]
     OutcomesMismatch { shard: ShardId, outcomes: usize, readings: usize },
     #[error("{shard} sent the answer to a different request")]
@@ -78,13 +81,14 @@ pub(crate) enum Ended {
 pub(crate) struct Stream {
     ctx: StreamContext,
     sessions: Vec<ShardSession>,
-    /// The batches of a resumed stream may skip numbers, since only those with unacknowledged readings are sent again.
+    /// Whether this connection resumes an existing stream. Its batches may then skip sequence numbers, since only those
+    /// with unacknowledged readings are sent again.
     is_resumed: bool,
     sequence: u64,
-    /// A shard was found for every device so far. So no device of an earlier connection is in a shard that this
-    /// connection does not know.
+    /// Whether a shard was found for every device so far. If so, no device of an earlier connection can be in a shard
+    /// that this connection does not know.
     is_placed: bool,
-    /// `None`: readings never wait for a tick.
+    /// Detects whether the client pipelines its batches. If `None`, readings never wait for a tick.
     pipelining: Option<Pipelining>,
 }
 
@@ -94,7 +98,7 @@ impl Stream {
         Self { ctx, sessions: Vec::new(), is_resumed, sequence: 0, is_placed: true, pipelining: None }
     }
 
-    /// From now on, the readings of a busy client wait for [`Self::tick`].
+    /// Enables ticks: from now on, the readings of a client that pipelines its batches wait for [`Self::tick`].
     pub(crate) fn use_ticks(&mut self) {
         self.pipelining.get_or_insert_with(Pipelining::new);
     }
@@ -127,12 +131,12 @@ impl Stream {
         self.ctx.readings_in_flight == 0 && self.ctx.attaches.size() == 0 && self.acknowledgements_count() == 0
     }
 
-    /// Acknowledgements of commands that wait for their shards.
+    /// Returns the number of command acknowledgements that their shards have not answered yet.
     fn acknowledgements_count(&self) -> usize {
         self.sessions.iter().map(|session| session.outbox.acknowledgements_count()).sum()
     }
 
-    /// Whether devices are attached and none is waiting to be.
+    /// Whether the stream has reached at least one shard, and no attach request is pending.
     pub(crate) fn has_attached(&self) -> bool {
         self.ctx.attaches.size() == 0 && self.shards().next().is_some()
     }
@@ -153,7 +157,7 @@ impl Stream {
         self.ctx.aliases.session(alias).map(|session| self.sessions[session.0 as usize].shard)
     }
 
-    /// Takes one `AttachDevices`, with the shards of its devices.
+    /// Handles one `AttachDevices` request, whose devices have already been resolved to shards.
     pub(crate) fn attach(&mut self, devices: Vec<Attaching>) -> Result<(), Ended> {
         if devices.len() > ATTACH_DEVICES_MAX {
             let problem = format!("{} devices, at most {ATTACH_DEVICES_MAX} are allowed", devices.len());
@@ -202,7 +206,8 @@ impl Stream {
         Ok(())
     }
 
-    /// Takes a batch of readings, distributes it to the shard sessions, and answers readings of unknown aliases.
+    /// Handles a batch of readings: distributes it to the shard sessions, and rejects readings with unknown aliases at
+    /// once.
     pub(crate) fn readings(&mut self, batch: &ReadingBatch) -> Result<(), Ended> {
         self.check_batch(batch)?;
         self.sequence = batch.sequence;
@@ -246,7 +251,8 @@ impl Stream {
         Ok(())
     }
 
-    /// Takes acknowledgements of commands. Those of aliases that are not attached are dropped.
+    /// Handles the client's acknowledgements of commands. Acknowledgements for aliases that are not attached are
+    /// dropped.
     pub(crate) fn acknowledgements(&mut self, acknowledgements: Vec<CommandAcknowledgement>) -> Result<(), Ended> {
         let field = "acknowledgements.acknowledgements";
         if acknowledgements.len() > MESSAGE_ACKNOWLEDGEMENTS_MAX {
@@ -273,7 +279,8 @@ impl Stream {
         Ok(())
     }
 
-    /// Takes confirmations of releases, like acknowledgements.
+    /// Handles the client's confirmations that devices were released. They are forwarded like acknowledgements of
+    /// commands.
     pub(crate) fn confirmations(&mut self, confirmations: &[ReleaseConfirmation]) -> Result<(), Ended> {
         if confirmations.len() > MESSAGE_ACKNOWLEDGEMENTS_MAX {
             let problem = format!("{} at once, at most {MESSAGE_ACKNOWLEDGEMENTS_MAX}", confirmations.len());
@@ -295,7 +302,8 @@ impl Stream {
         if let Some(session) = self.ctx.aliases.session(alias).filter(|_| !self.ctx.aliases.is_refused(alias)) {
             let session = &mut self.sessions[session.0 as usize];
             session.outbox.push(alias, acknowledgement);
-            // Readings can share its entry, and may report the command's effect.
+            // Send waiting readings now. They may report the command's effect, and can share the acknowledgement's log
+            // entry.
             session.stop_waiting(Departure::AtOnce);
         }
     }
@@ -317,8 +325,8 @@ impl Stream {
         }
     }
 
-    /// Passes a delivery on to the client once its device is attached. A fenced one is dropped; the shard repeats or
-    /// ends it. The deadline is checked when the delivery is written.
+    /// Passes a delivery on to the client once its device is attached. A delivery from an outdated epoch is dropped;
+    /// the current leader repeats or ends it. The deadline is checked later, when the delivery is written.
     pub(crate) fn deliver(&mut self, delivery: StreamDelivery) {
         let StreamDelivery { shard, epoch, delivery } = delivery;
         if let Some(session) = self.sessions.iter_mut().find(|session| session.shard == shard) {

@@ -14,14 +14,14 @@ use super::shard_session::{AttachShare, ShardSessionId};
 use super::stream::StreamIdentity;
 use crate::api::conversion::command;
 
-/// An action for `connection.rs`.
+/// An action that the stream's state machine asks `connection.rs` to perform.
 #[derive(Debug)]
 pub(crate) enum Effect {
     Send(Message),
     Call { call: CallId, shard: ShardId, request: Request, pause: Duration },
 }
 
-/// A request in flight; pass its answer to [`super::stream::Stream::answered`].
+/// Identifies a request in flight. Pass it with the answer to [`super::stream::Stream::answered`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum CallId {
     ShardSession(ShardSessionId),
@@ -33,7 +33,7 @@ pub(crate) struct StreamContext {
     pub(crate) aliases: Aliases,
     pub(crate) attaches: AttachAnswers,
     pub(crate) readings_in_flight: usize,
-    /// Oldest first.
+    /// The effects that have not been run yet, oldest first.
     pub(crate) effects: VecDeque<Effect>,
 }
 
@@ -59,13 +59,14 @@ impl StreamContext {
         }
     }
 
-    /// Records the answer for `share`: an error for each device, empty if attached.
+    /// Records a shard's answer to an attach request. `errors` has one entry per device, which is empty if it was
+    /// attached.
     pub(crate) fn attached(&mut self, share: &AttachShare, errors: Vec<String>, shard: ShardId) {
         self.attaches.answered(share, errors, shard);
         self.send_attached();
     }
 
-    /// Sends the complete answers, in the order of the requests.
+    /// Sends the complete answers to `AttachDevices`, in the order of the requests.
     pub(crate) fn send_attached(&mut self) {
         while let Some(attached) = self.attaches.next_complete() {
             self.effects.push_back(Effect::Send(Message::Attached(attached)));

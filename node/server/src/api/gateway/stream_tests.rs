@@ -1,4 +1,4 @@
-//! Streams against shards: each reading is stored once, whatever fails between them.
+//! Tests of streams against shards. Each reading must be stored exactly once, whatever fails between the two.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -168,7 +168,7 @@ fn batches_of_the_longest_texts_go_in_parts_that_a_shard_takes() {
 fn a_part_that_was_sent_before_takes_no_further_readings() {
     let mut test_harness = Chain::settled();
     test_harness.send(vec![3]);
-    // The shard does not report its totals, so the stream is opened again while the shard batch waits.
+    // The failure lacks the shard's totals, so the stream is opened again while the shard batch waits.
     let (call, shard, submit) = test_harness.calls.remove(0);
     let gap = Failure::new(FailureReason::SequenceGap, "without totals");
     test_harness.stream.answered(call, Err(gap)).expect("the stream goes on");
@@ -212,7 +212,7 @@ fn readings_of_a_refused_device_do_not_reach_the_next_device_of_its_alias() {
 fn a_device_that_is_retired_and_registered_again_goes_on_under_its_alias() {
     let mut test_harness = Chain::settled();
     for (sequence, alias) in [(1, 3), (2, 6)] {
-        // The second device was never registered before.
+        // The device with alias 6 was never registered before, so retiring it does nothing.
         test_harness.step(StreamEvent::Retire(alias));
         test_harness.step(StreamEvent::Register(alias));
         test_harness.send(vec![0, alias]);
@@ -287,7 +287,7 @@ fn a_shard_that_forgot_the_stream_ends_it() {
     assert!(matches!(test_harness.stream.answered(call, reply), Err(Ended::UnexpectedReply { .. })));
 }
 
-/// For each opening that the stream requests next, whether it says that its shard never knew the stream.
+/// Returns the shard of each pending open request, and whether the request says that this shard never knew the stream.
 fn openings(stream: &mut Stream) -> Vec<(ShardId, bool)> {
     let effects = std::iter::from_fn(|| stream.next_effect());
     let opening = |effect| match effect {
@@ -311,7 +311,7 @@ fn a_shard_is_told_that_the_stream_is_new_there_only_while_that_is_certain() {
     stream.answered(call, Ok(Reply::DevicesAttached(attached))).expect("the stream goes on");
     stream.refresh();
     assert_eq!(openings(&mut stream), [(ShardId(2), false)], "by now the shard has something of it");
-    // The shard of a device from an earlier connection is unknown: it may be any further shard.
+    // No shard is found for a device of an earlier connection, so any further shard may already know the stream.
     let lost = Attaching { alias: 9, place: Err("there is no district".to_owned()), is_first: false };
     stream.attach(vec![lost, attaching(2, true)]).expect("a good request");
     assert_eq!(openings(&mut stream), [(ShardId(3), false)]);
@@ -406,7 +406,8 @@ fn a_release_waits_for_its_device_and_is_confirmed_for_a_gateway_that_confirms_n
         test_harness.calls.clear();
         test_harness.stream = Stream::new(super::stream::StreamIdentity { hand_back, ..identity() }, false);
         test_harness.attach(vec![attaching(0, 0)]);
-        // Device 0 of the shard will be d/0. The others never come, and must not displace it.
+        // Device 0 of the shard will be d/0. The other devices are never attached, and their releases must not displace
+        // its own.
         for device in 0..300 {
             let release =
                 message::DeliveredValue { attribute: 1, until_us: 7, is_released: true, ..Default::default() };

@@ -1,4 +1,5 @@
-//! A client, its gateway's stream and the shards, for tests. A test decides what happens to each request.
+//! A test harness with a client, the node's side of its stream, and shards. Each test decides what happens to each
+//! request.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fmt;
@@ -26,12 +27,12 @@ pub(super) fn identity() -> StreamIdentity {
     StreamIdentity { ticket: TICKET, client, node: NodeId(1), connection, hand_back: HandBack::Unspecified }
 }
 
-/// A device of the shard with id `1 + alias % SHARDS`.
+/// Returns a device to attach, which lives in the shard with id `1 + alias % SHARDS`.
 pub(super) fn attaching(alias: u32, device: impl fmt::Display) -> Attaching {
     Attaching { alias, place: Ok((ShardId(1 + alias % SHARDS), format!("d/{device}"))), is_first: false }
 }
 
-/// Aliases 0 to 8, of which 6 to 8 are not registered. Higher ones are never attached.
+/// Returns the devices with aliases 0 to 8, of which 6 to 8 are not registered. Higher aliases are never attached.
 pub(super) fn attachments() -> Vec<Attaching> {
     (0..9).map(|alias| attaching(alias, alias)).collect()
 }
@@ -73,14 +74,14 @@ pub(super) enum Fate {
 pub(super) enum StreamEvent {
     Send(Vec<u32>),
     Answer(Index, Fate),
-    /// A request that was given up reaches its shard.
+    /// A request that the node gave up on reaches its shard late.
     Arrive(Index),
     /// The device of this alias is retired.
     Retire(u32),
     /// The device is registered, perhaps again.
     Register(u32),
     Refresh,
-    /// From the first on, readings of this connection may wait for ticks.
+    /// A tick occurs. The first one also enables ticks for the current connection.
     Tick,
     Reconnect,
 }
@@ -91,14 +92,14 @@ pub(super) struct Chain {
     pub(super) connection: u64,
     pub(super) shards: BTreeMap<ShardId, Shard>,
     pub(super) calls: Vec<(CallId, ShardId, Request)>,
-    /// Requests that were given up and may still arrive.
+    /// Requests that the node gave up on, but that may still reach their shard.
     pub(super) past: VecDeque<(ShardId, Request)>,
     pub(super) batches: BTreeMap<u64, Vec<u32>>,
     /// Readings that are not acknowledged, as (sequence, index).
     pub(super) open: BTreeSet<(u64, u32)>,
     pub(super) acknowledged_here: BTreeSet<(u64, u32)>,
     pub(super) rejected_without_shard: BTreeSet<(u64, u32)>,
-    /// Aliases whose devices are not registered all the time.
+    /// Aliases whose devices are unregistered for some part of the test.
     pub(super) unsteady: BTreeSet<u32>,
     pub(super) attached: Vec<DevicesAttached>,
     pub(super) sent: Vec<Message>,
@@ -124,7 +125,7 @@ impl Chain {
         test_harness
     }
 
-    /// A chain whose devices are attached.
+    /// Returns a harness in which all attach requests have been answered.
     pub(super) fn settled() -> Self {
         let mut test_harness = Self::new();
         test_harness.settle();
@@ -191,8 +192,8 @@ impl Chain {
         self.run_effects();
     }
 
-    /// Replaces the connection. Its shards learn of the loss sooner or later, and everything unacknowledged is sent
-    /// again.
+    /// Replaces the connection and resends all unacknowledged batches. The old connection's close requests may reach
+    /// the shards at any later time.
     pub(super) fn reconnect(&mut self) {
         let close = self.stream.close();
         let closes = self.stream.shards().map(|shard| (shard, Request::CloseStream(close.clone())));
@@ -269,7 +270,7 @@ impl Chain {
         }
     }
 
-    /// Number of a device in the first shard.
+    /// Returns the device number of `name` in the first shard.
     pub(super) fn device(&self, name: &str) -> u32 {
         self.shards[&ShardId(1)].state.find(name).expect("registered").0
     }

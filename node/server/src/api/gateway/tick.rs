@@ -1,15 +1,16 @@
-//! Decides whether the readings of a stream wait for the tick on which all nodes send to the shards. Pure.
+//! Decides whether a stream's readings wait for the next tick, the common moment at which all nodes send to the shards.
+//! Sending together lets a shard commit the readings of many streams in one log entry. This module does no I/O.
 //!
-//! Only a client that sends without awaiting acknowledgements has its readings wait: it loses no throughput by that.
-//! `actors/docs/decisions/tick.md` has the reasons.
+//! Readings wait only if their client pipelines, sending without awaiting acknowledgements, because such a client loses
+//! no throughput by the wait. See `actors/docs/decisions/tick.md`.
 
 use std::time::Duration;
 
 use kvarter_cluster::Timestamp;
 use kvarter_conventions::time::to_micros;
 
-/// A client counts as awaiting its acknowledgements after this many batches in a row that found all readings
-/// acknowledged. Fewer happen by chance.
+/// A client is assumed to await its acknowledgements once this many batches in a row arrived with no readings in
+/// flight. A shorter run can happen by chance.
 const LONE_BATCHES_MIN: u32 = 3;
 
 /// When a shard session sends the readings that it has collected.
@@ -17,13 +18,13 @@ const LONE_BATCHES_MIN: u32 = 3;
 pub(super) enum Departure {
     AtOnce,
     NextTick,
-    /// The tick has come.
+    /// The tick that the readings waited for has come, so they are sent now.
     ThisTick,
 }
 
 /// Observes whether a client sends while earlier readings are not acknowledged.
 pub(super) struct Pipelining {
-    /// Batches in a row that found all readings acknowledged.
+    /// Number of consecutive batches that arrived while no readings were in flight.
     lone_batches: u32,
 }
 
@@ -32,14 +33,14 @@ impl Pipelining {
         Self { lone_batches: LONE_BATCHES_MIN }
     }
 
-    /// When to send a batch that has just arrived.
+    /// Notes that a batch has just arrived, and returns when it should be sent.
     pub(super) fn on_batch(&mut self, readings_in_flight: usize) -> Departure {
         self.lone_batches = if readings_in_flight == 0 { self.lone_batches.saturating_add(1) } else { 0 };
         if self.lone_batches < LONE_BATCHES_MIN { Departure::NextTick } else { Departure::AtOnce }
     }
 }
 
-/// The time until the wall clock next shows a multiple of `period`: at most `period`, whatever the clock shows.
+/// Returns the time until the wall clock next shows a multiple of `period`. The result is never more than `period`.
 pub(super) fn until_tick(now: Timestamp, period: Duration) -> Duration {
     let period_us = to_micros(period).max(1);
     period.saturating_sub(Duration::from_micros(now.0.rem_euclid(period_us).unsigned_abs()))
@@ -63,7 +64,8 @@ mod tests {
         chain
     }
 
-    /// A chain whose client has sent two batches without waiting. The first is acknowledged, and the second waits.
+    /// Returns a harness whose client has sent two batches without waiting. The first is acknowledged, and the second
+    /// waits for a tick.
     fn waiting_chain() -> Chain {
         let mut chain = ticking_chain();
         chain.send(vec![0]);
@@ -73,7 +75,7 @@ mod tests {
         chain
     }
 
-    /// The readings in flight: their last sequence, and whether they were sent on a tick.
+    /// Returns the last sequence number of each submit request in flight, and whether it was sent on a tick.
     fn submitted(chain: &Chain) -> Vec<(u64, bool)> {
         let submits = chain.calls.iter().filter_map(|(_, _, request)| match request {
             Request::SubmitReadings(submit) => Some((submit.sequence, submit.on_tick)),

@@ -5,11 +5,12 @@ use std::fmt;
 use kvarter_actors::StreamId;
 use kvarter_cluster::{Ports, Timestamp};
 
-/// Issued by the node on which a stream is first opened. Any node accepts it to resume the stream.
+/// Identifies a stream. The node on which the stream is first opened issues the ticket, and any node accepts it to
+/// resume the stream.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct StreamTicket {
     pub(crate) id: StreamId,
-    /// When the id was drawn. It lets shards distinguish an expired stream from one that they never saw.
+    /// When the ticket was issued. This lets shards distinguish an expired stream from one that they never saw.
     pub(crate) issued: Timestamp,
 }
 
@@ -18,7 +19,7 @@ impl StreamTicket {
         Self { id: StreamId(ports.random.next_u128()), issued: ports.clock.now() }
     }
 
-    /// `None` for text that no node has issued.
+    /// Parses a ticket. Returns `None` if `text` does not have the format that nodes issue.
     pub(crate) fn parse(text: &str) -> Option<Self> {
         let is_hex = |shard_batch: &str| shard_batch.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f'));
         let (id, issued) = text.split_once('-')?;

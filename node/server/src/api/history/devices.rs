@@ -1,4 +1,5 @@
-//! Reads the selected devices one after another. A long history comes in slices of time that have all attributes.
+//! Reads the history of the selected devices, one device after another. A long history is returned in time slices, each
+//! of which has all attributes.
 
 use std::collections::VecDeque;
 
@@ -16,31 +17,31 @@ use crate::api::conversion::microseconds;
 use crate::api::status;
 use crate::history::WantedSeries;
 
-/// Points of one attribute in a slice.
+/// Maximum number of points per attribute in one time slice.
 const SLICE_POINTS_MAX: usize = 1_000;
-/// A value is stale after so many of its intervals.
+/// A value is stale once it is older than this many reporting intervals.
 const INTERVALS: i64 = 3;
 
 pub(super) struct DeviceReader<'a> {
     caller: &'a Caller,
     selected: &'a Selected,
     periods: &'a Periods,
-    /// The first page of each series: device by device, and by the names of their attributes.
+    /// The first page of each series, ordered by device and then by attribute name.
     first_pages: BoxStream<'a, Result<TwinHistory, Status>>,
-    /// The end of the query for those pages.
+    /// End time of the query that produced `first_pages`.
     first_end_us: i64,
     /// The index of the device that is being read.
     current: usize,
-    /// One for each of its attributes. Empty between two devices.
+    /// One cursor for each attribute of the current device. Empty between two devices.
     cursors: Vec<Cursor>,
 }
 
-/// What is read of a series, and not yet in a slice.
+/// The part of a series that has been read but not yet returned in a slice.
 struct Cursor {
-    /// Without its points. Its counts and warnings go into the next slice.
+    /// The page's metadata, without its points. Its counts and warnings go into the next slice.
     remarks: TwinHistory,
     points: VecDeque<HistoryPoint>,
-    /// Where the next page begins.
+    /// The time at which the next page begins, if there is one.
     next_us: Option<i64>,
 }
 
@@ -58,12 +59,12 @@ impl<'a> DeviceReader<'a> {
         Self { caller, selected, periods, first_pages, first_end_us, current: 0, cursors: Vec::new() }
     }
 
-    /// Devices that are complete.
+    /// Returns the number of devices that have been read completely.
     pub(super) fn read_count(&self) -> u32 {
         self.current.try_into().unwrap_or(u32::MAX)
     }
 
-    /// Each device has at least one slice.
+    /// Returns the next time slice and its device, or `None` at the end. Each device has at least one slice.
     pub(super) async fn next(&mut self) -> Result<Option<(&'a SelectedDevice, DeviceHistory)>, Status> {
         let Some(device) = self.selected.devices.get(self.current) else { return Ok(None) };
         if self.cursors.is_empty() {
@@ -109,7 +110,7 @@ impl<'a> DeviceReader<'a> {
 }
 
 impl Cursor {
-    /// `until_us` is the end of the page's query.
+    /// Creates a cursor over one page of a series. `until_us` is the end time of the page's query.
     fn new(
         mut page: TwinHistory,
         until_us: i64,
@@ -124,7 +125,7 @@ impl Cursor {
         if periods.are_hours()
             && let Some(days_until_us) = page.sums_until_time.map(microseconds)
         {
-            // They would be interpolated from the days.
+            // Drop the hours for which only daily sums remain, since their values would be interpolated.
             points.retain(|point| point.begin_time.map(microseconds) > Some(days_until_us));
         }
         let next_us = page.next_time.take().map(microseconds).or((until_us < periods.end_us()).then_some(until_us));
@@ -132,7 +133,7 @@ impl Cursor {
         Self { remarks, points: points.into(), next_us }
     }
 
-    /// `None`: all the rest fits into one slice.
+    /// Returns the latest time at which the next slice may end, or `None` if the rest of the series fits into it.
     fn slice_end_us(&self, time_us: impl Fn(&HistoryPoint) -> i64) -> Option<i64> {
         let first_us = self.points.front().map(&time_us);
         let beyond =
@@ -149,7 +150,7 @@ impl Cursor {
     }
 }
 
-/// Each with its index, in the order of files.
+/// Returns the attributes with their indexes, sorted by name, which is their order in history files.
 fn by_name(attributes: &[Attribute]) -> impl Iterator<Item = (usize, &Attribute)> {
     let mut sorted: Vec<_> = attributes.iter().enumerate().collect();
     sorted.sort_unstable_by_key(|(_, attribute)| &attribute.name);
@@ -171,14 +172,15 @@ fn missing_page() -> Status {
     status::broken_contract("a replica has answered for fewer series than it was asked for")
 }
 
-/// Whether a point says something about its period. `device_s` is the expected interval of its device.
+/// Whether a point carries information about its period, either from a reading in it or from an earlier value that is
+/// still valid. `device_s` is the device's expected reporting interval.
 fn is_informative(point: &HistoryPoint, attribute: &Attribute, device_s: u32) -> bool {
     if point.count > 0 {
         return true;
     }
     match attribute.summary() {
         Summary::Counter => point.increase.is_some() || !point.marks.is_empty(),
-        // Without a reading, a total that has rested looks like one whose service did not run.
+        // Without a reading, a total that did not change cannot be told from one whose service did not run.
         Summary::Balance => false,
         _ => {
             let age_s = point.begin_time.unwrap_or_default().seconds - point.time.unwrap_or_default().seconds;

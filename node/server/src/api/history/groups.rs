@@ -1,4 +1,4 @@
-//! Sums and averages the points of devices by group. Pure.
+//! Sums and averages the history points of devices by group. This module does no I/O.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,26 +11,27 @@ use super::selection::{Selected, SelectedDevice};
 use crate::api::conversion::{microseconds, timestamp};
 use crate::api::status;
 
-/// Groups × attributes × periods. They take about 60 MB.
+/// Maximum of groups × attributes × periods in one request. That many points take about 60 MB.
 pub(super) const GROUP_POINTS_MAX: usize = 1_000_000;
 
 pub(super) struct Groups<'a> {
     selected: &'a Selected,
     borders_us: &'a [i64],
-    /// One of each name.
+    /// The attributes of all selected kinds, with one entry for each distinct name.
     attributes: Vec<&'a Attribute>,
     by_name: BTreeMap<&'a str, Group>,
 }
 
 struct Group {
     device_count: u32,
-    /// For each attribute: what its histories remark, and a tally of each period.
+    /// For each attribute, the merged metadata of its histories (such as warnings) and a running aggregate for each
+    /// period.
     attributes: Vec<(TwinHistory, Vec<Tally>)>,
 }
 
 #[derive(Clone, Default)]
 struct Tally {
-    /// Of the energy, for decibels.
+    /// Sum of the devices' values. Decibels are converted to energy before they are added.
     sum: f64,
     minimum: f64,
     maximum: f64,

@@ -1,4 +1,4 @@
-//! The span of a request, and its hours, days or months in a time zone. Pure.
+//! Divides the time span of a history request into hours, days or months in a time zone. This module does no I/O.
 
 use jiff::tz::TimeZone;
 use jiff::{Span, Timestamp, Zoned};
@@ -10,16 +10,17 @@ use crate::api::conversion::microseconds;
 use crate::api::status;
 use crate::history::HistoryQuery;
 
-/// The hours of over eleven years.
+/// Maximum number of periods in one request. In hours, that is over eleven years.
 pub(super) const PERIODS_MAX: usize = 100_000;
-/// Periods in one query to a replica.
+/// Maximum number of periods in one query to a replica.
 const QUERY_PERIODS_MAX: usize = 10_000;
 /// 1 January 2000 in UTC. No reading is older.
 const FIRST_US: i64 = 946_684_800_000_000;
 
 pub(super) struct Periods {
     length: HistoryPeriod,
-    /// The begin of each period, and the end of the last one. Raw values have one period, the span.
+    /// The start of each period, followed by the end of the last one. A request for raw values has one period, its
+    /// whole span.
     pub(super) borders_us: Vec<i64>,
 }
 
@@ -67,7 +68,8 @@ impl Periods {
         self.borders_us[self.borders_us.len() - 1]
     }
 
-    /// The query for as much as a replica takes at once. Unless it is raw, `from_us` must be a border.
+    /// Returns the query for as many periods from `from_us` as a replica accepts at once. Unless raw values are
+    /// requested, `from_us` must be the start of a period.
     pub(super) fn query_from(&self, from_us: i64) -> HistoryQuery {
         if self.is_raw() {
             return HistoryQuery { from_us, until_us: self.end_us(), is_raw: true, ..HistoryQuery::default() };
@@ -78,7 +80,8 @@ impl Periods {
     }
 }
 
-/// Those of the periods that overlap the time from `from` to `until_us`. It stops soon after [`PERIODS_MAX`].
+/// Returns the boundaries of the periods that overlap the time from `from` to `until_us`. Stops shortly after
+/// [`PERIODS_MAX`] periods.
 fn borders_us(from: &Zoned, until_us: i64, period: HistoryPeriod) -> Result<Vec<i64>, jiff::Error> {
     let (mut border, step) = match period {
         HistoryPeriod::Month => (from.first_of_month()?.start_of_day()?, Span::new().months(1)),
@@ -89,7 +92,7 @@ fn borders_us(from: &Zoned, until_us: i64, period: HistoryPeriod) -> Result<Vec<
     while borders_us.len() < 2 || borders_us[borders_us.len() - 1] < until_us && borders_us.len() <= PERIODS_MAX + 1 {
         border = border.checked_add(step)?;
         if period != HistoryPeriod::Hour {
-            // In some zones, summer time skips midnight.
+            // In some time zones, daylight saving time skips midnight, so find the start of each day again.
             border = border.start_of_day()?;
         }
         borders_us.push(border.timestamp().as_microsecond());

@@ -18,11 +18,12 @@ use crate::api::twins::batch;
 use crate::api::{name, status};
 use crate::history::{History, SummaryPolicy};
 
-/// Their names are in the meta group, which every node holds in memory.
+/// Maximum number of devices that the summary policy can list. Their names are stored in the meta group, which every
+/// node holds in memory.
 pub(super) const SELECTED_MAX: usize = 10_000;
-/// Twins in one call of [`batch::get`].
+/// Number of twins to read in one call of [`batch::get`].
 const BATCH_TWINS: usize = 1_000;
-/// The policy must stay available while a shard has no leader.
+/// Timeout for looking up former device names, so that the policy stays readable while a shard has no leader.
 const NAMES_TIMEOUT: Duration = Duration::from_secs(2);
 
 pub(super) async fn get(caller: &Caller, history: &History) -> Result<v1::SummaryPolicy, Status> {
@@ -53,8 +54,9 @@ pub(super) async fn update(
     Ok(to_public(caller, &new, history).await)
 }
 
-/// Summaries from before a move are stored under the name of that time. Removing only that name would erase a part of
-/// the history of a device that stays selected, so it is refused.
+/// Extends `add` and `remove` with the devices' former names, under which their summaries from before a move are
+/// stored. Removing only a former name is refused, since that would erase part of the history of a device that stays
+/// selected.
 async fn add_former_names(
     caller: &Caller,
     add: &mut BTreeMap<String, bool>,
@@ -75,7 +77,7 @@ async fn add_former_names(
     Ok(())
 }
 
-/// Fails if the documents have changed since `meta`.
+/// Stores the summary policy `new`. Fails if the meta group's documents have changed since `meta` was read.
 pub(crate) async fn store_policy(cluster: &Cluster, meta: &MetaView, new: &SummaryPolicy) -> Result<(), Status> {
     if new.devices.len().max(new.excluded.len()) > SELECTED_MAX {
         return Err(status::limit(format!("at most {SELECTED_MAX} devices can be selected, and as many removed")));
@@ -88,7 +90,8 @@ pub(crate) async fn store_policy(cluster: &Cluster, meta: &MetaView, new: &Summa
     Ok(())
 }
 
-/// Whether each device is of a kind about people, by its short name. All must be registered.
+/// Maps the short name of each device to whether its kind collects data about people. Fails if a device is not
+/// registered.
 async fn about_people(caller: &Caller, names: &[String]) -> Result<BTreeMap<String, bool>, Status> {
     let distinct = names.iter().map(|name| Ok(name::parse_device(name, "add")?.to_string()));
     let distinct = Vec::from_iter(distinct.collect::<Result<BTreeSet<_>, Status>>()?);
@@ -106,7 +109,8 @@ async fn about_people(caller: &Caller, names: &[String]) -> Result<BTreeMap<Stri
     Ok(selected)
 }
 
-/// The full names, without those that have moved to another one of `names`. Those remain if a shard does not answer.
+/// Returns `names` in their full form, without former names of devices that are also listed under a newer name. If a
+/// shard does not answer in time, the former names are kept.
 async fn without_former_names(caller: &Caller, names: &[String]) -> Vec<String> {
     let all: BTreeSet<String> = names.iter().cloned().collect();
     let mut present = all.clone();

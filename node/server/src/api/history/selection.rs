@@ -18,28 +18,28 @@ use crate::api::twins::{history, list};
 use crate::api::{name, status};
 use crate::history::{Tenure, with_summary};
 
-/// More than any kind has.
+/// Maximum number of attributes in a request. No kind has this many.
 const ATTRIBUTES_MAX: usize = 1_000;
 
 #[derive(Default)]
 pub(super) struct Selected {
-    /// By shard, and then by name. The kind of each has one of the attributes.
+    /// The selected devices, sorted by shard and then by name. Each has at least one attribute to read.
     pub(super) devices: Vec<SelectedDevice>,
-    /// By the names of the kinds. Each has only the attributes to read.
+    /// The devices' kinds by name, each reduced to the attributes to read.
     pub(super) kinds: BTreeMap<String, kvarter_actors::Kind>,
     drill_device_count: u32,
 }
 
 pub(super) struct SelectedDevice {
     pub(super) shard: ShardId,
-    /// `{district}/{device}`
+    /// The device's short name, `{district}/{device}`.
     pub(super) name: String,
     pub(super) kind: String,
     pub(super) registered_us: i64,
     pub(super) former_names: Vec<Tenure>,
-    /// How often it is expected to report; zero: unknown.
+    /// The device's expected reporting interval in seconds, or zero if it is unknown.
     pub(super) interval_s: u32,
-    /// As in `GroupHistory.name`.
+    /// The name of the device's group, as returned in `GroupHistory.name`.
     pub(super) group: String,
 }
 
@@ -167,7 +167,8 @@ fn narrowed(kind: &kvarter_actors::Kind, request: &ReadHistoryRequest) -> kvarte
     kind
 }
 
-/// History knows the attributes of a retired device, but only by their names. `None`: it knows none of them.
+/// Reconstructs a kind for a retired device from the requested attributes that history has stored for it. History can
+/// be asked only for attributes by name. Returns `None` if it has none of them.
 async fn retired_kind(
     caller: &Caller,
     device: &DeviceName,

@@ -1,4 +1,5 @@
-//! Names what a move affects without changing it: alarms, gateways, stations, playbooks, trials, services, roles. Pure.
+//! Lists what a move affects without changing it: alarms, gateways, stations, playbooks, trials, services and roles.
+//! This module does no I/O.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -36,7 +37,8 @@ pub(super) fn add(situation: &Situation<'_>, effects: &mut Effects) {
     }
 }
 
-/// Those of retired devices. The shard names the holds that move.
+/// Reports the holds that end because their devices are retired. Holds that move with a device are reported by its
+/// shard.
 fn add_ended_holds(survey: &Survey, movers: &[Mover<'_>], effects: &mut Effects) {
     for mover in movers.iter().filter(|mover| mover.to.is_none()) {
         let Some(kind) = survey.kind_of(mover.twin).filter(|kind| kind.class == Class::Device) else { continue };
@@ -76,7 +78,7 @@ fn add_gateways(movers: &[Mover<'_>], effects: &mut Effects) {
     }
 }
 
-/// A pump that names no station serves the nearest level of its district.
+/// Reports pumps whose station changes. A pump that names no station serves the nearest level sensor in its district.
 fn add_stations(situation: &Situation<'_>, effects: &mut Effects) {
     let survey = situation.survey;
     let station = kinds::pump::STATION.key.name;

@@ -9,12 +9,12 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use crate::api::conversion::twin;
 
-/// Devices that an effect names.
+/// Maximum number of devices that one effect lists by name.
 const NAMED_MAX: usize = 20;
 
 #[derive(Default)]
 pub(super) struct Effects {
-    /// By type, subject and detail.
+    /// Effects that several devices can share, keyed by type, subject and detail.
     shared: BTreeMap<(EffectType, String, String), Effect>,
     holds: Vec<Effect>,
 }
@@ -39,7 +39,7 @@ impl Effects {
         });
     }
 
-    /// The blocking ones first, and then by type.
+    /// Returns all effects, with those that block the move first, and otherwise sorted by type.
     pub(super) fn into_sorted(self) -> Vec<Effect> {
         let mut all: Vec<_> = self.shared.into_values().chain(self.holds).collect();
         all.sort_by_key(|effect| (!effect.blocking, effect.r#type));
@@ -47,7 +47,8 @@ impl Effects {
     }
 }
 
-/// Ignores the end of the hold, which its holder may renew during a move.
+/// Computes the id by which a caller confirms a hold. It ignores the hold's end time, which its holder may renew during
+/// a move.
 fn hold_id(device: &str, hold: &DesiredValue) -> String {
     let mut bytes = DesiredValue { until_time: None, ..hold.clone() }.encode_length_delimited_to_vec();
     bytes.extend_from_slice(device.as_bytes());

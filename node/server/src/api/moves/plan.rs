@@ -1,4 +1,5 @@
-//! The effects of a move or a retirement, and the writes that bring references and schedules along. Pure.
+//! Plans a move or a retirement: its effects, and the writes that update references and schedules. This module does no
+//! I/O.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,13 +12,13 @@ use super::schedules::Entry;
 use super::survey::Survey;
 use super::{bystanders, references, schedules};
 
-/// A twin that leaves its name. All names are `{district}/{device}`.
+/// A twin that is being moved or retired. All names have the form `{district}/{device}`.
 #[derive(Clone, Copy)]
 pub(super) struct Mover<'a> {
-    /// Under its new name, if an earlier call has moved it.
+    /// The twin as it is stored now. It already has its new name if an earlier call has moved it.
     pub(super) twin: &'a message::Twin,
     pub(super) from: &'a str,
-    /// `None`: it is retired.
+    /// The new name, or `None` if the twin is being retired.
     pub(super) to: Option<&'a str>,
 }
 
@@ -31,16 +32,16 @@ impl Mover<'_> {
     }
 }
 
-/// What a plan is made from.
+/// The inputs for planning a move.
 pub(super) struct Situation<'a> {
     pub(super) survey: &'a Survey,
-    /// By their old names.
+    /// The twins that are being moved or retired, by their old names.
     pub(super) movers: BTreeMap<&'a str, Mover<'a>>,
     pub(super) rights: &'a Rights,
 }
 
 impl Situation<'_> {
-    /// The name that a twin has afterwards. `None`: it is retired.
+    /// Returns the name that the twin `name` has after the move, or `None` if it is being retired.
     pub(super) fn name_after<'n>(&'n self, name: &'n str) -> Option<&'n str> {
         self.movers.get(name).map_or(Some(name), |mover| mover.to)
     }
@@ -49,17 +50,19 @@ impl Situation<'_> {
 #[derive(Default)]
 pub(super) struct Plan {
     pub(super) effects: Effects,
-    /// The movers' own references, by their old names.
+    /// New values for the references that the moving twins hold themselves, keyed by each twin's old name.
     pub(super) properties: BTreeMap<String, BTreeMap<String, message::Value>>,
-    /// The references of other twins.
+    /// Patches that update the references of other twins to the moving ones.
     pub(super) patches: Vec<message::PatchDesired>,
-    /// Written before the first device moves, so that each is selected under both names.
+    /// Schedules to write before the first device moves, so that each device is selected under both its old and new
+    /// name.
     pub(super) schedules_before: Vec<Entry>,
-    /// Written after the last one has moved.
+    /// Schedules to write after the last device has moved.
     pub(super) schedules_after: Vec<Entry>,
-    /// The movers whose new names replace their old ones in other twins. They move first.
+    /// The moving twins whose old names are replaced in other twins. They are moved first.
     pub(super) awaited: BTreeSet<String>,
-    /// This and the next take such a replacement back, if all the movers beside it are refused.
+    /// Writes that revert a replaced name in a reference or, in the next field, in a schedule. Each is applied only if
+    /// all the twins listed with it are refused.
     pub(super) patches_undone: Vec<(Vec<String>, message::PatchDesired)>,
     pub(super) schedules_undone: Vec<(Vec<String>, Entry)>,
 }
@@ -76,7 +79,7 @@ impl Plan {
     }
 }
 
-/// How a twin or a schedule of `district` refers to `name`.
+/// Returns how a twin or schedule in `district` refers to `name`: without the district if that is the same.
 pub(super) fn relative<'n>(name: &'n str, district: &str) -> &'n str {
     if district_of_short(name) == district { last_part(name) } else { name }
 }

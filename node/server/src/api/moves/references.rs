@@ -1,4 +1,4 @@
-//! Keeps references pointing at the same devices when either end moves. Pure.
+//! Keeps references between twins pointing at the same devices when either end moves. This module does no I/O.
 
 use kvarter_access::Permission;
 use kvarter_actors::{Attribute, Class, Kind, Priority, ValueRef, DesiredValue, message};
@@ -10,10 +10,10 @@ use serde_json::Value as Json;
 use super::plan::{Plan, Situation, access_target, relative};
 use super::survey::{Survey, text};
 
-/// These record what has happened under the old name.
+/// Kinds whose references are not rewritten, because they record what happened under the old name.
 const CHRONICLES: [&str; 3] = [kinds::Alarm::NAME, kinds::IncidentEntry::NAME, kinds::Logbook::NAME];
 
-/// A value that names one twin, or a list that names several.
+/// An attribute value that names one twin, or a list that names several.
 struct Reference<'a> {
     twin: &'a message::Twin,
     kind: &'a Kind,
@@ -21,14 +21,15 @@ struct Reference<'a> {
     text: &'a str,
 }
 
-/// Those that can name twins. Services compute the derived ones anew.
+/// Returns the attributes of `kind` that can refer to twins. Derived attributes are skipped, since services recompute
+/// them.
 pub(super) fn attributes(kind: &Kind) -> impl Iterator<Item = &Attribute> {
     let is_current = !CHRONICLES.contains(&kind.name.as_str());
     let names_twins = |it: &Attribute| it.is_reference() || it.columns.iter().any(Attribute::is_reference);
     kind.attributes.iter().filter(move |attribute| is_current && !attribute.derived && names_twins(attribute))
 }
 
-/// The twins that those with these names refer to.
+/// Returns the names of all twins that the twins called `names` refer to.
 pub(super) fn targets(survey: &Survey, names: &[String]) -> Vec<String> {
     let mut targets = Vec::new();
     for twin in names.iter().filter_map(|name| survey.twins.get(name)) {
@@ -62,7 +63,8 @@ impl<'a> Reference<'a> {
         attributes(kind).filter_map(of).filter(|reference| !reference.text.is_empty()).collect()
     }
 
-    /// `owner` is the name that its twin has afterwards.
+    /// Adds the writes and effects that keep this reference valid to `plan`. `owner` is the name that the referring
+    /// twin has after the move.
     fn follow(&self, owner: &str, situation: &Situation<'_>, plan: &mut Plan) {
         let name = self.twin.name.as_str();
         let is_moving = owner != name;
@@ -114,7 +116,8 @@ impl<'a> Reference<'a> {
         if is_moving {
             plan.properties.entry(name.to_owned()).or_default().insert(attribute.clone(), value);
         } else {
-            // A device's version rises with each reading, and a record's with the first of its patches.
+            // Check the version only in a record's first patch. That patch raises the record's version, and a device's
+            // version rises with each reading.
             let is_guarded = is_record && plan.patches.last().is_none_or(|last| last.name != name);
             let if_version = if is_guarded { self.twin.version } else { 0 };
             plan.patches.push(message::PatchDesired { if_version, ..self.patch(&text, priority) });
@@ -133,7 +136,7 @@ impl<'a> Reference<'a> {
         }
     }
 
-    /// The priority with which people write it. `None`: it belongs to a service or a gateway.
+    /// Returns the priority with which people write this reference, or `None` if a service or a gateway maintains it.
     fn priority(&self) -> Option<Priority> {
         if self.kind.class == Class::Device {
             return self.attribute.property.then_some(Priority::Default);
@@ -142,7 +145,8 @@ impl<'a> Reference<'a> {
         DesiredValue::from_message(in_force).filter(DesiredValue::is_stated).map(|desired| desired.priority)
     }
 
-    /// Its text with the names that `rename` returns. `None`: it has returned none.
+    /// Returns the reference's text with each name replaced by the result of `rename`, or `None` if no name was
+    /// replaced.
     fn rewritten(&self, rename: &mut dyn FnMut(&str) -> Option<String>) -> Option<String> {
         if self.attribute.is_reference() {
             return rename(self.text);

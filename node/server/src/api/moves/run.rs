@@ -1,7 +1,8 @@
-//! One call's share of a move. It stores no progress: each call plans from what it finds.
+//! Carries out as much of a move as fits into one call. No progress is stored: each call plans again from the current
+//! state.
 //!
-//! References and schedules are written before the devices move. So after a failure, the devices that still have their
-//! old names are all that a person has to select again. If the devices are refused, those writes are taken back.
+//! References and schedules are written before the devices move. So after a failure, a person only has to select the
+//! devices that still have their old names again. If the devices are refused, those writes are reverted.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -25,9 +26,10 @@ use crate::audit::Outcome;
 
 const BATCH_DEVICES: usize = 250;
 const BATCH_PATCHES: usize = 64;
-/// A call reports its progress after this time, unless its planning was slow.
+/// A call returns with its progress after this time, unless its planning was slow.
 const CALL_TIME: Duration = Duration::from_secs(2);
-/// A call lasts this many times as long as its planning, which keeps the time of a large move linear.
+/// A call runs for at least this many times its planning time, so that repeated planning does not make a large move
+/// take quadratic time.
 const CALL_TIME_PER_PLANNING: u32 = 5;
 
 pub(super) struct Run {
@@ -43,7 +45,7 @@ struct MoveProgress {
 }
 
 impl Run {
-    /// Changes nothing.
+    /// Plans the moves with a dry run in the shards. This changes nothing.
     pub(super) async fn prepare(caller: &Caller, moves: Vec<DeviceMove>) -> Result<Self, Status> {
         let begun = Instant::now();
         let outcomes = caller.move_devices(moves.clone(), true).await?;
@@ -55,7 +57,7 @@ impl Run {
         for (DeviceMove { from, to, .. }, outcome) in moves.iter().zip(&outcomes) {
             match survey.twins.get(if outcome.is_repeated { to } else { from }) {
                 Some(twin) => movers.push(Mover { twin, from, to: Some(to) }),
-                // It is on its way, and the real run waits for it. Or it has left for another name.
+                // The twin is either in transit, and the real run waits for it, or it has moved to another name.
                 None if outcome.is_repeated || outcome.failure.is_some() => {}
                 None => return Err(status::unknown(format!("`{from}` has changed meanwhile: repeat the move"))),
             }
@@ -92,7 +94,7 @@ impl Run {
         self.finish(caller, progress, &audited).await
     }
 
-    /// Writes them into references and schedules.
+    /// Writes the devices' new names into references and schedules.
     async fn write_new_names(&self, caller: &Caller, audited: &Items) -> Result<(), Status> {
         for patches in self.plan.patches.chunks(BATCH_PATCHES) {
             let written = join_all(patches.iter().map(|patch| write_reference(caller, patch, audited))).await;
@@ -101,7 +103,8 @@ impl Run {
         write_schedules(caller, &self.plan.schedules_before, audited).await
     }
 
-    /// Stops when an awaited device is refused, or after `call_time` if any device has moved.
+    /// Moves the devices in batches. Stops early if a device whose name was replaced in other twins is refused, or
+    /// after `call_time` if any device has moved.
     async fn move_batches(
         &self,
         caller: &Caller,
@@ -123,7 +126,8 @@ impl Run {
         Ok(MoveProgress { unmoved, first_refusal })
     }
 
-    /// Takes writes back after a refusal, or removes the old names from schedules after the last device.
+    /// Ends the call. After a refusal it reverts writes, and after the last device it removes the old names from
+    /// schedules.
     async fn finish(
         &self,
         caller: &Caller,
@@ -143,7 +147,7 @@ impl Run {
     }
 }
 
-/// Takes back what was written only for devices that still have their old names.
+/// Reverts the writes that were made only for devices that still have their old names.
 async fn undo(caller: &Caller, plan: &Plan, unmoved: &BTreeSet<String>, audited: &Items) -> Result<(), Status> {
     for (causes, patch) in &plan.patches_undone {
         if causes.iter().all(|name| unmoved.contains(name)) {
@@ -162,7 +166,8 @@ fn response(effects: Vec<Effect>, remaining_count: usize) -> MoveDevicesResponse
     MoveDevicesResponse { effects, remaining_count: u32::try_from(remaining_count).expect("a request has few moves") }
 }
 
-/// Obstacles that a person can remove become effects. Any other failure is that of the call.
+/// Fails the call on any failure other than an obstacle that a person can remove. Such obstacles are reported as
+/// effects.
 fn check_failures(outcomes: &[MoveOutcome]) -> Result<(), Status> {
     use FailureReason::{Conflict, Held, InUse, Invalid, Limit, NotFound};
     let is_obstacle = |failure: &Failure| match failure.reason() {
@@ -247,7 +252,7 @@ async fn write_schedules(caller: &Caller, schedules: &[Entry], audited: &Items) 
     Ok(())
 }
 
-/// Returns the first refusal. After an error, it is unknown which devices have moved.
+/// Moves one batch of devices, and returns the first refusal. After an error, it is unknown which devices have moved.
 async fn move_batch(
     caller: &Caller,
     batch: &[DeviceMove],

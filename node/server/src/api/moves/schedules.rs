@@ -1,7 +1,8 @@
-//! Brings schedules along. Pure.
+//! Updates schedules so that they follow moved devices. This module does no I/O.
 //!
-//! A district's schedule cannot steer in another district, so it is copied there, unless an equal one is waiting. That
-//! rule also makes a repeated move find its own copies. A copy never selects a device that its original did not.
+//! A district's schedule cannot control devices in another district, so it is copied there, unless an equivalent
+//! schedule already selects them. Because of that rule, a repeated move also finds the copies that it made before. A
+//! copy never selects a device that its original did not.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,26 +19,28 @@ use super::plan::{Mover, Plan, Situation, relative};
 use super::survey::Survey;
 use crate::api::schedules::record::{ScheduleRecord, status_of};
 
-/// Devices that the copies of one schedule name in one district.
+/// Maximum number of devices that the copies of one schedule may list in one district.
 const COPIED_DEVICES_MAX: usize = 1_000;
 
 /// A schedule as it is stored, or as it will be.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Entry {
-    /// `{district}/{name}`
+    /// The schedule's name, `{district}/{name}`.
     pub(super) name: String,
     pub(super) status: Status,
     pub(super) document: Document,
-    /// For a write: what the record must still have. `None`: it must not exist.
+    /// Precondition for writing this entry: what the stored record must still contain. If `None`, the record must not
+    /// exist.
     pub(super) replaces: Option<(Status, Document)>,
 }
 
 struct Planner<'a> {
     situation: &'a Situation<'a>,
     plan: &'a mut Plan,
-    /// The stored schedules as they will be, and then the copies.
+    /// The existing schedules as they will be after the move, followed by the new copies.
     after: Vec<Entry>,
-    /// For each mover, the index of each schedule that selects it, with that of the one that takes over.
+    /// For each moving twin, maps the index of each schedule that selects it now to the index of the schedule that
+    /// takes over.
     successors: BTreeMap<&'a str, BTreeMap<usize, usize>>,
 }
 
@@ -71,7 +74,7 @@ impl<'a> Planner<'a> {
         self.situation.movers.values().filter(|mover| entry.selects(mover.twin, mover.from)).copied().collect()
     }
 
-    /// How many of the surveyed devices it selects afterwards.
+    /// Returns how many of the surveyed devices the schedule `entry` selects after the move.
     fn count_after(&self, entry: &Entry) -> usize {
         let twins = self.situation.survey.twins.values().filter(|twin| twin.kind == entry.document.kind);
         twins.filter(|twin| self.situation.name_after(&twin.name).is_some_and(|name| entry.selects(twin, name))).count()
@@ -133,7 +136,7 @@ impl<'a> Planner<'a> {
         after
     }
 
-    /// Finds or makes the schedule that takes over each mover of the stored one at `index`.
+    /// For each moving twin that the schedule at `index` selects, finds or creates the schedule that takes it over.
     fn hand_over(&mut self, index: usize, stored: &Entry) {
         let mut movers = self.selected_by(stored);
         movers.retain(|mover| !mover.has_moved());
@@ -172,7 +175,8 @@ impl<'a> Planner<'a> {
         indexes.iter().copied().find(|index| self.after[*index].selects(mover.twin, to))
     }
 
-    /// The copy names its devices, unless the whole schedule moves and meets no others.
+    /// Copies a schedule to `district`. The copy lists its devices by name, unless all devices of the original move and
+    /// the copy would select no others.
     fn copy(&mut self, original: &Entry, district: &str, arriving: &[Mover<'_>], is_emptied: bool) {
         let mut copy = original.clone();
         copy.rename_sensors(&mut |sensor| Some(relative(sensor, district).to_owned()));
@@ -210,7 +214,7 @@ impl<'a> Planner<'a> {
         names.find(|name| self.after.iter().all(|entry| entry.name != *name)).expect("some number is free")
     }
 
-    /// Finds what the shard would refuse, before anything is written.
+    /// Reports why the shard would refuse the schedule `entry`, so that this is known before anything is written.
     fn check(&mut self, entry: &Entry, cause: &Mover<'_>) {
         let rights = self.situation.rights;
         let mut refuse = |of_type, detail: &str| {
@@ -245,7 +249,7 @@ impl<'a> Planner<'a> {
         }
     }
 
-    /// A copy that names its devices can outrank a schedule to which its original gave way.
+    /// Reports changes of precedence: a copy that lists its devices can outrank a schedule that outranked its original.
     fn note_precedence(&mut self, before: &[Entry]) {
         let read = |entry: &Entry| entry.read(self.situation.survey).ok();
         let old: Vec<_> = before.iter().map(read).collect();
@@ -287,7 +291,7 @@ impl Entry {
         [CITY, district_of_short(device)].contains(&self.district())
     }
 
-    /// Whether it selects `twin` under this name.
+    /// Whether this schedule selects `twin` if the twin is called `name`.
     fn selects(&self, twin: &message::Twin, name: &str) -> bool {
         let device = Identity {
             name,
@@ -304,7 +308,7 @@ impl Entry {
         Schedule::read(&self.record(), &self.document.encode(), &survey.catalog)
     }
 
-    /// `rename` gets `{district}/{device}`.
+    /// Renames the sensors in the schedule's conditions. `rename` receives names of the form `{district}/{device}`.
     fn rename_sensors(&mut self, rename: &mut dyn FnMut(&str) -> Option<String>) {
         for condition in &mut self.document.when {
             if let Ok((sensor, rule)) = Condition::split(condition)
@@ -315,7 +319,8 @@ impl Entry {
         }
     }
 
-    /// What it does to a device that it selects. The sun sets at nearly the same time throughout a town.
+    /// Returns what this schedule does to a device, without its title and selection, for comparing schedules. The
+    /// location is ignored too, since the sun sets at nearly the same time throughout a town.
     fn rule(&self) -> Document {
         let mut entry = self.clone();
         entry.rename_sensors(&mut |sensor| Some(sensor.to_owned()));

@@ -17,20 +17,20 @@ use crate::api::twins::batch;
 use crate::api::twins::list::{self, Selection};
 
 const ALL_DISTRICTS: &str = "-";
-/// Records that select devices in a document.
+/// Kinds of records that contain a document which selects devices.
 const DOCUMENTS: [&str; 3] = [kinds::Schedule::NAME, kinds::Playbook::NAME, kinds::Trial::NAME];
 
 pub(super) struct Survey {
     pub(super) catalog: Arc<Catalog>,
-    /// By name, without closed records.
+    /// The twins that may be affected, by name. Closed records are left out.
     pub(super) twins: BTreeMap<String, message::Twin>,
-    /// The new names of devices that have moved earlier, and that a mover or a schedule still names.
+    /// Maps old to new names for devices that moved earlier, but whose old name a moving twin or a schedule still uses.
     pub(super) links: BTreeMap<String, String>,
     pub(super) bindings: Vec<Binding>,
 }
 
 impl Survey {
-    /// A retirement has no `new_names`.
+    /// Reads everything that may be affected when the twins `names` move. For a retirement, `new_names` is empty.
     pub(super) async fn read(caller: &Caller, names: &[String], new_names: &[String]) -> Result<Self, Status> {
         let mut survey = Self {
             catalog: caller.catalog(),
@@ -44,7 +44,7 @@ impl Survey {
         if is_single {
             let filter = TwinFilter { refers_to: DeviceName::in_full(&names[0]), ..TwinFilter::default() };
             survey.list(caller, ALL_DISTRICTS, "", KindClass::Unspecified, Some(filter)).await?;
-            // These form stations by distance, too.
+            // Pumps and level sensors also form stations by distance, without any reference, so list them all.
             for kind in [kinds::Pump::NAME, kinds::FloodLevel::NAME] {
                 survey.list(caller, district_of_short(&names[0]), kind, KindClass::Device, None).await?;
             }
@@ -53,7 +53,7 @@ impl Survey {
                 survey.list(caller, district, "", KindClass::Device, None).await?;
             }
             for district in districts_of(names) {
-                // A reference from another district spells this one out.
+                // A reference from another district contains this district's name, so a text search finds it.
                 let filter = TwinFilter { search: format!("{district}/"), ..TwinFilter::default() };
                 survey.list(caller, ALL_DISTRICTS, "", KindClass::Device, Some(filter)).await?;
             }
@@ -94,7 +94,8 @@ impl Survey {
         missing.filter_map(|name| DeviceName::from_short(name).ok()).collect()
     }
 
-    /// The kinds of records that can mention the twins. The filter for a single twin has missed only lists.
+    /// Returns the kinds of records that can mention the twins. For a single twin, the search by reference has already
+    /// found everything except lists and documents.
     fn record_kinds(&self, names: &[String], is_single: bool) -> Vec<String> {
         let moved: BTreeSet<_> = names.iter().filter_map(|name| Some(&self.twins.get(name)?.kind)).collect();
         let may_refer = |kind: &Kind| {
@@ -141,7 +142,8 @@ impl Survey {
         closed.any(|status| self.setting(twin, "status") == Some(status.as_str()))
     }
 
-    /// After a failure, a new selection lacks the devices that have moved already. Their links stand in for them.
+    /// Looks up the new names of mentioned devices that have moved already. When a move is repeated after a failure,
+    /// those devices are no longer part of the request, but references to them must still be updated.
     async fn read_links(&mut self, caller: &Caller, names: &[String], new_names: &[String]) -> Result<(), Status> {
         let mut mentioned = schedules::named_devices(self);
         mentioned.extend(references::targets(self, names));

@@ -1,4 +1,4 @@
-//! Plans for small towns.
+//! Tests of move plans, on small example towns.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -36,7 +36,7 @@ impl Town {
         self.0.twins.insert(name.into(), twin);
     }
 
-    /// `more` has further keys of the document, each with its comma.
+    /// Adds a schedule. `more` contains further JSON keys of its document, each followed by a comma.
     fn schedule(&mut self, record: &str, level: u32, more: &str) {
         let document = format!(r#"{{"kind":"luminaire",{more}"set":{{"dimmingLevel":{level}}}}}"#);
         self.add(record, "schedule", &[("status", "active"), ("document", &document)]);
@@ -50,7 +50,7 @@ impl Town {
         );
     }
 
-    /// Each of `moves` is `FROM>TO`, or only a name for a retirement.
+    /// Plans `moves`, a space-separated list. Each item is `FROM>TO`, or only a name for a retirement.
     fn plan_as(&self, rights: &Rights, moves: &str) -> Plan {
         let movers = moves.split_whitespace().map(|text| {
             let (from, to) = text.split_once('>').map_or((text, None), |(from, to)| (from, Some(to)));
@@ -89,7 +89,7 @@ fn a_pump_leaves_its_district_only_with_its_station() {
     let sump = ValueRef::Text("sump").to_message();
     assert_eq!(town.plan("a/pump>b/pump a/well>b/sump").properties["a/pump"]["station"], sump);
 
-    // Only the well has moved before a failure.
+    // Simulate an earlier attempt that failed after it had moved only the well.
     town.0.twins.remove("a/well");
     town.0.links.insert("a/well".into(), "b/sump".into());
     assert_eq!(town.plan("a/pump>b/pump").properties["a/pump"]["station"], sump);

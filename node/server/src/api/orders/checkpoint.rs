@@ -1,8 +1,8 @@
-//! The stored state of an order, and its changes. Pure.
+//! The stored state of an order, and its transitions. This module does no I/O.
 //!
-//! A wave is stored as begun before its first request, and is then always sent in full, by whichever node leads. So
-//! halting and undoing only have to wait for that wave. An undo is a second pass of waves, over the devices that the
-//! order still holds.
+//! A wave is stored as begun before its first request, and is then always sent in full, by whichever node is the
+//! leader. So halting and undoing only have to wait for that wave. An undo is a second pass of waves, over the devices
+//! on which the order's values are still set.
 
 use kvarter_access::Identity;
 use kvarter_api::v1::{CommandState, HaltCause, Order, OrderFailure, OrderPlan, OrderPreview, OrderState};
@@ -11,11 +11,11 @@ use kvarter_conventions::DeviceName;
 use crate::api::commands::wave::{self, WaveOutcome};
 use crate::api::conversion::timestamp;
 
-/// Failures that an order names. It counts all.
+/// Maximum number of failures that an order lists individually. Its totals count all of them.
 const FAILURES_MAX: usize = 10;
 const DETAIL_BYTES_MAX: usize = 120;
 
-/// Its numbers are a stored format.
+/// The persistent state of an order. The field tags are a stored format, and must not change.
 #[derive(Clone, PartialEq, prost::Message)]
 pub(super) struct Checkpoint {
     #[prost(message, required, tag = "1")]
@@ -23,28 +23,28 @@ pub(super) struct Checkpoint {
     /// The hash of the plan as its author sent it.
     #[prost(uint64, tag = "2")]
     pub(super) digest: u64,
-    /// Without groups, like `undoer`: the policy has those.
+    /// The identity that started the order. As with `undoer`, its groups are not stored but looked up in the policy.
     #[prost(message, required, tag = "3")]
     author: Identity,
     #[prost(message, required, tag = "4")]
     undoer: Identity,
-    /// The waves are those of an undo.
+    /// Whether the current waves undo the order instead of sending its command.
     #[prost(bool, tag = "5")]
     pub(super) is_restoring: bool,
-    /// The next devices. A wave is the first of them.
+    /// The devices that are next in line. The current wave is the front of this queue.
     #[prost(message, repeated, tag = "6")]
     queue: Vec<Queued>,
-    /// Where the list of further devices continues. `None`: there are none.
+    /// The page token for listing further devices, or `None` if there are no more.
     #[prost(string, optional, tag = "7")]
     page_token: Option<String>,
     #[prost(int64, optional, tag = "8")]
     pub(super) wave_begun_us: Option<i64>,
-    /// Commands of the open wave that have succeeded. The totals get them at its end.
+    /// Number of commands in the current wave that have succeeded so far. They enter the totals when the wave ends.
     #[prost(uint64, tag = "9")]
     pub(super) wave_succeeded: u64,
 }
 
-/// A device by its number, which is much shorter than its name.
+/// A queued device, identified by its shard and number because that is much shorter than its name.
 #[derive(Clone, Copy, PartialEq, prost::Message)]
 pub(super) struct Queued {
     #[prost(uint32, tag = "1")]
@@ -56,14 +56,15 @@ pub(super) struct Queued {
 /// How a wave has ended.
 pub(super) enum WaveEnd {
     Commanded(Vec<(DeviceName, WaveOutcome)>),
-    /// Each device with the reason why it was not restored.
+    /// A wave of an undo has ended. Each device is listed, with an error if it was not restored.
     Restored(Vec<(DeviceName, Option<String>)>),
-    /// It cannot be repeated safely, and its results are not known.
+    /// The wave was given up because it cannot be repeated safely. Its results are unknown.
     Abandoned(HaltCause, String),
 }
 
 impl Checkpoint {
-    /// `listed` is empty for a plan with a filter.
+    /// Creates the state of a new order. `listed` has the devices that the plan names, and is empty if the plan has a
+    /// filter.
     pub(super) fn new(
         name: &DeviceName,
         preview: OrderPreview,
@@ -88,7 +89,7 @@ impl Checkpoint {
         Self { order, digest, author: without_groups(author), queue: listed, page_token, ..Self::default() }
     }
 
-    /// The order as callers see it, with the successes of the open wave.
+    /// Returns the order as callers see it, including the successes so far in the current wave.
     pub(super) fn into_order(mut self) -> Order {
         let totals = self.order.totals.get_or_insert_default();
         totals.devices += self.wave_succeeded;
@@ -100,7 +101,7 @@ impl Checkpoint {
         self.order.plan.clone().unwrap_or_default()
     }
 
-    /// With whose rights the waves are sent.
+    /// Returns the identity with whose rights the waves are sent.
     pub(super) fn actor(&self) -> &Identity {
         if self.is_restoring { &self.undoer } else { &self.author }
     }
@@ -110,7 +111,8 @@ impl Checkpoint {
         self.page_token.as_deref().filter(|_| self.queue.is_empty())
     }
 
-    /// An undo waits for no device, so small waves would only delay it.
+    /// Returns the number of devices per wave. An undo uses the maximum: it does not wait for devices, so small waves
+    /// would only delay it.
     pub(super) fn wave_size(&self) -> u32 {
         if self.is_restoring { wave::WAVE_MAX } else { self.plan().wave_size }
     }
@@ -119,7 +121,7 @@ impl Checkpoint {
         &self.queue[..self.queue.len().min(self.wave_size() as usize)]
     }
 
-    /// `next_token` is empty after the last page.
+    /// Replaces the queue with the next page of devices. `next_token` is empty after the last page.
     pub(super) fn enqueue(&mut self, devices: Vec<Queued>, next_token: String) {
         self.queue = devices;
         self.page_token = (!next_token.is_empty()).then_some(next_token);
@@ -132,7 +134,8 @@ impl Checkpoint {
         self.settle(now_us);
     }
 
-    /// Does nothing unless the wave of `begun_us` is still open: another leader may have ended it.
+    /// Ends the wave that began at `begun_us`. Does nothing if that wave is no longer open, since another leader may
+    /// have ended it.
     pub(super) fn end_wave(&mut self, begun_us: i64, end: &WaveEnd, now_us: i64) {
         if self.wave_begun_us != Some(begun_us) {
             return;
@@ -178,14 +181,14 @@ impl Checkpoint {
         }
     }
 
-    /// Ends the order between two waves, also during an undo.
+    /// Halts the order immediately, even during an undo. Call it only between two waves.
     pub(super) fn stop(&mut self, cause: HaltCause, detail: &str, now_us: i64) {
         self.order.set_halt_cause(cause);
         self.order.halt_detail = shortened(detail);
         self.enter(OrderState::Halted, now_us);
     }
 
-    /// Makes the change of state that is due between two waves.
+    /// Performs any state transition that is due. Does nothing while a wave is open.
     fn settle(&mut self, now_us: i64) {
         if self.wave_begun_us.is_some() {
             return;

@@ -18,24 +18,24 @@ use crate::api::twins::batch;
 use crate::api::twins::list::{self, Selection};
 use crate::api::{name, status};
 
-/// Devices that an order may select by a filter. They are checked within one call.
+/// Maximum number of devices that an order may select with a filter. All of them must be checked within one call.
 const SELECTED_MAX: u32 = 20_000;
-/// Devices that an order may name, and that a preview names. The order's record stores them.
+/// Maximum number of devices that an order or its preview may list by name. The order's record has to store them.
 pub(super) const LISTED_MAX: usize = 500;
-/// The rest of a plan, which the record stores too.
+/// Maximum encoded size of a plan without its device list. The order's record has to store the plan too.
 pub(super) const PLAN_BYTES_MAX: usize = 2_048;
-/// A wave must end long before shards forget its commands.
+/// Maximum timeout of an order's commands. A wave must end long before shards forget its commands.
 const TIMEOUT_MAX: Duration = Duration::from_secs(600);
 
 const PAGE_SIZE: u32 = 1_000;
 
-/// A plan that its caller may carry out.
+/// A validated plan that the caller is allowed to carry out, with its devices.
 #[derive(Default)]
 pub(super) struct Selected {
     pub(super) preview: OrderPreview,
-    /// Empty if the plan has a filter.
+    /// The devices that the plan lists by name. Empty if the plan has a filter.
     pub(super) listed: Vec<Queued>,
-    /// What its devices have in common, which decides who may see the order.
+    /// The labels that all selected devices share. They decide who may see the order.
     pub(super) labels: BTreeMap<String, String>,
     command: message::IssueCommand,
 }
@@ -52,7 +52,7 @@ pub(super) async fn select(caller: &Caller, mut plan: OrderPlan) -> Result<Selec
     } else {
         return Err(status::invalid("devices", "give either devices, or `parent` and `filter`"));
     }
-    // Fewer labels show the order to fewer people.
+    // Dropping labels that exceed the limits is safe, because fewer labels make the order visible to fewer people.
     selected.labels.retain(|key, _| key.len() <= LABEL_KEY_BYTES_MAX);
     selected.labels = selected.labels.into_iter().take(LABELS_MAX).collect();
     let declared = wave::kind_named(&catalog, &plan.kind)?.command(&plan.action);
@@ -65,7 +65,7 @@ pub(super) fn selection(plan: &OrderPlan, catalog: &Catalog) -> Result<Selection
     Selection::from_public(&plan.parent, plan.kind.clone(), plan.filter.clone(), None, catalog)
 }
 
-/// The command for each device, without its name and id.
+/// Returns the command that each device gets, with the device name and command id left empty.
 pub(super) fn command(plan: &OrderPlan, catalog: &Catalog) -> Result<message::IssueCommand, Status> {
     let OrderPlan { action, arguments, timeout, priority, hold_time, .. } = plan.clone();
     let template = Template { action, arguments, timeout, priority, hold_time };
@@ -82,7 +82,7 @@ pub(super) async fn queued(caller: &Caller, twin: &message::Twin) -> Result<Queu
     Ok(Queued { shard: shard.0, device: twin.device })
 }
 
-/// The plan with its defaults, if it is valid.
+/// Validates `plan`, and returns it with its defaults filled in.
 fn completed(plan: OrderPlan, catalog: &Catalog) -> Result<OrderPlan, Status> {
     let issue = command(&plan, catalog)?;
     if Duration::from_millis(issue.timeout_ms.into()) > TIMEOUT_MAX {

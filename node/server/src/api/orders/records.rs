@@ -1,4 +1,4 @@
-//! Reads and writes the records of orders, as the cluster itself. Shards let no caller write them.
+//! Reads and writes the records of orders with the node's own rights. Shards do not let any API caller write them.
 
 use std::collections::BTreeMap;
 
@@ -19,9 +19,9 @@ use crate::api::{ask, route, status};
 
 const CHECKPOINT: &str = "checkpoint";
 
-/// Attempts to change a record while others change it too.
+/// Maximum number of attempts to change a record when concurrent changes conflict.
 const ATTEMPTS_MAX: u32 = 8;
-/// The search for work reads the leader's own replica, and asks no other node.
+/// Allowed staleness when listing active orders, so that the leader reads its own replica without asking another node.
 const ACTIVE_STALENESS_MS: u32 = 1_000;
 
 #[derive(Clone)]
@@ -29,7 +29,7 @@ pub(crate) struct Records(pub(crate) City);
 
 pub(super) struct Record {
     pub(super) name: DeviceName,
-    /// Newer orders have higher ones.
+    /// The record's device number. Newer orders have higher numbers.
     pub(super) number: u32,
     pub(super) labels: BTreeMap<String, String>,
     pub(super) checkpoint: Checkpoint,
@@ -38,7 +38,7 @@ pub(super) struct Record {
 
 impl Record {
     pub(super) fn access_target(&self) -> Target<'_> {
-        // Its labels name the district, so the name does not count.
+        // The order's district is in its labels, so the record's own name is irrelevant for access checks.
         Target { name: CITY, kind: ORDER_KIND, labels: &self.labels }
     }
 }
@@ -63,12 +63,12 @@ impl Records {
         }
     }
 
-    /// The oldest first.
+    /// Returns all orders, oldest first.
     pub(super) async fn all(&self) -> Result<Vec<Record>, Status> {
         self.list(message::ListTwins::default()).await
     }
 
-    /// Those that had not ended a moment ago.
+    /// Returns the orders that have not ended. The list may be up to a second old.
     pub(super) async fn active(&self) -> Result<Vec<Record>, Status> {
         let consistency = Some(message::Consistency { staleness_max_ms: ACTIVE_STALENESS_MS });
         self.list(message::ListTwins { skips_closed: true, consistency, ..Default::default() }).await
@@ -81,7 +81,7 @@ impl Records {
         Ok(twins.into_iter().filter_map(|twin| self.decode(twin)).collect())
     }
 
-    /// Returns the stored record, which is that of a concurrent call if that came first.
+    /// Creates an order's record and returns it. If a concurrent call created it first, returns that call's record.
     pub(super) async fn create(
         &self,
         name: &DeviceName,
@@ -111,7 +111,7 @@ impl Records {
         if !outcome.error.is_empty() {
             return Err(status::limit(format!("the order cannot be stored: {}", outcome.error)));
         }
-        // After the first order, this node may not know the new district yet.
+        // Read from `shard` directly: the first order may create its district, which this node may not know yet.
         let stored = self.read_in(shard, name).await.map_err(|status| status::unknown(status.message()))?;
         stored.ok_or_else(|| status::unknown("the order was stored, but cannot be read"))
     }
@@ -133,7 +133,8 @@ impl Records {
         }
     }
 
-    /// Stores the checkpoint as `change` leaves it. `change` runs again if another change came first.
+    /// Applies `change` to the order's checkpoint and stores it. `change` runs again if a concurrent change was stored
+    /// first.
     pub(super) async fn update(&self, mut record: Record, change: impl Fn(&mut Checkpoint)) -> Result<Record, Status> {
         for _ in 0..ATTEMPTS_MAX {
             change(&mut record.checkpoint);
@@ -146,7 +147,7 @@ impl Records {
         Err(status::not_leader("the order changes all the time: try again"))
     }
 
-    /// The names of queued devices, retired or not.
+    /// Returns the shards and names of queued devices, including retired ones.
     pub(super) async fn devices(&self, queued: &[Queued]) -> Result<Vec<(ShardId, DeviceName)>, Status> {
         let mut by_shard = BTreeMap::<ShardId, Vec<u32>>::new();
         for one in queued {
@@ -156,7 +157,7 @@ impl Records {
         for (shard, devices) in by_shard {
             let listed =
                 ask::ask(&self.0, shard, message::ListTwins { devices, ..Default::default() }, own_context()).await?;
-            // A shard holds no malformed names.
+            // This drops no device, because a shard holds no malformed names.
             names
                 .extend(listed.twins.iter().filter_map(|twin| Some((shard, DeviceName::from_short(&twin.name).ok()?))));
         }
@@ -167,7 +168,8 @@ impl Records {
         self.0.assign_district(CITY).await.map_err(|failure| status::of_failure(&failure))
     }
 
-    /// `None`: it is no order. Older programs let callers write such records, but never without a holder.
+    /// Decodes an order's record, or returns `None` if `twin` is not one. Older releases let callers write such
+    /// records, but their values always have a holder, so only a value without one is trusted.
     fn decode(&self, twin: message::Twin) -> Option<Record> {
         let catalog = self.0.catalog().borrow().clone();
         let kind = catalog.kind(&twin.kind).filter(|kind| kind.name == ORDER_KIND)?;
@@ -182,7 +184,8 @@ impl Records {
     }
 }
 
-/// The checkpoint, and what readers of the twin and its history see of it.
+/// Returns the attributes of an order's record: the encoded checkpoint, and a summary for readers of the twin and its
+/// history.
 fn attributes(checkpoint: &Checkpoint) -> impl Iterator<Item = (String, message::Value)> + use<> {
     let order = &checkpoint.order;
     let status = order.state().as_str_name().trim_start_matches("ORDER_STATE_").to_lowercase();

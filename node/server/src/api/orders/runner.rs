@@ -1,7 +1,8 @@
 //! Carries out orders, on the node that leads the shard of their records. It keeps no state of its own.
 //!
-//! A deposed leader may repeat the requests of a wave, which changes nothing: the commands have the order's id. It cannot
-//! begin a wave, since that is a write of the record at the version that it has read.
+//! A deposed leader may repeat the requests of a wave. That changes nothing, because the commands have the order's id
+//! and are deduplicated. Nor can it begin a wave from outdated state, since that write is conditional on the version of
+//! the record that it has read.
 
 use std::collections::BTreeSet;
 use std::panic::AssertUnwindSafe;
@@ -35,9 +36,10 @@ use crate::api::commands::wave::{self, WaveOutcome};
 use crate::api::status;
 use crate::api::twins::list;
 
-/// Between two searches for orders, which also repeat a step that has failed. Also between two checks for a halt.
+/// How often the runner looks for active orders, which also retries failed steps, and how often a wave checks for a
+/// halt.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
-/// A wave is not repeated later than this: shards forget commands after an hour, and would issue them again.
+/// A wave that is older than this is not repeated: shards forget commands after an hour, and would issue them again.
 const WAVE_AGE_MAX_US: i64 = 45 * MINUTE_US;
 
 pub(in crate::api) struct Runner {
@@ -46,7 +48,7 @@ pub(in crate::api) struct Runner {
 }
 
 impl Runner {
-    /// Never returns. It may be dropped at any moment.
+    /// Carries out orders forever. The future may be dropped at any moment.
     pub(in crate::api) async fn run(self) {
         let mut names = BTreeSet::<DeviceName>::new();
         let mut running = FuturesUnordered::<BoxFuture<'_, DeviceName>>::new();
@@ -74,7 +76,8 @@ impl Runner {
         }
     }
 
-    /// After a pause, the orders that have not ended. `None`: they are another node's.
+    /// Waits for the poll interval, and returns the unfinished orders. Returns `None` if another node is responsible
+    /// for orders.
     async fn find_work(&self) -> Option<Vec<DeviceName>> {
         sleep(POLL_INTERVAL).await;
         if !self.records.is_led_here() {
@@ -85,7 +88,7 @@ impl Runner {
         Some(active.unwrap_or_default().into_iter().map(|record| record.name).collect())
     }
 
-    /// Returns the name when the order has ended, or a step has failed.
+    /// Carries out one order until it has ended or a step has failed, and then returns its name.
     async fn carry_out(&self, name: DeviceName) -> DeviceName {
         match AssertUnwindSafe(self.take_steps(&name)).catch_unwind().await {
             Ok(Ok(())) => {}
@@ -113,13 +116,14 @@ impl Runner {
                 }
                 Err(status) => return Err(status),
             }
-            // If a halt came first, the next read finds it.
+            // If a concurrent halt was stored first, this write has no effect, and the next read finds the halt.
             self.records.replace(&record).await?;
         }
         Ok(())
     }
 
-    /// The order's actor with its current rights. Its requests appear in the audit log under the call that asked for them.
+    /// Returns the caller on whose behalf the order runs, with its current rights. Its requests appear in the audit log
+    /// under the call that started or undid the order.
     fn caller(&self, checkpoint: &Checkpoint) -> Caller {
         let (method, request) = if checkpoint.is_restoring {
             ("UndoOrder", UndoOrderRequest { name: checkpoint.order.name.clone() }.encode_to_vec())
@@ -129,7 +133,7 @@ impl Runner {
         self.boundary.resume(checkpoint.actor(), &format!("/kvarter.v1.OrderService/{method}"), &request)
     }
 
-    /// Fails if the wave has to be sent again.
+    /// Sends the open wave and waits for its end. An error means that the wave has to be sent again.
     async fn send_wave(&self, caller: &Caller, record: &Record, begun_us: i64) -> Result<WaveEnd, Status> {
         let is_restoring = record.checkpoint.is_restoring;
         if !is_restoring && caller.access().now_us().saturating_sub(begun_us) > WAVE_AGE_MAX_US {
@@ -166,7 +170,7 @@ impl Runner {
                 let succeeded = succeeded.load(Ordering::Relaxed);
                 if checkpoint.wave_begun_us == Some(begun_us) && succeeded > checkpoint.wave_succeeded {
                     checkpoint.wave_succeeded = succeeded;
-                    // After a failure, the next round or the wave's end stores the count.
+                    // A failed write is harmless: the next iteration or the end of the wave stores the count.
                     drop(self.records.replace(&record).await);
                 }
             }
@@ -175,7 +179,7 @@ impl Runner {
     }
 }
 
-/// Checks that the actor may still steer, and lists further devices if the queue is empty.
+/// Checks that the caller behind the order may still control devices, and lists further devices if the queue is empty.
 async fn select_wave(caller: &Caller, record: &mut Record) -> Result<(), Status> {
     let (identity, now_us) = (caller.identity(), caller.access().now_us());
     caller.access().policy().admit(identity, now_us).map_err(|refusal| refused(identity, refusal))?;
@@ -193,12 +197,13 @@ async fn select_wave(caller: &Caller, record: &mut Record) -> Result<(), Status>
         plan = OrderPlan { parent: "districts/-".to_owned(), filter: Some(filter), ..plan };
     }
     let selection = plan::selection(&plan, &caller.catalog())?;
-    // An undo finds the order's values wherever they are.
+    // An undo must find the order's values wherever they are, so it includes drill districts.
     let selection = if record.checkpoint.is_restoring { selection } else { selection.without_drills() };
     let page = list::page(caller, &selection, token, record.checkpoint.wave_size()).await?;
     let mut devices = Vec::new();
     for twin in &page.twins {
-        // The labels say who may see and halt the order, so it must not grow beyond them.
+        // Skip devices that lack the order's labels. Those labels decide who may see and halt the order, so it must
+        // stay within them.
         let is_within = record.labels.iter().all(|(key, value)| plan::access_target(twin).has_alarm_label(key, value));
         if is_within || record.checkpoint.is_restoring {
             devices.push(plan::queued(caller, twin).await?);
@@ -220,7 +225,7 @@ impl Wave<'_> {
         self.devices.iter().map(|(_, device)| device.clone())
     }
 
-    /// Each command, or why it was refused.
+    /// Issues `command` to each device of the wave. Returns a watch for each command, or the reason why it was refused.
     async fn issue(&self, command: &message::IssueCommand) -> Result<Vec<Result<Watch, String>>, Status> {
         let audited = self.caller.audit().items();
         let mut requests = Vec::new();
@@ -230,7 +235,7 @@ impl Wave<'_> {
         join_all(requests).await.into_iter().map(refusal).collect()
     }
 
-    /// Cancels the commands that no gateway has received. Where that fails, they end by their timeout.
+    /// Cancels the commands that no gateway has received yet. If that fails, they end by their timeout.
     async fn cancel(&self) {
         let mut requests = Vec::new();
         for (shard, device) in &self.devices {

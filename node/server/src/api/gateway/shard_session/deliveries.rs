@@ -7,8 +7,8 @@ use super::ShardSession;
 use crate::api::gateway::outbox::confirmation;
 use crate::api::gateway::stream_context::StreamContext;
 
-/// Commands that a session keeps for devices that are not attached yet. Beyond this the oldest is dropped, and the
-/// shard repeats it.
+/// Maximum number of commands that a session keeps for devices that are not attached yet. Beyond this the oldest is
+/// dropped, and the shard delivers it again later.
 const EARLY_MAX: usize = 256;
 
 impl ShardSession {
@@ -42,8 +42,9 @@ impl ShardSession {
         }
     }
 
-    /// A gateway that does not know releases takes a message's first end for that of all its values. So it gets them in a
-    /// message of their own, and this confirms them.
+    /// Delivers desired values. An older gateway that does not know about releases applies the first end time in a
+    /// message to all its values. Such a gateway gets releases in a separate message, and this node confirms them on
+    /// its behalf.
     fn deliver_desired(&mut self, alias: u32, mut delivery: message::Delivery, ctx: &mut StreamContext) {
         let Some(message::delivery::Delivery::Desired(desired)) = &mut delivery.delivery else { return };
         let is_separate = ctx.identity.hand_back == HandBack::Unspecified;
@@ -62,8 +63,8 @@ impl ShardSession {
         }
     }
 
-    /// Attaches a device that was registered again under the name of one of the client's devices, as the shard has
-    /// done.
+    /// Finds the alias for a delivery by the device's name, and binds it to the new device number. This is needed when
+    /// a device was registered again and the shard has attached it to the stream by itself.
     fn attach_named(&mut self, delivery: &message::Delivery, ctx: &mut StreamContext) -> Option<u32> {
         let alias = self.names.aliases(&delivery.name).find(|alias| !ctx.aliases.is_being_attached(*alias))?;
         self.attach(alias, delivery.device, ctx);

@@ -1,4 +1,4 @@
-//! The states of an order.
+//! Tests of an order's state transitions.
 
 use kvarter_access::ORDER_KIND;
 use kvarter_actors::Catalog;
@@ -20,7 +20,7 @@ fn devices(count: u32) -> Vec<Queued> {
     (0..count).map(|device| Queued { shard: 1, device }).collect()
 }
 
-/// An order in waves of two, of which one command may fail.
+/// Returns an order with waves of two devices, which tolerates one failed command.
 fn order(listed: Vec<Queued>) -> Checkpoint {
     let plan = Some(OrderPlan { wave_size: 2, failures_max: 1, ..OrderPlan::default() });
     let name = DeviceName::new("city", "order-1").unwrap();
