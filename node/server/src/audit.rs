@@ -27,17 +27,18 @@ pub(crate) use self::entry::{Entry, Outcome};
 pub(crate) use self::log::AuditLog;
 pub(crate) use self::search::{AuditCursor, AuditFilter, AuditPage};
 
-/// The method of entries about logins and sessions of the page, which pass no boundary.
+/// The method name in audit entries about logins and sessions of the web page, which do not pass through the API
+/// boundary.
 pub(crate) const LOG_IN: &str = "LogIn";
 
-/// Between two writes, so that a busy node syncs its files ten times a second at most.
+/// Pause between two writes of the audit log, so that a busy node syncs its files at most ten times a second.
 const WRITE_PAUSE: Duration = Duration::from_millis(100);
-/// Between two checks for new entries of other nodes, and for what is due.
+/// How often the node fetches new entries from other nodes, deletes old files, and writes counts that are due.
 const COPY_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a search waits for the newest entries of other nodes.
 const COPY_WAIT: Duration = Duration::from_secs(3);
 
-/// Clones share it.
+/// Handle to this node's audit log. Clones share the same log.
 #[derive(Clone)]
 pub(crate) struct Audit {
     log: Arc<AuditLog>,
@@ -50,18 +51,19 @@ impl Audit {
         Self { log, cluster }
     }
 
-    /// Adds `entry` with the time and this node's id, and does not wait for the disk. Repeated refusals and denials are only
-    /// counted, like most calls of a drill. The entry must name people by pseudonym, and have no secret.
+    /// Adds `entry` with the current time and this node's id, without waiting for the disk. Repeated refusals and
+    /// denials are only counted, as are most calls of a fault drill. The entry must name people by pseudonym, and
+    /// contain no secret.
     pub(crate) fn record(&self, entry: Entry) {
         self.log.record(Entry { node: self.cluster.node().0, ..entry });
     }
 
-    /// What is wrong with the log, and whose calls are often denied.
+    /// Returns the problems to raise as alarms: failures of the audit log, and callers whose calls are often denied.
     pub(crate) fn complaints(&self) -> Vec<String> {
         self.log.complaints()
     }
 
-    /// A page of the entries of all nodes. Waits for their newest entries.
+    /// Returns one page of matching entries from all nodes. First waits for the other nodes' newest entries.
     pub(crate) async fn search(
         &self,
         filter: AuditFilter,
@@ -78,14 +80,14 @@ impl Audit {
         Ok(page)
     }
 
-    /// The names and lengths of all nodes' files, with their newest entries.
+    /// Returns the names and lengths of all nodes' audit files, after fetching their newest entries.
     pub(crate) async fn files(&self) -> Vec<(String, u64)> {
-        // What a silent node wrote in its last second reaches a later backup.
+        // Ignore nodes that do not answer. Their newest entries will be in a later backup.
         self.gather().await;
         self.log.files().index(|index| index.lengths.clone()).into_iter().collect()
     }
 
-    /// A part of one of [`Self::files`]. `None`: it is no longer kept.
+    /// Reads a part of one of [`Self::files`]. Returns `None` if that file has been deleted.
     pub(crate) async fn read(&self, name: String, offset: u64, bytes_max: u64) -> io::Result<Option<Vec<u8>>> {
         if !self.log.files().index(|index| index.lengths.contains_key(&name)) {
             return Ok(None);
@@ -98,7 +100,7 @@ impl Audit {
         self.log.blocking(read).await
     }
 
-    /// Writes this node's newest entries, and fetches those of the others. Returns a sentence for each failure.
+    /// Writes this node's newest entries, and fetches those of the other nodes. Returns a warning for each failure.
     async fn gather(&self) -> Vec<String> {
         let mut warnings = Vec::new();
         if let Err(error) = self.log.blocking(AuditLog::write_with_counts).await {
@@ -121,7 +123,7 @@ impl Audit {
         let writing = async {
             loop {
                 drop(timeout(COPY_INTERVAL, self.log.recorded()).await);
-                // A failure is a complaint, and the entries wait for the next attempt.
+                // A failed write is reported as an alarm, and its entries stay pending for the next attempt.
                 drop(self.log.blocking(AuditLog::write).await);
                 sleep(WRITE_PAUSE).await;
             }
@@ -139,10 +141,10 @@ impl Audit {
     }
 
     async fn copy_and_prune(&self) {
-        // Older programs have no audit log.
+        // Copy only once all nodes are upgraded, since older releases have no audit log.
         if self.cluster.meta().version() >= ACCESS_VERSION {
             for node in self.others().into_iter().filter(|node| self.cluster.is_reachable(*node)) {
-                // A silent node and a failed write have their own alarms.
+                // Ignore errors here, because an unresponsive node and a failed write have their own alarms.
                 drop(copies::fetch(&self.log, &self.cluster, node, false).await);
             }
         }

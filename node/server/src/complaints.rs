@@ -1,5 +1,5 @@
-//! Describes what is wrong with this node and what helps. All other nodes are informed, so `kvarter cluster status`
-//! shows it on any node.
+//! Collects this node's complaints: messages that say what is wrong with it and what helps. They are sent to all other
+//! nodes, so `kvarter cluster status` shows them on any node.
 
 use std::time::Duration;
 
@@ -16,10 +16,12 @@ use crate::history::History;
 use crate::{backup, memory};
 
 const INTERVAL: Duration = Duration::from_secs(1);
-/// Used once half of the memory is in use: a hundred thousand devices can be registered in a second.
+/// The check interval once half of the memory is in use. It is short because 100,000 devices can be registered in a
+/// second.
 const INTERVAL_SHORT: Duration = Duration::from_millis(100);
 
-/// Checks the node, and reports to `city` when memory is short. The disk is full below `free_min_percent`.
+/// Checks the node periodically, publishes its complaints, and notifies `city` when memory is short. The disk counts as
+/// full when less than `free_min_percent` is free.
 pub(crate) async fn watch(
     city: City,
     history: History,
@@ -38,7 +40,8 @@ pub(crate) async fn watch(
             interval = if resident > limit / 2 { INTERVAL_SHORT } else { INTERVAL };
         }
         city.set_memory_short(is_memory_short);
-        // A borrow lasts until the end of its statement. A second one within that time can deadlock with the sender.
+        // Copy the value in its own statement to release the borrow. A second borrow while one is held can deadlock
+        // with the sender.
         let disk = *cluster.disk().borrow();
         let found = Findings {
             disk,
@@ -77,9 +80,9 @@ struct Findings {
     is_clock_wrong: bool,
     are_clocks_split: bool,
     jump: Option<Jump>,
-    /// Seconds since 1970; `None` if there never was one.
+    /// Time of the latest backup in Unix seconds, or `None` if there never was one.
     latest_backup: Option<i64>,
-    /// Of history to an object store.
+    /// Whether copying history files to the object store is overdue.
     is_copying_late: bool,
     is_history_damaged: bool,
     lacks_space_for_history: bool,
@@ -88,12 +91,12 @@ struct Findings {
 }
 
 impl Findings {
-    /// `now` is in seconds since 1970.
+    /// Returns a message for each problem that was found. `now` is in Unix seconds.
     fn complaints(&self, now: i64) -> Vec<String> {
-        // Early enough to do something about it.
+        // Warn at twice the minimum of free space, early enough to do something about it.
         let filling_bytes = self.disk.total_bytes / 100 * 2 * u64::from(self.free_min_percent);
         let is_filling = !self.disk.is_full && self.disk.free_bytes < filling_bytes;
-        // After a jump, the clock that differs may be the right one.
+        // After a jump of the cluster's time, do not report this node's clock as wrong, since it may be the right one.
         let trusts_time = self.jump.is_none();
         let all = [
             (is_filling, alarm_text::DISK_FILLING),

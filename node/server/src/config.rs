@@ -25,10 +25,11 @@ pub use of_server::{address, settings_of_server};
 /// Every key with its meaning and default, as TOML.
 pub const SAMPLE: &str = include_str!("config/sample.toml");
 
-/// A shard that delays readings longer refuses further ones, as if it were overloaded.
+/// Upper limit on `city.linger_ms`. A shard that delayed readings for longer would refuse further ones as if it were
+/// overloaded.
 const LINGER_MS_MAX: u64 = 50;
 
-/// Why settings are refused. The text names the key, its place in the file, and what is allowed.
+/// Why settings are refused. The message names the key, its location in the file, and what is allowed.
 #[derive(Debug, thiserror::Error)]
 pub enum ConfigError {
     #[error("{file}: {reason}", file = file.display())]
@@ -52,14 +53,14 @@ pub enum ConfigError {
 /// Settings of a node, complete and checked.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Config {
-    /// 0 if the node has a name.
+    /// The node's id, or 0 if the node is identified by `name` instead.
     pub id: u64,
-    /// Empty if the node has an id.
+    /// The node's name, or empty if the node is identified by `id` instead.
     pub name: String,
     pub zone: String,
-    /// Empty: none.
+    /// File whose content overrides `zone`. Empty if there is none.
     pub zone_file: PathBuf,
-    /// Empty: unknown.
+    /// The machine that this node may share with other nodes. Empty if unknown.
     pub machine: String,
     pub data_dir: PathBuf,
     pub peer: Endpoint,
@@ -91,25 +92,26 @@ pub struct Admin {
     pub listen: SocketAddr,
 }
 
-/// The page for browsers.
+/// Settings of the web page that the node serves to browsers.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Page {
-    /// Empty: this node serves none.
+    /// The `ip:port` to listen on. If empty, this node serves no page.
     pub listen: String,
-    /// Empty: the host of the API's address.
+    /// The address at which browsers reach the page. If empty, the host of the API's address is used.
     pub address: String,
-    /// Addresses and networks whose `X-Forwarded-For` counts.
+    /// Addresses and networks of the proxies whose `X-Forwarded-For` header is trusted.
     pub proxies: Vec<String>,
-    /// Without TLS.
+    /// Whether to serve plain HTTP without TLS.
     pub plain: bool,
-    /// Empty: the node's own.
+    /// PEM file with the page's certificate. If empty, the node's own certificate is used.
     pub certificate: PathBuf,
     pub key: PathBuf,
-    /// Empty: none.
+    /// GeoJSON file with streets and buildings for the map. Empty if there is none.
     pub map: PathBuf,
-    /// Empty: citizens' photos are only links.
+    /// Public address of the citizens' portal. If empty, the page only links to citizens' photos instead of showing
+    /// them.
     pub portal_url: String,
-    /// Empty: the built-in ones.
+    /// Directory from which the page's files are read during development. If empty, the built-in files are used.
     pub files: PathBuf,
 }
 
@@ -122,7 +124,7 @@ pub struct TlsFiles {
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Access {
-    /// Each is `ROLE=SUBJECT`; that of a gateway or a vendor can have options after it.
+    /// Role bindings of the form `ROLE=SUBJECT`. Those for a gateway or a vendor can be followed by options.
     pub grants: Vec<String>,
     pub calls_per_second: u32,
     pub readings_per_second: u32,
@@ -141,12 +143,13 @@ impl Access {
 pub struct Cluster {
     pub initial: Vec<Initial>,
     pub join: Vec<String>,
-    /// Empty: none.
+    /// Location of the backup to restore when the cluster is first formed. Empty if there is none.
     pub restore_from: String,
-    /// Empty: the newest.
+    /// The point in time to restore. If empty, the newest backup is used.
     pub restore_at: String,
     pub restore_holds_orders: bool,
-    /// 0: never.
+    /// How long a new node waits before it replaces an unreachable node of the same name. With 0, only an operator can
+    /// allow that.
     pub replace_silent_minutes: u64,
     pub shards: u32,
     pub replication_factor: usize,
@@ -166,7 +169,7 @@ pub struct Initial {
 pub struct Retention {
     pub bytes: u64,
     pub hours: u64,
-    /// Replaces `hours`, unless it is 0.
+    /// A retention time for tests, which replaces `hours` unless it is 0.
     pub seconds: u64,
     pub entries: u64,
 }
@@ -179,14 +182,14 @@ impl Retention {
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct History {
-    /// 0: none is kept.
+    /// How many days of history to keep. With 0, no history is kept.
     pub days: u64,
     pub bytes: u64,
     pub hourly_days: u64,
     pub daily_days: u64,
     pub summary_bytes: u64,
     pub file_rows: usize,
-    /// Directory or URL of an object store. Empty: files are copied nowhere.
+    /// Directory or object store URL to which finished history files are copied. If empty, they are not copied.
     pub copy_to: String,
 }
 
@@ -211,7 +214,8 @@ pub struct CitySettings {
     pub device_actors_max: usize,
     pub stream_age_max_hours: u64,
     pub time_zone: String,
-    /// This and the next three fill records that are missing. Empty or 0: not set.
+    /// The town's name. This and the next three settings initialise the town's records if those are missing. An empty
+    /// text or 0 means not set.
     pub title: String,
     pub language: String,
     pub currency: String,
@@ -220,7 +224,7 @@ pub struct CitySettings {
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Telemetry {
-    /// Empty: no export.
+    /// The OTLP collector for traces and metrics. If empty, they are not exported.
     pub otlp_endpoint: String,
     pub trace_ratio: f64,
     pub log_format: LogFormat,
@@ -230,14 +234,14 @@ pub struct Telemetry {
 /// Faults that the program injects into itself for drills.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Drill {
-    /// 0: none.
+    /// Code for a device panics while its twin reports exactly this number. With 0, this is off.
     pub poison_number: f64,
-    /// Empty: none.
+    /// While this file exists, the API and all actors hang. If empty, this is off.
     pub hang_file: PathBuf,
 }
 
 impl Drill {
-    /// The number on which code for devices panics.
+    /// Returns the reported value that makes the code for a device panic, if one is configured.
     pub(crate) fn poison(&self) -> Option<f64> {
         (self.poison_number != 0.0).then_some(self.poison_number)
     }
@@ -260,7 +264,7 @@ impl Config {
         config.in_its_zone()
     }
 
-    /// Reads `text`; `source` names it in errors.
+    /// Parses and validates the settings in `text`. `source` is the name used for that text in error messages.
     pub fn from_text(
         text: &str,
         source: &str,
@@ -286,7 +290,7 @@ impl Config {
         }
     }
 
-    /// Applies the zone from `zone_file`.
+    /// Overrides `zone` with the content of `zone_file`, if that file exists and is not empty.
     fn in_its_zone(mut self) -> Result<Self, ConfigError> {
         if !self.zone_file.as_os_str().is_empty() && self.zone_file.exists() {
             let zone = read(&self.zone_file)?;
@@ -305,7 +309,8 @@ impl Config {
         Duration::from_millis(self.cluster.drain_ms)
     }
 
-    /// `restore_from` is the directory of the backup with which a new cluster begins.
+    /// Builds the settings for the cluster layer. `restore_from` is the directory of the backup from which a new
+    /// cluster starts.
     pub(crate) fn for_cluster(&self, tls: TlsIdentity, restore_from: Option<PathBuf>) -> ClusterConfig {
         let initial = self.cluster.initial.iter();
         ClusterConfig {
@@ -347,10 +352,10 @@ impl Config {
             device_actors_max: self.city.device_actors_max,
             inbox_requests_max: self.city.inbox_requests_max,
             stream_age_max: Duration::from_secs(self.city.stream_age_max_hours * HOUR.as_secs()),
-            // Entries that a service has yet to read stay in the log for twice as long, plus the time until the next
-            // check.
+            // The log keeps entries that a service has not read yet for twice the retention time, plus the time until
+            // the next retention check.
             facts_age_max: self.retention.age() * 5 / 2,
-            // Checked when the settings were read.
+            // The fallback is never used, since the time zone was validated when the settings were read.
             time_zone: TimeZone::get(&self.city.time_zone).unwrap_or(TimeZone::UTC),
             services: kvarter_services::all(),
             poison: self.drill.poison(),

@@ -1,5 +1,5 @@
-//! One node of the cluster: its settings, the public API's server, telemetry, and the backup with which a new cluster
-//! begins.
+//! One node of the cluster: its settings, the server of the public API, telemetry, and restoring a new cluster from a
+//! backup.
 //!
 //! Start at [`Node::start`]. Deliberately not here: the rules of the city (`kvarter-actors`), consensus and disks
 //! (`kvarter-cluster`), and the library for clients (`kvarter-api`).

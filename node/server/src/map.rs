@@ -1,8 +1,9 @@
-//! What a map shows of the city, for `MapService`. Callers who may read the same twins share a map, which is kept only
-//! while somebody watches.
+//! Maintains the data that a map of the city shows, for `MapService`. Callers that may read the same twins share one
+//! map, which exists only while somebody watches it.
 //!
-//! Every second, or less often in a large city, each shard is asked for the places and states of its devices that may have
-//! changed, and what has changed goes to all watchers. That costs less than to follow the feed, which has every reading.
+//! Every second, or less often in a large city, each shard is polled for the locations and states of devices that may
+//! have changed, and the changes are sent to all watchers. That costs less than following the feed, which contains
+//! every reading.
 
 mod clocks;
 mod names;
@@ -23,12 +24,13 @@ use self::pace::Pace;
 use self::table::{PART, Table};
 use crate::api::{Lifetime, status};
 
-/// Messages that a watcher may be behind.
+/// Number of messages that a watcher may fall behind before its stream is ended.
 const BEHIND_MAX: usize = 16;
-/// Twins that may leave a map before it begins anew. Watchers know rows by number, so no row can be freed earlier.
+/// A map is rebuilt once this many twins have left it. Watchers know rows by number, so rows cannot be freed
+/// individually.
 const GONE_MAX: usize = 100_000;
 
-/// The maps on this node.
+/// The maps that are currently being watched on this node.
 pub(crate) struct Maps {
     city: City,
     lifetime: Lifetime,
@@ -40,7 +42,7 @@ impl Maps {
         Self { city, lifetime, open: parking_lot::Mutex::default() }
     }
 
-    /// The map of the twins that `rights` allow to read.
+    /// Returns the map of the twins that `rights` allow reading. Callers with the same read rights share it.
     pub(crate) fn of(&self, rights: &Rights) -> Arc<Map> {
         let rights = (!rights.allows_everywhere(Permission::Read)).then(|| rights.only(Permission::Read));
         let mut open = self.open.lock();
@@ -57,14 +59,14 @@ impl Maps {
 
 pub(crate) struct Map {
     city: City,
-    /// With these it asks the shards.
+    /// The rights with which this map queries the shards. `None` means the whole city.
     rights: Option<Rights>,
     lifetime: Lifetime,
     table: Mutex<Table>,
 }
 
 impl Map {
-    /// Sends everything, then what changes, until `messages` is closed.
+    /// Sends the whole map and then its changes, until `messages` is closed.
     pub(crate) async fn watch(self: Arc<Self>, messages: mpsc::Sender<MapUpdate>) -> Option<Status> {
         let (mut complete, mut changes) = {
             let mut table = self.table.lock().await;
@@ -97,7 +99,7 @@ impl Map {
         }
     }
 
-    /// Looks for changes until nobody watches, or too many twins are gone.
+    /// Polls the shards for changes until nobody watches the map, or too many of its twins are gone.
     async fn keep(self: Arc<Self>, changes: broadcast::Sender<MapUpdate>) {
         let gone_max = self.table.lock().await.gone() + GONE_MAX;
         let mut pace = Pace::new();
@@ -112,7 +114,7 @@ impl Map {
             let changed = table.refresh(&self).await;
             if pace.on_read(began.elapsed(), table.row_count(), !changed.is_empty()) {
                 for part in changed.chunks(PART).chain(changed.is_empty().then_some(&[][..])) {
-                    // An error only says that the last watcher has just left.
+                    // Sending fails only if the last watcher has just left, which is harmless.
                     drop(changes.send(table.update(part, known)));
                 }
             }

@@ -1,10 +1,11 @@
 //! The process's memory, as reported by Linux.
 
-/// Limits of the process's control group, in version 2 and version 1.
+/// The files with the memory limit of the process's control group, for cgroup v2 and v1.
 const LIMITS: [&str; 2] = ["/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/memory/memory.limit_in_bytes"];
-/// A number at least this large also means that there is no limit.
+/// A memory limit at least this large means that there is no limit.
 const LIMIT_MAX: u64 = 1 << 50;
-/// Memory is short above the first bound until it falls below the second, so that the state is stable.
+/// Memory counts as short from the first percentage of the limit until it falls below the second, so that the state
+/// does not flap.
 const SHORT_PERCENT: u64 = 85;
 const ENOUGH_PERCENT: u64 = 75;
 
@@ -13,20 +14,20 @@ pub(crate) fn resident_bytes() -> Option<u64> {
     parse(&std::fs::read_to_string("/proc/self/status").ok()?, "VmRSS:")
 }
 
-/// What the process may use before it is killed: its limit, or else the machine's memory.
+/// Returns how much memory the process may use before it is killed: its cgroup limit, or else the machine's memory.
 pub(crate) fn limit_bytes() -> Option<u64> {
     let limit = LIMITS.iter().find_map(|file| std::fs::read_to_string(file).ok()?.trim().parse().ok());
     let of_machine = || parse(&std::fs::read_to_string("/proc/meminfo").ok()?, "MemTotal:");
     limit.filter(|bytes| *bytes < LIMIT_MAX).or_else(of_machine)
 }
 
-/// Whether too little is left below `limit` to accept more devices. A node that is killed for its memory would restart
-/// with the same state and be killed again.
+/// Whether too little memory is left below `limit` to accept more devices. This must be prevented, because a node that
+/// is killed for lack of memory would restart with the same state and be killed again.
 pub(crate) fn is_short(resident: u64, limit: u64, was_short: bool) -> bool {
     resident / if was_short { ENOUGH_PERCENT } else { SHORT_PERCENT } > limit / 100
 }
 
-/// See proc_pid_status(5): `VmRSS: 123456 kB`.
+/// Parses a line such as `VmRSS: 123456 kB` into bytes. See proc_pid_status(5).
 fn parse(text: &str, name: &str) -> Option<u64> {
     let line = text.lines().find_map(|line| line.strip_prefix(name))?;
     let kibibytes: u64 = line.trim().strip_suffix("kB")?.trim().parse().ok()?;

@@ -1,8 +1,8 @@
-//! Metrics of the cluster and the city, computed when they are read: nothing is counted per reading here.
+//! Metrics of the cluster and the city. They are computed when they are scraped, so they cost nothing per reading.
 //!
-//! A shard's metrics are replicated, so every replica's node reports the same values: take the maximum over nodes, not
-//! the sum. Only leaders report those of `town` and `commands`. There is no label per device.
-//! Calls of the API are measured in [`crate::telemetry`].
+//! A shard's metrics are replicated, so every node with a replica reports the same values: take the maximum over nodes,
+//! not the sum. The metrics in the modules `town` and `commands` are reported only by leaders. There is no label per
+//! device. Calls of the API are measured in [`crate::telemetry`].
 
 mod commands;
 mod instruments;
@@ -99,7 +99,8 @@ fn observe_node(show: &Instruments<'_>, readiness: watch::Receiver<Readiness>) {
     });
 }
 
-/// Requests that wait at the shards led by this node, and those refused because too many waited.
+/// Registers the metrics about requests to shards: those waiting, forwarded, refused because of overload, or causing a
+/// panic.
 fn observe_requests(show: &Instruments<'_>) {
     let description = "Pending requests of a shard that this node leads";
     show.gauge("kvarter.shard.requests.waiting", description, |city| {
@@ -116,7 +117,7 @@ fn observe_requests(show: &Instruments<'_>) {
     show.counter("kvarter.requests.defects", description, |city| one(city.defects()));
 }
 
-/// The device actors on this node.
+/// Registers the metrics about this node's device actors and services.
 fn observe_devices(show: &Instruments<'_>) {
     let description = "Active device actors, which have pending deliveries, in shards that this node leads";
     show.gauge("kvarter.device_actors", description, |city| one(city.device_actors().active));
@@ -132,7 +133,7 @@ fn observe_devices(show: &Instruments<'_>) {
     });
 }
 
-/// Replication, by shard. For the meta group, only what is visible from outside.
+/// Registers the replication metrics of each shard. The meta group gets only those that need no access to its replica.
 fn observe_shards(show: &Instruments<'_>) {
     let description = "1 while this node knows the shard's leader, and a quorum of its replicas answers";
     show.gauge("kvarter.shard.has_leader", description, |city| {
@@ -173,7 +174,7 @@ fn observe_shards(show: &Instruments<'_>) {
     });
 }
 
-/// Content of the city by shard, from the replicated counters.
+/// Registers the metrics about each shard's devices, readings and commands, from its replicated counters.
 fn observe_contents(show: &Instruments<'_>) {
     show.gauge("kvarter.shard.devices", "Registered devices", |city| {
         by_shard(city, |id, _| Some(city.counters(id)?.devices))
@@ -199,32 +200,32 @@ fn observe_contents(show: &Instruments<'_>) {
     });
 }
 
-/// One value for the whole node.
+/// Returns a single sample without labels, for a metric of the whole node.
 fn one<N>(value: N) -> Vec<Sample<N>> {
     vec![(Vec::new(), value)]
 }
 
-/// A value for each other node that has one.
+/// Returns one sample for each other node that has a value.
 fn by_peer<N>(city: &City, value_of: impl Fn(NodeId) -> Option<N>) -> Vec<Sample<N>> {
     let meta = city.cluster().meta();
     let peers = meta.nodes.keys().copied().filter(|id| *id != city.cluster().node());
     peers.filter_map(|id| Some((vec![KeyValue::new("peer", id.to_string())], value_of(id)?))).collect()
 }
 
-/// A value for each shard that has one, wherever its replicas are, and for the meta group.
+/// Returns one sample for each shard that has a value, including the meta group and shards without a local replica.
 fn by_any_shard<N>(city: &City, value_of: impl Fn(ShardId) -> Option<N>) -> Vec<Sample<N>> {
     let meta = city.cluster().meta();
     let all = std::iter::once(ShardId::META).chain(meta.shards.keys().copied());
     all.filter_map(|id| Some((vec![shard(id)], value_of(id)?))).collect()
 }
 
-/// A value for each local replica that has one.
+/// Returns one sample for each local replica that has a value.
 fn by_shard<N>(city: &City, value_of: impl Fn(ShardId, &ShardHandle) -> Option<N>) -> Vec<Sample<N>> {
     let replicas = city.cluster().shards().borrow().clone();
     replicas.iter().filter_map(|(id, replica)| Some((vec![shard(*id)], value_of(*id, replica)?))).collect()
 }
 
-/// Values for each local replica, distinguished by `label`.
+/// Returns several samples for each local replica, distinguished by `label`.
 fn by_label(
     city: &City,
     label: &'static str,

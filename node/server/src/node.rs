@@ -1,4 +1,4 @@
-//! One node of the cluster: the order in which its parts start, and the reverse order in which they end.
+//! One node of the cluster: starts its components in order, and stops them in reverse order.
 //!
 //! Start: telemetry, admin port, cluster, city, API, page. Drain: readiness off, clients asked to move, leaders transferred,
 //! streams ended, API, city, cluster, telemetry. Every stage of a drain has a time limit, so a node always ends.
@@ -92,15 +92,16 @@ pub struct Node {
     api_lifetime: Lifetime,
     /// Tasks that may be dropped at any moment, such as the admin port, metrics and the check of certificates.
     background: JoinSet<()>,
-    /// Tasks that must finish their work. They end after `stop_finishing`, or with the API.
+    /// Tasks that must finish their work before the node exits. They end after `stop_finishing`, or with the API.
     finishing: JoinSet<()>,
     stop_finishing: CancellationToken,
 }
 
 impl Node {
-    /// Starts all parts. Returns when the node has joined its cluster and serves clients.
+    /// Starts all components. Returns when the node has joined its cluster and serves clients.
     ///
-    /// `write_csv` makes the files that the page serves. It is a client's code, which the node does not know.
+    /// `write_csv` generates the CSV files that the web page serves. It is passed in because it is client-side code, on
+    /// which the node must not depend.
     ///
     /// Needs rustls' process-wide provider and a multi-threaded tokio runtime.
     pub async fn start(
@@ -157,7 +158,8 @@ impl Node {
             () = tls::follow_for_peers(&config, &identity, &cluster, certificate_end.clone()) => {}
             reason = cluster.expelled() => return Err(reason.into()),
         }
-        // Only once the city is ready: a client whose connection is refused tries another node at once.
+        // Open the API port only once the city is ready, since a client whose connection is refused tries another node
+        // at once.
         let listener = listen("api.listen", config.api.listen).await?;
         let api_lifetime = Lifetime::default();
         let mut api = JoinSet::new();
@@ -211,8 +213,9 @@ impl Node {
 
     /// Starts, serves until the first of `signals`, then drains. A second signal ends the process at once.
     ///
-    /// A node with a name that was removed also waits for a signal, without serving. If it exited, a supervisor might
-    /// restart it at once, and it would join again. The operator who removed it is about to end it.
+    /// A named node that was removed from the cluster also waits for a signal, without serving. If it exited, a
+    /// supervisor might restart it at once, and it would join again. The operator who removed it is expected to stop
+    /// it.
     pub async fn run(
         config: Config,
         languages: Languages,
@@ -224,7 +227,7 @@ impl Node {
         let mut node = tokio::select! {
             node = Box::pin(Self::start(config, languages, write_csv, liveness)) => node?,
             name = signals.next() => {
-                // It serves no clients yet, and its files are consistent at any moment.
+                // No drain is needed: the node serves no clients yet, and its files are consistent at any moment.
                 tracing::info!(signal = name, "stopped while starting");
                 return Ok(());
             }
@@ -266,7 +269,7 @@ impl Node {
         self.end().await;
     }
 
-    /// The whole drain except its end: the admin port still answers.
+    /// Drains the node and closes its stores. The admin port keeps answering until `end`.
     async fn leave(&mut self) {
         self.readiness.send_replace(Readiness::Draining);
         let Lifetime { drain, stop, tasks } = &self.api_lifetime;
@@ -304,7 +307,7 @@ impl Node {
     }
 }
 
-/// `key` is the setting that has `address`.
+/// Binds a listener to `address`. `key` is the name of the setting with that address, for the error message.
 async fn listen(key: &'static str, address: SocketAddr) -> Result<TcpListener, NodeError> {
     TcpListener::bind(address).await.map_err(|reason| NodeError::Listen { key, address, reason })
 }
@@ -322,7 +325,7 @@ fn warn_of_settings(config: &Config, identity: &TlsIdentity) {
     }
 }
 
-/// Why the API ended without being stopped.
+/// Builds the error for an API server that ended without being told to stop.
 fn api_end(ended: Option<Result<Result<(), tonic::transport::Error>, tokio::task::JoinError>>) -> NodeError {
     let reason = match ended {
         Some(Ok(Err(error))) => format!("serving the API failed: {error}"),

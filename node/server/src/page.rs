@@ -1,5 +1,5 @@
-//! The node's page for browsers: its port, its certificate, and what the nodes tell each other so that a session counts
-//! at all of them.
+//! The node's web page: its port, its certificate, and the information that nodes exchange so that a session is valid
+//! on all of them.
 
 mod admission;
 
@@ -26,13 +26,14 @@ use crate::audit::Audit;
 use crate::config::{self, Config};
 use crate::tls::{RELOAD_INTERVAL, TlsError, read};
 
-/// In the node's data directory.
+/// Name of the file, in the node's data directory, that records which login links have been used.
 const USED_LINKS_FILE: &str = "used-links.json";
 
-/// What the nodes tell each other about their pages.
+/// The information that the nodes publish about their web pages, such as their session signing keys.
 struct Neighbours {
     cluster: Arc<Cluster>,
-    /// A node that restarts tells nothing at first. The sessions that it has signed stay valid meanwhile.
+    /// The last information received from each node. A restarting node publishes nothing at first, and this keeps the
+    /// sessions that it has signed valid meanwhile.
     last_announced: Mutex<BTreeMap<NodeId, Neighbour>>,
 }
 
@@ -57,7 +58,7 @@ impl Nodes for Neighbours {
     }
 
     fn cookie_name(&self) -> String {
-        // Not the cluster's id, so that browsers stay logged in after a restore.
+        // Name the cookie after the town, not the cluster, so that browsers stay logged in after a restore.
         format!("kvarter-{:.8}", crate::backup::town::id(&self.cluster.meta()))
     }
 
@@ -76,14 +77,14 @@ pub(crate) struct PagePort {
     pub(crate) links: Arc<Links>,
     admission: Arc<PolicyAdmission>,
     provider: Option<Provider>,
-    /// `None`: browsers' connections are not encrypted.
+    /// The page's TLS configuration, or `None` if it serves plain HTTP.
     pub(crate) tls: Option<Arc<PageTls>>,
     config: config::Page,
 }
 
 impl PagePort {
-    /// A node without a page still serves its city: if the port cannot be opened, that is only logged. `None`: there is no
-    /// page.
+    /// Binds the page's port. Returns `None` if the page is disabled or the port cannot be opened. That failure is only
+    /// logged, because a node without a page can still serve its city.
     pub(crate) async fn open(
         config: &Config,
         identity: &TlsIdentity,
@@ -127,7 +128,7 @@ impl PagePort {
         Ok(Some(Self { listener, links: Arc::new(links), admission: Arc::new(admission), provider, tls, config }))
     }
 
-    /// Serves browsers and programs until `stop`, if there is a page. It calls `api` in their names.
+    /// Serves browsers and HTTP clients until `stop`, if there is a page. The page calls `api` on their behalf.
     pub(crate) async fn serve(
         port: Option<Self>,
         api: Router,
@@ -174,7 +175,7 @@ impl PagePort {
     }
 }
 
-/// Links work also if the provider's settings do not.
+/// Sets up the OpenID Connect provider. Invalid settings are only logged, so that login links keep working.
 fn provider(config: &Config) -> Option<Provider> {
     if config.oidc.issuer.is_empty() {
         return None;
@@ -183,7 +184,7 @@ fn provider(config: &Config) -> Option<Provider> {
     provider.inspect_err(|error| tracing::error!(%error, "nobody can log in at the identity provider")).ok()
 }
 
-/// What browsers see: a certificate of their own, or the node's.
+/// The TLS certificate that browsers see: either a separate one for the page, or the node's own.
 pub(crate) struct PageTls {
     port: Arc<PortTls>,
     certificate: PathBuf,
@@ -205,12 +206,12 @@ impl PageTls {
         !self.certificate.as_os_str().is_empty()
     }
 
-    /// Takes over `node`, unless the page has its own certificate.
+    /// Switches to the node's renewed certificate, unless the page has its own.
     pub(crate) fn renew(&self, node: &TlsIdentity) -> Result<(), TlsRefused> {
         if self.has_own_files() { Ok(()) } else { self.port.renew(node) }
     }
 
-    /// Loads the page's own files when they change.
+    /// Reloads the page's own certificate and key whenever their files change.
     pub(crate) async fn follow(tls: Option<Arc<Self>>) {
         let Some(tls) = tls.filter(|tls| tls.has_own_files()) else { return };
         let mut last: Result<TlsIdentity, String> = Err(String::new());

@@ -1,7 +1,7 @@
-//! Passes the calls of other nodes to the part of this node that they are for.
+//! Dispatches calls from other nodes to the component of this node that they are meant for.
 //!
-//! Calls that are not for the city begin with a field that `PeerRequest` does not have, so that older programs refuse them
-//! as unknown.
+//! Calls for history, credential uses and the audit log begin with a protobuf field that the city's `PeerRequest` does
+//! not have, so that older releases refuse them as unknown.
 
 use std::sync::Arc;
 
@@ -13,7 +13,7 @@ use crate::access::Uses;
 use crate::audit::AuditLog;
 use crate::history::History;
 
-/// The first byte of a call: the tag of a field with a length.
+/// The first byte of a call selects its component. It is the protobuf tag of a length-delimited field.
 pub(crate) const HISTORY_TAG: u8 = 4 << 3 | 2;
 pub(crate) const USES_TAG: u8 = 5 << 3 | 2;
 pub(crate) const AUDIT_TAG: u8 = 9 << 3 | 2;

@@ -35,7 +35,7 @@ pub(crate) struct Telemetry {
 }
 
 impl Telemetry {
-    /// Also sets up the log of the process. An unreachable collector does not delay the node.
+    /// Starts metrics and tracing, and sets up the process's log. An unreachable collector does not delay the node.
     pub(crate) fn start(config: &config::Telemetry, node: &Who) -> Result<Self, TelemetryError> {
         log::install(config);
         let registry = Registry::new();
@@ -69,12 +69,12 @@ impl Telemetry {
         CallMeter::new(&self.meter())
     }
 
-    /// The metrics, as a function that outlives this value.
+    /// Returns a handle that renders the current metrics, and that may outlive this value.
     pub(crate) fn page(&self) -> MetricsPage {
         MetricsPage(self.registry.clone())
     }
 
-    /// Sends the remaining data, for a second at most.
+    /// Flushes the remaining traces and metrics, waiting for a second at most.
     pub(crate) async fn shutdown(self) {
         if let Err(error) = tokio::task::spawn_blocking(move || drop(self.providers)).await {
             tracing::warn!(%error, "the last traces and metrics were not sent");

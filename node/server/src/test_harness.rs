@@ -1,4 +1,5 @@
-//! A node for tests in simulated time: those parts of [`crate::Node`] that a reading passes, on the caller's ports.
+//! A node for tests in simulated time. It has the components of [`crate::Node`] that a reading passes through, and uses
+//! the clock, network and storage (the `Ports`) that the test provides.
 //!
 //! `whole_path` and the simulation in `chaos` use it. Clients call the API's router directly, and history writes real
 //! files. Deliberately not here: sockets, the page, and the task that keeps the audit log.
@@ -35,9 +36,9 @@ pub struct TestNode {
 }
 
 impl TestNode {
-    /// Returns when the node serves. Logs and checkpoints are in `config.data_dir` of the ports' storage; all other
-    /// files are in the real directory `dir`. `cluster.restore_from` is a directory of that storage, with the shards'
-    /// backups.
+    /// Starts a node, and returns when it serves. Raft logs and checkpoints go to `config.data_dir` in the storage of
+    /// `ports`; all other files go to the real directory `dir`. `cluster.restore_from` is a directory in that storage
+    /// with the shards' backups.
     pub async fn start(
         mut config: Config,
         version_max: u32,
@@ -82,13 +83,14 @@ impl TestNode {
         Ok(Self { city, api, history, _telemetry: telemetry, _tasks: tasks })
     }
 
-    /// The API for a client whose identity is already proven. Its roles and limits apply.
+    /// Returns the API as seen by `client`, which counts as already authenticated. Its roles and limits apply.
     pub fn api_as(&self, client: &str) -> Router {
         let session = Session { client: client.to_owned(), control: true, identity: String::new(), is_personal: false };
         self.api.clone().layer(Extension(session))
     }
 
-    /// The name and content of the file in which a backup gets the rows that are only in memory.
+    /// Returns the name and content of the file in which a backup receives the history rows that are still only in
+    /// memory.
     pub async fn unwritten_history(&self, shard: ShardId) -> anyhow::Result<Option<(String, Vec<u8>)>> {
         self.history.unwritten(shard).await
     }

@@ -18,10 +18,10 @@ use x509_parser::prelude::{FromDer, X509Certificate, X509Version};
 
 use crate::config::{Config, TlsFiles};
 
-/// Between two checks of the files: the maximum delay of new material.
+/// How often the TLS files are checked for changes, and so the maximum delay before a new certificate is used.
 pub(crate) const RELOAD_INTERVAL: Duration = Duration::from_secs(5);
 
-/// Why the material is refused. The text names the file.
+/// Why the TLS certificates or key are refused. The message names the file.
 #[derive(Debug, thiserror::Error)]
 pub enum TlsError {
     #[error("{file}: {reason}", file = file.display())]
@@ -46,7 +46,7 @@ pub enum TlsError {
     Refused(#[from] TlsRefused),
 }
 
-/// Reads `files`, which must hold PEM and a certificate for `node`.
+/// Reads and validates the PEM `files`, which must include a certificate for `node`.
 pub(crate) fn load(files: &TlsFiles, node: &Who) -> Result<TlsIdentity, TlsError> {
     let ca_pem = read(&files.ca)?;
     check_certificate(&files.ca, &ca_pem)?;
@@ -67,7 +67,8 @@ pub(crate) fn load(files: &TlsFiles, node: &Who) -> Result<TlsIdentity, TlsError
     Ok(TlsIdentity { ca_pem, certificate_pem, key_pem })
 }
 
-/// Why peers or clients will refuse this node's certificate at `addresses` (`host:port`), or when it calls them.
+/// Returns the reasons why peers or clients would refuse this node's certificate, either when they connect to
+/// `addresses` (`host:port`) or when this node calls them.
 pub(crate) fn shortcomings(identity: &TlsIdentity, addresses: [&str; 2]) -> Vec<String> {
     let certificate =
         CertificateDer::from_pem_slice(&identity.certificate_pem).expect("it was looked at when it was loaded");
@@ -110,8 +111,8 @@ pub(crate) async fn follow(
     }
 }
 
-/// [`follow`] for the connections between nodes alone. A node that starts with an expired certificate needs the new one to
-/// become ready.
+/// Like [`follow`], but only for the connections between nodes. It runs during startup, because a node that starts with
+/// an expired certificate needs the renewed one to become ready.
 pub(crate) async fn follow_for_peers(
     config: &Config,
     in_use: &TlsIdentity,
@@ -121,7 +122,7 @@ pub(crate) async fn follow_for_peers(
     follow(config.tls.clone(), config.who(), in_use.clone(), |new| cluster.renew_identity(new), end).await;
 }
 
-/// Expiry in seconds since 1970, or 0.
+/// Returns the certificate's expiry time in Unix seconds, or 0 if it cannot be parsed.
 fn valid_until(identity: &TlsIdentity) -> i64 {
     let certificate =
         CertificateDer::from_pem_slice(&identity.certificate_pem).expect("it was looked at when it was loaded");
@@ -129,10 +130,10 @@ fn valid_until(identity: &TlsIdentity) -> i64 {
     certificate.map_or(0, |(_, certificate)| certificate.validity().not_after.timestamp())
 }
 
-/// The material in use, and the last refusal.
+/// The state of reloading the TLS files: the certificates in use, and why the last new ones were refused.
 struct Renewal {
     in_use: TlsIdentity,
-    /// Kept so that each refusal is logged once, not at every check.
+    /// The last error, kept so that it is logged once instead of at every check.
     refused: Option<String>,
 }
 
@@ -161,7 +162,7 @@ pub(crate) fn read(file: &Path) -> Result<Vec<u8>, TlsError> {
     std::fs::read(file).map_err(|reason| TlsError::NotReadable { file: file.to_owned(), reason })
 }
 
-/// The common name of the first certificate, empty if it has none, and its version.
+/// Parses the first certificate in `pem`. Returns its common name, which may be empty, and its X.509 version.
 fn check_certificate(file: &Path, pem: &[u8]) -> Result<(String, X509Version), TlsError> {
     let certificate = CertificateDer::from_pem_slice(pem).map_err(|reason| TlsError::NotPem {
         file: file.to_owned(),
@@ -248,7 +249,7 @@ mod tests {
         let mut renewal = Renewal { in_use: old.clone(), refused: None };
         renewal.apply(Ok(old.clone()), renew);
         assert!(taken.borrow().is_empty());
-        // The key is not replaced yet.
+        // Simulate a half-finished renewal: the certificate is new, but the key is still the old one.
         renewal.apply(Ok(TlsIdentity { key_pem: old.key_pem.clone(), ..new.clone() }), renew);
         assert!(taken.borrow().is_empty() && renewal.in_use == old && renewal.refused.is_some());
         renewal.apply(load(&files, &Who::Id(NodeId(4))), renew);

@@ -1,6 +1,7 @@
-//! Gives a new town the records with its title, language and currency, from the node's settings.
+//! Creates the records with a new town's title, language and currency, from the node's settings.
 //!
-//! A record that exists is never changed, so operators can edit it. All nodes may try at once, since they write the same.
+//! An existing record is never changed, so operators can edit it. All nodes may try at once, since they write the same
+//! values.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -14,7 +15,8 @@ use tokio::time::sleep;
 use crate::api::ask;
 use crate::config::CitySettings;
 
-/// A new cluster refuses records until it has leaders, and its nodes have agreed on their version.
+/// Maximum number of attempts to create a record. A new cluster refuses records until it has leaders and its nodes have
+/// agreed on their version.
 const ATTEMPTS_MAX: u32 = 600;
 const PAUSE: Duration = Duration::from_secs(1);
 const DEADLINE: Duration = Duration::from_secs(5);
@@ -35,7 +37,7 @@ pub(crate) async fn create_missing(city: City, settings: CitySettings) {
     }
 }
 
-/// Only those for which something is set.
+/// Returns the town's records to create, leaving out those for which the settings have no values.
 fn records(settings: &CitySettings) -> Vec<DeviceRegistration> {
     let record = |kind: &str, properties: BTreeMap<&str, ValueRef<'_>>| DeviceRegistration {
         name: format!("{CITY}/{kind}"),
@@ -64,7 +66,7 @@ fn records(settings: &CitySettings) -> Vec<DeviceRegistration> {
     records
 }
 
-/// The error is the cause, for the log.
+/// Creates `record` unless it exists. The error is a message for the log.
 async fn create(city: &City, record: &DeviceRegistration) -> Result<(), String> {
     let context = || CallContext { deadline: DEADLINE, ..CallContext::default() };
     let shard = city.assign_district(CITY).await.map_err(|failure| failure.message)?;

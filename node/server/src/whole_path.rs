@@ -3,8 +3,8 @@
 //! `.ci/instructions` counts this test's instructions for two values of `KVARTER_READINGS`. Both runs last equally long in
 //! simulated time, so periodic work cancels out. Nothing here may depend on real time.
 //!
-//! `commands` has the path of a command. `counts` has that of a reading on three nodes. `failover` tests readings, roles
-//! and hand-back when one of them fails.
+//! `commands` tests the path of a command. `counts` measures the cost of readings on three nodes. `failover` tests
+//! readings, roles and the release of devices when a node fails.
 
 mod backups;
 mod commands;
@@ -42,9 +42,11 @@ const GRANTS: [&str; 2] = ["admin=client:admin", "gateway=client:bins --district
 
 /// 2026-06-01 00:00 UTC. History writes a file at the first entry of an hour.
 const HOUR_END_US: i64 = 1_780_272_000_000_000;
-/// The first round was observed five minutes earlier, so the service's period is over at the end of the hour.
+/// Observation time of the first round: five minutes before the hour ends, so that the service's period is over by
+/// then.
 const OBSERVED_US: i64 = HOUR_END_US - 300_000_000;
-/// Simulated time for starting the cluster and its services, for the rounds, and for the results.
+/// The simulated time for each phase of a test: starting the cluster and its services, sending the rounds, and awaiting
+/// results.
 const PHASE: Duration = Duration::from_secs(4);
 
 #[tokio::test(start_paused = true)]
@@ -93,8 +95,9 @@ async fn readings_reach_a_service_and_a_file_of_history() {
     assert_eq!(found.points.len(), rounds as usize);
 }
 
-/// The number in `variable`, which is set when a test's instructions are counted. It then has its process to itself, so
-/// this also sets the global provider: tracing is on and samples nothing, unless `KVARTER_TRACING` is `off`.
+/// Returns the amount of work from the environment `variable`, which is set when a test's instructions are counted. The
+/// test then has its process to itself, so this also installs a global tracer provider that samples nothing, unless
+/// `KVARTER_TRACING` is `off`.
 fn counted_work(variable: &str) -> Option<u32> {
     let count = std::env::var(variable).ok()?.parse().unwrap();
     if std::env::var("KVARTER_TRACING").as_deref() != Ok("off") {
@@ -108,7 +111,8 @@ fn name(alias: u32) -> String {
     format!("districts/quay/devices/bin-{alias}")
 }
 
-/// Fill level, temperature, status and battery level. Every second bin is nearly full.
+/// Returns one bin's readings for a round: fill level, temperature, status and battery level. Every second bin is
+/// nearly full.
 fn readings_of(alias: u32, round: u32, observed_us: i64) -> [Reading; 4] {
     let level = if alias.is_multiple_of(2) { 0.9 } else { 0.1 };
     let status = if (alias + round).is_multiple_of(5) { "lidOpen" } else { "ok" };
@@ -127,12 +131,12 @@ struct TestGateway {
     requests: mpsc::Sender<ConnectRequest>,
     responses: Streaming<ConnectResponse>,
     sequence: u64,
-    /// Readings that the shard has stored.
+    /// Total number of this stream's readings that the shard has stored.
     stored: u64,
 }
 
 impl TestGateway {
-    /// The alias of a device is its index in `names`.
+    /// Opens a new stream and attaches the devices `names`. A device's alias is its index in `names`.
     async fn connect(api: Router, names: Vec<String>) -> Self {
         Self::open(api, OpenStream::default(), names).await
     }
@@ -156,7 +160,7 @@ impl TestGateway {
         response.expect("the stream stays open").message.unwrap()
     }
 
-    /// Returns when the readings are acknowledged.
+    /// Sends `readings` as one batch, and waits until they are acknowledged.
     async fn report(&mut self, readings: &[Reading]) {
         self.sequence += 1;
         let batch = ReadingBatch { sequence: self.sequence, readings: readings.to_vec(), ..Default::default() };

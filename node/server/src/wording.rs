@@ -1,7 +1,8 @@
-//! The reasons of twins as sentences in each language of this node, with the town's time and currency. Pure.
+//! Turns a twin's reason, which says why it has its current values, into sentences in each language of this node, with
+//! the town's time zone and currency. This module does no I/O.
 //!
-//! The [`Explainer`] decides what has to be said. The templates of reasons are in the kinds, and the other sentences in
-//! `reasons.ftl`.
+//! The [`Explainer`] decides what the sentences must cover. The templates for reasons are in the kinds, and the other
+//! sentences are in `reasons.ftl`.
 
 #[cfg(test)]
 mod tests;
@@ -18,7 +19,7 @@ use kvarter_conventions::unit_symbol;
 use kvarter_languages::{Language, Languages, text};
 use kvarter_records::translation::{ENGLISH, STORED, context, translated_title};
 
-/// A longer text, such as a list of stops, is not repeated in a sentence.
+/// Maximum length of a text value that is quoted in a sentence. A longer one, such as a list of stops, is left out.
 const SHOWN_BYTES_MAX: usize = 40;
 
 pub(crate) struct Wording {
@@ -26,18 +27,18 @@ pub(crate) struct Wording {
     pub(crate) languages: Languages,
 }
 
-/// A reason as the API gives it, and its sentences by language.
+/// A twin's reason as the API returns it, with its sentences in each language.
 #[derive(Debug, Default)]
 pub(crate) struct Worded {
-    /// In place of a stored reason that no longer applies.
+    /// The reason code to return instead of the stored reason, if that no longer applies.
     pub(crate) reason: Option<String>,
     pub(crate) sentences: Title,
-    /// Those of the service's own decision, while another value is in force.
+    /// The sentences for the service's own decision, if another value currently overrides it.
     pub(crate) replaced_sentences: Title,
 }
 
 impl Wording {
-    /// Why a twin has the values that are in force now. `None`: it has no reason.
+    /// Explains why a twin has the values that are in force now. Returns `None` if the twin has no stored reason.
     pub(crate) fn explain(&self, twin: &message::Twin, catalog: &Catalog) -> Option<Worded> {
         let Explained { kind, reason, observed_us, standing, holdings } = self.explainer.explain(twin, catalog)?;
         let decided = self.sentences(&reason, observed_us, catalog);
@@ -75,13 +76,14 @@ impl Wording {
         Some(Worded { reason, sentences: joined(&parts), replaced_sentences })
     }
 
-    /// Which schedules have set its values in force, by language; none if no schedule has.
+    /// Returns sentences, by language, that name the schedules whose values are in force on `twin`. Empty if there are
+    /// none.
     pub(crate) fn schedules(&self, twin: &message::Twin, kind: &Kind, catalog: &Catalog) -> Title {
         let holdings = Explainer::scheduled(twin, kind, catalog);
         joined(&holdings.iter().map(|holding| self.holding(holding, kind, catalog)).collect::<Vec<_>>())
     }
 
-    /// By language; none if no kind has a template for the reason.
+    /// Returns the sentence for `reason` in each language. Empty if no kind has a template for that reason.
     pub(crate) fn sentences(&self, reason: &StoredReason<'_>, observed_us: i64, catalog: &Catalog) -> Title {
         let Some(service) = catalog.kind(reason.service) else { return Title::new() };
         if reason.is_release() {
@@ -90,13 +92,15 @@ impl Wording {
         let Some(templates) = service.reasons.get(reason.code) else { return Title::new() };
         let mut sentences = translated_title(templates, &service.name, self.languages);
         sentences.remove(STORED);
-        // A regional language writes its own numbers and times, also in its parent's template.
+        // Give each regional language its own entry, even with its parent's template, so that it formats numbers and
+        // times itself.
         for language in self.languages.iter() {
             let template = language.own_text(&sentences).map(str::to_owned);
             sentences.extend(template.map(|template| (language.code().to_owned(), template)));
         }
         for (code, sentence) in &mut sentences {
-            // An operator's kind may have a language that this node lacks.
+            // A kind that an operator has added may use a language that this node lacks, so fall back to English
+            // formatting.
             let known = self.languages.iter().find(|language| language.code() == code.as_str());
             let language = known.unwrap_or(self.languages.english());
             let write_time = |time| self.time(time, observed_us, language);
@@ -108,10 +112,11 @@ impl Wording {
         sentences
     }
 
-    /// A value of a service's attribute `baseline` as a noun phrase, by language. One without a template, such as an
-    /// empty one, gets the baseline of the kind.
+    /// Describes a value of a service's attribute `baseline` as a noun phrase in each language. A value without a
+    /// template, such as an empty one, gets the kind's default baseline.
     pub(crate) fn baseline(&self, stored: &str, kind: &Kind, catalog: &Catalog) -> Title {
-        // A baseline holds for many days, so its times always get their date.
+        // A baseline holds for many days, so pass 0 as the observation time, which makes all its times include their
+        // date.
         let named = StoredReason::parse(stored).map(|reason| self.sentences(&reason, 0, catalog));
         named.filter(|sentences| !sentences.is_empty()).unwrap_or_else(|| {
             let mut sentences = translated_title(&kind.baseline, &kind.name, self.languages);
@@ -120,7 +125,7 @@ impl Wording {
         })
     }
 
-    /// A time on the day of the reason has no date.
+    /// Formats `time` for a sentence. The date is left out if it is the day on which the reason was observed.
     fn time(&self, time: Timestamp, observed_us: i64, language: Language) -> String {
         let zone = &self.explainer.time_zone;
         let local = zone.to_datetime(time);
@@ -159,7 +164,7 @@ impl Wording {
         })
     }
 
-    /// The title of the attribute, and its value if that is short.
+    /// Describes a value in force by its attribute's title, followed by the value itself if that is short.
     fn setting(&self, Holding { attribute, value, .. }: &Holding<'_>, kind: &Kind, language: Language) -> String {
         let context = context(&kind.name, kind.class, attribute);
         let title = self.title(&attribute.title, context, language).unwrap_or_else(|| attribute.name.clone());
@@ -198,7 +203,7 @@ impl Wording {
     }
 }
 
-/// A part that lacks a language is in English there.
+/// Joins the sentences of `parts` for each language. A part that lacks a language is included in English.
 fn joined(parts: &[Title]) -> Title {
     let codes: BTreeSet<&String> = parts.iter().flat_map(Title::keys).collect();
     let in_language = |code: &String| {

@@ -130,8 +130,8 @@ impl Caller {
         caller
     }
 
-    /// Returns this caller with its rights replaced by the right to read `scope`. Use it only for open data, whose
-    /// handler removes everything that is not public.
+    /// Returns this caller with its rights replaced by the right to read `scope`. That can be more than its roles
+    /// allow, so the handler must filter what it returns, as the one for open data does.
     pub(super) fn as_reader_of(&self, scope: Scope) -> Self {
         let binding = Binding { role: "reader".to_owned(), scope: Some(scope), ..Binding::default() };
         let mut caller = self.clone();

@@ -1,4 +1,5 @@
-//! Page tokens of lists over several shards: where the next page begins, and of which list. Opaque to callers.
+//! Page tokens for listings that span several shards. A token says where the next page begins, and which listing it
+//! belongs to. Callers treat it as opaque.
 
 use kvarter_actors::DeviceNumber;
 use kvarter_cluster::ShardId;
@@ -6,25 +7,26 @@ use tonic::Status;
 
 use crate::api::status;
 
-/// First digits of a token; another layout needs another version.
+/// The version prefix of a token. Change it whenever the token's layout changes.
 const VERSION: &str = "02";
 
-/// The device from which a page begins.
+/// The shard and device number at which a page begins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct PageToken {
-    /// Of the list's selection; the same on every node.
+    /// Hash of the listing's selection, which ties the token to that listing. It is the same on every node.
     pub(crate) digest: u64,
     pub(crate) shard: ShardId,
     pub(crate) device: DeviceNumber,
 }
 
 impl PageToken {
-    /// Hex digits: version, shard, device number, digest.
+    /// Encodes the token as hex digits: version, shard, device number and digest.
     pub(crate) fn encode(self) -> String {
         format!("{VERSION}{:08x}{:08x}{:016x}", self.shard.0, self.device.0, self.digest)
     }
 
-    /// The token under `field` of a request for the list with this digest; `None` if empty, which means the first page.
+    /// Decodes the token in `field` of a request, and checks that it belongs to the listing with `digest`. Returns
+    /// `None` for an empty token, which means the first page.
     pub(crate) fn decode(text: &str, digest: u64, field: &str) -> Result<Option<Self>, Status> {
         if text.is_empty() {
             return Ok(None);

@@ -1,4 +1,4 @@
-//! PageService: links to the page, and the end of a session.
+//! PageService: creates login links to the web page, and logs sessions out.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,11 +21,11 @@ use crate::api::status;
 
 const VALID_FOR: Duration = Duration::from_secs(600);
 const VALID_MAX: Duration = Duration::from_hours(7 * 24);
-/// The session of a personal link ends after this time, so that a forgotten browser does not have access for good.
+/// The session of a personal link ends after this time, so that a forgotten browser does not keep access forever.
 const PERSONAL_SESSION_MAX: Duration = Duration::from_hours(180 * 24);
 
 pub(crate) struct Pages {
-    /// `None`: this node serves no page.
+    /// Issues the login links of the web page. `None` if this node does not serve the page.
     pub(crate) links: Option<Arc<Links>>,
 }
 
@@ -52,7 +52,7 @@ impl PageService for Pages {
         let valid_for = valid_for(valid_time)?;
         let links = self.links()?;
         let person = Subject::parse(&person).map_err(|error| status::invalid("person", error.to_string()))?;
-        // No token has this digest: the link has a signature instead.
+        // Store a random digest that matches no token, because the link is authenticated by its signature instead.
         let digest: [u8; DIGEST_BYTES] =
             generate(&SystemRandom::new()).expect("the system has random numbers").expose();
         let random = caller.ports().random.next_u64();
@@ -82,7 +82,7 @@ impl PageService for Pages {
         if is_borrowed {
             return Err(status::limit("this page uses the session of its link's author: only the author can end it"));
         }
-        // Also the last admin may log out.
+        // Skip the usual check that an admin remains, since even the last admin may log out.
         let ended = caller.access().change(|policy, now_us| {
             policy.revoke_one(identity, now_us);
             Ok(LogOutResponse {})

@@ -1,5 +1,5 @@
-//! Detects that a stream waits in vain for a shard's changes: a replica that receives nothing from a leader would stay
-//! silent for ever.
+//! Detects that this node's replica of a shard is cut off from the others. Such a replica receives no entries, so a
+//! stream that waits for the shard's changes would otherwise stay silent forever.
 
 use std::time::Duration;
 
@@ -7,13 +7,13 @@ use kvarter_actors::City;
 use kvarter_cluster::ShardId;
 use tokio::time::sleep;
 
-/// A replica that has lacked committed entries for longer may be cut off from the others.
+/// A replica that has been stale for longer than this counts as cut off from the others.
 const SILENCE_MAX: Duration = Duration::from_secs(10);
-/// Between two checks.
+/// Pause between two checks of whether the replica is cut off.
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Returns when the local replica of `shard` is cut off from the others, after [`SILENCE_MAX`] at the earliest. Never
-/// returns on a node without a replica, which asks the others and so notices whether they answer.
+/// returns on a node without a replica: such a node asks the others directly, and so notices if they do not answer.
 pub(crate) async fn cut_off(city: &City, shard: ShardId) {
     sleep(SILENCE_MAX).await;
     while !is_cut_off(city, shard) {
@@ -26,7 +26,7 @@ fn is_cut_off(city: &City, shard: ShardId) -> bool {
     if let Some(age) = replica.staleness() {
         return age > SILENCE_MAX;
     }
-    // The replica has had no contact with a leader since it was opened. While it is filled, the others serve if they
-    // can be reached.
+    // The replica has had no contact with a leader since it was opened. While it catches up, the other replicas serve
+    // reads, so the node is cut off only if it reaches none of them.
     !city.reaches_another(shard)
 }

@@ -1,4 +1,4 @@
-//! What a node contributes to diagnostics for support: the files of `kvarter debug bundle`.
+//! Collects this node's diagnostics for support: the files of `kvarter debug bundle`.
 
 use std::fmt::Write as _;
 
@@ -7,11 +7,12 @@ use kvarter_api::v1::node_report::File;
 use crate::config::Config;
 use crate::telemetry::{MetricsPage, recent_log};
 
-/// What the system reports about this process and its machine.
+/// Files in which Linux reports on this process and its machine.
 const SYSTEM: [&str; 5] =
     ["/proc/self/status", "/proc/self/limits", "/proc/self/io", "/proc/loadavg", "/proc/pressure/cpu"];
 
-/// The settings contain paths of keys, never keys.
+/// Produces the node's diagnostic files. Including the settings is safe: they contain only the paths of keys, never
+/// keys.
 #[derive(Clone)]
 pub(crate) struct Reporter {
     pub(crate) settings: Config,

@@ -1,4 +1,4 @@
-//! The answers of a streaming call: a bounded number of messages, then perhaps the status that ends it.
+//! The response stream of a streaming call: messages through a bounded buffer, optionally followed by an error status.
 
 use std::future::ready;
 
@@ -9,7 +9,7 @@ use tonic::Status;
 
 use crate::api::Lifetime;
 
-/// What tonic sends to the caller.
+/// The stream of responses that tonic sends to the caller.
 pub(crate) type ResponseStream<T> = BoxStream<'static, Result<T, Status>>;
 
 impl Lifetime {

@@ -1,4 +1,5 @@
-//! Which peers answer, for the cluster's status. Every client polls that, so frequent calls share their results.
+//! Finds out which peers are responding, for the cluster status. Every client polls that status, so frequent calls
+//! share one round of pings to the peers.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -7,9 +8,10 @@ use kvarter_cluster::NodeId;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
-/// Between two rounds under steady load, and so the age that a shared result can have.
+/// Time between two rounds of pings under steady load, and therefore how old a shared result can be.
 const INTERVAL: Duration = Duration::from_millis(250);
-/// Rounds may be this far ahead of that pace, so that occasional calls each get their own.
+/// Burst allowance: rounds of pings may run this far ahead of the steady rate, so that occasional calls each get a
+/// fresh one.
 const LEAD_MAX: Duration = Duration::from_secs(10);
 
 #[derive(Default)]
@@ -18,12 +20,13 @@ pub(crate) struct RollCall(Mutex<Option<LastRound>>);
 struct LastRound {
     answering: BTreeSet<NodeId>,
     ended_at: Instant,
-    /// When the next round would be due at a steady pace.
+    /// When the next round of pings would be due at the steady rate.
     next_at: Instant,
 }
 
 impl RollCall {
-    /// Awaits `ask`, unless another round is running or there have been too many.
+    /// Returns the responding peers by running `ask`. Reuses the last result if a round finished while this call
+    /// waited, or if the rate of rounds is exceeded.
     pub(super) async fn answering(&self, ask: impl Future<Output = BTreeSet<NodeId>>) -> BTreeSet<NodeId> {
         let called_at = Instant::now();
         let mut last = self.0.lock().await;

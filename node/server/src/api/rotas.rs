@@ -1,4 +1,5 @@
-//! RotaService. It reads and writes the records of rotas; `kvarter_schedule::rota` checks them and computes their shifts.
+//! RotaService: reads and writes the records of on-call rotas. `kvarter_schedule::rota` validates them and computes
+//! their shifts.
 
 use std::collections::BTreeMap;
 
@@ -30,7 +31,7 @@ const DAYS_MAX: u32 = 366;
 
 pub(crate) struct Rotas;
 
-/// One that is not removed.
+/// A stored rota that has not been removed.
 struct RotaRecord {
     name: String,
     version: u64,
@@ -45,7 +46,7 @@ impl RotaService for Rotas {
         let now = Time(caller.now_s() * SECOND_US);
         let end = now.plus_seconds(f64::from(days) * DAY_S);
         let with_shifts = |record: RotaRecord| {
-            // Without shifts, all of its receivers are notified.
+            // A rota whose plan is invalid is listed without shifts. All of its receivers are then notified.
             let shifts = Rota::read(&record.plan).map(|it| it.shifts(now..end, caller.time_zone())).unwrap_or_default();
             StoredRota { rota: Some(record.into_public()), shifts: shifts.into_iter().map(shift_to_public).collect() }
         };
@@ -146,7 +147,8 @@ fn require_kind(caller: &Caller) -> Result<(), Status> {
     }
 }
 
-/// A receiver that has left the configuration may stay, so that it does not block a swap.
+/// Checks that each receiver newly added to a rota is known to a notifier. A receiver that is no longer configured may
+/// stay in the rota, so that it does not block a swap of shifts.
 async fn check_new_receivers(caller: &Caller, new: &RotaRecord) -> Result<(), Status> {
     let known: Vec<String> = receivers(caller).await?.into_iter().map(|it| it.name).collect();
     let old = stored(caller).await?.into_iter().find(|it| it.name == new.name);
@@ -179,7 +181,8 @@ async fn receivers(caller: &Caller) -> Result<Vec<AlarmReceiver>, Status> {
     Ok(errors.into_iter().map(|(name, error)| AlarmReceiver { name, error }).collect())
 }
 
-/// Notifiers of all releases keep a record for each mail address, with the text `NAME (ADDRESS)`.
+/// Strips the mail address from a receiver's name. Notifiers of all releases keep one record per address, with the text
+/// `NAME (ADDRESS)`.
 fn without_address(receiver: &str) -> &str {
     receiver.rsplit_once(" (").filter(|(_, address)| address.contains('@')).map_or(receiver, |(name, _)| name)
 }
@@ -194,7 +197,7 @@ async fn escalate_after(caller: &Caller) -> Result<Option<prost_types::Duration>
     Ok(seconds.and_then(|seconds| std::time::Duration::try_from_secs_f64(seconds).ok()?.try_into().ok()))
 }
 
-/// Those of the city, whose district may not exist yet.
+/// Lists the records of kind `K` in the district `city`. Returns none if that district does not exist yet.
 async fn records<K: Kind>(caller: &Caller) -> Result<Vec<Record<'static, K>>, Status> {
     let parent = format!("districts/{CITY}");
     match list::all(caller, ListTwinsRequest { parent, kind: K::NAME.to_owned(), ..Default::default() }).await {

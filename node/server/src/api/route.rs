@@ -9,7 +9,7 @@ use tonic::Status;
 
 use crate::api::status;
 
-/// A district that another node has just created is known here within this time, or does not exist.
+/// How long to wait for an unknown district. One that another node has just created is known here within this time.
 pub(crate) const DISTRICT_WAIT: Duration = Duration::from_millis(500);
 
 /// The shard of the existing district `{district}`.

@@ -1,5 +1,6 @@
-//! ScheduleService. `check` completes a schedule and finds its errors, `warnings` what would defeat it, and `record` reads
-//! and writes its record. Deliberately not here: the steering, which the scheduler of each shard does.
+//! ScheduleService. `check` completes a schedule and finds its errors, `warnings` finds what would keep it from taking
+//! effect, and `record` reads and writes its record. Deliberately not here: controlling the devices, which the
+//! scheduler of each shard does.
 
 mod check;
 mod conditions;
@@ -30,7 +31,7 @@ use crate::api::twins::list::{self, Selection};
 use crate::api::{name, status};
 
 const PAGE_SIZE_DEFAULT: u32 = 100;
-/// Devices that a preview names.
+/// Maximum number of devices that a preview lists by name.
 const NAMED_DEVICES_MAX: usize = 20;
 
 pub(crate) struct Schedules;
@@ -115,7 +116,7 @@ impl ScheduleService for Schedules {
 
         let time = now(&caller);
         let zone = caller.time_zone().clone();
-        // The search for a next switching may cover years.
+        // Run on a blocking thread, because the search for a schedule's next switching time may cover years.
         let schedules = spawn_blocking(move || {
             twins.iter().filter_map(ScheduleRecord::of).map(|record| record.with_state(time, &zone)).collect::<Vec<_>>()
         });

@@ -1,4 +1,5 @@
-//! SensorService. The device's shard decides the exchange; this looks for another device with that sensor first.
+//! SensorService: records that a device's sensor was exchanged. The device's shard decides the exchange, after this
+//! module has checked that no other device has that sensor.
 
 use kvarter_access::{Permission, Scope, Target};
 use kvarter_actors::message;
@@ -44,8 +45,8 @@ impl SensorService for Sensors {
     }
 }
 
-/// `{district}/{device}`. An EUI is unique in the city, and any other id in its district. Fails if the caller may not
-/// read that device.
+/// Returns the short name of another device that has the sensor `id`, if any. An EUI must be unique in the city, and
+/// any other id in its district. Fails if the caller may not read that other device.
 async fn other_device(caller: &Caller, device: &DeviceName, id: &str) -> Result<Option<String>, Status> {
     if id.is_empty() {
         return Ok(None);

@@ -1,4 +1,4 @@
-//! ServiceControl: the twins of services in the form of the first release, for programs that still call it.
+//! ServiceControl: presents the twins of services in the format of the first release, for clients that still call it.
 
 use futures::future::try_join_all;
 use kvarter_actors::message;
@@ -15,7 +15,7 @@ use crate::api::twins::{self, list};
 use crate::api::{conversion, name, status};
 
 const MODE: &str = "mode";
-/// Attributes of twins, and their names in the first release.
+/// Maps attributes of a service's twin to the metric names that the first release used.
 const METRICS: [(&str, &str); 3] =
     [("energySaved", "energy_saved_kwh"), ("energyUsed", "energy_used_kwh"), ("lamps", "lamps")];
 

@@ -1,4 +1,5 @@
-//! ServiceResults: the inputs and the gains of services. Both read only through the handlers of twins and history.
+//! ServiceResults: checks the inputs of services, and lists their gains, such as energy saved. Both read only through
+//! the handlers for twins and history.
 
 mod gains;
 mod inputs;
@@ -15,7 +16,7 @@ use tonic::{Request, Response, Status};
 use crate::api::caller::Caller;
 use crate::api::status;
 
-/// Checks that run on a node at the same time. Each has the twins of a district, or of the city, in memory.
+/// Maximum number of concurrent input checks on a node. Each holds the twins of a district, or of the city, in memory.
 const CHECKS_MAX: usize = 2;
 
 pub(crate) struct Results {
@@ -48,7 +49,8 @@ impl ServiceResults for Results {
     }
 }
 
-/// From when a response gets no more services. The rest of the deadline is for the one in progress.
+/// Returns the time after which no more services are added to a response. The rest of the deadline is left for the
+/// service in progress.
 fn enough(caller: &Caller) -> Instant {
     Instant::now() + caller.deadline() / 4
 }

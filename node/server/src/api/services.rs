@@ -1,4 +1,5 @@
-//! ServiceSteps: the steps of services that run outside the cluster. They are the same as those of built-in services.
+//! ServiceSteps: lets services that run outside the cluster read their inputs and commit steps, just as built-in
+//! services do.
 
 use kvarter_actors::message;
 use kvarter_api::v1::service_steps_server::ServiceSteps;

@@ -20,13 +20,13 @@ use tonic_types::{ErrorDetails, StatusExt};
 use crate::access::AccessError;
 use crate::api::conversion::{timestamp_if_any, twin};
 
-/// For an overloaded shard that did not say when to try again.
+/// The retry delay that is sent if an overloaded shard did not specify one.
 const RETRY_DELAY_DEFAULT: Duration = Duration::from_millis(100);
 
 pub(crate) fn of_failure(failure: &Failure) -> Status {
     let reason = failure.reason();
     let (code, public) = match reason {
-        // A reason that this version does not know allows no conclusion.
+        // A reason that this release does not know says nothing about whether the request was applied.
         FailureReason::Unspecified => (Code::Unknown, ErrorReason::OutcomeUnknown),
         FailureReason::NotLeader => (Code::Unavailable, ErrorReason::NotLeader),
         FailureReason::Unknown => (Code::DeadlineExceeded, ErrorReason::OutcomeUnknown),
@@ -88,7 +88,8 @@ fn moved(reason: ErrorReason, failure: &Failure) -> ErrorDetails {
     ErrorDetails::with_error_info(reason.as_str_name(), ERROR_DOMAIN, metadata)
 }
 
-/// The source of a status whose cause are the caller's rights, although it may say NOT_FOUND. It is not sent.
+/// Marks a status as caused by the caller's lack of rights, even if it says NOT_FOUND. It is attached as the status's
+/// source for the audit log, and is not sent.
 #[derive(Debug, thiserror::Error)]
 #[error("the caller's rights do not allow this")]
 pub(crate) struct Denial;
@@ -107,7 +108,7 @@ pub(crate) fn of_meta_error(error: &MetaError) -> Status {
     }
 }
 
-/// For a change of `node`.
+/// Converts the error of an operation on `node`, naming that node if it does not exist.
 pub(crate) fn of_node_error(node: NodeId, error: &MetaError) -> Status {
     if matches!(error, MetaError::NotFound { .. }) { no_node(node) } else { of_meta_error(error) }
 }
@@ -124,18 +125,18 @@ pub(crate) fn of_access_error(error: AccessError) -> Status {
     }
 }
 
-/// A request whose `field` is wrong; nothing was changed.
+/// The status for a request whose `field` is invalid. Nothing was changed.
 pub(crate) fn invalid(field: impl Into<String>, problem: impl Into<String>) -> Status {
     violation(&field.into(), &problem.into(), details(ErrorReason::Invalid))
 }
 
-/// Like [`invalid`], with a `code` for programs.
+/// Like [`invalid`], with a machine-readable `code` in the error details.
 pub(crate) fn invalid_with_code(field: &str, problem: &str, code: &str) -> Status {
     let metadata = HashMap::from([("code".to_owned(), code.to_owned())]);
     violation(field, problem, ErrorDetails::with_error_info(ErrorReason::Invalid.as_str_name(), ERROR_DOMAIN, metadata))
 }
 
-/// `field` names a `kind` that does not exist.
+/// The status for a request whose `field` names a `kind` that does not exist.
 pub(crate) fn invalid_kind(field: &str, kind: &str) -> Status {
     let details = caused(ErrorReason::Invalid, ErrorCause::UnknownKind, kind);
     violation(field, &Failure::kind_not_found(kind).message, details)
@@ -164,7 +165,7 @@ pub(crate) fn no_node(node: NodeId) -> Status {
     answer(Code::NotFound, format!("there is no {node}"), details)
 }
 
-/// `name` is `{district}/{device}`.
+/// The status for a device that is not registered. `name` is `{district}/{device}`.
 pub(crate) fn no_device(name: &str) -> Status {
     let details = caused(ErrorReason::NotFound, ErrorCause::UnknownDevice, name);
     answer(Code::NotFound, format!("`{name}` is not registered"), details)
@@ -174,47 +175,48 @@ pub(crate) fn session_ended(message: impl Into<String>) -> Status {
     answer(Code::Unauthenticated, message, caused(ErrorReason::Unauthenticated, ErrorCause::SessionEnded, ""))
 }
 
-/// The caller has not proved who it is, or its credential has ended.
+/// The status for a caller that is not authenticated, or whose credential has expired or was revoked.
 pub(crate) fn unauthenticated(message: impl Into<String>) -> Status {
     answer(Code::Unauthenticated, message, details(ErrorReason::Unauthenticated))
 }
 
-/// The requested data is no longer kept.
+/// The status for data that is no longer retained.
 pub(crate) fn gone(message: impl Into<String>) -> Status {
     answer(Code::OutOfRange, message, details(ErrorReason::Gone))
 }
 
-/// The cluster needs the node that the caller wants to remove.
+/// The status for a request that a limit or the cluster's current state does not allow.
 pub(crate) fn limit(message: impl Into<String>) -> Status {
     answer(Code::FailedPrecondition, message, details(ErrorReason::Limit))
 }
 
-/// No leader can be asked to change the cluster; nothing was changed.
+/// The status for a change that no leader could be asked to make. Nothing was changed.
 pub(crate) fn not_leader(message: impl Into<String>) -> Status {
     answer(Code::Unavailable, message, details(ErrorReason::NotLeader))
 }
 
-/// It is not known whether the cluster was changed.
+/// The status for a request that may or may not have been applied.
 pub(crate) fn unknown(message: impl Into<String>) -> Status {
     answer(Code::DeadlineExceeded, message, details(ErrorReason::OutcomeUnknown))
 }
 
-/// The caller's rights do not allow it.
+/// The status for a request that the caller's rights do not allow.
 pub(crate) fn forbidden(message: impl Into<String>) -> Status {
     as_denial(answer(Code::PermissionDenied, message, details(ErrorReason::Forbidden)))
 }
 
-/// This node accepts no new work; other nodes do.
+/// The status with which a draining node refuses new work. The caller should use another node.
 pub(crate) fn draining() -> Status {
     answer(Code::Unavailable, "the node is draining, use another one", details(ErrorReason::Draining))
 }
 
-/// A stream that ends because its node stops; it can be resumed elsewhere.
+/// The status that ends a stream because its node is stopping. The stream can be resumed on another node.
 pub(crate) fn stopping() -> Status {
     answer(Code::Unavailable, "the node is stopping, resume on another one", details(ErrorReason::Stopping))
 }
 
-/// A stream that ends so that it is resumed under the caller's new rights. Clients of all releases resume for this reason.
+/// The status that ends a stream when the caller's rights have changed. It uses the reason `Stopping`, because clients
+/// of all releases resume their stream after that.
 pub(crate) fn rights_changed() -> Status {
     answer(Code::Unavailable, "your rights have changed, resume the stream", details(ErrorReason::Stopping))
 }
@@ -224,19 +226,20 @@ pub(crate) fn superseded() -> Status {
     answer(Code::Aborted, message, details(ErrorReason::Superseded))
 }
 
-/// The subscriber did not read in time; the `next` of its last message is its cursor.
+/// The status for a subscriber that did not read in time. It can resume from the `next` cursor of its last message.
 pub(crate) fn too_slow() -> Status {
     let message = "the subscriber reads too slowly, resume from the `next` of each shard's last message";
     answer(Code::Aborted, message, details(ErrorReason::TooSlow))
 }
 
-/// It has the reason after which released watchers of the map call again.
+/// The status that ends a map stream when the map is rebuilt. It uses the reason `TooSlow`, because released clients
+/// call again after that.
 pub(crate) fn map_renewed() -> Status {
     let message = "the map begins anew without the twins that are gone, call again";
     answer(Code::Aborted, message, details(ErrorReason::TooSlow))
 }
 
-/// Only the shard's replicas know the answer, and none answered this node in time.
+/// The status for a request that needs a replica of `shard`, when none answered this node in time.
 pub(crate) fn no_replica(shard: ShardId) -> Status {
     let message = format!("no replica of {shard} answers this node: see ClusterAdmin.GetClusterStatus");
     answer(Code::Unavailable, message, details(ErrorReason::NoReplica))
@@ -248,12 +251,13 @@ pub(crate) fn other_town() -> Status {
     answer(Code::Unavailable, message, details(ErrorReason::OtherTown))
 }
 
-/// A shard or peer violated its contract. This is a defect, reported with what was seen.
+/// The status for a shard or peer that violated the protocol. That is a bug, so `message` should say what was seen.
 pub(crate) fn broken_contract(message: impl Into<String>) -> Status {
     answer(Code::Internal, message, details(ErrorReason::BrokenContract))
 }
 
-/// Shortens the text: a status is sent in headers, which clients limit, and the text may quote a whole request.
+/// Builds a status with a shortened message. A status is sent in headers, whose size clients limit, and the message may
+/// quote a whole request.
 fn answer(code: Code, message: impl Into<String>, details: ErrorDetails) -> Status {
     Status::with_error_details(code, shortened(&message.into()), details)
 }
@@ -262,7 +266,7 @@ fn details(reason: ErrorReason) -> ErrorDetails {
     ErrorDetails::with_error_info(reason.as_str_name(), ERROR_DOMAIN, HashMap::new())
 }
 
-/// `missing` is empty unless the cause is that something does not exist.
+/// Builds error details with a `cause`. `missing` names what does not exist, and is empty for other causes.
 fn caused(reason: ErrorReason, cause: ErrorCause, missing: &str) -> ErrorDetails {
     let mut metadata = HashMap::from([("cause".to_owned(), cause.as_str_name().to_owned())]);
     if !missing.is_empty() {
@@ -271,7 +275,7 @@ fn caused(reason: ErrorReason, cause: ErrorCause, missing: &str) -> ErrorDetails
     ErrorDetails::with_error_info(reason.as_str_name(), ERROR_DOMAIN, metadata)
 }
 
-/// Refuses more than `count_max` of the `things` in `field`.
+/// Fails if `field` has more than `count_max` items. `things` is the word for those items in the error message.
 pub(crate) fn check_count(field: &str, count: usize, count_max: usize, things: &str) -> Result<(), Status> {
     if count > count_max {
         return Err(invalid(field, format!("{count} {things}, at most {count_max} are allowed")));
@@ -279,7 +283,7 @@ pub(crate) fn check_count(field: &str, count: usize, count_max: usize, things: &
     Ok(())
 }
 
-/// The `size` in `field`, where 0 stands for `default`.
+/// Validates the `size` in `field` against `size_max`, and returns it, or `default` if it is 0.
 pub(crate) fn checked_size(field: &str, size: u32, default: u32, size_max: u32) -> Result<u32, Status> {
     if size > size_max {
         return Err(invalid(field, format!("{size} is above {size_max}")));

@@ -1,6 +1,9 @@
-//! TrialService. `start` makes the plan, `meters` finds what it measures, `announcement` reads their history, `usage`
-//! checks it, `record` reads and writes the record, and `public` converts it. Deliberately not here: the switching and
-//! the analysis, which the service's instance does with `kvarter_trial`.
+//! TrialService. A trial measures a service's gain by alternating between the service and the previous control, in
+//! blocks of days.
+//!
+//! `start` makes the plan, `meters` finds the meters to measure, `announcement` reads their history, `usage` checks
+//! that history, `record` reads and writes the trial's record, and `public` converts it. Deliberately not here: the
+//! switching and the analysis, which the service's instance does with `kvarter_trial`.
 
 mod announcement;
 mod meters;

@@ -24,7 +24,7 @@ use crate::api::{ask, name, status};
 /// The kind of the records in which notifiers renew their leases every few seconds.
 const LEASE_KIND: &str = "receiver";
 
-/// The kind of the rounds of voting.
+/// The kind of the records for citizens' voting rounds.
 const ROUND_KIND: &str = "idea_round";
 
 pub(crate) struct Twins;
@@ -91,13 +91,14 @@ pub(super) async fn get(caller: &Caller, request: GetTwinRequest) -> Result<GetT
     let shard = caller.shard_of(device.district()).await?;
     let consistency = Some(twin::consistency_from_public(consistency));
     let read = message::ReadTwin { name: device.short(), consistency };
-    // Shards take each read of a part's record for vital. Other callers must not crowd out the parts with that.
+    // Shards give reads of an edge part's record the highest criticality. Lower it for callers that are not parts, so
+    // that they cannot crowd the parts out.
     let is_onlooker = read.name.starts_with(parts::RECORD_PREFIX) && !has_role_part(caller);
     let capped = is_onlooker.then(|| caller.with_criticality_max(Criticality::Normal));
     let message::TwinRead { twin, index, age_ms } = capped.as_ref().unwrap_or(caller).ask(shard, read).await?;
     let found = twin.ok_or_else(|| ask::unexpected(shard))?;
     let catalog = caller.catalog();
-    // The twin contains the whole entry at `index`.
+    // The twin reflects all facts of the log entry at `index`.
     let position = Some(Position { shard: shard.0, index, ordinal: conversion::ORDINAL_LAST });
     let twin = twin::to_public(found, &catalog, &caller.wording(), caller.now_s());
     Ok(GetTwinResponse { twin: Some(twin), position, age_ms })
@@ -115,8 +116,8 @@ pub(super) async fn patch(caller: &Caller, request: PatchDesiredRequest) -> Resu
     let name = device.short();
     let priority = command::priority_from_public(priority, "priority")?;
     let for_ms = twin::hold_time_from_public(hold_time, "hold_time")?;
-    // Older programs know neither priorities nor holders. While some run, requests without a priority keep their
-    // old answer. A vendor needs its name on each value, since it may change only its own.
+    // Older releases know neither priorities nor holders, so a request without a priority gets no holder and still
+    // works in a mixed cluster. A vendor's values always get one, since a vendor may change only its own.
     let has_holder = priority != Priority::Default.to_message() || caller.rights().is_vendor();
     let holder = if has_holder { caller.identity().subject.clone() } else { String::new() };
     let is_of_portal = has_role_portal(caller, &name) || as_portal && caller.rights().is_unrestricted;
@@ -126,7 +127,8 @@ pub(super) async fn patch(caller: &Caller, request: PatchDesiredRequest) -> Resu
     let is_routine = match &answer {
         Ok(patched) if patched.kind == LEASE_KIND => may_be_notifier(caller),
         Ok(patched) => may_be_renewal && patched.kind == Part::NAME,
-        // The processes of a part often conflict, and each tries again within seconds.
+        // Failed lease renewals are routine too: the processes of an edge part often conflict, and each retries within
+        // seconds.
         Err(_) => may_be_renewal,
     };
     if is_routine {
@@ -141,7 +143,7 @@ pub(super) async fn patch(caller: &Caller, request: PatchDesiredRequest) -> Resu
     Ok(PatchDesiredResponse { version: answer.version, position, outranked_by: outranked_by.collect() })
 }
 
-/// Whether the caller has that role for the rounds in the district of `twin`.
+/// Whether the caller has the role `portal` for the voting rounds in the district of `twin`.
 fn has_role_portal(caller: &Caller, twin: &str) -> bool {
     let policy = caller.access().policy();
     let mut bindings = policy.bindings_of(caller.identity(), caller.access().now_us());
@@ -149,7 +151,8 @@ fn has_role_portal(caller: &Caller, twin: &str) -> bool {
     Rights::of(bindings).allows(Permission::EditRecords, Target::without_labels(twin, ROUND_KIND))
 }
 
-/// Whether the caller has the role of a notifier, or all rights by a certificate, as notifiers of earlier releases do.
+/// Whether the caller may be a notifier: either it may edit only lease records, or it has all rights through a
+/// certificate, as notifiers of earlier releases do.
 fn may_be_notifier(caller: &Caller) -> bool {
     let rights = caller.rights();
     let is_lease = |kinds: &[String]| kinds == [LEASE_KIND] || kinds == [Part::NAME];
@@ -157,7 +160,8 @@ fn may_be_notifier(caller: &Caller) -> bool {
     edits_only_leases || rights.is_unrestricted && caller.identity().proof() == Proof::Certificate
 }
 
-/// An admin's rights do not count, so what an admin writes to a part's record is audited.
+/// Whether the caller has the role `part` itself. An admin's rights do not count, so that an admin's writes to the
+/// record of an edge part are audited.
 fn has_role_part(caller: &Caller) -> bool {
     let policy = caller.access().policy();
     let bindings = policy.bindings_of(caller.identity(), caller.access().now_us());

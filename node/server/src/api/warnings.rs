@@ -1,4 +1,5 @@
-//! WarningService. It reads the records of an incident; `kvarter_records::warning` makes the message of them.
+//! WarningService: lists and prepares public warnings about incidents. This module reads an incident's records, and
+//! `kvarter_records::warning` composes the message from them.
 
 use kvarter_actors::CITY;
 use kvarter_api::Warning;
@@ -85,7 +86,7 @@ async fn record<K: Kind>(caller: &Caller, name: &DeviceName) -> Result<Record<'s
     record.ok_or_else(|| status::not_found(format!("{} is no {}", name.short(), K::NAME)))
 }
 
-/// Those that exist of the twins `{district}/{device}`.
+/// Reads the twins with these short names (`{district}/{device}`), skipping those that do not exist.
 async fn named(caller: &Caller, mut names: Vec<String>) -> Result<Vec<Twin>, Status> {
     names.sort();
     names.dedup();
@@ -93,7 +94,7 @@ async fn named(caller: &Caller, mut names: Vec<String>) -> Result<Vec<Twin>, Sta
     Ok(batch::get(caller, BatchGetTwinsRequest { names, consistency: None }).await?.twins)
 }
 
-/// The titles of the incident's districts, or else that of the town.
+/// Returns the titles of the districts that the incident affects, or the town's title if it names none.
 async fn area(
     caller: &Caller,
     incident: &Record<'_, Incident>,
@@ -108,7 +109,8 @@ async fn area(
     Ok(districts.iter().map(|district| title(district, &records, languages)).collect())
 }
 
-/// A message has one area for both of its `languages`.
+/// Returns the name of `district` for a warning. A warning has one area text for both `languages`, so the fallback for
+/// the whole city contains both.
 fn title(district: &str, records: &[Twin], languages: [Language; 2]) -> String {
     let mut records = records.iter().filter_map(|twin| twin.device.as_ref());
     let record = records.find(|record| district_of(&record.name) == Some(district));
@@ -119,7 +121,7 @@ fn title(district: &str, records: &[Twin], languages: [Language; 2]) -> String {
     }
 }
 
-/// The oldest first.
+/// Returns the records of the warnings about `incident`, oldest first.
 async fn messages(
     caller: &Caller,
     incident: &DeviceName,

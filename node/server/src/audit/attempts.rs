@@ -1,4 +1,5 @@
-//! Limits the entries about refused and denied calls by counting them, and finds callers with many denials. Pure.
+//! Limits the number of audit entries about attempts, meaning refused and denied calls, by counting repeats. Also finds
+//! callers with many denials. This module does no I/O.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -8,32 +9,33 @@ use kvarter_conventions::time::SECOND_US;
 
 use super::{Entry, Outcome};
 
-/// Within a period, equal attempts become two entries: the first one, and the count of the others.
+/// The period for counting. Within it, identical attempts produce two entries: the first attempt, and a count of the
+/// rest.
 pub(super) const PERIOD: Duration = Duration::from_secs(300);
-/// Different attempts of one caller in a period. Further ones are counted for the caller.
+/// Maximum number of distinct attempts that are listed for one caller in a period. Further ones are only counted.
 pub(super) const CALLER_ATTEMPTS_MAX: usize = 50;
-/// Different attempts of all callers in a period.
+/// Maximum number of distinct attempts that are listed for all callers together in a period.
 const ATTEMPTS_MAX: usize = 500;
-/// Callers that are told apart in a period. Further ones are counted together.
+/// Maximum number of callers that are tracked separately in a period. Further ones are counted together.
 const CALLERS_MAX: usize = 200;
-/// Objects that the entry of an attempt names.
+/// Maximum number of objects that the entry for an attempt lists.
 const OBJECTS_MAX: usize = 10;
-/// So many denials of one caller in a period raise the alarm. A person's mistakes are fewer.
+/// This many denials of one caller in a period raise an alarm. A person's honest mistakes cause fewer.
 pub(super) const ALARM_DENIALS_MIN: u64 = 20;
 
-/// Stands for the callers beyond [`CALLERS_MAX`].
+/// The name under which all callers beyond [`CALLERS_MAX`] are counted.
 const OTHERS: &str = "other callers";
 
 #[derive(Default)]
 pub(super) struct Attempts {
     begin_us: i64,
-    /// As of the last [`Self::advance`].
+    /// The time of the last call to [`Self::advance`].
     now_us: i64,
-    /// The calls that no entry has counted yet, and the time of the last one.
+    /// For each distinct attempt, the number of repeats that are not in the log yet, and the time of the last one.
     counts: BTreeMap<Entry, (u64, i64)>,
-    /// By subject, or by address if there is none.
+    /// Counters for each caller, keyed by its subject, or by its address if it is unauthenticated.
     callers: BTreeMap<String, Tally>,
-    /// The callers with many denials in the period before.
+    /// The callers that had many denials in the previous period.
     suspects_before: BTreeSet<String>,
 }
 
@@ -41,12 +43,13 @@ pub(super) struct Attempts {
 struct Tally {
     different: usize,
     denials: u64,
-    /// At most [`ALARM_DENIALS_MIN`].
+    /// Digests of the unknown tokens that this caller has tried. At most [`ALARM_DENIALS_MIN`] are kept.
     unknown_tokens: BTreeSet<u64>,
 }
 
 impl Tally {
-    /// An unknown token counts once: a client that waits for its enrolment repeats one, and guessing takes many.
+    /// Counts a denial towards the alarm. Each unknown token counts only once: a client that awaits its enrolment
+    /// repeats one token, whereas guessing needs many.
     fn count_denial(&mut self, unknown_token: Option<u64>) {
         if self.denials < ALARM_DENIALS_MIN && unknown_token.is_none_or(|token| self.unknown_tokens.insert(token)) {
             self.denials += 1;
@@ -55,7 +58,7 @@ impl Tally {
 }
 
 impl Attempts {
-    /// Counts `attempt`, which has no time yet. Returns it if it is to be written now.
+    /// Counts `attempt`, which has no timestamp yet. Returns it if it should be written to the log now.
     pub(super) fn add(&mut self, mut attempt: Entry) -> Option<Entry> {
         let unknown_token = attempt.unknown_token.take();
         if attempt.objects.len() > OBJECTS_MAX {
@@ -90,8 +93,8 @@ impl Attempts {
         None
     }
 
-    /// Entries for the calls that were only counted so far. Files are in the order of time, so such an entry has the
-    /// time of its writing, and its summary has that of the last call.
+    /// Returns entries for the calls that have only been counted so far. Files are sorted by time, so such an entry
+    /// gets the time at which it is written, and its summary states the time of the last call.
     pub(super) fn take_counts(&mut self) -> Vec<Entry> {
         let counted = self.counts.iter_mut().filter(|(_, (count, _))| *count > 0);
         let entries = counted.map(|(entry, (count, last_us))| {
@@ -102,7 +105,7 @@ impl Attempts {
         entries.collect()
     }
 
-    /// Begins a new period if it is due, and returns the counts of the old one.
+    /// Starts a new period if the current one is over, and returns the entries with the old period's counts.
     pub(super) fn advance(&mut self, now_us: i64) -> Vec<Entry> {
         self.now_us = now_us;
         if Duration::from_micros(now_us.abs_diff(self.begin_us)) < PERIOD {

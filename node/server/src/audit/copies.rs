@@ -1,5 +1,5 @@
-//! Calls between nodes about the audit log. A node fetches the end of every file of which another node has more, also of
-//! files that the other node has only copied.
+//! Replicates the audit log between nodes. A node fetches the missing tail of every file that is longer on another
+//! node, including files that the other node has itself only copied.
 
 use std::collections::BTreeMap;
 use std::io::{self, Read as _};
@@ -14,36 +14,37 @@ use xxhash_rust::xxh3::Xxh3;
 use super::AuditLog;
 use super::files::{self, FileIndex};
 
-/// Bytes in one answer.
+/// Maximum number of file bytes in one reply.
 const PART_BYTES: u64 = 1 << 20;
 const DEADLINE: Duration = Duration::from_secs(2);
 
-/// Begins with [`crate::peer_router::AUDIT_TAG`].
+/// A request about the audit log to another node. Its encoding begins with [`crate::door::AUDIT_TAG`].
 #[derive(Clone, PartialEq, Message)]
 struct Request {
     #[prost(message, required, tag = "9")]
     wanted: Wanted,
 }
 
-/// The lengths of all files, or a part of one.
+/// What a request asks for: either the lengths of all audit files, or a part of one file.
 #[derive(Clone, PartialEq, Message)]
 struct Wanted {
-    /// Empty: the lengths.
+    /// The file to read. If empty, the request is for the lengths of all files.
     #[prost(string, tag = "1")]
     name: String,
     #[prost(uint64, tag = "2")]
     offset: u64,
-    /// Of the caller's lengths. A node that has the same sends none.
+    /// Digest of the requesting node's own file lengths. A node with the same digest leaves the lengths out of its
+    /// reply.
     #[prost(fixed64, tag = "3")]
     digest: u64,
-    /// The node first writes all that it has recorded.
+    /// Whether the request is for a search, so that the other node first writes all its pending entries.
     #[prost(bool, tag = "4")]
     is_for_search: bool,
 }
 
 #[derive(Clone, PartialEq, Message)]
 struct Reply {
-    /// False after a failure, and from programs without an audit log.
+    /// Whether this is a valid reply. False after a failure, and from releases without an audit log.
     #[prost(bool, tag = "9")]
     is_answer: bool,
     #[prost(btree_map = "string, uint64", tag = "10")]
@@ -84,7 +85,7 @@ impl AuditLog {
     }
 }
 
-/// Fetches all that `node` has and `log` lacks.
+/// Fetches all audit entries that `node` has and `log` lacks.
 pub(super) async fn fetch(
     log: &Arc<AuditLog>,
     cluster: &Cluster,
@@ -94,7 +95,7 @@ pub(super) async fn fetch(
     fetch_by(log, is_for_search, |request| async move { cluster.call(node, request, DEADLINE).await.ok() }).await
 }
 
-/// `send` calls the other node. The newest files come first.
+/// Fetches the entries that `log` lacks, newest files first. `send` sends one request to the other node.
 pub(super) async fn fetch_by<F: Future<Output = Option<Bytes>>>(
     log: &Arc<AuditLog>,
     is_for_search: bool,

@@ -1,6 +1,7 @@
-//! Limits the entries about successful calls in drill districts by counting them. Pure.
+//! Limits the number of audit entries about successful calls in drill districts, by counting them. Those districts hold
+//! the devices of fault drills. This module does no I/O.
 //!
-//! They are not left out, since a twin in such a district may stand for something real.
+//! The calls are not left out entirely, since a twin in such a district may stand for a real device.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -10,15 +11,15 @@ use kvarter_conventions::{district_of, is_drill_district};
 use super::{Entry, Outcome};
 
 const PERIOD: Duration = Duration::from_secs(60);
-/// Calls of one caller and method that get their own entries in a period.
+/// Number of calls per caller and method that get their own entries in a period. Further ones are only counted.
 pub(super) const LISTED_MAX: usize = 10;
-/// What a drill calls for single devices. None of these sets a route or a property.
+/// The methods that a drill calls for single devices. Counting them is safe, since none sets a route or a property.
 const METHODS: [&str; 3] = ["IssueCommand", "PatchDesired", "RetireDevice"];
 
 #[derive(Default)]
 pub(super) struct DrillCalls {
     begin_us: i64,
-    /// By the entry that will count them.
+    /// The counters for each caller and method, keyed by the audit entry that will report the count.
     tallies: BTreeMap<Entry, Tally>,
 }
 
@@ -31,7 +32,7 @@ struct Tally {
 }
 
 impl DrillCalls {
-    /// Returns `call`, which has no time yet, if it is to be written now. Otherwise it is counted.
+    /// Returns `call`, which has no timestamp yet, if it should be written to the log now. Otherwise only counts it.
     pub(super) fn add(&mut self, call: Entry) -> Option<Entry> {
         let Some(district) = drill_district(&call) else { return Some(call) };
         let summary = "further calls in drill districts".to_owned();
@@ -55,7 +56,7 @@ impl DrillCalls {
         entries.collect()
     }
 
-    /// Begins a new period if it is due, and returns the counts of the old one.
+    /// Starts a new period if the current one is over, and returns the entries with the old period's counts.
     pub(super) fn advance(&mut self, now_us: i64) -> Vec<Entry> {
         if Duration::from_micros(now_us.abs_diff(self.begin_us)) < PERIOD {
             return Vec::new();
@@ -66,7 +67,8 @@ impl DrillCalls {
     }
 }
 
-/// The full name of the call's district, if the call may be counted.
+/// Returns the full name of the call's district if this is a routine drill call, which may be counted instead of
+/// listed.
 fn drill_district(call: &Entry) -> Option<String> {
     let [twin] = call.objects.as_slice() else { return None };
     let district = district_of(twin)?;

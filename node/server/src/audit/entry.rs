@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-/// `AuditEntry` in `audit.proto` describes the fields.
+/// An entry of the audit log. The fields are documented at `AuditEntry` in `audit.proto`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct Entry {
     pub(crate) time_us: i64,
@@ -22,10 +22,11 @@ pub(crate) struct Entry {
     pub(crate) outcome: Outcome,
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(crate) reason: String,
-    /// Absent: one call.
+    /// The number of calls that this entry stands for. `None` means one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) count: Option<u64>,
-    /// Tells apart the tokens that the cluster does not know. It is never written.
+    /// Digest of the call's token if the cluster does not know it, used to count distinct wrong tokens. Never written
+    /// to a file.
     #[serde(skip)]
     pub(crate) unknown_token: Option<u64>,
 }
@@ -36,7 +37,7 @@ pub(crate) enum Outcome {
     Done,
     Refused,
     Denied,
-    /// The entry only counts entries that could not be written.
+    /// Not the outcome of a call: this entry counts other entries that could not be written.
     Lost,
     #[default]
     #[serde(other)]

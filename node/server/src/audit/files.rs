@@ -1,7 +1,8 @@
-//! The directory of the audit log. All calls block.
+//! The files of the audit log in their directory. These functions do blocking I/O.
 //!
-//! A file is named `{day}.{changes or attempts}.{run}.jsonl`. Only the process that drew `run` adds entries to it, and only at its
-//! end. So each copy of a file is a beginning of the original, and the longest copy is the best.
+//! A file is named `{day}.{changes or attempts}.{run}.jsonl`, where `run` is the random id of one process. Only that
+//! process adds entries to the file, and only by appending. So every copy of a file is a prefix of the original, and
+//! the longest copy is the most complete.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
@@ -14,9 +15,9 @@ use parking_lot::Mutex;
 use super::Entry;
 use crate::api::timestamp;
 
-/// Added to the name of a file that was deleted for lack of room. An empty file with that name stays.
+/// Suffix of the empty marker file that replaces an audit file which was deleted early for lack of space.
 const DELETED: &str = ".deleted";
-/// The last microsecond of the year 9999, up to which days sort as texts.
+/// The last microsecond of the year 9999. Up to then, dates sort correctly as strings.
 const LATEST_US: i64 = 253_402_300_799_999_999;
 
 pub(super) struct Files {
@@ -28,13 +29,13 @@ pub(super) struct Files {
 
 #[derive(Clone, Default)]
 pub(super) struct FileIndex {
-    /// The synced bytes of each file, by name.
+    /// The number of synced bytes in each file, by file name.
     pub(super) lengths: BTreeMap<String, u64>,
-    /// The files that were deleted for lack of room.
+    /// The files that were deleted early for lack of space.
     pub(super) deleted: BTreeSet<String>,
 }
 
-/// `2026-12-20`, in UTC.
+/// Returns the UTC date of `time_us`, such as `2026-12-20`.
 pub(super) fn day_of(time_us: i64) -> String {
     day_of_file(&timestamp(time_us.clamp(0, LATEST_US)).to_string()).to_owned()
 }
@@ -76,17 +77,18 @@ impl Files {
         Ok(Self { directory, index: Mutex::new(index), changing: Mutex::default() })
     }
 
-    /// Does not wait for the disk.
+    /// Runs `read` on the in-memory index of the files. This does not wait for the disk.
     pub(super) fn index<T>(&self, read: impl FnOnce(&FileIndex) -> T) -> T {
         read(&self.index.lock())
     }
 
-    /// 0 if there is no such file. Does not wait for the disk.
+    /// Returns the synced length of a file, or 0 if there is no such file. This does not wait for the disk.
     pub(super) fn length(&self, name: &str) -> u64 {
         self.index(|index| index.lengths.get(name).copied().unwrap_or_default())
     }
 
-    /// Writes and syncs `bytes`, unless the file does not end at `offset`. After a failure, repeat it with the same beginning.
+    /// Appends and syncs `bytes` if the file ends at `offset`, and otherwise does nothing. After a failure, the retry
+    /// must begin with the same bytes, since some may have been written.
     pub(super) fn append(&self, name: &str, offset: u64, bytes: &[u8]) -> io::Result<()> {
         let _changing = self.changing.lock();
         if self.length(name) != offset {
@@ -103,7 +105,7 @@ impl Files {
         Ok(())
     }
 
-    /// The synced bytes from `offset` on. `name` must be in the index.
+    /// Opens a reader over the file's synced bytes from `offset` on. `name` must be in the index.
     pub(super) fn read(&self, name: &str, offset: u64) -> io::Result<Take<File>> {
         let length = self.index(|index| index.lengths.get(name).copied()).ok_or(io::ErrorKind::NotFound)?;
         let mut file = File::open(self.directory.join(name))?;
@@ -111,8 +113,9 @@ impl Files {
         Ok(file.take(length.saturating_sub(offset)))
     }
 
-    /// Deletes the files from before `first_day`. While the others are larger than `bytes_max`, deletes the oldest with
-    /// attempts from before `today`. Changes are never deleted early: a caller could push out those of others.
+    /// Deletes the files from before `first_day`. While the rest are larger than `bytes_max`, also deletes the oldest
+    /// files of attempts from before `today`. Files of changes are never deleted early, because one caller could then
+    /// push out the entries of others.
     pub(super) fn prune(&self, first_day: &str, today: &str, bytes_max: u64) -> io::Result<()> {
         let _changing = self.changing.lock();
         let is_expired = |name: &&String| day_of_file(name) < first_day;
@@ -147,7 +150,7 @@ impl FileIndex {
         self.lengths.values().sum()
     }
 
-    /// The file to delete next for lack of room.
+    /// Returns the file to delete next if the log is larger than `bytes_max`.
     fn excess(&self, today: &str, bytes_max: u64) -> Option<String> {
         if self.bytes() <= bytes_max {
             return None;

@@ -1,4 +1,5 @@
-//! This node's own part of the audit log: the entries that wait for the disk, and the files. Knows no other node.
+//! The local part of the audit log: the entries that are waiting to be written, and the files. This module does not
+//! talk to other nodes.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -19,20 +20,20 @@ use super::files::{self, FileIndex, Files};
 use super::{Entry, Outcome};
 use crate::config;
 
-/// Entries that wait while the disk fails. Further ones are only counted.
+/// Maximum size of the entries that are buffered while the disk fails. Further ones are only counted.
 const PENDING_BYTES_MAX: usize = 32 << 20;
-/// The node complains from this part of `audit.bytes` on, so that there is time to archive.
+/// The node raises an alarm once the log reaches this percentage of `audit.bytes`, so that there is time to archive it.
 const FILLING_PERCENT: u64 = 80;
-/// Callers that the complaint about denials names.
+/// Maximum number of callers that the alarm about denied calls lists by name.
 const NAMED_CALLERS: usize = 3;
 
 pub(crate) struct AuditLog {
     files: Files,
     config: config::Audit,
     ports: Ports,
-    /// Replaces the clock of `ports` once the cluster has started.
+    /// The cluster's time, which replaces the clock of `ports` once the cluster has started.
     calendar: OnceLock<Arc<Calendar>>,
-    /// Tells this process's files from all others.
+    /// Random id that distinguishes this process's audit files from all others.
     run: u64,
     pending: Mutex<Pending>,
     recorded: Notify,
@@ -43,11 +44,11 @@ pub(crate) struct AuditLog {
 
 #[derive(Default)]
 struct Pending {
-    /// By name of the file.
+    /// The JSON lines that are waiting to be written, by file name.
     lines: BTreeMap<String, Vec<u8>>,
     attempts: Attempts,
     drills: DrillCalls,
-    /// Counts the entries that found no room.
+    /// An entry that counts the entries that were dropped because the buffer was full.
     lost: Option<Entry>,
 }
 
@@ -89,7 +90,7 @@ impl AuditLog {
         self.recorded.notified().await;
     }
 
-    /// Runs `work` where it may block.
+    /// Runs `work` on a thread that may block.
     pub(super) async fn blocking<T: Send + 'static>(
         self: &Arc<Self>,
         work: impl FnOnce(&Self) -> io::Result<T> + Send + 'static,
@@ -118,7 +119,7 @@ impl AuditLog {
         Ok(())
     }
 
-    /// Like [`Self::write`], and does not wait for the end of the period with the counts of calls.
+    /// Like [`Self::write`], but also writes the counts of repeated calls now, instead of at the end of their period.
     pub(super) fn write_with_counts(&self) -> io::Result<()> {
         let mut pending = self.pending.lock();
         for entry in pending.attempts.take_counts().into_iter().chain(pending.drills.take_counts()) {
@@ -128,7 +129,7 @@ impl AuditLog {
         self.write()
     }
 
-    /// [`Files::append`]. A failure is a complaint until the next success.
+    /// Appends to a file with [`Files::append`]. A failure raises an alarm until the next append succeeds.
     pub(super) fn append(&self, name: &str, offset: u64, bytes: &[u8]) -> io::Result<()> {
         let appended = self.files.append(name, offset, bytes);
         let was_failing = self.is_failing.swap(appended.is_err(), Ordering::Relaxed);
@@ -176,7 +177,8 @@ impl AuditLog {
         }
     }
 
-    /// The time is read under the lock, so that each file is in order.
+    /// Timestamps `entry` and queues it for writing. The time is read under the lock, so that each file is sorted by
+    /// time.
     fn push(&self, pending: &mut Pending, entry: Entry) {
         if pending.lines.values().map(Vec::len).sum::<usize>() > PENDING_BYTES_MAX {
             let lost = pending.lost.get_or_insert_default();

@@ -1,4 +1,4 @@
-//! Reads a page of entries: day by day, merging the files of a day by time. Blocks.
+//! Reads a page of audit entries day by day, merging each day's files by time. This does blocking I/O.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
@@ -11,10 +11,10 @@ use super::files::{self, FileIndex, Files};
 use super::{Entry, Outcome};
 use crate::api::timestamp;
 
-/// A page ends after so much was read, so that a call ends in time and its response stays small.
+/// A page ends once this many bytes have been read, so that a call ends in time and its response stays small.
 const READ_BYTES: usize = 8 << 20;
 
-/// A field that is absent or empty is no condition.
+/// The conditions of a search in the audit log. A field that is absent or empty matches every entry.
 #[derive(Default)]
 pub(crate) struct AuditFilter {
     pub(crate) begin_us: Option<i64>,
@@ -26,25 +26,25 @@ pub(crate) struct AuditFilter {
     pub(crate) outcome: Option<Outcome>,
 }
 
-/// Where a search continues. It is valid on every node, since they have the same files.
+/// The position at which a search continues. It is valid on every node, since all nodes have the same files.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct AuditCursor {
     day: String,
-    /// By name of the file.
+    /// The byte offset at which reading continues in each file of `day`, by file name.
     offsets: BTreeMap<String, u64>,
 }
 
 #[derive(Debug, Default)]
 pub(crate) struct AuditPage {
     pub(crate) entries: Vec<Entry>,
-    /// `None`: this is the last page.
+    /// Where the next page begins, or `None` if this is the last page.
     pub(crate) next: Option<AuditCursor>,
-    /// Why entries may be missing.
+    /// Reasons why entries may be missing from the page.
     pub(crate) warnings: Vec<String>,
 }
 
 impl AuditFilter {
-    /// `entry` with only the wanted objects, if it matches.
+    /// Returns `entry` with only the requested objects, or `None` if it does not match the filter.
     fn apply(&self, mut entry: Entry) -> Option<Entry> {
         let is_about_objects = !self.twins.is_empty() || self.district.is_some();
         entry.objects.retain(|object| self.twins.is_empty() || self.twins.contains(object));
@@ -59,19 +59,20 @@ impl AuditFilter {
     }
 }
 
-/// One file, with its next entry.
+/// A reader of one audit file, with the entry that it yields next.
 struct Head<'a> {
     name: &'a str,
     reader: BufReader<Take<File>>,
-    /// Of the line of `entry`.
+    /// The byte offset of the line that holds `entry`.
     offset: u64,
     line: Vec<u8>,
-    /// `None`: the file has ended.
+    /// The file's next entry, or `None` at the end of the file.
     entry: Option<Entry>,
 }
 
 impl Head<'_> {
-    /// Reads the next entry, and returns the one before. An unfinished last line is still being copied, or was never synced.
+    /// Reads the next entry, and returns the previous one. An unfinished last line is ignored, since it is still being
+    /// copied or was never synced.
     fn advance(&mut self, warnings: &mut Vec<String>) -> io::Result<Option<Entry>> {
         loop {
             self.offset += self.line.len() as u64;

@@ -1,4 +1,4 @@
-//! The audit log of one or a few nodes on real files, with a clock that the test sets.
+//! Tests of the audit log of one or a few nodes, on real files and with a clock that the test sets.
 
 use std::fs;
 use std::path::Path;
@@ -31,7 +31,7 @@ struct Harness {
 }
 
 impl Harness {
-    /// Begins at 2027-01-15 08:00 UTC.
+    /// Creates a harness whose clock starts at 2027-01-15 08:00 UTC.
     fn new() -> Self {
         Self { directory: TempDir::new().unwrap(), clock: Arc::new(SetClock(1_800_000_000_000_000.into())) }
     }

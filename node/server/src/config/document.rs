@@ -1,4 +1,4 @@
-//! Reads the file and the environment into one document, and refuses keys that are not in the sample.
+//! Merges the settings file and the environment into one TOML document, and refuses keys that are not in `sample.toml`.
 
 use std::collections::BTreeSet;
 
@@ -7,20 +7,23 @@ use toml::{Spanned, Table, Value};
 
 use super::{ConfigError, SAMPLE, sizes};
 
-/// Variables with this prefix are settings. Kubernetes never creates variables with two underscores for a service.
+/// Environment variables with this prefix are settings. The double underscore avoids the variables that Kubernetes
+/// creates for services.
 const VARIABLE_PREFIX: &str = "KVARTER_NODE__";
 
-/// The default of `machine`, which the chart sets. It lacks the prefix, so that earlier programs do not refuse it.
+/// Variable with the default for `machine`, set by the Helm chart. It lacks the settings prefix, so that earlier
+/// releases do not refuse it as an unknown key.
 const MACHINE_VARIABLE: &str = "KVARTER_MACHINE";
 
-/// Keys whose value in the sample is an example, not a default.
+/// Required keys. Their values in the sample are examples, not defaults.
 const REQUIRED: [&str; 7] = ["id", "data_dir", "peer.address", "api.address", "tls.ca", "tls.certificate", "tls.key"];
 
-/// Lists whose value in the sample is an example too; they are empty by default.
+/// Lists that are empty by default. Their values in the sample are only examples.
 const EMPTY_UNLESS_GIVEN: [(&str, &str); 4] =
     [("page", "proxies"), ("access", "grants"), ("cluster", "initial"), ("cluster", "join")];
 
-/// The defaults, overridden by `text`, overridden by `environment`. `source` names the text in errors.
+/// Returns the defaults, overridden by `text`, overridden by `environment`. `source` is the name used for `text` in
+/// errors.
 pub(super) fn merge(
     text: &str,
     source: &str,
@@ -46,7 +49,7 @@ pub(super) fn merge(
     }
     let is_named = at(&given, "name").and_then(Value::as_str).is_some_and(|name| !name.is_empty());
     if is_named {
-        // Zero stands for none; an id that is given anyway is an error.
+        // A named node gets the id 0, which means none. If an id is given anyway, the range check refuses it later.
         given.entry("id").or_insert(Value::Integer(0));
     }
     for key in REQUIRED {
@@ -65,7 +68,7 @@ pub(super) fn merge(
     Ok(merged)
 }
 
-/// The value at a dotted path.
+/// Returns the value at a dotted path such as `cluster.shards`.
 pub(super) fn at<'a>(table: &'a Table, path: &str) -> Option<&'a Value> {
     match path.split_once('.') {
         None => table.get(path),
@@ -138,7 +141,7 @@ fn parse_value(text: &str) -> Option<Value> {
     table.remove("value")
 }
 
-/// The text of a file, to find the place of a key in it.
+/// The text of a settings file, kept to find the line number of a key for error messages.
 struct File<'a> {
     text: &'a str,
     source: &'a str,

@@ -1,12 +1,14 @@
-//! Reads an entry of `access.grants`.
+//! Parses an entry of the setting `access.grants`.
 
 use kvarter_access::{Binding, Role, SCOPE_VALUES_MAX, Scope};
 use kvarter_conventions::parse_duration;
 
-/// Connectors and vendors need a scope in the settings, since a chart has no other way to grant their role.
+/// The roles that may have a scope in the settings. Connectors and vendors need one there, since a Helm chart has no
+/// other means of granting their roles.
 const ROLES_WITH_SCOPE: [&str; 2] = ["gateway", Role::VENDOR];
 
-/// Reads `ROLE=SUBJECT`, which may be followed by the options of `kvarter role grant` for a scope and a longest hold.
+/// Parses `ROLE=SUBJECT`, optionally followed by the options of `kvarter role grant` for a scope and a maximum hold
+/// time.
 pub(super) fn parse(text: &str) -> Result<Binding, String> {
     let (grant, options) = text.split_at(text.find(" --").unwrap_or(text.len()));
     let mut binding = Binding::configured(grant).map_err(|error| error.to_string())?;

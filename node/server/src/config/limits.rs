@@ -10,7 +10,7 @@ use tracing_subscriber::EnvFilter;
 use super::{Config, ConfigError, document};
 use crate::backup;
 
-/// Minimum and maximum of each number.
+/// The minimum and maximum of each numeric setting.
 const RANGES: [(&str, i64, i64); 33] = [
     ("access.calls_per_second", 10, 1_000_000),
     ("access.readings_per_second", 1_000, 100_000_000),
@@ -47,7 +47,7 @@ const RANGES: [(&str, i64, i64); 33] = [
     ("telemetry.trace_ratio", 0, 1),
 ];
 
-/// A key, what its text must be, and the check of that.
+/// A rule for a text setting: its key, a description of the allowed values, and the function that checks them.
 type TextRule = (&'static str, &'static str, fn(&str) -> bool);
 
 const SOCKET: &str = "ip:port, e.g. 0.0.0.0:7400";
@@ -198,7 +198,7 @@ fn check_join(cluster: &super::Cluster) -> Result<(), ConfigError> {
     }
 }
 
-/// Never a number, so that a name cannot be mistaken for an id.
+/// Whether `text` is a valid node name. A name needs a letter, so that it cannot be mistaken for an id.
 fn is_name(text: &str) -> bool {
     let is_part = |character: char| character.is_ascii_alphanumeric() || matches!(character, '-' | '.');
     text.is_empty() || text.len() <= 253 && text.chars().all(is_part) && text.chars().any(|it| it.is_ascii_alphabetic())

@@ -1,10 +1,10 @@
-//! Settings for one of several servers, with the documentation of all other keys.
+//! Generates the settings file for one server of a cluster. All other keys stay in it as documented comments.
 
 use toml::Value;
 
 use super::SAMPLE;
 
-/// Settings that every node has, with the values from [`SAMPLE`].
+/// Required settings that a generated file takes unchanged from [`SAMPLE`].
 const KEPT: [&str; 4] = ["data_dir", "tls.ca", "tls.certificate", "tls.key"];
 
 /// `host:port`, with an IPv6 address in brackets.
@@ -12,8 +12,9 @@ pub fn address(host: &str, port: u16) -> String {
     if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
 }
 
-/// [`SAMPLE`] for the node `name` at `host`, which forms or joins the cluster of the nodes at `members`. `further` has
-/// values by their dotted keys. Other optional settings are comments, so that the defaults of later versions apply.
+/// Adapts [`SAMPLE`] for the node `name` at `host`, which forms or joins the cluster of the nodes at `members`.
+/// `further` has additional values by their dotted keys. Other optional settings are commented out, so that the
+/// defaults of later versions apply.
 pub fn settings_of_server(name: &str, host: &str, members: &[&str], further: &[(&str, Value)]) -> String {
     let quoted = |host: &str, port: u16| format!("\"{}\"", address(host, port));
     let join: Vec<_> = members.iter().map(|member| quoted(member, 7401)).collect();

@@ -1,8 +1,8 @@
-//! Settings that are numbers of bytes may be written with a unit, such as `30GiB`. Pure.
+//! Parses settings that are numbers of bytes, which may be written with a unit, such as `30GiB`.
 
 use toml::{Table, Value};
 
-/// In lower case. `Gi` and `G` are those of Kubernetes.
+/// The unit suffixes, in lower case, and their factors. Short forms such as `Gi` and `G` follow Kubernetes.
 const UNITS: [(&[&str], f64); 9] = [
     (&["", "b"], 1.0),
     (&["kb", "k"], 1e3),
@@ -19,7 +19,7 @@ pub(super) fn is_size(key: &str) -> bool {
     key.ends_with("bytes")
 }
 
-/// `None`: the text is no size.
+/// Parses a size into bytes. Returns `None` if the text is not a valid size.
 #[expect(clippy::cast_possible_truncation, reason = "it saturates, and the limits of the setting then refuse it")]
 pub(super) fn parse(text: &str) -> Option<i64> {
     let text = text.trim().to_lowercase().replace('_', "");
@@ -29,7 +29,7 @@ pub(super) fn parse(text: &str) -> Option<i64> {
     (bytes >= 0.0).then_some(bytes.round() as i64)
 }
 
-/// Replaces each size that is a text with its number.
+/// Replaces each size that is written as a string with its number of bytes.
 pub(super) fn convert(table: &mut Table) {
     for (key, value) in table {
         match value {

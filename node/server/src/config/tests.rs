@@ -1,4 +1,4 @@
-//! Which settings are accepted, and the errors for others.
+//! Tests of which settings are accepted, and of the errors for the others.
 
 use super::*;
 

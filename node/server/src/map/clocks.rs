@@ -1,4 +1,5 @@
-//! Which gateways play recorded or simulated data, and how far their clocks are behind. Pure.
+//! Detects which gateways play recorded or simulated data, and how far their clocks are behind. This module does no
+//! I/O.
 //!
 //! Each gateway has its own clock, so that live and simulated devices can be on one map.
 
@@ -8,18 +9,19 @@ use bytes::Bytes;
 use kvarter_actors::message::GatewayClock;
 use kvarter_conventions::time::HOUR_US;
 
-/// A gateway whose newest data is older than this when it arrives plays a recording or a simulation.
+/// If a gateway's newest data is older than this on arrival, the gateway is assumed to play a recording or a
+/// simulation.
 const RECORDED_US: i64 = HOUR_US;
 
 #[derive(Default)]
 pub(super) struct Clocks {
-    /// How far each such gateway is behind, by the id of its stream.
+    /// The lag of each gateway that plays recorded data, in microseconds, by the id of its stream.
     recorded: BTreeMap<Bytes, i64>,
     is_mostly_recorded: bool,
 }
 
 impl Clocks {
-    /// Takes over what all pages of all shards say. Returns whether a clock has jumped.
+    /// Updates the lags from the reports in all pages of all shards. Returns whether any gateway's clock has jumped.
     pub(super) fn update(&mut self, parts: &[GatewayClock]) -> bool {
         let mut lags: BTreeMap<&Bytes, Option<i64>> = BTreeMap::new();
         for part in parts {
@@ -30,7 +32,7 @@ impl Clocks {
         let mut recorded = BTreeMap::new();
         for (stream, lag_us) in lags {
             let before_us = self.recorded.get(stream).copied().unwrap_or(0);
-            // A gateway that is not sending keeps its clock.
+            // A gateway that is not sending keeps its previous lag.
             let lag_us = lag_us.unwrap_or(before_us);
             has_jumped |= (lag_us - before_us).abs() > RECORDED_US;
             if lag_us > RECORDED_US {
@@ -53,12 +55,12 @@ impl Clocks {
         self.recorded.iter().map(clock).collect()
     }
 
-    /// The least lag of the gateways that are not live; 0 if there is none.
+    /// Returns the smallest lag of the gateways that play recorded data, or 0 if there is none.
     pub(super) fn recorded_behind_us(&self) -> i64 {
         self.recorded.values().copied().min().unwrap_or(0)
     }
 
-    /// The lag of most devices.
+    /// Returns the lag that applies to most devices: 0 in a live city, and otherwise the lag of the recorded data.
     pub(super) fn city_behind_us(&self) -> i64 {
         if self.is_mostly_recorded { self.recorded_behind_us() } else { 0 }
     }

@@ -1,16 +1,17 @@
-//! The names of a map's rows. Neighbours mostly differ in their last digits, so each name keeps only what it does not
-//! share with the previous one.
+//! Stores the names of a map's rows with prefix compression. Neighbouring names mostly differ in their last digits, so
+//! each keeps only what it does not share with the previous one.
 
 use std::ops::Range;
 
-/// Names in a block, whose first name is whole. A read decodes up to this many that it does not need.
+/// Number of names per block. A block's first name is stored in full, so a read decodes at most this many unneeded
+/// names.
 const BLOCK_NAMES: usize = 64;
 
 #[derive(Default)]
 pub(super) struct Names {
-    /// For each name, the bytes at its start that the previous one has too.
+    /// For each name, the length of the prefix that it shares with the previous name.
     shared_bytes: Vec<u8>,
-    /// The rest of each name, followed by a newline.
+    /// The unshared suffix of each name, followed by a newline.
     rests: String,
     /// Where each block begins in `rests`.
     block_starts: Vec<usize>,
@@ -18,7 +19,7 @@ pub(super) struct Names {
 }
 
 impl Names {
-    /// `name` must have no newline.
+    /// Appends `name`, which must not contain a newline.
     pub(super) fn push(&mut self, name: &str) {
         if self.shared_bytes.len().is_multiple_of(BLOCK_NAMES) {
             self.block_starts.push(self.rests.len());

@@ -1,11 +1,12 @@
-//! How often a map asks the shards, and when it sends an empty message. Pure.
+//! Decides how often a map polls the shards, and when it sends an empty message as a keepalive. This module does no
+//! I/O.
 
 use std::time::Duration;
 
 const PAUSE_MIN: Duration = Duration::from_secs(1);
-/// A page takes a longer silence for a dead node.
+/// Maximum pause between two polls. After a longer silence, the web page assumes that the node is dead.
 const PAUSE_MAX: Duration = Duration::from_secs(5);
-/// A pause is at least this many times as long as the read before it.
+/// A pause lasts at least this many times as long as the preceding poll took.
 const PAUSE_PER_READ: u32 = 10;
 /// A map with this many rows has the longest pause, since each read costs the nodes and all watchers more. The pause
 /// grows with the square of the rows, so half as many get 1.25 s.
@@ -14,9 +15,9 @@ const LARGE_MAP_ROWS: f64 = 1_000_000.0;
 const QUIET_MAX: Duration = PAUSE_MAX.saturating_add(PAUSE_MIN);
 
 pub(super) struct Pace {
-    /// The time until the next read.
+    /// The time until the next poll of the shards.
     pub(super) pause: Duration,
-    /// The time since the last message.
+    /// The time since the last message to the watchers.
     quiet: Duration,
 }
 

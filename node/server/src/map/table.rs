@@ -19,10 +19,11 @@ use super::clocks::Clocks;
 use super::names::Names;
 use crate::api::{ask, route};
 
-/// A shard whose reads have failed for this long is out of contact with all its devices. An election takes less.
+/// Once reads of a shard have failed for this long, its devices are shown as out of contact. An election takes less
+/// time.
 const FAILING_MAX: Duration = Duration::from_secs(4);
 const STALENESS_MAX_MS: u32 = 2_000;
-/// Devices in one message.
+/// Maximum number of devices in one message to watchers.
 pub(super) const PART: usize = 50_000;
 
 const NO_LEVEL: u8 = 255;
@@ -39,9 +40,10 @@ struct Row {
 
 #[derive(Default)]
 pub(super) struct Table {
-    /// Set while a task keeps the table current. Without it, the streams of all watchers end.
+    /// Broadcasts changes to the watchers. It is set while a task keeps the table current; dropping it ends all their
+    /// streams.
     pub(super) changes: Option<broadcast::Sender<MapUpdate>>,
-    /// Every shard has answered once.
+    /// Whether every shard has answered at least once.
     is_complete: bool,
     shards: BTreeMap<ShardId, Shard>,
     rows: Vec<Row>,
@@ -56,28 +58,30 @@ pub(super) struct Table {
 struct Shard {
     /// Each device's number in the shard, in ascending order, and the number of its row.
     rows: Vec<(u32, u32)>,
-    /// By the first device of a page: the memo of the last answer, if the rows are as that answer left them.
+    /// For each page, keyed by its first device number, the memo from the shard's last answer. Sending it back lets the
+    /// shard report only changes, so it is kept only while the rows match that answer.
     memos: BTreeMap<u32, Bytes>,
-    /// The lowest device that had no row when it was last shown. New labels can bring an old device into a scope.
+    /// The lowest number of a device that the shard reported but that has no row yet. This happens when new labels
+    /// bring an old device into the caller's scope.
     undescribed: Option<u32>,
-    /// When the first read after the last answer has failed.
+    /// When reads of this shard began to fail, if they are failing now.
     failing_since: Option<Instant>,
 }
 
 impl Shard {
-    /// The first device whose name and kind the shard has to send.
+    /// Returns the device number from which on the shard must include names and kinds in its answer.
     fn described_from(&self) -> u32 {
         self.undescribed.unwrap_or_else(|| self.rows.last().map_or(0, |(last, _)| last.saturating_add(1)))
     }
 }
 
 impl Table {
-    /// Asks all shards, and returns the numbers of rows that are new or changed, in ascending order.
+    /// Polls all shards, and returns the numbers of the rows that are new or changed, in ascending order.
     pub(super) async fn refresh(&mut self, map: &Map) -> Vec<u32> {
         let mut changed = Vec::new();
         let gateways = self.read_shards(map, &mut changed).await;
         if self.clocks.update(&gateways) {
-            // The states were found by the wrong clocks.
+            // A gateway's clock has jumped, so the states were computed with the wrong time. Read them again.
             self.read_shards(map, &mut changed).await;
         }
         changed.sort_unstable();
@@ -85,7 +89,7 @@ impl Table {
         changed
     }
 
-    /// Returns what the shards know about the clocks of gateways.
+    /// Reads all shards into the table, and returns what they report about the clocks of gateways.
     async fn read_shards(&mut self, map: &Map, changed: &mut Vec<u32>) -> Vec<GatewayClock> {
         let mut gateways = Vec::new();
         let all = route::shards(&map.city);
@@ -130,7 +134,7 @@ impl Table {
         }
     }
 
-    /// Takes over a page of a shard's devices, from the number `from` on.
+    /// Merges one page of a shard's devices into the table. The page begins at the device number `from`.
     fn take(&mut self, id: ShardId, from: u32, read: &MapRead, changed: &mut Vec<u32>) {
         let mut shard = self.shards.remove(&id).unwrap_or_default();
         shard.failing_since = None;
@@ -154,7 +158,7 @@ impl Table {
                 longitude: read.longitudes[place],
                 state: MapState::try_from(i32::try_from(read.states[place]).unwrap_or_default()).unwrap_or_default(),
                 level: u8::try_from(read.levels[place]).unwrap_or(NO_LEVEL),
-                // Older programs do not send it.
+                // Older releases do not send `recorded`, so fall back to what holds for most of the city.
                 is_recorded: read.recorded.get(place).copied().unwrap_or(self.clocks.city_behind_us() > 0),
             };
             let identity = if number >= described_from { described.next() } else { None };
@@ -210,7 +214,8 @@ impl Table {
         }
     }
 
-    /// Nothing is known of a shard's devices any more once its reads have failed for long.
+    /// Handles a failed read of a shard. Once its reads have failed for long enough, marks its devices as out of
+    /// contact.
     fn lose(&mut self, id: ShardId, changed: &mut Vec<u32>) {
         let Some(shard) = self.shards.get_mut(&id) else { return };
         if shard.failing_since.get_or_insert_with(Instant::now).elapsed() < FAILING_MAX {
@@ -226,14 +231,15 @@ impl Table {
         }
     }
 
-    /// Everything, in at least one part.
+    /// Returns the whole map as one or more messages.
     pub(super) fn complete(&self) -> Vec<MapUpdate> {
         let all: Vec<u32> = (0..self.rows.len()).map(|row| u32::try_from(row).unwrap_or(u32::MAX)).collect();
         let none = all.is_empty().then_some(&[][..]);
         all.chunks(PART).chain(none).map(|part| self.update(part, 0)).collect()
     }
 
-    /// `numbers` in ascending order; those from `known` on are new to the watchers.
+    /// Builds the message for the rows `numbers`, which must be ascending. Rows from `known` on are new to the
+    /// watchers, and so also get their names and kinds.
     pub(super) fn update(&self, numbers: &[u32], known: usize) -> MapUpdate {
         let rows = || numbers.iter().map(|number| &self.rows[*number as usize]);
         let new_until = numbers.last().map_or(0, |last| *last as usize + 1);

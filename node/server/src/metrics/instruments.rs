@@ -1,4 +1,4 @@
-//! Instruments that read the city whenever they are collected.
+//! OpenTelemetry instruments that compute their values from the city whenever metrics are collected.
 
 use kvarter_actors::City;
 use opentelemetry::KeyValue;

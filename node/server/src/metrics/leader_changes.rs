@@ -16,12 +16,12 @@ use crate::api::timestamp;
 
 const KEPT: usize = 50;
 
-/// The latest changes that this node has seen. Clones share them.
+/// The latest leader changes that this node has seen. Clones share the same list.
 #[derive(Clone, Default)]
 pub(crate) struct LeaderChanges(Arc<Mutex<VecDeque<LeaderChange>>>);
 
 impl LeaderChanges {
-    /// The newest first.
+    /// Returns the latest leader changes, newest first.
     pub(crate) fn latest(&self) -> Vec<LeaderChange> {
         self.0.lock().iter().cloned().collect()
     }
@@ -37,7 +37,7 @@ impl LeaderChanges {
 #[derive(Default)]
 struct Last {
     leader: Option<NodeId>,
-    /// Since then there is none.
+    /// Since when the shard has had no leader, if it has none now.
     lost: Option<Instant>,
 }
 
@@ -81,7 +81,8 @@ pub(crate) async fn count_leader_changes(meter: Meter, city: City, latest: Leade
 }
 
 impl Last {
-    /// Whether `leader` differs from the last known one. Losing a leader is not yet a change.
+    /// Notes the current `leader`, and returns whether it differs from the last known one. Losing a leader is not yet a
+    /// change.
     fn see(&mut self, leader: Option<NodeId>, now: Instant) -> bool {
         if leader.is_none() {
             self.lost = self.lost.or(Some(now));

@@ -1,12 +1,13 @@
-//! The time from proposing an entry to its commit, the outcomes of entries, and the time of the log's syncs, for all
-//! shards of a node together.
+//! Metrics about Raft proposals and log syncs: their durations and the proposals' outcomes, for all shards of a node
+//! together.
 
 use kvarter_actors::ProposalOutcome;
 
 use super::instruments::Instruments;
 use super::timing::Timing;
 
-/// Seconds, from a sync on a good disk to the time after which an outcome is unknown.
+/// Histogram buckets in seconds, from a sync on a good disk up to the timeout after which a proposal's outcome is
+/// unknown.
 const BOUNDARIES: [f64; 14] =
     [0.0005, 0.001, 0.002, 0.004, 0.008, 0.016, 0.032, 0.064, 0.128, 0.256, 0.512, 1.0, 2.0, 4.0];
 

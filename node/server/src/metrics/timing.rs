@@ -1,7 +1,7 @@
-//! Histograms of durations whose series are on the Prometheus page before their first event.
+//! Duration histograms whose series appear on the Prometheus page even before their first event.
 //!
-//! `rate()` misses the event with which a series appears, and OpenTelemetry's SDK has no empty histograms. So the page
-//! adds them. OTLP needs none, since its points have a start time.
+//! Prometheus' `rate()` misses the event with which a series first appears, and OpenTelemetry's SDK exports no empty
+//! histograms. So the page adds empty ones itself. OTLP does not need them, since its points have a start time.
 
 use std::time::Duration;
 
@@ -43,7 +43,7 @@ impl Timing {
     }
 }
 
-/// Adds the series that have had no event yet.
+/// Adds an empty histogram for each series that has had no event yet.
 pub(crate) fn with_empty_histograms(mut families: Vec<MetricFamily>) -> Vec<MetricFamily> {
     for timing in [commands::DURATION, proposals::DURATION] {
         timing.values.iter().for_each(|value| timing.add_if_missing(value, &mut families));

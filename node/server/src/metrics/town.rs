@@ -1,7 +1,8 @@
-//! Parts, receivers, services and alarms, from the twins of the shards that this node leads.
+//! Metrics about edge parts, notification receivers, services and alarms, read from the twins of the shards that this
+//! node leads.
 //!
-//! Nodes report them, since a dead part cannot. A leader that has lost its quorum reports nothing instead of old values,
-//! and `kvarter.shard.observed` tells that apart from a town without faults.
+//! Nodes report these metrics because a dead edge part cannot report its own failure. A leader that has lost its quorum
+//! reports nothing instead of old values, and `kvarter.shard.observed` distinguishes that from a town without faults.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -16,14 +17,16 @@ use tokio::time::Instant;
 use super::by_any_shard;
 use super::instruments::{Instruments, Sample};
 
-/// With six states each, this stays below the 2,000 series that OpenTelemetry's SDK keeps of a metric.
+/// Maximum number of distinct names per metric. With six states each, that stays below the SDK's limit of 2,000 series.
 const NAMES_MAX: usize = 300;
-/// Stands for all further names.
+/// The label value that stands for all names beyond the limit.
 const OTHER: &str = "_OTHER";
 
-/// The instruments of one scrape share a census, and frequent scrapes add no work.
+/// How long a count of the twins is reused, so that the instruments of one scrape share it and frequent scrapes add no
+/// work.
 const CENSUS_AGE_MAX: Duration = Duration::from_secs(1);
-/// Well below the time after which a part without renewals counts as down.
+/// A leader that is staler than this reports nothing. It is well below the time after which an edge part that has not
+/// renewed its lease counts as down.
 const STALENESS_MAX: Duration = Duration::from_secs(10);
 
 struct Census {
@@ -55,7 +58,7 @@ fn is_current_leader(replica: &ShardHandle) -> bool {
     is_ready && replica.staleness().is_some_and(|staleness| staleness <= STALENESS_MAX)
 }
 
-/// The samples with the two `labels`. Names beyond the limit are added up as [`OTHER`].
+/// Turns `counts` into samples with the two `labels`. Names beyond the limit are added up as [`OTHER`].
 fn by_name(labels: [&'static str; 2], counts: &CountsByName) -> Vec<Sample<u64>> {
     let mut sums: BTreeMap<[&str; 2], u64> = BTreeMap::new();
     for (index, (name, states)) in counts.iter().enumerate() {

@@ -7,7 +7,7 @@ use tokio::task::JoinSet;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Does nothing for an empty path.
+/// Spawns tasks that block every worker thread while `file` exists. Does nothing if the path is empty.
 pub(super) fn allow(file: &Path, tasks: &mut JoinSet<()>) {
     if file.as_os_str().is_empty() {
         return;

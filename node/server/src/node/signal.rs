@@ -36,7 +36,7 @@ fn open_stdin() -> io::Result<pipe::Receiver> {
     pipe::Receiver::from_owned_fd(io::stdin().as_fd().try_clone_to_owned()?)
 }
 
-/// Waits for the end of the supervisor's pipe, once; for ever if there is none.
+/// Waits until the supervisor's pipe closes, which is reported only once. Never returns if there is no pipe.
 async fn end_of(stdin_pipe: &mut Option<pipe::Receiver>) {
     let mut ignored = [0; 64];
     while let Some(pipe) = stdin_pipe {

@@ -1,4 +1,4 @@
-//! The node's answers to its page about people: whose session counts, and who gets one.
+//! Access decisions for the web page: whether a session is valid, and whether a person who logs in gets one.
 
 use std::net::IpAddr;
 use std::path::PathBuf;
@@ -19,23 +19,25 @@ use crate::audit::{Audit, Entry, LOG_IN, Outcome};
 
 /// A session this young may have been stored by another node, and not have arrived here yet.
 const YOUNG_US: u64 = 30_000_000;
-/// How long a browser waits for that.
+/// How long a browser's request waits for a new session to be replicated to this node.
 const ARRIVAL_WAIT: Duration = Duration::from_secs(2);
-/// The provider's code works once, so a login waits for an election in the meta group instead of failing.
+/// Maximum number of attempts to store a session. The provider's authorisation code works only once, so a login waits
+/// out an election in the meta group instead of failing.
 const STORE_ATTEMPTS_MAX: u32 = 5;
-/// Between two attempts: this, and up to as much again.
+/// Pause between two attempts to store a session. Jitter adds up to as much again.
 const STORE_PAUSE_MS: u64 = 300;
 
 pub(super) struct PolicyAdmission {
     pub(super) access: Access,
     pub(super) audit: Audit,
     pub(super) cluster: Arc<Cluster>,
-    /// The file with the authority of the API's certificates.
+    /// The PEM file with the certificate authority of the API.
     pub(super) ca: PathBuf,
 }
 
 impl PolicyAdmission {
-    /// `change` must be safe to repeat, also after it was applied.
+    /// Applies `change` to the policy, retrying while the meta group is unavailable. `change` must be safe to repeat,
+    /// even after it was applied.
     async fn store<T>(&self, change: impl Fn(&mut Policy, i64) -> Result<T, ChangeError>) -> Result<T, AccessError> {
         for _ in 1..STORE_ATTEMPTS_MAX {
             match self.access.change(&change).await {
@@ -72,7 +74,7 @@ impl Admission for PolicyAdmission {
         let identity = self.identity(session)?;
         if identity.login_us.abs_diff(self.access.now_us()) < YOUNG_US {
             let has_arrived = |policy: &Policy, _| policy.credentials.contains_key(&identity.credential).then_some(());
-            // Otherwise it is refused below.
+            // If the session does not arrive in time, the check below refuses it.
             timeout(ARRIVAL_WAIT, self.access.watch(&identity, has_arrived)).await.unwrap_or_default();
         }
         let identity = self.identity(session)?;
@@ -126,7 +128,7 @@ impl Admission for PolicyAdmission {
             Evidence::Link(linked) => {
                 let linked = self.identity(&linked)?;
                 let replace = |policy: &mut Policy, now_us| {
-                    // An earlier attempt may have replaced it.
+                    // An earlier attempt may already have replaced the link's session with the new one.
                     let replaced = policy.holder_of(session.digest).ok().filter(|it| it.subject == linked.subject);
                     let identity = match replaced {
                         Some(identity) if !policy.credentials.contains_key(&linked.credential) => identity,
@@ -156,7 +158,7 @@ impl Admission for PolicyAdmission {
     }
 }
 
-/// An operator may keep a key in the same file.
+/// Extracts only the certificates from `pem`, because an operator may keep a private key in the same file.
 fn only_certificates(pem: &str) -> String {
     const BEGIN: &str = "-----BEGIN CERTIFICATE-----";
     const END: &str = "-----END CERTIFICATE-----";

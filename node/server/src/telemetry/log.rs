@@ -1,4 +1,5 @@
-//! The log on standard error, whose end is also kept for diagnostics. A line within a trace has its ids.
+//! The log on standard error. Its most recent lines are also kept for diagnostics, and lines within a trace get the
+//! trace and span ids.
 
 use std::collections::VecDeque;
 use std::io::{self, IsTerminal};
@@ -37,7 +38,7 @@ pub(crate) fn recent() -> String {
     String::from_utf8_lossy(&recent).into_owned()
 }
 
-/// Sets up the log of the process. A second node in one process, as in tests, writes to the first one's.
+/// Sets up the log of the process. A second node in the same process, as in tests, writes to the first node's log.
 pub(super) fn install(config: &Telemetry) {
     if subscriber(config, io::stderr.and(|| Recent)).try_init().is_err() {
         tracing::debug!("logging is already initialised");
@@ -102,7 +103,7 @@ mod tests {
     const TRACE: &str = "0af7651916cd43dd8448eb211c80319c";
     const SPAN: &str = "b7ad6b7169203331";
 
-    /// A line outside of a trace, and one within.
+    /// Logs one line outside of a trace and one within a trace, and returns both.
     fn lines(log_format: LogFormat) -> Vec<String> {
         let file = tempfile::NamedTempFile::new().unwrap();
         let config = Telemetry { log_format, log_filter: format!("{}=info", module_path!()), ..config(String::new()) };

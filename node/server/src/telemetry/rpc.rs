@@ -25,16 +25,18 @@ use prost::Message as _;
 use prost_types::FileDescriptorSet;
 use tonic::{Code, Status};
 
-/// Seconds: the convention's boundaries, and a lower one for calls that stay on the node.
+/// Histogram buckets in seconds: those of OpenTelemetry's conventions, plus a lower one for calls that stay on the
+/// node.
 const BOUNDARIES: [f64; 15] = [0.001, 0.005, 0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 0.5, 0.75, 1.0, 2.5, 5.0, 7.5, 10.0];
 
-/// The convention's name for a method that the server does not know.
+/// The name that OpenTelemetry's conventions use for a method that the server does not know.
 const UNKNOWN_METHOD: &str = "_OTHER";
 const SYSTEM: &str = "grpc";
 /// W3C Trace Context allows dropping a longer `tracestate`.
 const TRACESTATE_BYTES_MAX: usize = 512;
 
-/// Names such as `kvarter.v1.TwinService/GetTwin`. Callers can invent any number of others, which must not become labels.
+/// The known method names, such as `kvarter.v1.TwinService/GetTwin`. Callers can invent any number of others, which
+/// must not become metric labels.
 static METHODS: LazyLock<BTreeSet<String>> = LazyLock::new(|| {
     let sets = [
         kvarter_api::FILE_DESCRIPTOR_SET,
@@ -84,7 +86,7 @@ impl CallMeter {
         {
             request.headers_mut().insert("traceparent", traceparent);
         }
-        // Log lines also have the caller's trace id if the call is not sampled.
+        // Fall back to the caller's context, so that log lines have its trace id even if the call is not sampled.
         let current = span.enter().map_or(caller, |_entered| Context::current());
         let mut call = MeasuredCall { duration: self.duration, method, began: Instant::now(), span: Some(span) };
         let response = next.run(request).with_context(current).await;
@@ -128,7 +130,7 @@ struct MeasuredCall {
     duration: Histogram<f64>,
     method: &'static str,
     began: Instant,
-    /// `None` once the call is recorded.
+    /// The call's span, or `None` once the call has been recorded.
     span: Option<Span>,
 }
 
@@ -154,7 +156,8 @@ impl Drop for MeasuredCall {
     }
 }
 
-/// By the conventions, other codes are errors only in the caller's span.
+/// Whether `code` marks the server's span as failed. By OpenTelemetry's conventions, other codes are errors only in the
+/// caller's span.
 fn is_server_error(code: Code) -> bool {
     matches!(
         code,

@@ -1,4 +1,4 @@
-//! Metrics arrive on the page. `kvarter-telemetry` tests their export.
+//! Tests that metrics appear on the Prometheus page. Their export is tested in `kvarter-telemetry`.
 
 use kvarter_cluster::NodeId;
 use opentelemetry::KeyValue;

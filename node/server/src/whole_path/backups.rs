@@ -1,4 +1,4 @@
-//! What a cluster stores for backups and restores.
+//! Tests of what a cluster stores for backups and restores.
 
 use kvarter_actors::Kind;
 use kvarter_actors::kind_changes::KindChanges;

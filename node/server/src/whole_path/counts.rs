@@ -21,8 +21,8 @@ use tokio::time::{Instant, interval, interval_at, sleep, timeout};
 use super::test_harness::{SimulatedCluster, SimulatedNode};
 use super::{HOUR_END_US, TestGateway};
 
-/// All but the last are for 1,000 readings. The test prints these lines; when you raise a count, give the reason in the
-/// commit.
+/// The expected costs. All but the last are per 1,000 readings. The test prints these lines for pasting; when you raise
+/// a count, give the reason in the commit.
 const STORED: [(&str, f64); 9] = [
     ("single readings: entries", 158.7),
     ("single readings: syncs", 169.7),
@@ -37,32 +37,32 @@ const STORED: [(&str, f64); 9] = [
 const TOLERANCE_PERCENT: f64 = 3.0;
 
 const SHARDS: [ShardId; 3] = [ShardId(1), ShardId(2), ShardId(3)];
-/// Each has a district. Each node serves one gateway of each shard.
+/// Number of gateways, each with its own district. Each node serves one gateway of each shard.
 const GATEWAYS: u32 = 9;
 const GATEWAY_METERS: u32 = 128;
-/// All that a meter reports. Its property `upstream` is registered.
+/// The numbers of all attributes that a meter reports. Its property `upstream` is set at registration instead.
 const ATTRIBUTES: [u32; 7] = [1, 2, 3, 4, 5, 6, 151];
 const GRANTS: [&str; 2] = ["admin=client:admin", "gateway=client:meters --kind electricity_meter"];
 
-/// That of a fast disk. Without it, no two entries would share a sync.
+/// Simulated duration of a sync, as on a fast disk. With instant syncs, no two entries would share one.
 const SYNC_TIME: Duration = Duration::from_millis(1);
-/// Before each load, so that earlier work has ended.
+/// Pause before each load, so that earlier work has ended.
 const REST: Duration = Duration::from_secs(1);
-/// Simulated time that only a hang reaches.
+/// Timeout in simulated time, which only a hung test reaches.
 const WAIT_MAX: Duration = Duration::from_secs(60);
 
-/// The gateways take turns, and do not wait for acknowledgements.
+/// A pattern of load, in which the gateways take turns sending batches without waiting for acknowledgements.
 #[derive(Clone, Copy)]
 struct Load {
     batch_readings: u32,
     gateway_batches: u32,
-    /// From a batch to that of the next gateway.
+    /// Time between one gateway's batch and the next gateway's.
     pause: Duration,
 }
 
-/// Gives each meter all attributes.
+/// The initial load, which gives each meter a value for all its attributes.
 const FILL: Load = Load { batch_readings: GATEWAY_METERS, gateway_batches: 7, pause: Duration::from_millis(10) };
-/// 1,000 readings a second, for two seconds.
+/// A load of single readings: 1,000 per second, for two seconds.
 const SINGLE: Load = Load { batch_readings: 1, gateway_batches: 222, pause: Duration::from_millis(1) };
 const BATCHES: Load = Load { batch_readings: 128, gateway_batches: 8, pause: Duration::from_millis(10) };
 
@@ -90,7 +90,7 @@ fn readings_and_twins_cost_no_more_than_the_stored_counts() {
 
 fn simulated_runtime() -> Runtime {
     let mut builder = Builder::new_current_thread();
-    // The order of `select!`.
+    // Seed the runtime, so that `select!` polls its branches in a reproducible order.
     #[cfg(tokio_unstable)]
     builder.rng_seed(tokio::runtime::RngSeed::from_bytes(b"counts"));
     builder.enable_all().start_paused(true).build().unwrap()
@@ -124,7 +124,7 @@ impl MeteredTown {
         Self { cluster, gateways, syncs }
     }
 
-    /// Runs `load`, and returns its entries, syncs, messages and allocations for 1,000 readings.
+    /// Runs `load`, and returns the log entries, syncs, messages and allocations that it caused per 1,000 readings.
     fn count(&mut self, runtime: &Runtime, load: Load) -> [f64; 4] {
         runtime.block_on(sleep(REST));
         let entries_before = self.entries();
@@ -146,7 +146,7 @@ impl MeteredTown {
         counts.map(|count| count as f64 * 1_000.0 / f64::from(readings))
     }
 
-    /// Of all shards, each as far as its leader has applied it.
+    /// Returns the total number of applied log entries in all shards, by each shard's most advanced replica.
     fn entries(&self) -> u64 {
         let applied = |shard: ShardId| {
             let replicas = self.cluster.nodes.iter().map(|node| node.city.cluster().shard(shard).unwrap());
@@ -155,7 +155,8 @@ impl MeteredTown {
         SHARDS.into_iter().map(applied).sum()
     }
 
-    /// Builds the states again from the logs, since a node's own are mixed with its other memory.
+    /// Measures the memory per twin. It rebuilds the shards' states from their logs, since a node's own states cannot
+    /// be separated from its other memory.
     async fn twin_bytes(&self) -> f64 {
         let city = &self.cluster.nodes[0].city;
         let mut bytes = 0;
@@ -189,7 +190,7 @@ fn count_syncs(node: &SimulatedNode, syncs: Arc<AtomicU64>) {
     });
 }
 
-/// Whether each shard is led by its first replica, to which any other leader hands over.
+/// Whether `node` sees each shard led by its first replica, the preferred leader to which any other one hands over.
 fn knows_final_leaders(node: &SimulatedNode) -> bool {
     let cluster = node.city.cluster();
     SHARDS.into_iter().all(|shard| {
@@ -209,7 +210,8 @@ fn meter(district: u32, alias: u32) -> Device {
     }
 }
 
-/// The reading with this number of a gateway. All meters report one attribute, and then the next.
+/// Returns a gateway's reading with this sequence number. All meters report one attribute, and then all report the
+/// next.
 fn reading_of(number: u32) -> Reading {
     let attribute = ATTRIBUTES[(number / GATEWAY_METERS) as usize % ATTRIBUTES.len()];
     let value = match attribute {

@@ -1,4 +1,5 @@
-//! What clients of the API see when a leader loses power and later returns: readings, roles and hand-back.
+//! Tests of what API clients see when a leader loses power and later returns: readings, roles and the release of
+//! devices.
 
 use std::time::Duration;
 
@@ -19,19 +20,20 @@ use super::{HOUR_END_US, TestGateway};
 
 const ADMIN: &str = "client:admin";
 const GATEWAY: &str = "client:pumps";
-/// Has no role at first.
+/// A client that starts without any role.
 const CLERK: &str = "client:clerk";
 const GRANTS: [&str; 2] = ["admin=client:admin", "gateway=client:pumps --kind pump"];
 
 const PUMP: &str = "districts/quay/devices/pump";
 const OTHER_PUMP: &str = "districts/hill/devices/pump";
 const SPEED: u32 = 1;
-/// Longer than a failover.
+/// How long the test's desired value is held. It is longer than a failover takes.
 const HOLD: Duration = Duration::from_secs(5);
-/// Longer than the pause before the second repetition of a release.
+/// How long to wait to be sure that a release is not repeated. It is longer than the pause before the second
+/// repetition.
 const REPETITION_MAX: Duration = Duration::from_secs(15);
 
-/// Three nodes with both pumps, and the shard of [`PUMP`].
+/// Starts three nodes and registers both pumps. Also returns the shard of [`PUMP`].
 async fn town() -> (SimulatedCluster, ShardId) {
     let cluster = Box::pin(SimulatedCluster::start(3, Instant::now(), &GRANTS)).await;
     let pump = |name: &str| Device { name: name.to_owned(), kind: "pump".to_owned(), ..Device::default() };
@@ -51,7 +53,7 @@ async fn connect(node: &SimulatedNode, stream: String) -> (TestGateway, String) 
     }
 }
 
-/// The next desired value or release that `is_awaited`.
+/// Waits for the next delivered desired value or release that satisfies `is_awaited`.
 async fn desired(gateway: &mut TestGateway, is_awaited: fn(&DesiredAttribute) -> bool) -> DesiredAttribute {
     eventually("a delivery", async || match gateway.response().await {
         connect_response::Message::Desired(state) => state.attributes.into_iter().find(is_awaited),
@@ -60,7 +62,7 @@ async fn desired(gateway: &mut TestGateway, is_awaited: fn(&DesiredAttribute) ->
     .await
 }
 
-/// A higher speed is observed later.
+/// Returns a reading of `speed`. Higher speeds get later timestamps, so that they count as newer.
 fn speed_reading(speed: u8) -> Reading {
     let value = Some(reading::Value::Number(speed.into()));
     Reading { alias: 0, attribute: SPEED, observed_us: HOUR_END_US + i64::from(speed), value }
@@ -91,7 +93,7 @@ async fn a_resumed_stream_loses_and_repeats_no_reading_and_the_old_leader_recove
     let machine = cluster.cut_power(leader).await;
     drop(gateway);
 
-    // As if the acknowledgement of the second batch was lost.
+    // Resend the second batch, as if its acknowledgement had been lost.
     let (mut gateway, _) = connect(&cluster.nodes[0], stream).await;
     gateway.sequence = 1;
     gateway.report(&[speed_reading(20)]).await;
@@ -108,7 +110,8 @@ async fn a_resumed_stream_loses_and_repeats_no_reading_and_the_old_leader_recove
     }
 }
 
-/// Waits until all nodes have the same documents, and give [`CLERK`] these answers for [`PUMP`] and [`OTHER_PUMP`].
+/// Waits until all nodes have the same policy, and checks that [`CLERK`] gets `codes` when it sets the speed of
+/// [`PUMP`] and [`OTHER_PUMP`] on each node.
 async fn clerk_gets(cluster: &SimulatedCluster, codes: [Code; 2]) {
     let version = |node: &SimulatedNode| node.city.cluster().meta().documents_version;
     let is_current = |node: &SimulatedNode| version(node) == version(&cluster.nodes[0]);

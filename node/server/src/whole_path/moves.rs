@@ -1,4 +1,4 @@
-//! Moves during which a colleague sets a hold, and the undo of a list after moves.
+//! Tests of device moves during which a colleague sets a hold, and of undoing an imported list after moves.
 
 use std::time::Duration;
 
@@ -17,7 +17,7 @@ use tonic::{Code, Status};
 use super::test_harness::SimulatedCluster;
 
 const LAMP: &str = "districts/quay/devices/lamp";
-/// Its `upstream` is [`LAMP`].
+/// A second lamp, whose property `upstream` refers to [`LAMP`].
 const NEIGHBOUR: &str = "districts/quay/devices/neighbour";
 
 struct Quay(SimulatedCluster);
@@ -68,7 +68,7 @@ impl Quay {
 #[tokio::test(start_paused = true)]
 async fn a_confirmation_covers_only_the_holds_of_its_preview() {
     let quay = Box::pin(Quay::start()).await;
-    // First a new hold, and then a changed one.
+    // Both a new hold (the first round) and a changed one (the second) invalidate an earlier preview.
     for level in [0.0, 50.0] {
         let outdated = quay.preview().await;
         quay.hold(level).await;
@@ -82,7 +82,8 @@ async fn a_confirmation_covers_only_the_holds_of_its_preview() {
 async fn references_are_taken_back_after_a_refused_move() {
     let quay = Box::pin(Quay::start()).await;
     let request = quay.preview().await;
-    // The handler runs only while this future is polled, so it pauses between the reference and the departure.
+    // The handler runs only while this future is polled, so the test can pause it after the reference is rewritten and
+    // before the device moves.
     let mut moving = Box::pin(quay.send(request));
     while quay.upstream().await != Value::from("lamp-2") {
         let answer = moving.as_mut().now_or_never();

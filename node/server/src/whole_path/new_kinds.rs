@@ -1,4 +1,4 @@
-//! The history of a node that gets readings before their kind.
+//! Tests the history of a node that receives readings before it learns of their kind.
 
 use std::time::Duration;
 
@@ -42,7 +42,7 @@ async fn a_node_that_gets_readings_before_their_kind_has_the_same_history() {
     gateway.report(&[Reading { alias: 0, attribute: 1, observed_us: HOUR_END_US, value }]).await;
     let stored = leader.city.view(shard).unwrap().applied;
     eventually("it has the reading", async || late.city.view(shard).unwrap().applied >= stored).await;
-    // Longer than the recorder's pause.
+    // Wait longer than the history recorder's pause, so that it sees the reading while the kind is still unknown.
     sleep(Duration::from_millis(200)).await;
     let has_kind = || late.city.catalog().borrow().kind("fountain").is_some();
     assert!(!has_kind());

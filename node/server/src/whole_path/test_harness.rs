@@ -1,4 +1,4 @@
-//! Nodes on the test's thread, with tokio's paused time, and their logs and connections in memory.
+//! Runs simulated nodes on the test's thread, with tokio's paused time, and with their logs and connections in memory.
 //!
 //! Each is a [`TestNode`] with default settings. History writes real files; tokio's time stands still meanwhile.
 
@@ -18,7 +18,7 @@ use super::HOUR_END_US;
 use crate::config::Config;
 use crate::test_harness::TestNode;
 
-/// The file of node `id`, in a cluster with a shard for each node.
+/// Returns the settings file of node `id`, in a cluster with as many shards as nodes.
 fn settings(id: u64, nodes: u64) -> String {
     let initial: Vec<_> =
         (1..=nodes).map(|id| format!("{{ id = {id}, peer_address = 'localhost:741{id}' }}")).collect();
@@ -41,8 +41,8 @@ pub(super) struct SimulatedCluster {
 }
 
 impl SimulatedCluster {
-    /// Each of the `size` nodes has a replica of each of as many shards. Their clocks show [`HOUR_END_US`] at `hour_end`.
-    /// `grants` is the setting `access.grants`.
+    /// Starts `size` nodes and as many shards, each replicated on every node. The clocks show [`HOUR_END_US`] at
+    /// `hour_end`. `grants` is the setting `access.grants`.
     pub(super) async fn start(size: u64, hour_end: Instant, grants: &[&str]) -> Self {
         let network = MemoryNetwork::new(Duration::ZERO);
         let authority = Authority::new();
@@ -75,13 +75,13 @@ impl SimulatedCluster {
         machine
     }
 
-    /// Appends its node to `nodes`.
+    /// Restarts the node of `machine`, and appends it to `nodes`.
     pub(super) async fn restart(&mut self, machine: Machine) {
         self.nodes.push(Box::pin(SimulatedNode::start(machine)).await);
     }
 }
 
-/// What outlives the process of a node.
+/// The disk, settings and certificate of a simulated node, which outlive its process.
 pub(super) struct Machine {
     pub(super) host: SimulatedHost,
     config: Config,

@@ -1,4 +1,4 @@
-//! What a twin's reason says when its service's value is in force, and when it is not.
+//! Tests of the sentences for a twin's reason, both when its service's value is in force and when it is not.
 
 use kvarter_actors::{Priority, TimeZone, Value};
 use kvarter_control::Currency;

@@ -255,7 +255,7 @@ impl Wave<'_> {
         Ok(WaveEnd::Restored(self.names().zip(errors).collect()))
     }
 
-    /// Returns why it was refused.
+    /// Undoes the order's command on one device. Returns the reason if the shard refuses that.
     async fn restore_device(
         &self,
         shard: ShardId,
@@ -280,7 +280,8 @@ async fn outcome(issued: Result<Watch, String>, succeeded: &AtomicU64) -> Result
     Ok(outcome)
 }
 
-/// Separates a refusal for one device from a failure after which the wave is sent again.
+/// Separates a permanent refusal for one device (the inner error) from a transient failure (the outer error), after
+/// which the whole wave is sent again.
 fn refusal<T>(answer: Result<T, Failure>) -> Result<Result<T, String>, Status> {
     match answer {
         Err(failure) if wave::is_transient(&failure) => Err(status::of_failure(&failure)),
@@ -288,7 +289,7 @@ fn refusal<T>(answer: Result<T, Failure>) -> Result<Result<T, String>, Status> {
     }
 }
 
-/// Whether a repeat would fail again.
+/// Whether `status` is a permanent error, so that retrying would fail again.
 fn is_final(status: &Status) -> bool {
     matches!(status.code(), Code::Unauthenticated | Code::PermissionDenied | Code::InvalidArgument | Code::NotFound)
 }

@@ -1,4 +1,4 @@
-//! Completes a schedule with its kind, country and place, and finds why it cannot work.
+//! Fills in a schedule's device kind, country and location, and finds the errors that would keep it from working.
 
 use kvarter_actors::{CITY, TimeZone, check_may_schedule, message};
 use kvarter_api::v1::{self, ScheduleFinding, ScheduleFindingCode as Code};
@@ -16,27 +16,28 @@ use crate::api::caller::Caller;
 
 #[derive(Default)]
 pub(super) struct Check {
-    /// `{district}/{name}`
+    /// The schedule's name, `{district}/{name}`.
     pub(super) name: String,
     pub(super) document: Document,
     pub(super) is_paused: bool,
-    /// A schedule of this name is stored.
+    /// Whether a schedule with this name is already stored.
     pub(super) exists: bool,
     pub(super) errors: Vec<ScheduleFinding>,
-    /// The first ones that it selects.
+    /// The devices that the schedule selects, up to the limit of devices that are checked.
     pub(super) devices: Vec<message::Twin>,
     pub(super) has_more_devices: bool,
     pub(super) conditions: Conditions,
-    /// Also if the schedule does not use the sun.
+    /// The location for sunrise and sunset. It is looked up even if the schedule does not use them.
     pub(super) place: Option<Place>,
-    /// `None` if they have an error.
+    /// The schedule's parsed days and hours, or `None` if they have an error.
     pub(super) times: Option<Times>,
-    /// `None` if the document has an error.
+    /// The parsed schedule, or `None` if its document has an error.
     pub(super) schedule: Option<Schedule>,
 }
 
 impl Check {
-    /// Continues after an error where it can, so that a form can show several, and the times.
+    /// Completes and validates a schedule. Continues after an error where possible, so that a form can show several
+    /// errors at once, and still preview the times.
     pub(super) async fn of(caller: &Caller, public: v1::Schedule) -> Result<Self, Status> {
         let name = public.name.trim().to_lowercase();
         let district = district_of_short(&name).to_owned();
@@ -72,7 +73,8 @@ impl Check {
         Ok(check)
     }
 
-    /// Adds an error if the caller may not write it. Its shard decides, and also knows the stored schedule.
+    /// Adds an error if the caller may not write this schedule. The final check is made by the shard, which also knows
+    /// the stored schedule.
     pub(super) fn require_rights(&mut self, caller: &Caller) {
         let (Ok(record), Some(schedule)) = (record_of(&self.name), &self.schedule) else { return };
         let registration = record::registration(&record, record::status_of(self.is_paused), Some(&schedule.document));
@@ -86,7 +88,7 @@ impl Check {
         schedule::to_public(self.name.clone(), self.is_paused, self.document.clone())
     }
 
-    /// Leaves out an error that is known, and a missing kind after the error that causes it.
+    /// Adds `error` to the list, unless it is a duplicate or a missing kind that merely results from an earlier error.
     fn refuse(&mut self, error: &ScheduleError) {
         let error = of_error(error);
         let hides_kind = |known: &ScheduleFinding| matches!(known.code(), Code::UnknownDevice | Code::UnknownDistrict);
@@ -108,7 +110,8 @@ impl Check {
         exists
     }
 
-    /// Rounded to about a kilometre, which moves the sun by seconds.
+    /// Finds the schedule's location from its document, its devices or its district. A location that was looked up is
+    /// rounded to about a kilometre, which shifts sunrise only by seconds.
     async fn find_place(&self, caller: &Caller, district: &str) -> Result<Option<Place>, Status> {
         if self.document.at.is_some() {
             return Ok(self.document.at);
@@ -145,7 +148,7 @@ impl Check {
     }
 }
 
-/// That of the schedule, or else of the town.
+/// Returns the schedule's country for public holidays, or else the country of the town's time zone.
 pub(super) fn country(document: &Document, zone: &TimeZone) -> Option<&'static Country> {
     Country::with_code(&document.country).or_else(|| Country::with_time_zone(zone.iana_name()?))
 }

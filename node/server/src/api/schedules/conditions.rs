@@ -15,12 +15,13 @@ use crate::api::conversion::value;
 
 #[derive(Default)]
 pub(super) struct Conditions {
-    /// Empty if a condition has an error.
+    /// The parsed conditions with their sensors' current readings. Empty if any condition has an error.
     pub(super) meanings: Vec<ScheduleCondition>,
     pub(super) warnings: Vec<ScheduleFinding>,
 }
 
-/// Leaves out conditions of a wrong form or number, which `Schedule::new` reports.
+/// Checks each condition against its sensor. Malformed and surplus conditions are skipped, since `Schedule::new`
+/// reports them.
 pub(super) async fn check(
     caller: &Caller,
     district: &str,
@@ -73,13 +74,13 @@ pub(super) async fn check(
     Ok(conditions)
 }
 
-/// The error of a condition that no reading within the attribute's range could start or stop.
+/// Returns an error if no reading within the attribute's range could make the condition start, or stop.
 fn out_of_reach(condition: &ScheduleCondition, attribute: &Attribute, field: &str) -> Option<ScheduleFinding> {
     let start = condition.limit.as_ref()?.number()?;
     let stop = stop_limit(condition)?;
     let minimum = attribute.minimum.unwrap_or(f64::MIN);
     let maximum = attribute.maximum.unwrap_or(f64::MAX);
-    // Without a hysteresis, it stops at the limit itself.
+    // Without hysteresis, the condition already stops at the limit itself, so the limit may equal the range's end.
     let has_hysteresis = condition.hysteresis > 0.0;
     let (code, value, side, bound) = match condition.comparison() {
         Comparison::Greater if start >= maximum => (Code::NeverStarts, start, "above", maximum),

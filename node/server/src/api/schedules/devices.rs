@@ -1,4 +1,4 @@
-//! The devices that a schedule selects now, as far as the caller may read them, and the kind that follows from them.
+//! Finds the devices that a schedule currently selects, among those that the caller may read, and infers their kind.
 
 use std::collections::BTreeMap;
 
@@ -13,10 +13,11 @@ use crate::api::caller::Caller;
 use crate::api::twins::batch;
 use crate::api::twins::list::{self, Selection};
 
-/// Devices that are counted, and checked for warnings.
+/// Maximum number of a schedule's devices that are counted and checked for warnings.
 pub(super) const CHECKED_MAX: usize = 1_000;
 
-/// Ends at one more than [`CHECKED_MAX`]. Fills in an empty `kind`. `district` is that of the schedule, and exists.
+/// Returns the devices that `document` selects, listing one more than [`CHECKED_MAX`] to detect an excess. Fills in the
+/// document's `kind` if it is empty. `district` is the schedule's district, and must exist.
 pub(super) async fn select(
     caller: &Caller,
     district: &str,
@@ -40,7 +41,7 @@ pub(super) async fn select(
     if !document.kind.is_empty() || document.labels.is_empty() {
         return Ok(Vec::new());
     }
-    // A label such as a street is on many kinds. Those that have the attributes of `set` count first.
+    // A label such as a street name occurs on many kinds. Prefer the kinds that have all attributes the schedule sets.
     let fits = |kind: &Kind| {
         let has_attributes = document.set.keys().all(|attribute| kind.attribute_named(attribute).is_some());
         kind.class == Class::Device && !document.set.is_empty() && has_attributes
@@ -57,13 +58,14 @@ pub(super) async fn select(
     Ok(of_one_kind(twins, document, errors))
 }
 
-/// Those that exist of the twins `{district}/{device}`.
+/// Reads the twins with these short names (`{district}/{device}`), skipping those that do not exist.
 pub(super) async fn read(caller: &Caller, names: &[String]) -> Result<BTreeMap<String, message::Twin>, Status> {
     let names: Vec<_> = names.iter().filter_map(|name| DeviceName::from_short(name).ok()).collect();
     Ok(batch::read(caller, &names, None).await?.0)
 }
 
-/// The first `count` twins of `district`, or of all but drill districts for `-`. An empty `kind` is any.
+/// Returns the first `count` matching twins of `district`. The district `-` means all except drill districts, and an
+/// empty `kind` means any kind.
 pub(super) async fn first(
     caller: &Caller,
     district: &str,
@@ -120,7 +122,7 @@ fn named(
     devices
 }
 
-/// Gives the document the kind of the first twin.
+/// Gives the document the kind of the first twin, and keeps only twins of that kind. Adds an error if there are others.
 fn of_one_kind(
     mut twins: Vec<message::Twin>,
     document: &mut Document,

@@ -1,4 +1,4 @@
-//! Errors and warnings about a schedule, as the API has them.
+//! Builds the errors and warnings about a schedule in the API's format.
 
 use kvarter_api::v1::{ScheduleFinding, ScheduleFindingCode as Code};
 use kvarter_records::conversion::shortened;
@@ -36,7 +36,7 @@ pub(super) fn of_error(error: &ScheduleError) -> ScheduleFinding {
     ScheduleFinding { attribute, ..finding(code, &error.field, &error.subject, &error.message) }
 }
 
-/// The refusal of a call with this error.
+/// Converts an error in a schedule to the gRPC status that refuses the call.
 pub(super) fn to_status(error: &ScheduleFinding) -> Status {
     match error.code() {
         Code::NotAllowed => status::forbidden(&error.message),
@@ -48,7 +48,7 @@ pub(super) fn count(count: usize) -> u32 {
     u32::try_from(count).unwrap_or(u32::MAX)
 }
 
-/// `quay/lamp-1`, or `quay/lamp-1 and 3 more`.
+/// Summarises a list of `count` names as `quay/lamp-1`, or as `quay/lamp-1 and 3 more`.
 pub(super) fn first_of(first: &str, count: usize) -> String {
     if count > 1 { format!("{first} and {} more", count - 1) } else { first.to_owned() }
 }

@@ -1,4 +1,5 @@
-//! Finds who overrides the values of schedules now, with one search for each kind of device.
+//! Finds the holders of higher-priority values that currently override schedules, with one search for each kind of
+//! device.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,7 +18,8 @@ struct Overrides<'a> {
     holders: BTreeSet<String>,
 }
 
-/// A search that fails marks its schedules as incomplete, so that they can be listed without all shards.
+/// Adds the current overrides to each of `schedules`. If a search fails, its schedules are only marked as incomplete,
+/// so that they can still be listed while a shard is unavailable.
 pub(super) async fn add(caller: &Caller, schedules: &mut [StoredSchedule]) {
     if !caller.catalog().knows(AVAILABILITY_VERSION) {
         return;
@@ -37,7 +39,7 @@ pub(super) async fn add(caller: &Caller, schedules: &mut [StoredSchedule]) {
     }
 }
 
-/// For each kind, the district of its schedules, or `-` if they reach several.
+/// Returns the district to search for each kind of device: that of the kind's schedules, or `-` if they cover several.
 fn searches(schedules: &[StoredSchedule]) -> BTreeMap<String, String> {
     let mut searches = BTreeMap::new();
     for schedule in schedules.iter().filter_map(|stored| stored.schedule.as_ref()).filter(|it| !it.paused()) {
@@ -50,7 +52,7 @@ fn searches(schedules: &[StoredSchedule]) -> BTreeMap<String, String> {
     searches
 }
 
-/// By the full name of each schedule's record.
+/// Groups the overrides on `twins` by the full name of the overridden schedule's record.
 fn overrides(twins: &[message::Twin]) -> BTreeMap<String, Overrides<'_>> {
     let mut by_record = BTreeMap::<String, Overrides<'_>>::new();
     for twin in twins {

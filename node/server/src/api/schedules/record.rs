@@ -1,4 +1,4 @@
-//! The record of a schedule. Its shard checks each write again, with the rights of the caller.
+//! Reads and writes the record that stores a schedule. The shard checks each write again, with the caller's rights.
 
 use kvarter_actors::version::SCHEDULES_VERSION;
 use kvarter_actors::{TimeZone, message};
@@ -15,14 +15,14 @@ use crate::api::caller::Caller;
 use crate::api::twins::batch;
 use crate::api::{ask, conversion, status};
 
-/// One that is not removed.
+/// A stored schedule that has not been removed.
 pub(crate) struct ScheduleRecord {
-    /// `{district}/{name}`
+    /// The schedule's name, `{district}/{name}`.
     pub(crate) name: String,
     pub(crate) is_paused: bool,
-    /// Empty if this program cannot read it.
+    /// The schedule's definition. Empty if this release cannot parse the stored one.
     pub(crate) document: Document,
-    /// What the scheduler has reported, and the name of the record.
+    /// The state that the scheduler has reported for the schedule, and the name of its record.
     reported: StoredSchedule,
 }
 
@@ -54,7 +54,7 @@ impl ScheduleRecord {
         Ok(twins.values().find(|twin| twin.kind == kind).and_then(Self::of))
     }
 
-    /// `name` is that field of a request.
+    /// Reads the schedule that a request's field `name` refers to, and fails if it does not exist.
     pub(crate) async fn required(caller: &Caller, name: &str) -> Result<Self, Status> {
         let record = record_of(name).map_err(|error| status::invalid(error.field, error.message))?;
         let missing = || status::not_found(format!("there is no schedule `{name}`: see `kvarter schedule list`"));
@@ -72,7 +72,7 @@ impl ScheduleRecord {
     }
 }
 
-/// The desired value in force of an attribute, or else the reported one.
+/// Returns the desired value that is in force for an attribute, or else its reported value.
 pub(crate) fn value(twin: &message::Twin, number: u32) -> Option<ValueRef<'_>> {
     let desired = twin.desired.iter().find(|it| it.attribute == number).map(|it| &it.value);
     let reported = twin.reported.iter().find(|reported| reported.attribute == number).map(|reported| &reported.value);
@@ -83,7 +83,7 @@ fn read<T: Type>(twin: &message::Twin, attribute: Attribute<kinds::Schedule, T>)
     T::read(value(twin, attribute.key.number)?)
 }
 
-/// The name of the records' kind, if the cluster has it.
+/// Returns the name of the kind of schedule records. Fails if the cluster's catalog lacks the built-in kind.
 pub(super) fn kind(caller: &Caller) -> Result<String, Status> {
     match caller.catalog().kind(kinds::Schedule::NAME) {
         Some(kind) if kind.is_schedule() => Ok(kind.name.clone()),
@@ -92,7 +92,7 @@ pub(super) fn kind(caller: &Caller) -> Result<String, Status> {
     }
 }
 
-/// Passes the records that are neither paused nor removed.
+/// Returns a filter that matches the schedule records that are neither paused nor removed.
 pub(super) fn in_use() -> v1::TwinFilter {
     let (attribute, active) = STATUS.with(RecordStatus::Active);
     let condition = v1::AttributeCondition {
@@ -107,7 +107,7 @@ pub(crate) fn status_of(is_paused: bool) -> RecordStatus {
     if is_paused { RecordStatus::Paused } else { RecordStatus::Active }
 }
 
-/// Without a `document`, the stored one stays.
+/// Builds the registration that writes a schedule's record. If `document` is `None`, the stored one is kept.
 pub(super) fn registration(
     record: &DeviceName,
     status: RecordStatus,
@@ -123,7 +123,8 @@ pub(super) fn registration(
     }
 }
 
-/// Of the roles that may edit records, a denial names only the one that may also steer.
+/// Checks that the caller may write the schedule's record. Several roles may edit records, but the error suggests only
+/// `operator`, which may also control the devices.
 pub(super) fn check_may_write(caller: &Caller, registration: &message::DeviceRegistration) -> Result<(), Status> {
     match caller.check_may_register(registration) {
         Err(failure) if failure.is_denial => Err(status::forbidden(format!(

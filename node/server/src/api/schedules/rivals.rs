@@ -1,6 +1,7 @@
-//! Finds other schedules that have another value for the same device at the same time. Pure.
+//! Finds a schedule's rivals: other schedules that set a different value on the same device at the same time. This
+//! module does no I/O.
 //!
-//! Each schedule looks up its devices in an index, so the cost is not that of all schedules times all devices.
+//! Each schedule looks up its devices in an index, which avoids comparing every schedule with every device.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -14,20 +15,21 @@ use kvarter_schedule::Schedule;
 
 use super::finding::{count, finding, first_of};
 
-/// Schedules with common devices that are compared, from the highest rank down.
+/// Maximum number of schedules with shared devices that are compared, starting with the highest rank.
 const RIVALS_MAX: usize = 20;
-/// How far ahead their times are compared, days.
+/// How many days ahead the times of two schedules are compared.
 const COMPARED_DAYS: f64 = 366.0;
 
-/// What a schedule can select a device by.
+/// An index key: a property by which a schedule can select a device.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Key<'a> {
     Name(&'a str),
-    /// With a label or without.
+    /// A district, optionally narrowed to one label (key and value).
     District(&'a str, Option<(&'a str, &'a str)>),
 }
 
-/// `others` have the kind of `schedule`, and `devices` are those that it selects.
+/// Returns a warning for each of `others` that conflicts with `schedule`. `others` must be for the same kind of device,
+/// and `devices` are those that `schedule` selects.
 pub(super) fn warnings(
     schedule: &Schedule,
     mut others: Vec<Schedule>,
@@ -68,7 +70,8 @@ pub(super) fn warnings(
     warnings
 }
 
-/// Each device is also listed under the district `city`, whose schedules reach all districts.
+/// Indexes `devices` by name, district and label. Each is also listed under the district `city`, whose schedules cover
+/// all districts.
 fn index(devices: &[message::Twin]) -> BTreeMap<Key<'_>, Vec<&message::Twin>> {
     let mut index = BTreeMap::<_, Vec<_>>::new();
     for device in devices {
@@ -110,7 +113,7 @@ fn selected<'a>(schedule: &Schedule, index: &BTreeMap<Key<'_>, Vec<&'a message::
     candidates.into_iter().filter(is_selected).map(|device| device.name.as_str()).collect()
 }
 
-/// Both lists are in the order of time.
+/// Whether any time window of `one` overlaps one of `other`. Both lists must be sorted by time.
 fn overlap(one: &[Range<Time>], other: &[Range<Time>]) -> bool {
     one.iter().any(|window| {
         let next = other.partition_point(|earlier| earlier.end <= window.start);
@@ -118,7 +121,7 @@ fn overlap(one: &[Range<Time>], other: &[Range<Time>]) -> bool {
     })
 }
 
-/// The first attribute that has different values in both.
+/// Returns the first attribute that both maps contain with different values.
 fn difference<'a>(one: &'a BTreeMap<String, Value>, other: &BTreeMap<String, Value>) -> Option<&'a str> {
     let differing = one.iter().find(|(name, value)| other.get(*name).is_some_and(|other| other != *value));
     differing.map(|(name, _)| name.as_str())

@@ -1,4 +1,5 @@
-//! The days of a preview, with their sun, windows and switchings. Pure.
+//! Computes the days of a schedule's preview: sunrise and sunset, the periods when it is on, and its switching times.
+//! This module does no I/O.
 
 use std::ops::Range;
 
@@ -18,10 +19,10 @@ use crate::api::status;
 
 const DAYS_DEFAULT: u32 = 7;
 const DAYS_MAX: u32 = 366;
-/// In these years, no arithmetic with dates can fail.
+/// The years in which a preview may start. Within them, date arithmetic cannot overflow.
 const YEARS: Range<i16> = 2000..3000;
 
-/// The days that a request asks for; at least one.
+/// Returns the dates that a preview request asks for, of which there is at least one.
 pub(super) fn dates(first_day: &str, days: u32, now: Time, zone: &TimeZone) -> Result<Vec<Date>, Status> {
     let count = status::checked_size("days", days, DAYS_DEFAULT, DAYS_MAX)?;
     let first = if first_day.is_empty() { Some(shown(now, zone).date()) } else { first_day.parse().ok() };
@@ -31,7 +32,7 @@ pub(super) fn dates(first_day: &str, days: u32, now: Time, zone: &TimeZone) -> R
     Ok(std::iter::successors(Some(first), |date| date.tomorrow().ok()).take(count as usize).collect())
 }
 
-/// A preview with only `days`, `switchings` and `later_switching`.
+/// Builds a preview in which only `days`, `switchings` and `later_switching` are set.
 pub(super) fn of(check: &Check, dates: &[Date], zone: &TimeZone) -> SchedulePreview {
     let (Some(times), Some(first), Some(last)) = (&check.times, dates.first(), dates.last()) else {
         return SchedulePreview::default();

@@ -16,10 +16,10 @@ use super::{devices, rivals};
 use crate::api::caller::Caller;
 use crate::api::conversion::value;
 
-/// Other schedules that are read to find rivals.
+/// Maximum number of other schedules that are read to find conflicts.
 const OTHERS_MAX: usize = 250;
 
-/// None if the schedule has errors.
+/// Returns the warnings for a checked schedule. There are none if the schedule has errors.
 pub(super) async fn of(caller: &Caller, check: &Check) -> Result<Vec<ScheduleFinding>, Status> {
     let catalog = caller.catalog();
     let (Some(schedule), Some(kind), []) = (&check.schedule, catalog.kind(&check.document.kind), &check.errors[..])
@@ -57,7 +57,7 @@ pub(super) async fn of(caller: &Caller, check: &Check) -> Result<Vec<ScheduleFin
     Ok(warnings)
 }
 
-/// A kind alone also selects the devices that its author has not thought of.
+/// Warns if a schedule selects devices by kind alone, since that may include devices its author has not thought of.
 fn all_of_kind(schedule: &Schedule, check: &Check) -> Option<ScheduleFinding> {
     let document = &schedule.document;
     if !document.devices.is_empty() || !document.labels.is_empty() || check.devices.is_empty() {
@@ -83,7 +83,8 @@ fn is_ever_off(schedule: &Schedule) -> bool {
     !schedule.times.is_always_on() || !schedule.document.when.is_empty()
 }
 
-/// The schedules that could be rivals: the oldest, and those that now hold the `devices`. And whether that is all of them.
+/// Returns the schedules that could conflict with `schedule`, and whether that list is complete. If there are too many,
+/// it has the oldest ones and those that currently set values on `devices`.
 async fn others(
     caller: &Caller,
     schedule: &Schedule,
@@ -111,7 +112,8 @@ async fn others(
     Ok((others.filter_map(|other| Schedule::new(other.name, other.document, &catalog).ok()).collect(), is_complete))
 }
 
-/// The first `count` twins of a kind in the districts from which the schedule's devices can be steered.
+/// Returns the first `count` twins of `kind` in the districts whose services and schedules can control this schedule's
+/// devices.
 async fn within_reach(
     caller: &Caller,
     schedule: &Schedule,
@@ -126,7 +128,7 @@ async fn within_reach(
             break;
         }
         match devices::first(caller, district, kind, filter, count - twins.len()).await {
-            // A district begins with its first twin.
+            // A district does not exist until it has its first twin, so a missing one is simply empty.
             Err(status) if status.code() == tonic::Code::NotFound => {}
             found => twins.extend(found?),
         }
@@ -134,7 +136,8 @@ async fn within_reach(
     Ok(twins)
 }
 
-/// The first service that sets the attribute now, or else each kind of service that is made to set it.
+/// Warns about services that outrank the schedule: the first one that sets `attribute` now, or else each kind of
+/// service that is designed to set it.
 async fn services(
     caller: &Caller,
     schedule: &Schedule,
@@ -191,7 +194,7 @@ fn is_exempt(device: &message::Twin, service: &Kind) -> bool {
     device.availability.as_ref().is_some_and(|it| it.is_exempt_from(&service.name))
 }
 
-/// The device's value of the attribute with one of these priorities. A bound is none.
+/// Returns the device's desired value for `attribute` with one of these priorities. Upper and lower bounds are ignored.
 fn hold<'a>(
     device: &'a message::Twin,
     attribute: &Attribute,
@@ -215,7 +218,7 @@ fn held(attribute: &Attribute, devices: &[message::Twin]) -> Option<ScheduleFind
     Some(ScheduleFinding { device_count: count(held.len()), ..warning })
 }
 
-/// What is surprising about a release of the attribute.
+/// Warns if releasing `attribute` has a surprising result: the device enters its safe state, or keeps its last value.
 fn released(
     schedule: &Schedule,
     kind: &Kind,

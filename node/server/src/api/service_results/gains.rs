@@ -1,4 +1,5 @@
-//! Reads from history how the counters of services changed in each period. `kvarter_records::gain` values that.
+//! Reads from history how the gain counters of services changed in each period. `kvarter_records::gain` converts the
+//! changes to money.
 
 use std::collections::BTreeMap;
 
@@ -20,10 +21,11 @@ use crate::api::status;
 use crate::api::twins::{batch, history};
 
 const PERIODS_MAX: usize = 400;
-/// The services whose histories are read in one pass have about so many periods together.
+/// Approximate limit on services × periods for the histories that are read in one pass.
 const PASS_PERIODS: usize = 10_000;
 
-/// The gains of the first services: no more are added after `enough`.
+/// Returns the gains of the requested services. The list may be cut short: no services are added after the time
+/// `enough`.
 pub(super) async fn list(
     caller: &Caller,
     request: &ListGainsRequest,
@@ -68,7 +70,8 @@ async fn read_together(caller: &Caller, request: &ListGainsRequest, all: &mut [C
     let series: Vec<_> = wanted.iter().map(|(index, metric)| (all[*index].twin, *metric)).collect();
     let periods = GetTwinHistoryRequest { border_times: request.border_times.clone(), ..Default::default() };
     let histories = match history::of_twins(caller, &series, periods).await {
-        // One has replaced a retired twin. Each is then read alone.
+        // One of the services has replaced a retired twin, whose history is denied. Each service is then read
+        // separately.
         Err(denied) if denied.code() == Code::PermissionDenied => return Ok(()),
         histories => histories?,
     };
@@ -78,7 +81,8 @@ async fn read_together(caller: &Caller, request: &ListGainsRequest, all: &mut [C
     Ok(())
 }
 
-/// A report asks for each kind of service in each district, and most of these never existed.
+/// Finds out in one pass which of the missing services never existed in the periods. That is most of them, because a
+/// report asks for every kind of service in every district.
 async fn find_retired_together(
     caller: &Caller,
     request: &ListGainsRequest,
@@ -94,7 +98,7 @@ async fn find_retired_together(
     let twins: Vec<Twin> = absent.iter().map(|counters| named(counters.name)).collect();
     let series: Vec<_> = twins.iter().map(|twin| (twin, GAIN_METRICS[0])).collect();
     let histories = match history::of_twins(caller, &series, retirement_probe(request)).await {
-        // One is in no district. Each is then asked for alone.
+        // One of the names is in a district that does not exist. Each name is then checked separately.
         Err(missing) if missing.code() == Code::NotFound => return Ok(()),
         histories => histories?,
     };
@@ -102,7 +106,8 @@ async fn find_retired_together(
     Ok(())
 }
 
-/// Its answer has an attribute only if a twin with a gain was retired since the first period began.
+/// Builds a history request that probes for a retired service. The response has an attribute only if a twin with a gain
+/// was retired since the first period began.
 fn retirement_probe(request: &ListGainsRequest) -> GetTwinHistoryRequest {
     let begin = request.border_times[0];
     GetTwinHistoryRequest {
@@ -130,16 +135,16 @@ fn check(request: &ListGainsRequest) -> Result<(), Status> {
     Ok(())
 }
 
-/// Those of one service in one district.
+/// The gain counters of one service in one district.
 struct Counters<'a> {
     caller: &'a Caller,
     request: &'a ListGainsRequest,
     name: &'a str,
-    /// Empty if there is none now.
+    /// The service's twin, or an empty one if it does not currently exist.
     twin: &'a Twin,
     /// The histories that were read together with those of other services, by metric.
     read: BTreeMap<&'static str, TwinHistory>,
-    /// It is known that no twin had this name in the periods.
+    /// Whether it is already known that no twin had this name during the periods.
     is_gone: bool,
 }
 
@@ -189,8 +194,8 @@ impl Counters<'_> {
         Ok(gains)
     }
 
-    /// Whether a twin of this name with a gain was retired since the first period began. Only then history knows the
-    /// attribute, and only a role for the whole city may ask.
+    /// Whether a twin with this name and a gain was retired since the first period began. History knows the attribute
+    /// only in that case, and only a caller with a role for the whole city may ask.
     async fn was_retired(&self) -> Result<bool, Status> {
         let request = GetTwinHistoryRequest { name: self.name.to_owned(), ..retirement_probe(self.request) };
         match history::get(self.caller, request).await {
@@ -209,7 +214,7 @@ impl Counters<'_> {
         Ok(baselines(&history, held, &borders_us, periods))
     }
 
-    /// Whether a search can find anything.
+    /// Whether `metric` may have changed in the periods, so that its history is worth reading.
     fn may_have_changed(&self, metric: &str) -> bool {
         self.twin.device.is_none() || may_have_changed(self.twin, metric, microseconds(self.request.border_times[0]))
     }
@@ -225,7 +230,8 @@ impl Counters<'_> {
             GetTwinHistoryRequest { border_times: self.request.border_times.clone(), ..self.history_of(metric) };
         let answer = history::get(self.caller, request).await;
         match answer {
-            // The caller has read the twin, so it is the history of a retired one that is denied.
+            // The caller could read the current twin, so what is denied must be the history of a retired one with the
+            // same name.
             Err(denied) if denied.code() == Code::PermissionDenied => self.search_own_periods(metric).await.map(Some),
             answer => answer.map(Some),
         }
@@ -266,7 +272,8 @@ impl Counters<'_> {
         gains.warnings.dedup();
     }
 
-    /// History counts from the first value that it has. Earlier releases stored no 0 before a twin's first gain.
+    /// Corrects the first period's increase so that it counts from zero. History counts from the first value that it
+    /// has, but earlier releases stored no 0 before a twin's first gain.
     async fn count_from_zero(&self, metric: &str, history: &mut TwinHistory) -> Result<(), Status> {
         if history.initial.is_some() || !covers_life(history, self.twin, self.caller.ports().clock.now().0) {
             return Ok(());
@@ -276,7 +283,8 @@ impl Counters<'_> {
         if total == first.increase {
             return Ok(());
         }
-        // A value from before the registration is simulated or replayed, or else it is of a retired twin.
+        // A value from before the registration is either simulated or replayed, or belongs to a retired twin. Do not
+        // correct it in the last case.
         if first.time.map(microseconds) < self.twin.register_time.map(microseconds) {
             let request =
                 GetTwinHistoryRequest { begin_time: first.begin_time, points_max: 1, ..self.history_of(metric) };

@@ -1,4 +1,5 @@
-//! Reads the twins that services see, district after district. `kvarter_records::input_check` inspects them.
+//! Reads the twins that services take as inputs, one district after another. `kvarter_records::input_check` inspects
+//! them.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -17,22 +18,24 @@ use crate::api::caller::Caller;
 use crate::api::twins::list;
 use crate::api::{name, status};
 
-/// Twins of one kind in a check. A district has fewer by default.
+/// Maximum number of twins of one kind in a check. By default, a district has fewer.
 const TWINS_MAX: usize = 50_000;
-/// A response gets no further district once so many twins were read.
+/// Once this many twins have been read, no further district is added to the response.
 const ENOUGH_TWINS: usize = 10_000;
-/// More than there are built-in services. A call can end only between two runs.
+/// Maximum number of services that are checked together, which is more than there are built-in services. A call can
+/// stop early only between two such groups.
 const RUN_LENGTH: usize = 32;
 
 struct Instance {
-    /// `{district}/{service}`
+    /// The service's name, `{district}/{service}`.
     name: String,
-    /// Where its twins are, as in a list.
+    /// The `parent` under which the service's input twins are listed: its district, or all districts.
     parent: String,
     service: Service,
 }
 
-/// The checks of the first services: no more are added after `enough`.
+/// Checks the inputs of the requested services. The list may be cut short: no services are added after the time
+/// `enough`.
 pub(super) async fn check(
     caller: &Caller,
     request: CheckInputsRequest,
@@ -90,7 +93,7 @@ fn requested(caller: &Caller, services: &[CheckedService]) -> Result<Vec<Instanc
     Ok(instances)
 }
 
-/// The runs of services that see the same district.
+/// Groups consecutive services that read the same district, so that its twins are read only once per group.
 fn neighbours(instances: Vec<Instance>) -> Vec<Vec<Instance>> {
     let mut runs: Vec<Vec<Instance>> = Vec::new();
     for instance in instances {
@@ -102,7 +105,7 @@ fn neighbours(instances: Vec<Instance>) -> Vec<Vec<Instance>> {
     runs
 }
 
-/// Adds the twins of a kind, and returns whether those are all.
+/// Adds the twins of `kind` to `twins`. Returns false if there were too many to add them all.
 async fn read(caller: &Caller, parent: &str, kind: &str, twins: &mut Vec<Twin>) -> Result<bool, Status> {
     let end = twins.len() + TWINS_MAX;
     let mut request = ListTwinsRequest {
@@ -113,7 +116,7 @@ async fn read(caller: &Caller, parent: &str, kind: &str, twins: &mut Vec<Twin>) 
     };
     while twins.len() < end {
         let page = match list::without_drills(caller, request.clone()).await {
-            // A district begins with its first device.
+            // A district does not exist until it has its first device, so a missing one is simply empty.
             Err(status) if status.code() == Code::NotFound => return Ok(true),
             page => page?,
         };

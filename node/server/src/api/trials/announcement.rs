@@ -1,4 +1,5 @@
-//! Reads the history of a trial's meters, with prices and weather. `kvarter_trial::announce` judges it.
+//! Reads the history of a trial's meters, with prices and weather. From that, `kvarter_trial::announce` computes the
+//! announcement: the smallest gain that the trial can detect.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -20,7 +21,8 @@ use crate::api::conversion::{microseconds, timestamp};
 use crate::api::status;
 use crate::api::twins::{batch, history};
 
-/// The announcement, and what each meter has counted lately. If there is no announcement, `warnings` says why.
+/// Returns the trial's announcement, and each meter's recent consumption. If no announcement can be made, the reason is
+/// added to `warnings`.
 pub(super) async fn of(
     caller: &Caller,
     plan: &TrialPlan,
@@ -48,10 +50,11 @@ pub(super) async fn of(
     Ok((announced.ok(), usages.into_iter().map(Usage::into_public).collect()))
 }
 
-/// `None`: half of the caller's time was not enough.
+/// Reads the history that the announcement needs. Returns `None` if reading the meters takes more than half of the
+/// call's deadline.
 async fn read(caller: &Caller, plan: &TrialPlan, meters: &Meters) -> Result<Option<MeterHistory>, Status> {
     let enough = Instant::now() + caller.deadline() / 2;
-    // The blocks are laid out from each day of a block, and begin at noon.
+    // Read extra days: the estimate tries each day of a block as the start, and blocks begin at noon.
     let days = plan.history_days_max() + plan.block_days() + 1;
     let end = meters.latest_reading().plus_seconds(1.0);
     let search = Search { caller, span: end.plus_seconds(-f64::from(days) * DAY_S)..end, hours: 24 * days };
@@ -71,12 +74,13 @@ async fn read(caller: &Caller, plan: &TrialPlan, meters: &Meters) -> Result<Opti
 struct Search<'a> {
     caller: &'a Caller,
     span: Range<Time>,
-    /// The length of `span`.
+    /// The length of `span` in hours.
     hours: u32,
 }
 
 impl Search<'_> {
-    /// The readings of each attribute of a twin; the last one of each hour if there are more.
+    /// Returns the readings of each of `series`, a twin and an attribute. Frequent readings are reduced to the last of
+    /// each hour.
     async fn samples(&self, series: &[(&Twin, &str)]) -> Result<Vec<Vec<Sample>>, Status> {
         let request = GetTwinHistoryRequest {
             begin_time: Some(timestamp(self.span.start.0)),
@@ -101,7 +105,8 @@ impl Search<'_> {
         self.samples(&series).await
     }
 
-    /// Empty if the district has no twin of that kind.
+    /// Returns the readings of the attribute `key` from the district's first twin of that kind, or none if there is no
+    /// such twin.
     async fn of_first_twin(&self, district: &str, key: AttributeKey) -> Result<Vec<Sample>, Status> {
         let twins = meters::of_kind(self.caller, district, key.kind, 1).await?;
         let series = Vec::from_iter(twins.first().map(|twin| (twin, key.name)));

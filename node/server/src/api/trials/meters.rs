@@ -1,4 +1,4 @@
-//! The meters that a request names, and whether they report.
+//! Resolves the meters that a trial request names, and checks that they are reporting.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -16,25 +16,26 @@ use crate::api::conversion::microseconds;
 use crate::api::status;
 use crate::api::twins::{batch, list};
 
-/// A meter is dead if its last reading is this far behind those of the district. Some meters report once a day.
+/// A meter counts as dead if its last reading is this much older than the district's latest. Some meters report only
+/// once a day.
 const SILENCE: Duration = Duration::from_hours(26);
-/// Twins that a message names.
+/// Maximum number of twins that an error or warning lists by name.
 pub(super) const NAMED_TWINS: usize = 5;
-/// Devices of a service that tell the district's time and place.
+/// Number of the service's devices of each kind that are read to find the district's current time and its location.
 const SAMPLED_DEVICES: usize = 100;
 
-/// What a request names.
+/// The meters that a request asks for, as kinds and as single devices.
 pub(super) struct Asked {
     district: String,
     kinds: Vec<String>,
-    /// `{district}/{device}`
+    /// The short names, `{district}/{device}`, of the requested devices.
     names: BTreeSet<String>,
-    /// Those of `names` that exist in the district.
+    /// The twins of the requested devices that exist in the district.
     twins: Vec<Twin>,
 }
 
 impl Asked {
-    /// A word that names both a device and a kind means the device.
+    /// Resolves each of `words` to a device or a kind. A word that names both means the device.
     pub(super) async fn read(caller: &Caller, district: &str, words: &[String]) -> Result<Self, Status> {
         status::check_count("meters", words.len(), METERS_MAX, "meters")?;
         let as_device = |word: &String| DeviceName::from_short(&resolve(word, district)).ok();
@@ -58,7 +59,7 @@ impl Asked {
         self.twins.iter().find(|twin| name_of(twin) == name)
     }
 
-    /// A twin that was not found has an empty kind, which no plan accepts.
+    /// Returns what the trial should measure. A device that was not found gets an empty kind, which no plan accepts.
     pub(super) fn measures(&self) -> Vec<Measure<'_>> {
         let mut measures: Vec<_> = self.kinds.iter().map(|kind| Measure::Kind(kind)).collect();
         for name in &self.names {
@@ -68,7 +69,8 @@ impl Asked {
         measures
     }
 
-    /// The refusal of `measured`, which is no meter for this service. It names those that are.
+    /// Builds the error for `measured`, which is not a suitable meter for this service. The error lists the suitable
+    /// ones.
     pub(super) async fn refuse(&self, caller: &Caller, service: &Definition, measured: &str) -> Result<Status, Status> {
         let fault = if self.names.contains(measured) && self.twin(measured).is_none() {
             "is neither a device nor a kind"
@@ -100,9 +102,9 @@ impl Asked {
     }
 }
 
-/// A counter of a twin that has reported it.
+/// A counter attribute, such as energy, that a meter has actually reported.
 pub(super) struct ReportedCounter {
-    /// `{district}/{device}`
+    /// The meter's short name, `{district}/{device}`.
     pub(super) twin: String,
     pub(super) attribute: String,
     pub(super) carrier: Carrier,
@@ -110,16 +112,17 @@ pub(super) struct ReportedCounter {
 }
 
 pub(super) struct Meters {
-    /// At least one.
+    /// The counters that the trial measures. There is always at least one.
     pub(super) counters: Vec<ReportedCounter>,
-    /// Twins of a measured kind that have never reported its counter, and meters that are dead.
+    /// Meters that are not measured, because they have never reported their counter or have stopped reporting.
     unread: Vec<String>,
-    /// Of one of the service's devices.
+    /// The location of one of the service's devices.
     pub(super) place: Option<Point>,
 }
 
 impl Meters {
-    /// Refuses meters with which no block would have data.
+    /// Finds the counters of the plan's meters. Fails if none is reporting, since no block of the trial would then have
+    /// data.
     pub(super) async fn of(
         caller: &Caller,
         service: &Definition,
@@ -135,13 +138,15 @@ impl Meters {
         for counter in &plan.counters {
             let twins = asked.twins_of(caller, counter).await?;
             status::check_count("meters", meters.counters.len() + twins.len(), plan.meters_max(), "counters or more")?;
-            // A meter needs the first counter of its kind. Few have the others, such as that of exports.
+            // Only the first counter of a meter's kind is required. Few meters have the others, such as exported
+            // energy.
             let is_needed = plan.counters.iter().find(|first| first.kind == counter.kind) == Some(counter);
             for twin in &twins {
                 meters.add(twin, counter, is_needed)?;
             }
         }
-        // In a simulated or replayed town, the clock says nothing about a meter.
+        // Compare meters with the devices' latest reading instead of the clock, which is meaningless in a simulated or
+        // replayed town.
         let readings = devices.iter().flat_map(|twin| &twin.reported).filter_map(|reported| reported.observe_time);
         meters.check_alive(readings.map(|time| Time(microseconds(time))).max().unwrap_or_default())?;
         Ok(meters)
@@ -171,7 +176,7 @@ impl Meters {
         Ok(())
     }
 
-    /// Moves dead meters to `unread`, unless all are dead.
+    /// Moves meters that have stopped reporting to `unread`. Fails if that would leave none.
     fn check_alive(&mut self, devices_read: Time) -> Result<(), Status> {
         if self.counters.is_empty() {
             let fault = "no twin of that kind in the district has reported its counter, and imported readings do not \
@@ -225,7 +230,7 @@ pub(super) async fn of_kind(caller: &Caller, district: &str, kind: &str, count: 
     Ok(twins)
 }
 
-/// `{district}/{device}`
+/// Returns the twin's short name, `{district}/{device}`.
 pub(super) fn name_of(twin: &Twin) -> String {
     twin.device.as_ref().map(|device| short(&device.name)).unwrap_or_default()
 }

@@ -1,4 +1,4 @@
-//! A trial as the API shows it.
+//! Converts a trial to its form in the public API.
 
 use std::collections::BTreeSet;
 
@@ -39,8 +39,9 @@ pub(super) fn trial(record: &TrialRecord, caller: &Caller) -> v1::Trial {
     }
 }
 
-/// A block stays open until its readings have arrived, so the clock may be in one of the two after it. In a simulated town
-/// it is in none of them.
+/// Returns the block of a running trial that is in effect now. A block stays open until its readings have arrived, so
+/// the clock may already be in one of the next two. If it is in neither, as in a simulated town, the first open block
+/// is returned.
 fn present_block(trial: &Trial, clock: Time) -> Option<&Block> {
     if trial.state != TrialState::Running {
         return None;

@@ -1,4 +1,4 @@
-//! The record of a trial. Its shard checks each write again, with the rights of the caller.
+//! Reads and writes the record that stores a trial. The shard checks each write again, with the caller's rights.
 
 use kvarter_actors::version::TRIALS_VERSION;
 use kvarter_actors::{TimeZone, message};
@@ -16,7 +16,7 @@ use crate::api::twins::list::{self, Selection};
 use crate::api::{ask, conversion, status};
 
 pub(super) struct TrialRecord {
-    /// `{district}/trial-{service}-{number}`
+    /// The record's name, `{district}/trial-{service}-{number}`.
     pub(super) name: String,
     pub(super) trial: Trial,
 }
@@ -29,7 +29,8 @@ impl TrialRecord {
         }
     }
 
-    /// `name` is that field of a request: a record, or a service for its latest trial.
+    /// Reads the trial that a request's field `name` refers to, and fails if there is none. The name of a service means
+    /// its latest trial.
     pub(super) async fn required(caller: &Caller, name: &str) -> Result<Self, Status> {
         let name = parse_name(name, "name")?;
         let short = name.short();
@@ -49,7 +50,7 @@ impl TrialRecord {
         Self::twins_of(caller, service).await?.last().map(|twin| Self::of(twin, caller.time_zone())).transpose()
     }
 
-    /// The names of its service's earlier trials that were stopped.
+    /// Returns the names of the same service's earlier trials that were stopped before their end.
     pub(super) async fn stopped_before(&self, caller: &Caller) -> Result<Vec<String>, Status> {
         let mut twins = Self::twins_of(caller, &self.trial.plan.service).await?;
         twins.retain(|twin| number_of(&twin.name) < number_of(&self.name));
@@ -85,7 +86,7 @@ impl TrialRecord {
     }
 }
 
-/// The place of a record among the trials of its service, from 1.
+/// Returns a trial's number among the trials of its service, counting from 1.
 pub(super) fn number_of(record: &str) -> u32 {
     service_of(record).map_or(0, |(_, number)| number)
 }
@@ -94,7 +95,7 @@ pub(super) fn parse_name(name: &str, field: &str) -> Result<DeviceName, Status> 
     DeviceName::from_short(name).map_err(|error| status::invalid(field, error.to_string()))
 }
 
-/// The name of the records' kind, if the cluster has it.
+/// Returns the name of the kind of trial records. Fails if the cluster's catalog lacks the built-in kind.
 pub(super) fn kind(caller: &Caller) -> Result<String, Status> {
     match caller.catalog().kind(KIND) {
         Some(kind) if kind.is_trial() => Ok(kind.name.clone()),

@@ -1,4 +1,4 @@
-//! Checks a request for a trial, makes its plan, and stores that.
+//! Starts a trial: validates the request, makes the trial's plan, and stores it.
 
 use std::time::Duration;
 
@@ -19,7 +19,7 @@ use crate::api::caller::Caller;
 use crate::api::status;
 use crate::api::twins::batch;
 
-/// A service decides with new settings within about a second.
+/// How often to check whether a service has applied its new settings, which takes about a second.
 const SETTINGS_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 pub(super) async fn start(caller: &Caller, request: StartTrialRequest) -> Result<StartTrialResponse, Status> {
@@ -32,7 +32,8 @@ pub(super) async fn start(caller: &Caller, request: StartTrialRequest) -> Result
     let latest = TrialRecord::latest(caller, &service).await?;
     let active = latest.as_ref().filter(|latest| latest.is_active());
     let needed_days = needed_settling_days(&twin);
-    // A repeated request means the same plan, although the service has learnt more since.
+    // Reuse the active trial's settling days, so that a repeated request yields the same plan even if the service's own
+    // estimate has changed since.
     let planned_days = active.map(|active| u32::from(active.trial.plan.settling_days));
     let settling_days = settling_days.or(planned_days).or(needed_days);
     let mut plan = match TrialPlan::new(&definition, name.district(), &asked.measures(), weeks, settling_days, seed) {
@@ -75,7 +76,8 @@ pub(super) async fn start(caller: &Caller, request: StartTrialRequest) -> Result
     Ok(StartTrialResponse { trial, started: !validate_only, warnings, meter_uses })
 }
 
-/// Waits until the service has decided with its present settings, so that its twin names their baseline.
+/// Waits until the service has taken a step with its current settings, so that its twin reports the baseline for those
+/// settings.
 async fn await_settings(caller: &Caller, name: &DeviceName) -> Result<(), Status> {
     let give_up = Instant::now() + caller.deadline() / 2;
     loop {
@@ -94,7 +96,7 @@ async fn await_settings(caller: &Caller, name: &DeviceName) -> Result<(), Status
     }
 }
 
-/// The twin of a built-in service whose mode the caller may set.
+/// Reads the twin and the definition of a built-in service. Fails unless the caller may set the service's mode.
 async fn read_service(caller: &Caller, name: &DeviceName) -> Result<(Twin, Definition), Status> {
     let short = name.short();
     let read = batch::get(caller, BatchGetTwinsRequest { names: vec![name.to_string()], consistency: None }).await?;
@@ -127,7 +129,8 @@ fn refusal(error: &TrialPlanError) -> Status {
     status::invalid(field, error.to_string())
 }
 
-/// The answer to a request for `plan` while the service has the trial `active`.
+/// Answers a request to start `plan` while the trial `active` has not ended. The same plan returns that trial, and a
+/// different one is refused.
 fn repeated(active: &TrialRecord, plan: &TrialPlan, caller: &Caller) -> Result<StartTrialResponse, Status> {
     let TrialRecord { name, trial } = active;
     if trial.plan.counters != plan.counters
@@ -142,7 +145,7 @@ fn repeated(active: &TrialRecord, plan: &TrialPlan, caller: &Caller) -> Result<S
     Ok(StartTrialResponse { trial: Some(public::trial(active, caller)), ..StartTrialResponse::default() })
 }
 
-/// `None`: the service does not learn that.
+/// Returns how many days the service says it needs to settle after a switch, or `None` if it does not estimate that.
 #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a small positive count")]
 fn needed_settling_days(service: &Twin) -> Option<u32> {
     service.value(SETTLING_DAYS.key.name).and_then(Value::number).map(|days| days as u32)
@@ -153,7 +156,7 @@ fn is_automatic(service: &Twin) -> bool {
     mode.and_then(|mode| mode.value.as_ref()?.text()) == Some(Mode::Automatic.name())
 }
 
-/// The previous control that is in force, as the service has reported it.
+/// Returns the trial's baseline: the previous control method that the service reports it is compared with.
 fn baseline(twin: &Twin, service: &str) -> Result<String, Status> {
     twin.value(BASELINE).and_then(Value::text).map(str::to_owned).ok_or_else(|| {
         status::limit(format!(

@@ -1,4 +1,5 @@
-//! What each meter of a trial has counted lately, and warnings about counters that look wrong. Pure.
+//! Computes the recent consumption of each meter in a trial, and warns about counters that look wrong. This module does
+//! no I/O.
 
 use std::time::Duration;
 
@@ -10,29 +11,31 @@ use kvarter_trial::Sample;
 
 use super::meters::NAMED_TWINS;
 
-/// Two whole weeks have the usual share of working days.
+/// The period that counts as recent. Two whole weeks have a typical share of working days.
 const RECENT: Duration = Duration::from_hours(14 * 24);
-/// A counter stands still after this many days without a change. A weekend without use is shorter.
+/// A counter counts as stuck after this many days without a change. That is longer than a weekend without consumption.
 const STILL_DAYS_MIN: f64 = 4.0;
-/// Use that is known only for so long a time, days, may belong to either of two blocks.
+/// A counter step of at least this many days is too coarse, because its consumption may belong to either of two blocks.
 const COARSE_DAYS_MIN: f64 = 0.25;
-/// A counter in Wh shows 1,000 times its use. Meters of one service seldom differ by this factor.
+/// A meter that counts this many times as much as the median probably has the wrong unit. A counter in Wh shows 1,000
+/// times too much, and real meters of one service seldom differ by this factor.
 const WRONG_UNIT_FACTOR: f64 = 200.0;
 
 pub(super) struct Usage {
-    /// `{district}/{device}`
+    /// The meter's short name, `{district}/{device}`.
     twin: String,
-    /// `None`: its recent readings cover less than a day.
+    /// Recent average consumption, or `None` if the recent readings cover less than a day.
     kwh_per_day: Option<f64>,
     unchanged_days: f64,
-    /// Most of its recent use came in steps of [`COARSE_DAYS_MIN`] or more.
+    /// Whether most of the meter's recent consumption came in steps of [`COARSE_DAYS_MIN`] or longer.
     is_coarse: bool,
-    /// Over all its readings before the last change. `None`: they cover less than a day.
+    /// Average consumption up to the counter's last change, or `None` if those readings cover less than a day.
     earlier_kwh_per_day: Option<f64>,
 }
 
 impl Usage {
-    /// `readings` are counts in the order of time. Times with unknown use are left out.
+    /// Analyses a meter's counter `readings`, which must be sorted by time. Periods with unknown consumption are left
+    /// out.
     pub(super) fn of(twin: &str, readings: &[Sample]) -> Self {
         let mut counter = Counter::new(Source::meter("KWH"));
         let mut steps: Vec<_> =
@@ -59,7 +62,7 @@ impl Usage {
         self.unchanged_days >= STILL_DAYS_MIN
     }
 
-    /// What it counts in a day while it works. `None`: it has counted nothing.
+    /// Returns the meter's daily consumption from while it was working, or `None` if it has counted nothing.
     fn working_kwh_per_day(&self) -> Option<f64> {
         let kwh_per_day = if self.stands_still() { self.earlier_kwh_per_day } else { self.kwh_per_day };
         kwh_per_day.filter(|kwh| *kwh > 0.0)
@@ -78,13 +81,13 @@ fn kwh(steps: &[Step]) -> f64 {
     steps.iter().filter_map(|step| step.amount).sum()
 }
 
-/// `None`: they cover less than a day.
+/// Returns the average daily consumption over `steps`, or `None` if they cover less than a day.
 fn kwh_per_day(steps: &[Step]) -> Option<f64> {
     let days: f64 = steps.iter().map(days).sum();
     (days >= 1.0).then(|| kwh(steps) / days)
 }
 
-/// Names the meters whose counts change only a few times a day.
+/// Returns a warning that lists the meters whose counters change only a few times a day.
 pub(super) fn rare_renewals(usages: &[Usage]) -> Option<String> {
     let names: Vec<&str> = usages.iter().filter(|usage| usage.is_coarse).map(|usage| usage.twin.as_str()).collect();
     (!names.is_empty()).then(|| {
@@ -115,7 +118,7 @@ fn wrong_unit(usages: &[Usage]) -> Option<String> {
     })
 }
 
-/// Of several meters, only one has counted anything, so `wrong_unit` has nothing to compare it with.
+/// Warns if only one of several meters has counted anything, since `wrong_unit` then has nothing to compare it with.
 fn unchecked_unit(usages: &[Usage]) -> Option<String> {
     let counting: Vec<&Usage> = usages.iter().filter(|usage| usage.working_kwh_per_day().is_some()).collect();
     let [only] = counting.as_slice() else { return None };
@@ -143,7 +146,7 @@ fn standstill(usages: &[Usage]) -> Option<String> {
 mod tests {
     use super::*;
 
-    /// With a reading on each of 21 days.
+    /// Returns the usage of a meter that has one reading on each of 21 days.
     fn usage(twin: &str, count_kwh: impl Fn(f64) -> f64) -> Usage {
         let reading = |day: f64| Sample { time: Time(0).plus_seconds(day * DAY_S), value: count_kwh(day) };
         Usage::of(twin, &(0..=20_u8).map(f64::from).map(reading).collect::<Vec<_>>())

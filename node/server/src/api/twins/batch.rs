@@ -15,12 +15,13 @@ use crate::api::caller::Caller;
 use crate::api::conversion::twin;
 use crate::api::{name, status};
 
-/// Names in one request.
+/// Maximum number of names in one request.
 pub(crate) const NAMES_MAX: usize = 1_000;
-/// For this long, a pending move delays the read, so that its device does not seem to be retired.
+/// For this many seconds after a move began, reads of its device are told to retry, so that the device does not appear
+/// to be retired.
 const MOVE_WAIT_S: u64 = 10;
 
-/// The twins that exist, in the order of the request, and the names of the others.
+/// Returns the twins that exist, in the order of the request, and the names of those that do not.
 pub(crate) async fn get(caller: &Caller, request: BatchGetTwinsRequest) -> Result<BatchGetTwinsResponse, Status> {
     let BatchGetTwinsRequest { names, consistency } = request;
     status::check_count("names", names.len(), NAMES_MAX, "names")?;
@@ -38,8 +39,8 @@ pub(crate) async fn get(caller: &Caller, request: BatchGetTwinsRequest) -> Resul
     Ok(response)
 }
 
-/// [`get`], and for a linearizable read the twins that missing devices have become. These list their former names, so
-/// the caller needs no right to those.
+/// Like [`get`], but a linearizable read also returns the current twins of missing devices that have moved. The caller
+/// needs no rights for the old names, since those twins list their former names anyway.
 pub(crate) async fn get_with_moved(
     caller: &Caller,
     request: BatchGetTwinsRequest,
@@ -60,7 +61,7 @@ pub(crate) async fn get_with_moved(
     Ok(response)
 }
 
-/// The full names at which the moves from these short ones end, and whether one has stalled.
+/// Follows the moves of the short `names`. Returns the devices' current full names, and whether any move has stalled.
 async fn present_names(caller: &Caller, mut names: BTreeSet<String>) -> Result<(Vec<String>, bool), Status> {
     let is_visible = |name: &str| caller.rights().allows_in(Permission::Read, district_of_short(name));
     let mut has_stalled = false;
@@ -87,7 +88,7 @@ async fn present_names(caller: &Caller, mut names: BTreeSet<String>) -> Result<(
     Ok((Vec::from_iter(present), has_stalled))
 }
 
-/// The twins that exist, by their short names, and the age of the oldest in milliseconds.
+/// Returns the twins that exist, by their short names, and the staleness of the stalest read in milliseconds.
 pub(crate) async fn read(
     caller: &Caller,
     devices: &[DeviceName],

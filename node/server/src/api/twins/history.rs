@@ -1,4 +1,4 @@
-//! The history of a twin's attribute, or of those of several twins.
+//! Reads the history of one attribute of a twin, or of attributes of several twins at once.
 
 use std::collections::BTreeMap;
 
@@ -23,8 +23,9 @@ pub(crate) async fn get(caller: &Caller, request: GetTwinHistoryRequest) -> Resu
     caller.history(&device, query(caller, request)?).await
 }
 
-/// The answer to `request` for each attribute of a twin, in one pass and without events. The twins must have been read as
-/// `caller`, unless that may read the whole city. The request's own name and attribute are ignored.
+/// Answers `request` for each of `series`, a twin and an attribute, in one pass and without events. The request's own
+/// name and attribute are ignored. Unless `caller` may read the whole city, the twins must have been read with its
+/// rights.
 pub(crate) async fn of_twins(
     caller: &Caller,
     series: &[(&Twin, &str)],

@@ -18,13 +18,13 @@ use crate::api::{name, status};
 
 const PAGE_SIZE_DEFAULT: u32 = 100;
 pub(crate) const PAGE_SIZE_MAX: u32 = 1_000;
-/// A page is closed at this size of its twins in bytes, far below the limit of an answer.
+/// A page is ended once its twins have this many bytes, which is far below the size limit of a response.
 const PAGE_BYTES_MAX: usize = ANSWER_BYTES_MAX / 4;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Selection {
     district: Option<DistrictName>,
-    /// Empty: all.
+    /// The kind of the twins to list, or empty for all kinds.
     kind: String,
     class: KindClass,
     filter: Option<message::TwinFilter>,
@@ -33,7 +33,7 @@ pub(crate) struct Selection {
 }
 
 impl Selection {
-    /// Checks the fields against `catalog`. They have the same names in every request that lists.
+    /// Validates a request's selection against `catalog`. Errors use the field names that all listing requests share.
     pub(crate) fn from_public(
         parent: &str,
         kind: String,
@@ -54,12 +54,13 @@ impl Selection {
         Self { class, ..self }
     }
 
-    /// Leaves out drill districts, unless the parent is one.
+    /// Leaves out drill districts, which hold the devices of fault drills, unless the request names a specific
+    /// district.
     pub(crate) fn without_drills(self) -> Self {
         Self { skips_drills: self.district.is_none(), ..self }
     }
 
-    /// The same on every node for the same selection; page tokens are checked against it.
+    /// Returns a hash of the selection that is the same on every node. Page tokens are checked against it.
     fn digest(&self) -> u64 {
         let request = message::ListTwins { consistency: None, ..self.request() };
         xxh3_64(&request.encode_to_vec())
@@ -88,13 +89,13 @@ impl Selection {
 
 pub(crate) struct Page {
     pub(crate) twins: Vec<message::Twin>,
-    /// Empty only on the last page.
+    /// The token for the next page. Empty only on the last page.
     pub(crate) next_page_token: String,
     pub(crate) age_ms: u32,
 }
 
-/// The page of `selection` that begins at `page_token`. It is shorter than `size` only if it is the last one, its twins
-/// are long, or most of the caller's time is over.
+/// Returns the page of `selection` that begins at `page_token`. The page has fewer than `size` twins only if it is the
+/// last one, its twins are large, or half of the call's deadline has passed.
 pub(crate) async fn page(caller: &Caller, selection: &Selection, page_token: &str, size: u32) -> Result<Page, Status> {
     let digest = selection.digest();
     let begin = PageToken::decode(page_token, digest, "page_token")?;
@@ -110,7 +111,8 @@ pub(crate) async fn page(caller: &Caller, selection: &Selection, page_token: &st
         if free_slots == 0 || bytes > PAGE_BYTES_MAX || Instant::now() > enough {
             break;
         }
-        // A nearly full page would otherwise need a call for each twin that it skips.
+        // Once drill twins occur, fetch full batches. A nearly full page would otherwise need one call for each twin
+        // that it skips.
         let limit = if has_met_drill { PAGE_SIZE_MAX } else { free_slots };
         let list = message::ListTwins { from_device: at.device.0, limit, ..selection.request() };
         let remaining = until.saturating_duration_since(Instant::now());
@@ -127,7 +129,8 @@ pub(crate) async fn page(caller: &Caller, selection: &Selection, page_token: &st
     Ok(page)
 }
 
-/// Keeps the first `room` twins outside of drill districts. Returns whether there was one inside.
+/// Removes the twins of drill districts from `listed`, and truncates the rest to the space left on the page. Returns
+/// whether there were any drill twins.
 fn skip_drills(listed: &mut message::TwinsListed, free_slots: usize) -> bool {
     let count = listed.twins.len();
     listed.twins.retain(message::Twin::counts_for_town);
@@ -143,7 +146,7 @@ pub(crate) async fn list(caller: &Caller, request: ListTwinsRequest) -> Result<L
     list_narrowed(caller, request, std::convert::identity).await
 }
 
-/// See [`Selection::without_drills`].
+/// Lists twins without those of drill districts. See [`Selection::without_drills`].
 pub(crate) async fn without_drills(caller: &Caller, request: ListTwinsRequest) -> Result<ListTwinsResponse, Status> {
     list_narrowed(caller, request, Selection::without_drills).await
 }
@@ -177,7 +180,8 @@ pub(crate) async fn all(caller: &Caller, mut request: ListTwinsRequest) -> Resul
     }
 }
 
-/// Where a list of the twins in `shards` begins.
+/// Returns the position at which a listing over `shards` begins: the token `begin`, or else the start of the first
+/// shard.
 fn first(shards: &[ShardId], digest: u64, begin: Option<PageToken>) -> Result<Option<PageToken>, Status> {
     match begin {
         Some(token) if !shards.contains(&token.shard) => {

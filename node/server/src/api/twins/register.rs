@@ -14,7 +14,7 @@ use crate::api::conversion::{self, twin};
 use crate::api::{ask, links, status};
 use crate::audit::Outcome;
 
-/// Devices in one request.
+/// Maximum number of devices in one request.
 const DEVICES_MAX: usize = 1_000;
 
 /// Registers devices, and returns the outcomes in their order. Repeating the same call is safe.
@@ -100,7 +100,8 @@ async fn assign(caller: &Caller, districts: BTreeSet<&str>) -> Result<BTreeMap<S
     Ok(assigned.await.map_err(|failure| status::of_failure(&failure))?.into_iter().collect())
 }
 
-/// Turns *certainly not applied* in one shard into *perhaps applied* if other shards have groups of the same call.
+/// Turns *certainly not applied* in one shard into *perhaps applied* if the same call also sent devices to other
+/// shards.
 fn perhaps_elsewhere(failure: Failure, is_split: bool) -> Failure {
     use FailureReason::{Defect, DiskFull, Limit, NotLeader, Overloaded};
     if is_split && matches!(failure.reason(), NotLeader | Overloaded | DiskFull | Limit | Defect) {

@@ -1,4 +1,4 @@
-//! How the answers of shards change the rows, and what watchers get.
+//! Tests of how the answers of shards change a map's rows, and of what watchers receive.
 
 use kvarter_actors::message::DeviceIdentity;
 
@@ -22,7 +22,7 @@ fn watchers_hear_of_what_is_new_changed_and_gone() {
     use MapState::{Gone, NoContact, Normal};
     let (mut table, mut changed) = (Table::default(), Vec::new());
     table.take(ShardId(1), 0, &read(&[(0, Normal), (1, Normal)], &["a/0", "a/1"], None), &mut changed);
-    // Number 0 of this shard was retired before.
+    // Device number 0 of this shard was retired earlier.
     table.take(ShardId(2), 0, &read(&[(1, Normal)], &["b/1"], None), &mut changed);
     assert_eq!(changed, [0, 1, 2]);
     let all = &table.complete()[0];

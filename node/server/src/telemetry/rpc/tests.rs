@@ -1,4 +1,4 @@
-//! Calls are recorded once, with their final status.
+//! Tests that each call is recorded once, with its final status.
 
 use opentelemetry::metrics::MeterProvider;
 use opentelemetry_sdk::metrics::SdkMeterProvider;
@@ -7,7 +7,8 @@ use tonic::codegen::Service;
 
 use super::*;
 
-/// The lines of the metrics page that count calls, after one call whose body is read to its end or dropped.
+/// Makes one call, whose response body is either read to its end or dropped, and returns the metric lines that count
+/// calls.
 async fn counted(method: &str, answer: fn() -> http::Response<Body>, is_read: bool) -> String {
     let registry = Registry::new();
     let reader = opentelemetry_prometheus::exporter().with_registry(registry.clone()).build().expect("built");
@@ -39,7 +40,7 @@ async fn a_call_is_recorded_once_with_its_method_and_status() {
     for (line, method, code) in [
         (counted(method, || Status::not_found("no such twin").into_http(), true).await, method, "NOT_FOUND"),
         (counted(method, with_trailers, true).await, method, "ABORTED"),
-        // The caller goes away.
+        // The caller disconnects before it has read the response.
         (counted(method, with_trailers, false).await, method, "CANCELLED"),
         // Methods that do not exist share one label.
         (counted("a/B", || Status::unimplemented("").into_http(), true).await, "_OTHER", "UNIMPLEMENTED"),
