@@ -130,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_is_wrong_is_told() {
+    fn only_actual_problems_are_reported() {
         assert_eq!(well().complaints(NOW), [""; 0]);
         let found = Findings { is_memory_short: true, is_clock_wrong: true, is_copying_late: true, ..well() };
         let [memory, clock, history] = &found.complaints(NOW)[..] else { panic!("three complaints") };
@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn a_disk_and_a_backup_are_told_of_in_time() {
+    fn a_filling_disk_and_an_old_or_future_backup_are_reported() {
         let disk = DiskState { free_bytes: 9, total_bytes: 100, ..well().disk };
         let found = Findings { disk, latest_backup: Some(NOW - BACKUP_AGE_MAX_S - 1), ..well() }.complaints(NOW);
         assert!(found[0].contains("filling up") && found[1].contains("backup"), "{found:?}");
@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn after_a_jump_no_single_clock_is_blamed() {
+    fn after_a_clock_jump_the_nodes_own_clock_is_not_reported_as_wrong() {
         let jump = Some(Jump::Forward { wait: Duration::MAX });
         let found = Findings { jump, is_clock_wrong: true, ..well() };
         assert_eq!(found.complaints(NOW), [alarm_text::CLOCKS_JUMPED]);

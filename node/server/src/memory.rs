@@ -21,7 +21,7 @@ pub(crate) fn limit_bytes() -> Option<u64> {
     limit.filter(|bytes| *bytes < LIMIT_MAX).or_else(of_machine)
 }
 
-/// Whether too little memory is left below `limit` to accept more devices. This must be prevented, because a node that
+/// Whether too little memory is left below `limit` to accept more devices. Refusing them matters, because a node that
 /// is killed for lack of memory would restart with the same state and be killed again.
 pub(crate) fn is_short(resident: u64, limit: u64, was_short: bool) -> bool {
     resident / if was_short { ENOUGH_PERCENT } else { SHORT_PERCENT } > limit / 100
@@ -45,7 +45,7 @@ mod tests {
     }
 
     #[test]
-    fn memory_that_was_short_must_have_room_before_it_is_enough() {
+    fn memory_stays_short_until_usage_falls_below_the_lower_threshold() {
         let is_short = |percent: u64, was_short| is_short(percent << 20, 100 << 20, was_short);
         assert_eq!([is_short(80, false), is_short(90, false)], [false, true]);
         assert_eq!([is_short(80, true), is_short(70, true)], [true, false]);

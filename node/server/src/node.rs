@@ -59,7 +59,7 @@ pub enum NodeError {
          an empty data directory, and the addresses of members in `cluster.join`"
     )]
     Removed { node: NodeId },
-    /// Permanent: every later start would fail too.
+    /// The cluster refuses this node permanently, so every later start would fail too.
     #[error("{reason}")]
     Refused { reason: StartError },
 }

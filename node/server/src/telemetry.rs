@@ -41,7 +41,7 @@ impl Telemetry {
         let registry = Registry::new();
         let page = opentelemetry_prometheus::exporter()
             .with_registry(registry.clone())
-            // There is only one scope, so a label for it would be useless.
+            // All metrics have the same instrumentation scope, so a label for it would be useless.
             .scope_info_enabled(false)
             .build()
             .map_err(|reason| TelemetryError::Page { reason })?;

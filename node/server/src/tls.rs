@@ -209,14 +209,14 @@ mod tests {
     }
 
     #[test]
-    fn the_material_of_this_node_is_taken() {
+    fn a_certificate_for_this_node_is_accepted() {
         let dir = tempfile::tempdir().expect("a directory");
         let identity = load(&files(dir.path(), "node:4"), &Who::Id(NodeId(4))).expect("fits");
         assert!(identity.key_pem.starts_with(b"-----BEGIN PRIVATE KEY"));
     }
 
     #[test]
-    fn what_others_will_refuse_is_known_at_the_start() {
+    fn missing_host_names_and_key_usages_are_detected_at_startup() {
         let found = |hosts: &[&str], usages: &[ExtendedKeyUsagePurpose], addresses| {
             let names: Vec<_> = hosts.iter().map(|host| (*host).to_owned()).collect();
             let mut params = rcgen::CertificateParams::new(names).expect("valid names");
@@ -235,7 +235,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_changed_and_fits_is_taken_over() {
+    fn tls_files_are_reloaded_only_if_they_changed_and_match() {
         let dir = tempfile::tempdir().expect("a directory");
         let old = load(&files(dir.path(), "node:4"), &Who::Id(NodeId(4))).expect("fits");
         let files = files(dir.path(), "node:4");
@@ -259,7 +259,7 @@ mod tests {
     }
 
     #[test]
-    fn what_does_not_fit_is_refused_with_its_file() {
+    fn an_invalid_tls_file_is_refused_with_its_name() {
         let dir = tempfile::tempdir().expect("a directory");
         let files = files(dir.path(), "node:4");
         let refusal = |files: &TlsFiles, node| load(files, &Who::Id(NodeId(node))).err().expect("refused").to_string();

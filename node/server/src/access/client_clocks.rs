@@ -92,7 +92,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_clock_that_is_ahead_is_named_until_it_agrees_or_is_gone() {
+    async fn a_clock_that_is_ahead_is_reported_until_it_agrees_or_its_calls_stop() {
         let clocks = ClientClocks::default();
         for subject in ["client:portal", "client:bins"] {
             clocks.note(subject, machine(1), HOUR_US, 0);
@@ -106,7 +106,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn calls_that_waited_for_the_node_prove_nothing() {
+    async fn calls_delayed_by_a_paused_node_are_not_reported_as_a_wrong_clock() {
         let clocks = ClientClocks::default();
         clocks.note("client:portal", machine(1), 0, HOUR_US);
         clocks.note("client:portal", machine(1), 9_000_000, HOUR_US);

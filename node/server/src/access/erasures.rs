@@ -162,7 +162,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_list_is_bounded_and_says_up_to_when_it_has_forgotten() {
+    fn the_list_is_bounded_and_records_the_time_of_the_last_dropped_erasure() {
         let mut erasures = Erasures::default();
         erasures.add(&[PastErasure::of_text("anna@example.org", 1, 1)]);
         let of_record = |time_us| PastErasure { time_us, record: "city/report-1".to_owned(), ..Default::default() };

@@ -244,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn a_replaced_authority_from_the_future_is_not_the_newest() {
+    fn a_replaced_own_authority_with_a_later_expiry_is_not_the_newest() {
         for (name, newest) in [("kvarter authority", 0), ("town hall", 1)] {
             let authorities = [2037, 2047].map(|year| {
                 let mut params = rcgen::CertificateParams::default();
@@ -259,7 +259,7 @@ mod tests {
     }
 
     #[test]
-    fn a_client_is_reported_after_a_restore() {
+    fn an_expiring_client_certificate_is_still_reported_after_a_restore() {
         let dir = tempfile::tempdir().unwrap();
         let file = dir.path().join(Uses::FILE);
         let uses = Uses::open(file.clone());
@@ -271,7 +271,7 @@ mod tests {
     }
 
     #[test]
-    fn a_client_is_reported_over_restarts_until_it_is_renewed_or_revoked() {
+    fn an_expiring_client_certificate_is_reported_across_restarts_until_it_is_renewed_or_revoked() {
         let dir = tempfile::tempdir().unwrap();
         let file = dir.path().join("uses");
         let mut policy = Policy::initial();

@@ -129,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn ten_times_the_rate_gets_the_rate_and_one_burst() {
+    fn a_caller_far_above_its_rate_is_limited_to_the_rate_plus_one_burst() {
         let begin = Instant::now();
         let rate = Rate::new(100, begin);
         let admitted = (0..10_000).filter(|ms| rate.try_spend(1, begin + Duration::from_millis(*ms))).count();
@@ -137,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn readings_above_the_burst_wait_until_they_are_paid_for() {
+    fn readings_above_the_burst_delay_the_caller() {
         let begin = Instant::now();
         let rate = Rate::new(1_000, begin);
         assert_eq!(rate.spend(2_000, begin), None);

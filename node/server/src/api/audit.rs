@@ -1,4 +1,4 @@
-//! AuditService: reads the audit log. [`call`] writes it.
+//! AuditService: reads the audit log. The entries are written by [`call`].
 
 mod call;
 mod summary;

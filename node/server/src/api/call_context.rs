@@ -6,7 +6,7 @@ use http::{HeaderMap, Request};
 use kvarter_actors::{CallContext, Criticality};
 use kvarter_conventions::time::HOUR;
 
-/// Deadline of a call that sets none.
+/// Deadline of a call whose caller does not set one.
 pub(crate) const DEADLINE_DEFAULT: Duration = Duration::from_secs(5);
 /// Deadline of a call that sets none and touches many devices.
 pub(crate) const DEADLINE_BATCH: Duration = Duration::from_secs(10);
@@ -109,7 +109,7 @@ mod tests {
     }
 
     #[test]
-    fn a_caller_may_say_how_critical_its_call_is() {
+    fn a_caller_may_set_the_criticality_of_its_call_up_to_high() {
         let of = |value| context(&request("kvarter-criticality", value), DEADLINE_DEFAULT).criticality;
         assert_eq!(["low", "high"].map(of), [Some(Criticality::Low), Some(Criticality::High)]);
         // Higher criticalities are reserved for operators and devices, whatever callers claim.

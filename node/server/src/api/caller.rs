@@ -285,8 +285,8 @@ impl Caller {
         if self.node.lifetime.drain.is_cancelled() { Err(status::draining()) } else { Ok(()) }
     }
 
-    /// Streams the messages of `serve`, as [`Lifetime::response_stream`] does, until the node drains or
-    /// [`Self::rights_ended`].
+    /// Streams the messages of `serve`, as [`Lifetime::response_stream`] does. The stream ends early when the node
+    /// drains, or when [`Self::rights_ended`] returns.
     pub(crate) fn stream<T, S>(
         &self,
         messages_max: usize,

@@ -16,7 +16,7 @@ use prost_types::Timestamp;
 /// The ordinal that stands for the position after all facts of a log entry.
 pub(crate) const ORDINAL_LAST: u32 = u32::MAX;
 
-/// Like [`timestamp`], but absent for 0, which means that something has not happened.
+/// Like [`timestamp`], but returns `None` for 0, which stands for an event that has not happened.
 pub(crate) fn timestamp_if_any(time_us: i64) -> Option<Timestamp> {
     (time_us != 0).then(|| timestamp(time_us))
 }

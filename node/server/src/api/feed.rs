@@ -1,4 +1,4 @@
-//! FeedService: the committed facts of the city, in order, from cursors.
+//! FeedService: streams the committed facts of the city's shards in log order, starting at the subscriber's cursors.
 //!
 //! A subscription is one task that reads all its shards ([`reader`]) into one bounded stream. [`translation`] defines
 //! what subscribers see of an entry.

@@ -9,17 +9,17 @@
 //!
 //! # The approach
 //!
-//! A *stream* outlives its connections. Its durable state is replicated in the shards, and a node holds nothing that
-//! the client cannot send again. The client resumes the stream on any node with its *ticket*, attaches its devices
-//! again, and resends the batches that were not fully acknowledged. Attaching gives a device an *alias*, the number
-//! that both sides then use instead of its name.
+//! A *stream* outlives its connections. Its durable state is replicated in the shards, so losing a node loses no
+//! acknowledged reading. The client resumes the stream on any node with its *ticket*, attaches its devices again, and
+//! resends the batches that were not fully acknowledged. Attaching gives a device an *alias*, the number that both
+//! sides then use instead of its name.
 //!
 //! The node keeps one *shard session* for each shard of the stream's devices. A session opens the stream in its shard,
 //! attaches devices, and submits that shard's part of each batch. It has one such request in flight, and retries it
 //! after transient failures. Readings that arrive meanwhile are merged into the next request. Sessions are independent,
 //! so a shard without a leader delays no other until the stream's limits are reached.
 //!
-//! In the other direction, a shard delivers to the open stream that attached the device last. If a device is retired
+//! A shard sends commands through the open stream that attached their device most recently. If a device is retired
 //! and registered again, it gets a new number in its shard. The shard then refuses the whole request with the old
 //! number, and the session attaches the device again by name and repeats the request.
 //!

@@ -65,7 +65,7 @@ mod tests {
     }
 
     #[test]
-    fn a_dash_is_every_district() {
+    fn a_dash_as_parent_means_all_districts() {
         assert_eq!(parse_parent("districts/-", "parent").expect("a parent"), None);
         assert!(parse_parent("districts/c", "parent").expect("a parent").is_some());
         assert!(parse_parent("c", "parent").is_err());
@@ -73,7 +73,7 @@ mod tests {
     }
 
     #[test]
-    fn the_field_of_a_wrong_name_is_told() {
+    fn the_error_for_a_malformed_name_names_its_field() {
         use tonic_types::StatusExt;
         let details = parse_device("lamp", "devices[3].name").expect_err("no name").get_error_details();
         assert_eq!(details.bad_request().expect("a bad request").field_violations[0].field, "devices[3].name");

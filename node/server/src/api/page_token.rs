@@ -53,14 +53,14 @@ mod tests {
 
     proptest! {
         #[test]
-        fn what_is_given_out_is_understood(shard: u32, device: u32, digest: u64) {
+        fn a_token_decodes_only_for_its_own_listing(shard: u32, device: u32, digest: u64) {
             let token = PageToken { digest, shard: ShardId(shard), device: DeviceNumber(device) };
             prop_assert_eq!(PageToken::decode(&token.encode(), digest, "page_token").expect("a token"), Some(token));
             prop_assert!(PageToken::decode(&token.encode(), digest ^ 1, "page_token").is_err());
         }
 
         #[test]
-        fn other_text_is_refused(text in ".{1,33}|.{35,60}|01[0-9a-f]{32}") {
+        fn a_malformed_token_is_refused(text in ".{1,33}|.{35,60}|01[0-9a-f]{32}") {
             prop_assert!(PageToken::decode(&text, 0, "page_token").is_err());
         }
     }

@@ -46,7 +46,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn a_full_stream_still_tells_why_it_ended() {
+    async fn a_stream_with_a_full_buffer_still_delivers_its_error_status() {
         let stream = Lifetime::default().response_stream(1, async |messages| {
             messages.try_send(7).expect("room for one");
             assert!(messages.try_send(8).is_err());
@@ -57,7 +57,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_stream_whose_ending_is_dropped_ends_well() {
+    async fn a_stream_without_an_error_status_ends_successfully() {
         let stream = Lifetime::default().response_stream(1, async |messages| {
             messages.try_send(7).expect("room for one");
             None

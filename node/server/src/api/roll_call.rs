@@ -48,7 +48,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn few_calls_each_ask_the_peers_and_many_share_four_rounds_a_second() {
+    async fn rare_calls_each_ping_the_peers_and_frequent_calls_share_four_rounds_per_second() {
         let roll_call = RollCall::default();
         let mut rounds = BTreeSet::new();
         for call in 0..1_000 {

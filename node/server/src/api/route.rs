@@ -55,7 +55,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_leads_most_leads_more_than_half() {
+    fn a_majority_leader_must_lead_more_than_half_of_the_shards() {
         let [one, two] = [Some(NodeId(1)), Some(NodeId(2))];
         assert_eq!(majority(&[two]), two);
         assert_eq!(majority(&[one, two, two]), two);

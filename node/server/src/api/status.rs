@@ -309,7 +309,7 @@ mod tests {
     }
 
     #[test]
-    fn only_certainly_not_applied_is_unavailable() {
+    fn only_a_missing_leader_maps_to_unavailable() {
         let unavailable: Vec<_> = (0..=17)
             .filter_map(|number| FailureReason::try_from(number).ok())
             .filter(|reason| of_failure(&failure(*reason)).code() == Code::Unavailable)
@@ -318,7 +318,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unknown_outcome_says_so() {
+    fn an_unknown_outcome_has_the_reason_outcome_unknown() {
         let status = of_failure(&failure(FailureReason::Unknown));
         assert_eq!(status.code(), Code::DeadlineExceeded);
         let info = status.get_error_details().error_info().cloned().expect("an error info");
@@ -326,7 +326,7 @@ mod tests {
     }
 
     #[test]
-    fn overload_and_a_full_disk_are_told_apart_and_tell_when_to_retry() {
+    fn overload_and_a_full_disk_have_distinct_reasons_and_a_retry_delay() {
         for (reason, public) in [(FailureReason::Overloaded, "OVERLOADED"), (FailureReason::DiskFull, "DISK_FULL")] {
             let status = of_failure(&Failure { retry_after_ms: 250, ..failure(reason) });
             assert_eq!(status.code(), Code::ResourceExhausted);
@@ -337,7 +337,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_missing_is_named_for_programs() {
+    fn the_error_details_name_the_missing_object() {
         for (status, reason, cause, name) in [
             (of_failure(&Failure::device_not_found("a/b")), ErrorReason::NotFound, ErrorCause::UnknownDevice, "a/b"),
             (of_failure(&Failure::kind_not_found("lamp")), ErrorReason::NotFound, ErrorCause::UnknownKind, "lamp"),

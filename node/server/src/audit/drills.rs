@@ -26,7 +26,7 @@ pub(super) struct DrillCalls {
 #[derive(Default)]
 struct Tally {
     listed: usize,
-    /// The calls that no entry has counted yet, and the names of their districts.
+    /// The number of calls that are not in the log yet, and the names of their districts.
     count: u64,
     districts: BTreeSet<String>,
 }

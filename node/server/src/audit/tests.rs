@@ -145,7 +145,7 @@ fn a_flood_of_denials_is_counted_in_few_entries_and_hides_no_other_caller() {
 }
 
 #[test]
-fn a_count_that_is_written_later_says_when_its_last_call_was() {
+fn a_count_that_is_written_later_includes_the_time_of_its_last_call() {
     let harness = Harness::new();
     let log = harness.open("node", CONFIG);
     log.record(denial("client:agency", "read"));
@@ -198,7 +198,7 @@ async fn expired_days_are_deleted_and_not_copied_again() {
 }
 
 #[tokio::test]
-async fn a_full_log_deletes_attempts_before_changes_and_says_so() {
+async fn a_full_log_deletes_attempts_instead_of_changes_and_warns_about_it() {
     let harness = Harness::new();
     let large = harness.open("large", CONFIG);
     for entry in [change("old"), denial("client:x", "newer"), change("today")] {

@@ -38,7 +38,7 @@ pub(super) fn merge(
     file.check_table(document.get_ref(), &sample, "")?;
     let mut given: Table = toml::from_str(text)
         .map_err(|error| ConfigError::NotToml { place: source.to_owned(), reason: error.message().to_owned() })?;
-    // Sorted, so that the same environment always produces the same error.
+    // Sort the variables, so that the same environment always produces the same error.
     for (name, value) in environment.collect::<BTreeSet<_>>() {
         if let Some(path) = name.strip_prefix(VARIABLE_PREFIX) {
             let path: Vec<_> = path.split("__").map(str::to_lowercase).collect();

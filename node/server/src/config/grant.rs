@@ -63,7 +63,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_vendor_has_a_longest_hold() {
+    fn only_a_vendor_has_a_maximum_hold_time() {
         assert_eq!(parse("vendor=client:lumen --kind luminaire --hold-max 2h").unwrap().hold_max_s, 7_200);
         assert_eq!(parse("vendor=client:lumen").unwrap().hold_max_s, 86_400);
         for text in

@@ -30,7 +30,7 @@ fn the_sample_documents_every_key_and_no_other() {
 }
 
 #[test]
-fn what_is_not_given_has_its_default() {
+fn omitted_settings_have_their_defaults() {
     let config = load(MINIMAL, &[]).expect("valid");
     assert_eq!((config.id, config.cluster.shards, config.retention.bytes), (2, 3, 2 << 30));
     assert_eq!(config.cluster.initial.len(), 1);
@@ -56,7 +56,7 @@ fn the_environment_wins_over_the_file() {
 }
 
 #[test]
-fn an_unknown_key_is_refused_with_its_place_and_the_nearest_name() {
+fn an_unknown_key_is_refused_with_its_location_and_the_nearest_name() {
     let text = format!("{MINIMAL}[retention]\nbites = 1\n");
     assert_eq!(refusal(&text, &[]), "node.toml:10: unknown key `retention.bites`, did you mean `bytes`?");
     let text = MINIMAL.replace("peer_address =", "adress =");
@@ -69,7 +69,7 @@ fn an_unknown_key_is_refused_with_its_place_and_the_nearest_name() {
 }
 
 #[test]
-fn a_wrong_type_is_refused_with_its_place() {
+fn a_wrong_type_is_refused_with_its_location() {
     let text = MINIMAL.replace("id = 2\ndata", "id = \"two\"\ndata");
     assert_eq!(refusal(&text, &[]), "node.toml:2: `id` is a text in quotes, expected a whole number");
     assert_eq!(
@@ -106,7 +106,7 @@ fn values_outside_their_range_are_refused_with_the_range() {
 }
 
 #[test]
-fn a_shard_waits_no_longer_than_it_can_whatever_is_set() {
+fn the_batching_delay_is_capped_at_its_maximum() {
     let lingers = |linger_ms: &str| {
         let config = load(MINIMAL, &[("KVARTER_NODE__CITY__LINGER_MS", linger_ms)]).expect("valid");
         config.for_city().linger_max.as_millis()
@@ -159,7 +159,7 @@ fn relative_paths_start_at_the_files_directory() {
 }
 
 #[test]
-fn a_server_says_what_it_needs_and_leaves_the_rest_at_its_defaults() {
+fn generated_server_settings_set_the_required_keys_and_comment_out_the_rest() {
     let text = settings_of_server("kv2", "10.0.0.2", &["10.0.0.1", "10.0.0.2", "2001:db8::3"], &[]);
     let config = load(&text, &[]).expect(&text);
     assert_eq!((config.name.as_str(), config.api.address.as_str()), ("kv2", "10.0.0.2:7400"));

@@ -62,7 +62,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_first_event_changes_series_that_were_there_before() {
+    fn histogram_series_exist_before_their_first_event() {
         let registry = Registry::new();
         let reader = opentelemetry_prometheus::exporter().with_registry(registry.clone()).scope_info_enabled(false);
         let provider = SdkMeterProvider::builder().with_reader(reader.build().unwrap()).build();

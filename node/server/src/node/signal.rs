@@ -15,8 +15,8 @@ pub struct StopSignals {
 }
 
 impl StopSignals {
-    /// Needs a tokio runtime. With `stop_with_stdin` the end of standard input, which must be a pipe, is a signal too.
-    /// The supervisor's end of the pipe closes when the supervisor ends, for whatever reason.
+    /// Starts listening for signals, which needs a tokio runtime. With `stop_with_stdin`, the end of standard input
+    /// counts as a signal too. It must then be a pipe from the supervisor, which closes whenever the supervisor ends.
     pub fn listen(stop_with_stdin: bool) -> io::Result<Self> {
         let stdin_pipe = if stop_with_stdin { Some(open_stdin()?) } else { None };
         Ok(Self { terminate: signal(SignalKind::terminate())?, interrupt: signal(SignalKind::interrupt())?, stdin_pipe })

@@ -17,7 +17,7 @@ use crate::access::{Access, AccessError};
 use crate::api::authentication::{of_session, personal_session, refused};
 use crate::audit::{Audit, Entry, LOG_IN, Outcome};
 
-/// A session this young may have been stored by another node, and not have arrived here yet.
+/// A session younger than this may have been stored through another node, and not be replicated here yet.
 const YOUNG_US: u64 = 30_000_000;
 /// How long a browser's request waits for a new session to be replicated to this node.
 const ARRIVAL_WAIT: Duration = Duration::from_secs(2);

@@ -13,7 +13,7 @@ use crate::api::timestamp;
 use crate::backup::latest;
 
 #[tokio::test(start_paused = true)]
-async fn a_noted_backup_from_the_future_hides_no_later_outcome() {
+async fn a_backup_dated_in_the_future_does_not_hide_later_backup_results() {
     let town = SimulatedCluster::start(1, Instant::now(), &[]).await;
     let cluster = town.nodes[0].city.cluster();
     let future = timestamp(2 * HOUR_END_US).encode_to_vec();

@@ -79,7 +79,7 @@ async fn a_confirmation_covers_only_the_holds_of_its_preview() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn references_are_taken_back_after_a_refused_move() {
+async fn references_are_reverted_after_a_refused_move() {
     let quay = Box::pin(Quay::start()).await;
     let request = quay.preview().await;
     // The handler runs only while this future is polled, so the test can pause it after the reference is rewritten and

@@ -40,7 +40,7 @@ fn lamp(reason: &str, levels: &[(Priority, &str, f64)]) -> message::Twin {
 }
 
 #[test]
-fn a_device_that_cannot_be_handed_back_is_not_said_to_follow_its_own_control() {
+fn a_device_that_cannot_be_handed_back_is_described_as_keeping_its_last_order() {
     let hand_back = message::HandBack::Impossible.into();
     let twin =
         message::Twin { releases: vec![message::Release::default()], hand_back, ..lamp("lighting.released", &[]) };
@@ -93,7 +93,7 @@ fn a_schedule_is_named_with_a_reason_and_without_one() {
 }
 
 #[test]
-fn the_last_decision_of_a_service_that_is_off_or_gone_is_no_reason() {
+fn the_reason_of_a_service_that_is_off_or_gone_is_shown_as_inactive() {
     let catalog = Catalog::built_in();
     for (levels, part) in [(&[SERVICE][..], "30 % is the last value"), (&[SAFE], "100 % is its safe state"), (&[], "")]
     {

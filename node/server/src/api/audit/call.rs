@@ -287,7 +287,7 @@ mod tests {
     use crate::api::status;
 
     #[test]
-    fn a_foreign_twin_is_a_denial_and_a_missing_one_is_not() {
+    fn a_hidden_twin_is_audited_as_denied_and_a_missing_one_as_refused() {
         let missing = || status::not_found("no such device");
         assert_eq!(Ending::of(&missing()), Ending(Outcome::Refused, "NOT_FOUND".to_owned()));
         assert_eq!(Ending::of(&status::as_denial(missing())), Ending(Outcome::Denied, "NOT_FOUND".to_owned()));

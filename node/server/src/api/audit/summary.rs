@@ -361,7 +361,7 @@ mod tests {
     }
 
     #[test]
-    fn free_texts_places_and_secrets_are_left_out() {
+    fn free_texts_locations_and_secrets_are_left_out() {
         let properties = json!({"assignee": {"text": "Mette Hansen"}, "status": {"text": "done"}});
         let device = json!({"name": LAMP, "title": "Mette", "location": {"latitude": 56.1}, "properties": properties});
         let (_, text) = described("BatchRegisterDevices", json!({"devices": [device]}), &Policy::default());

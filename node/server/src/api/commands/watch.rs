@@ -138,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn a_change_brings_its_position_and_time() {
+    fn a_changed_command_has_the_position_and_time_of_its_last_change() {
         let readings = message::Readings { device: vec![0; 3], ..Default::default() };
         let reported = message::ReadingsReported { readings: Some(readings), ..Default::default() };
         let entry =
@@ -149,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn changes_of_other_commands_are_passed_over() {
+    fn changes_of_other_commands_are_ignored() {
         assert_eq!(change_in(&entry(vec![change(1, "a", 3)]), &command(Some(1), "c")), None);
     }
 

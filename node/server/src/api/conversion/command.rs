@@ -153,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn a_command_ends_once() {
+    fn all_states_after_delivery_are_final() {
         assert_eq!((1..=6).map(is_final).collect::<Vec<_>>(), [false, false, true, true, true, true]);
     }
 

@@ -153,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn a_condition_is_held_against_the_catalog() {
+    fn a_condition_is_validated_against_the_catalog() {
         use v1::Comparison::{Equal, Greater, Unspecified};
         use v1::value::Kind::{Boolean, Integer, Number, Text};
         for kind in ["luminaire", ""] {
@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn an_area_is_a_place_with_an_extent() {
+    fn an_area_with_an_invalid_radius_or_corner_is_refused() {
         let point = |latitude| Some(v1::Point { latitude, longitude: 10.0 });
         let circle = |radius_m| v1::TwinFilter {
             area: Some(Area::Circle(v1::Circle { center: point(56.0), radius_m })),
@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn a_label_that_no_device_can_have_is_told() {
+    fn a_malformed_label_is_refused() {
         let labelled = |name: &str| v1::TwinFilter {
             labels: [(name.to_owned(), "Algade".to_owned())].into(),
             ..v1::TwinFilter::default()

@@ -251,7 +251,7 @@ mod tests {
     }
 
     #[test]
-    fn a_step_is_of_its_own_service_district_and_shard() {
+    fn an_invalid_step_is_refused_with_the_name_of_the_wrong_field() {
         assert_eq!(refusal(|_| {}), "", "whatever time it names");
         assert!(refusal(|step| step.kind = "lighting".to_owned()).starts_with("kind: "));
         assert!(

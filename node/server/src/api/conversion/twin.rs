@@ -241,7 +241,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_twin_is_told_in_names() {
+    fn a_public_twin_has_names_instead_of_numbers() {
         let catalog = Catalog::built_in();
         let kind = catalog.kind("luminaire").expect("a built-in kind");
         let attribute = kind.attributes.first().expect("an attribute");

@@ -120,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn cursors_that_make_no_sense_are_refused() {
+    fn invalid_cursors_are_refused() {
         let position = |shard| Position { shard, index: 1, ordinal: 0 };
         assert!(begins(&[position(9)], false, &SHARDS, &SHARDS).is_err());
         assert!(begins(&[position(1), position(1)], false, &SHARDS, &SHARDS).is_err());

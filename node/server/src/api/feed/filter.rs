@@ -84,7 +84,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fact_passes_every_list_that_is_not_empty() {
+    fn a_fact_must_match_every_condition_that_is_set() {
         let none = BTreeMap::new();
         assert!(filter(&[], &[]).passes("c/lamp", "luminaire", &none));
         assert!(filter(&["districts/c"], &["luminaire"]).passes("c/lamp", "luminaire", &none));
@@ -93,7 +93,7 @@ mod tests {
     }
 
     #[test]
-    fn a_device_passes_with_every_label_that_is_asked_for() {
+    fn a_device_must_have_all_requested_labels() {
         let wanted = FeedFilter { labels: labels(&[("street", "Algade"), ("side", "north")]), ..FeedFilter::default() };
         let filter = Filter::from_public(Some(wanted), Rights::unrestricted()).expect("a filter");
         let passes = |pairs| filter.passes("c/lamp", "luminaire", &labels(pairs));

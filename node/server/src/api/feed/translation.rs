@@ -69,7 +69,7 @@ impl<'a> Translation<'a> {
                     self.fact(&place, other);
                     self.step(&mut place);
                 }
-                // A fact of a version that this node does not know still takes an ordinal.
+                // A fact from a newer release, which this node cannot decode, still takes an ordinal.
                 None => self.step(&mut place),
             }
         }

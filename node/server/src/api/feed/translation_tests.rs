@@ -86,7 +86,7 @@ fn every_reading_has_its_ordinal_and_bookkeeping_is_not_shown() {
 }
 
 #[test]
-fn what_the_filter_holds_back_still_moves_the_cursor() {
+fn filtered_facts_still_advance_the_cursor() {
     let filter = v1::FeedFilter { kinds: vec!["bus".to_owned()], ..Default::default() };
     let filter = Filter::from_public(Some(filter), Rights::unrestricted()).expect("a filter");
     let entries = [entry(7, vec![reported([0, 1])]), entry(9, vec![registered(3, "bus")])];
@@ -145,7 +145,7 @@ fn the_end_of_a_stream_with_very_many_devices_fits_into_an_answer() {
 }
 
 #[test]
-fn all_devices_of_an_entry_are_asked_for() {
+fn all_devices_of_an_entry_are_looked_up() {
     let retired = Logged::DeviceRetired(message::DeviceRetired { device: 8, ..Default::default() });
     let entry = entry(1, vec![reported([4, 2]), retired, leadership()]);
     assert_eq!(devices_of(&entry.facts).collect::<Vec<_>>(), [4, 2, 8]);

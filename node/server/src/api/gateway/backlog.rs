@@ -54,7 +54,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn large_acknowledgements_fill_it_sooner_than_small_ones() {
+    fn large_acknowledgements_fill_the_backlog_sooner_than_small_ones() {
         for (readings, fitting) in [(1, 256), (4_096, 16)] {
             let acknowledged = ReadingsAcknowledged { indexes: vec![0; readings], ..Default::default() };
             let response = ConnectResponse { message: Some(Message::Acknowledged(acknowledged)) };

@@ -76,7 +76,7 @@ pub(crate) struct Connection {
     meta: watch::Receiver<Arc<MetaView>>,
     /// An attach request that names districts this node does not know yet, and the time until which it waits for them.
     waiting: Option<(AttachDevices, Instant)>,
-    /// When to check next where the leaders are.
+    /// When to check next whether another node leads the stream's shards.
     hint_at: Instant,
     /// When the shards should next be notified that the stream still exists.
     refresh_at: Instant,

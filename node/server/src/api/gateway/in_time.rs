@@ -108,7 +108,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_gateway_gets_no_value_past_its_end_but_gets_the_release() {
+    async fn a_gateway_gets_no_expired_value_but_gets_its_release() {
         let ended = value(1, Priority::Operator, Some(NOW_US));
         let lasting = value(2, Priority::Service, Some(NOW_US + 1));
         let endless = value(3, Priority::Default, None);
@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn an_ended_value_from_a_leader_with_an_older_program_is_a_release() {
+    async fn an_expired_value_from_a_leader_of_an_older_version_is_delivered_as_a_release() {
         let lasting = value(2, Priority::Unspecified, Some(NOW_US + 1));
         let sent = desired(vec![value(1, Priority::Unspecified, Some(1_000)), lasting.clone()], None);
         assert_eq!(read(vec![sent]).await, [desired(vec![release(1, 1_000), lasting], Some(NOW_US))]);

@@ -131,7 +131,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_connection_that_ends_as_it_is_superseded_leaves_its_successor_its_place() {
+    async fn a_superseded_connection_that_ends_does_not_unregister_its_successor() {
         let registry = StreamRegistry::default();
         let first = registry.claim(STREAM, CLIENT, UNCOUNTED).await.expect("the first claim");
         let (mut second, turn) = registry.replace(STREAM, CLIENT, UNCOUNTED).expect("the second claim");

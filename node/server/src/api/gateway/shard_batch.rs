@@ -38,7 +38,8 @@ const _: () = assert!(
 /// time, which is clamped to this range so that an absurd value does not corrupt the others.
 const BASE_US: RangeInclusive<i64> = 0..=1 << 60;
 
-/// Texts are copied into buffers of at most this size, since a shard may get only a small part of a batch.
+/// Maximum size of the preallocated buffer for text values. It is limited because a shard may get only a small part of
+/// a batch.
 const TEXT_BUFFER_BYTES_MAX: usize = 32 * 1024;
 
 /// The readings for one request to a shard. A client batch's readings for that shard are never split across shard

@@ -75,7 +75,7 @@ fn a_first_reading_of_an_absurd_time_does_no_harm_to_the_others() {
 }
 
 #[test]
-fn what_no_twin_takes_stays_so() {
+fn invalid_points_stay_invalid_so_that_the_shard_rejects_them() {
     let mut shard_batch = ShardBatch::default();
     shard_batch.push(1, 0, &reading(0, NOON_US, point(f64::NAN, 0.0)));
     shard_batch.push(1, 1, &reading(0, NOON_US, point(95.0, 0.0)));
@@ -95,7 +95,7 @@ fn a_reading_without_a_value_reaches_the_shard_without_one() {
 }
 
 #[test]
-fn the_field_for_uncertain_values_equals_the_released_offset() {
+fn both_ways_of_marking_a_reading_as_uncertain_give_the_same_result() {
     let sent = |attribute, value| {
         let mut shard_batch = ShardBatch::default();
         shard_batch.push(1, 0, &Reading { attribute, ..reading(0, NOON_US, value) });
@@ -117,14 +117,14 @@ fn the_field_for_uncertain_values_equals_the_released_offset() {
 }
 
 #[test]
-fn an_alias_that_is_not_attached_is_no_device() {
+fn an_unattached_alias_gets_no_device_number() {
     let mut shard_batch = ShardBatch::default();
     shard_batch.push(1, 0, &reading(77, NOON_US, Value::Number(0.0)));
     assert_eq!(resolved(&shard_batch).device, [DEVICE_NONE]);
 }
 
 #[test]
-fn a_full_part_takes_no_further_batch_but_all_of_its_last_one() {
+fn a_full_shard_batch_takes_the_rest_of_its_last_batch_but_no_further_one() {
     let mut shard_batch = ShardBatch::default();
     for index in 0.. {
         if !shard_batch.takes(2, no_size()) {
@@ -141,7 +141,7 @@ fn a_full_part_takes_no_further_batch_but_all_of_its_last_one() {
 }
 
 #[test]
-fn acknowledgements_follow_batches() {
+fn each_client_batch_gets_its_own_acknowledgement() {
     let mut shard_batch = ShardBatch::default();
     for (sequence, index) in [(4, 1), (4, 3), (6, 0)] {
         shard_batch.push(sequence, index, &reading(0, NOON_US, Value::Number(0.0)));
@@ -158,7 +158,7 @@ fn acknowledgements_follow_batches() {
 }
 
 #[test]
-fn readings_of_forgotten_aliases_stay_in_place_as_those_of_no_device() {
+fn readings_of_a_reassigned_alias_keep_their_position_but_lose_their_device() {
     let mut shard_batch = ShardBatch::default();
     for (sequence, index, alias) in [(1, 0, 0), (1, 1, 2), (2, 0, 2), (3, 0, 1), (3, 1, 2)] {
         let text = Value::Text(format!("{sequence}.{index}"));

@@ -236,7 +236,7 @@ impl ShardSession {
                 Request::AttachDevices(message::AttachDevices { stream, names })
             }
             InFlight::AttachAgain(aliases, _) => {
-                // An alias that was forgotten meanwhile has no name.
+                // An alias that was reassigned to another device meanwhile has no name in this session.
                 let name = |alias: &u32| self.names.name(*alias).unwrap_or_default().to_owned();
                 Request::AttachDevices(message::AttachDevices { stream, names: aliases.iter().map(name).collect() })
             }

@@ -237,7 +237,7 @@ impl Stream {
 
     fn check_batch(&self, batch: &ReadingBatch) -> Result<(), Ended> {
         let expected = self.sequence + 1;
-        // The highest number is excluded, because no number could follow it.
+        // `u64::MAX` is not allowed as a sequence number, because no number could follow it.
         let after_resume = expected..u64::MAX;
         let is_next = if self.is_resumed { after_resume.contains(&batch.sequence) } else { batch.sequence == expected };
         if !is_next {
@@ -314,7 +314,7 @@ impl Stream {
         self.advance();
     }
 
-    /// Takes a shard's answer to `call`.
+    /// Handles a shard's answer to the request `call`.
     pub(crate) fn answered(&mut self, call: CallId, answer: Result<Reply, Failure>) -> Result<(), Ended> {
         match call {
             CallId::ShardSession(session) => self.sessions[session.0 as usize].answered(answer, &mut self.ctx),

@@ -90,7 +90,7 @@ fn a_gateway_that_lost_its_batches_learns_where_to_continue() {
     test_harness.send(vec![0]);
     test_harness.send(vec![1]);
     test_harness.settle();
-    // The node freezes with the third batch, and the gateway restarts without it.
+    // The node freezes while it holds the third batch, and the gateway restarts and loses its own copy of that batch.
     test_harness.send(vec![0, 3]);
     let (_, shard, late) = test_harness.calls.remove(0);
     test_harness.open.clear();
@@ -108,7 +108,7 @@ fn a_gateway_that_lost_its_batches_learns_where_to_continue() {
 }
 
 #[test]
-fn a_shard_without_leader_holds_up_no_other() {
+fn a_shard_without_a_leader_does_not_delay_the_other_shards() {
     let mut test_harness = Chain::new();
     test_harness.send(vec![0, 1, 2]);
     for _ in 0..50 {
@@ -127,7 +127,7 @@ fn a_shard_without_leader_holds_up_no_other() {
 }
 
 #[test]
-fn batches_that_wait_go_as_one_part() {
+fn waiting_batches_are_merged_into_one_request() {
     let mut test_harness = Chain::settled();
     for _ in 0..4 {
         test_harness.send(vec![0, 3]);
@@ -139,7 +139,7 @@ fn batches_that_wait_go_as_one_part() {
 }
 
 #[test]
-fn batches_of_the_longest_texts_go_in_parts_that_a_shard_takes() {
+fn batches_with_long_texts_are_sent_in_requests_within_the_shards_size_limit() {
     let mut test_harness = Chain::settled();
     let text = |bytes: usize| Reading {
         value: Some(reading::Value::Text("x".repeat(bytes))),
@@ -165,7 +165,7 @@ fn batches_of_the_longest_texts_go_in_parts_that_a_shard_takes() {
 }
 
 #[test]
-fn a_part_that_was_sent_before_takes_no_further_readings() {
+fn a_shard_batch_that_was_already_sent_takes_no_further_readings() {
     let mut test_harness = Chain::settled();
     test_harness.send(vec![3]);
     // The failure lacks the shard's totals, so the stream is opened again while the shard batch waits.
@@ -209,7 +209,7 @@ fn readings_of_a_refused_device_do_not_reach_the_next_device_of_its_alias() {
 }
 
 #[test]
-fn a_device_that_is_retired_and_registered_again_goes_on_under_its_alias() {
+fn a_device_that_is_retired_and_registered_again_keeps_its_alias() {
     let mut test_harness = Chain::settled();
     for (sequence, alias) in [(1, 3), (2, 6)] {
         // The device with alias 6 was never registered before, so retiring it does nothing.
@@ -225,7 +225,7 @@ fn a_device_that_is_retired_and_registered_again_goes_on_under_its_alias() {
 }
 
 #[test]
-fn a_device_that_is_registered_again_is_told_what_waits_for_it_before_it_reports() {
+fn a_device_that_is_registered_again_gets_commands_before_it_reports() {
     let mut test_harness = Chain::settled();
     test_harness.step(StreamEvent::Retire(3));
     test_harness.step(StreamEvent::Register(3));
@@ -239,7 +239,7 @@ fn a_device_that_is_registered_again_is_told_what_waits_for_it_before_it_reports
 }
 
 #[test]
-fn attachments_that_are_refused_count_until_they_are_answered() {
+fn refused_attachments_count_towards_the_limit_until_they_are_answered() {
     let mut test_harness = Chain::new();
     let refused =
         || (100..1_100).map(|alias| Attaching { alias, place: Err("no name".to_owned()), is_first: false }).collect();
@@ -253,7 +253,7 @@ fn attachments_that_are_refused_count_until_they_are_answered() {
 }
 
 #[test]
-fn what_the_protocol_forbids_ends_the_stream() {
+fn a_protocol_violation_ends_the_stream() {
     let misuse = |result: Result<(), Ended>| matches!(result, Err(Ended::Misuse { .. }));
     let fresh = || Chain::new().stream;
     assert!(misuse(fresh().readings(&batch(0, &[0]))));
@@ -298,7 +298,7 @@ fn openings(stream: &mut Stream) -> Vec<(ShardId, bool)> {
 }
 
 #[test]
-fn a_shard_is_told_that_the_stream_is_new_there_only_while_that_is_certain() {
+fn an_open_request_marks_the_stream_as_new_to_a_shard_only_if_that_is_certain() {
     let attaching = |alias: u32, is_first: bool| Attaching { is_first, ..attaching(alias, alias) };
     let mut stream = Stream::new(identity(), true);
     stream.attach(vec![attaching(0, false), attaching(1, true), attaching(3, true)]).expect("a good request");
@@ -318,7 +318,7 @@ fn a_shard_is_told_that_the_stream_is_new_there_only_while_that_is_certain() {
 }
 
 #[test]
-fn a_connected_stream_is_opened_again_between_its_parts() {
+fn a_refresh_reopens_the_stream_between_two_shard_batches() {
     let mut test_harness = Chain::settled();
     test_harness.send(vec![0, 1]);
     test_harness.stream.refresh();
@@ -338,7 +338,7 @@ fn a_connected_stream_is_opened_again_between_its_parts() {
 }
 
 #[test]
-fn retries_pause_longer_and_no_less_than_the_shard_asks() {
+fn retries_back_off_and_respect_the_shards_retry_delay() {
     let mut test_harness = Chain::new();
     let (call, ..) = test_harness.calls[0];
     let mut pauses = Vec::new();
@@ -364,7 +364,7 @@ fn deliveries_are_fenced() {
 }
 
 #[test]
-fn what_a_resumed_streams_devices_are_delivered_before_they_are_attached_waits_for_that() {
+fn deliveries_to_a_resumed_stream_wait_until_their_device_is_attached() {
     let mut test_harness = Chain::settled();
     let (first, later) = (test_harness.device("d/0"), test_harness.device("d/3"));
     // The shard delivers as soon as the stream is open; the client attaches its devices in two requests.
@@ -383,7 +383,7 @@ fn what_a_resumed_streams_devices_are_delivered_before_they_are_attached_waits_f
 }
 
 #[test]
-fn what_came_too_early_is_bounded_and_fenced_when_its_device_is_attached() {
+fn deliveries_that_wait_for_an_attachment_are_bounded_and_fenced() {
     let mut test_harness = Chain::new();
     let open = test_harness.calls.iter().position(|(_, shard, _)| *shard == ShardId(1)).expect("the lane opens");
     test_harness.answer(open, Fate::Answered);
@@ -449,7 +449,7 @@ fn acknowledgements_of_commands_wait_for_their_devices_and_are_repeated() {
 }
 
 #[test]
-fn the_highest_sequence_of_all_is_refused_since_none_would_be_next() {
+fn the_maximum_sequence_number_is_refused() {
     let mut stream = Stream::new(identity(), true);
     let last = ReadingBatch { sequence: u64::MAX, ..batch(1, &[0]) };
     assert!(matches!(stream.readings(&last), Err(Ended::Misuse { field: "readings.sequence", .. })));

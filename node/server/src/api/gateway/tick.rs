@@ -147,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn a_client_that_begins_to_await_its_acknowledgements_leaves_the_tick() {
+    fn a_client_that_begins_to_await_its_acknowledgements_no_longer_waits_for_ticks() {
         let mut chain = waiting_chain();
         for _ in 0..LONE_BATCHES_MIN {
             chain.settle();
@@ -157,7 +157,7 @@ mod tests {
     }
 
     #[test]
-    fn readings_from_a_released_program_are_not_on_a_tick() {
+    fn readings_from_an_older_release_are_not_marked_as_on_a_tick() {
         let released = [0x10, 1, 0x18, 2, 0x28, 1];
         let submit = SubmitReadings::decode(&released[..]).unwrap();
         assert!(submit.attaches_again && !submit.on_tick);

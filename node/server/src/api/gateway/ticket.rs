@@ -45,19 +45,19 @@ mod tests {
 
     proptest! {
         #[test]
-        fn what_is_given_out_is_understood(id: u128, issued in 0_i64..) {
+        fn an_issued_ticket_parses_to_the_same_ticket(id: u128, issued in 0_i64..) {
             let ticket = StreamTicket { id: StreamId(id), issued: Timestamp(issued) };
             prop_assert_eq!(StreamTicket::parse(&ticket.to_string()), Some(ticket));
         }
 
         #[test]
-        fn any_text_is_survived(text in ".*") {
+        fn parsing_arbitrary_text_does_not_panic(text in ".*") {
             prop_assert!(StreamTicket::parse(&text).is_none_or(|ticket| ticket.issued.0 >= 0));
         }
     }
 
     #[test]
-    fn text_that_no_node_gave_out_is_refused() {
+    fn a_malformed_ticket_is_refused() {
         let id = "0".repeat(32);
         for text in [String::new(), id.clone(), format!("{id}-"), format!("{id}--1"), format!("{}-1", "F".repeat(32))] {
             assert_eq!(StreamTicket::parse(&text), None, "{text}");

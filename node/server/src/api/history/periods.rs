@@ -105,7 +105,7 @@ mod tests {
     use super::*;
     use crate::api::conversion::timestamp;
 
-    /// The length of each period, in hours.
+    /// Returns the length in hours of each period of a request.
     fn hours(zone: &str, [from, until]: [&str; 2], period: HistoryPeriod) -> Result<Vec<i64>, Status> {
         let time_us = |text: &str| text.parse::<Timestamp>().unwrap().as_microsecond();
         let request = ReadHistoryRequest {

@@ -1,4 +1,4 @@
-//! Shows and changes which devices keep summaries.
+//! Reads and changes the policy for which devices keep long-term summaries of their history.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

@@ -182,7 +182,7 @@ fn check_failures(outcomes: &[MoveOutcome]) -> Result<(), Status> {
 fn note_outcome(one: &DeviceMove, outcome: &MoveOutcome, survey: &Survey, plan: &mut Plan) {
     let effects = &mut plan.effects;
     if let Some(failure) = &outcome.failure {
-        // Once the old shard has agreed to the departure, a conflict is about the new name.
+        // If the old shard has already agreed to release the device, a conflict can only be about the new name.
         let is_conflict = failure.reason() == FailureReason::Conflict;
         if survey.twins.contains_key(&one.to) || is_conflict && outcome.departure.is_some() {
             effects.add(EffectType::NameTaken, &one.to, "", &one.from);

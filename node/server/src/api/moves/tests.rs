@@ -117,7 +117,7 @@ fn a_schedule_has_both_names_of_a_device_while_it_is_renamed() {
 }
 
 #[test]
-fn a_copy_steers_no_other_devices_and_is_made_once() {
+fn a_copied_schedule_selects_no_other_devices_and_is_created_once() {
     let mut town = Town::with_lamps(&["a/x", "b/own"]);
     town.schedule("a/schedule-night", 30, "");
     town.schedule("b/schedule-night", 50, "");
@@ -147,7 +147,7 @@ fn very_many_devices_need_an_equal_schedule_in_their_new_district() {
 }
 
 #[test]
-fn a_changed_precedence_is_named() {
+fn a_change_in_the_precedence_of_schedules_is_reported() {
     let mut town = Town::with_lamps(&["a/x", "b/own"]);
     town.schedule("a/schedule-night", 30, "");
     town.schedule("city/schedule-feast", 100, r#""devices":["a/x"],"#);
@@ -164,7 +164,7 @@ fn an_engineer_cannot_copy_a_schedule() {
 }
 
 #[test]
-fn a_device_that_was_never_connected_is_named_with_the_label_that_keeps_its_sender() {
+fn a_device_that_was_never_connected_is_reported_with_the_known_as_label_it_needs() {
     let mut town = Town::with_lamps(&["a/new", "a/served", "a/labelled"]);
     town.0.twins.get_mut("a/served").unwrap().connectivity_us = 1;
     town.0.twins.get_mut("a/labelled").unwrap().labels.insert("known_as".into(), "a".into());
@@ -174,7 +174,7 @@ fn a_device_that_was_never_connected_is_named_with_the_label_that_keeps_its_send
 }
 
 #[test]
-fn roles_connectors_services_playbooks_and_trials_are_named() {
+fn affected_roles_connectors_services_playbooks_and_trials_are_reported() {
     let mut town = Town::with_lamps(&["a/x"]);
     town.add("a/lighting", "lighting", &[]);
     let playbook = "{name: storm, title: Storm, steps: [{title: Up, set: {kind: luminaire, values: {}}}]}";
@@ -202,7 +202,7 @@ fn roles_connectors_services_playbooks_and_trials_are_named() {
 }
 
 #[test]
-fn a_pump_that_loses_its_nearest_level_is_named() {
+fn a_pump_that_loses_its_nearest_level_sensor_is_reported() {
     let mut town = Town::with_lamps(&[]);
     town.add("a/well", "flood_level", &[]);
     town.add("a/pump", "pump", &[]);
@@ -212,7 +212,7 @@ fn a_pump_that_loses_its_nearest_level_is_named() {
 }
 
 #[test]
-fn a_replaced_name_can_be_taken_back() {
+fn the_plan_has_writes_that_revert_replaced_names() {
     let mut town = Town::with_lamps(&["a/x", "a/free"]);
     town.add("a/y", "luminaire", &[("upstream", "x")]);
     town.schedule("a/schedule-night", 30, r#""when":["x.dimmingLevel > 1"],"#);
@@ -223,7 +223,7 @@ fn a_replaced_name_can_be_taken_back() {
 }
 
 #[test]
-fn alarms_are_named_for_their_sources_and_members() {
+fn an_alarm_is_reported_if_its_source_or_a_member_moves() {
     let mut town = Town::with_lamps(&["a/x", "a/y", "a/well-lit"]);
     town.add("city/alarm-1", "alarm", &[("rule", "silent"), ("alertSource", "a/x"), ("members", r#"["a/y"]"#)]);
     for affected in ["a/x>b/x", "a/y>a/z"] {

@@ -137,7 +137,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_run_ends_with_its_district_or_at_its_bound() {
+    fn services_are_grouped_by_district_up_to_the_maximum_group_size() {
         let instance = |parent: &str| Instance {
             name: String::new(),
             parent: parent.to_owned(),

@@ -153,14 +153,14 @@ mod tests {
     }
 
     #[test]
-    fn a_false_zero_is_no_use_and_a_daily_count_is_named() {
+    fn a_false_zero_is_ignored_and_a_counter_that_changes_only_daily_is_reported() {
         let daily = usage("a/daily", |day| if day == 12.0 { 0.0 } else { 5_000.0 + 19.0 * day });
         assert_eq!(daily.kwh_per_day, Some(19.0));
         assert!(rare_renewals(&[daily]).unwrap().contains("a/daily"));
     }
 
     #[test]
-    fn a_reset_changes_neither_the_use_nor_the_warnings() {
+    fn a_counter_reset_changes_neither_the_consumption_nor_the_warnings() {
         let reset = usage("a/reset", |day| 19.0 * (day % 15.0));
         assert_eq!(reset.kwh_per_day, Some(19.0));
         assert!(warnings(&[reset, usage("a/large", |day| 400.0 * day), Usage::of("a/new", &[])]).is_empty());

@@ -167,7 +167,7 @@ async fn list_narrowed(
     Ok(ListTwinsResponse { twins, next_page_token, age_ms })
 }
 
-/// The twins of all pages.
+/// Lists all matching twins by reading every page.
 pub(crate) async fn all(caller: &Caller, mut request: ListTwinsRequest) -> Result<Vec<Twin>, Status> {
     let mut twins = Vec::new();
     loop {

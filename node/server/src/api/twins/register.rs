@@ -91,7 +91,7 @@ pub(crate) async fn register(
     Ok(outcomes)
 }
 
-/// The shards of the districts; new districts are created.
+/// Returns the shard of each district, creating the districts that do not exist yet.
 async fn assign(caller: &Caller, districts: BTreeSet<&str>) -> Result<BTreeMap<String, ShardId>, Status> {
     let assigned = try_join_all(districts.into_iter().map(|district| async move {
         let shard = caller.assign_district(district).await?;

@@ -18,7 +18,7 @@ fn read(devices: &[(u32, MapState)], new: &[&str], next: Option<u32>) -> MapRead
 }
 
 #[test]
-fn watchers_hear_of_what_is_new_changed_and_gone() {
+fn watchers_receive_new_changed_and_removed_devices() {
     use MapState::{Gone, NoContact, Normal};
     let (mut table, mut changed) = (Table::default(), Vec::new());
     table.take(ShardId(1), 0, &read(&[(0, Normal), (1, Normal)], &["a/0", "a/1"], None), &mut changed);
@@ -64,7 +64,7 @@ fn devices_that_a_partial_answer_lacks_stay_as_they_are() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_memo_is_kept_only_while_the_rows_are_as_its_answer_left_them() {
+async fn a_memo_is_kept_only_while_the_rows_match_its_answer() {
     let (mut table, mut changed) = (Table::default(), Vec::new());
     let mut take = |from, device, new: &[&str], next| {
         let page = MapRead { memo: "memo".into(), ..read(&[(device, MapState::Normal)], new, next) };
@@ -96,7 +96,7 @@ async fn one_failed_read_after_a_long_pause_does_not_put_a_shard_out_of_contact(
 }
 
 #[test]
-fn a_page_says_nothing_about_devices_after_it() {
+fn a_page_does_not_affect_devices_beyond_its_end() {
     let (mut table, mut changed) = (Table::default(), Vec::new());
     let all = [(0, MapState::Normal), (1, MapState::Normal), (2, MapState::Normal)];
     table.take(ShardId(1), 0, &read(&all, &["a/0", "a/1", "a/2"], None), &mut changed);

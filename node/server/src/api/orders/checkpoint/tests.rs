@@ -74,7 +74,7 @@ fn a_halt_waits_only_for_a_wave_that_has_begun() {
 }
 
 #[test]
-fn an_undo_lists_the_held_devices_after_the_open_wave_and_acts_as_who_asked_for_it() {
+fn an_undo_starts_after_the_open_wave_and_runs_as_the_caller_that_requested_it() {
     let mut order = order(devices(4));
     order.begin_wave(1);
     order.undo(&who("client:b"), 2);
