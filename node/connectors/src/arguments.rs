@@ -1,4 +1,5 @@
-//! The options that all connectors have, and the names and the rights that follow from them. Pure.
+//! The command-line options that all connectors share, and the twin name, labels and role that are derived from them.
+//! Pure.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -69,7 +70,8 @@ impl CommonArguments {
         !self.no_register && self.id_label.is_none() && description.served_kinds.is_empty()
     }
 
-    /// The connector's twin. `server` is given if others run the connector too: each has its own counts and status.
+    /// Returns the name of the connector's own twin. `server` is given if several servers run the same connector, so
+    /// that each server gets a twin with its own counters and status.
     pub(crate) fn twin(&self, description: &Description, server: Option<&str>) -> anyhow::Result<DeviceName> {
         let knows_districts = self.district.is_some() || description.has_districts || self.id_label.is_some();
         ensure!(knows_districts, "say where the devices are: --district NAME");
@@ -77,7 +79,7 @@ impl CommonArguments {
         DeviceName::new(&self.home(), &name).context(suspect(&["district", "name"], "--district or --name"))
     }
 
-    /// Of the connector's twin, and of the devices that it registers.
+    /// Returns the labels for the connector's twin and for the devices that the connector registers.
     pub(crate) fn labels(&self, description: &Description) -> BTreeMap<String, String> {
         let mut labels: BTreeMap<_, _> = self.labels.iter().cloned().collect();
         labels.insert(CONNECTOR_LABEL.to_owned(), self.name(description));
@@ -93,7 +95,8 @@ impl CommonArguments {
         naming
     }
 
-    /// The role for the connector's devices and twins. It names no label, which imported devices would lack.
+    /// Returns the `gateway` role that the connector needs for its devices and its own twins. The role is not limited
+    /// by a label, because imported devices would lack that label.
     pub(crate) fn gateway_grant(&self, description: &Description) -> Grant {
         let mut districts = BTreeSet::new();
         if !description.has_districts
@@ -103,7 +106,8 @@ impl CommonArguments {
             districts.extend(description.also_in.iter().map(String::as_str).map(name_part));
         }
         let mut kinds: BTreeSet<_> = description.served_kinds.iter().cloned().collect();
-        // A mapping that registers nothing is the way to serve imported devices of several kinds.
+        // If the connector registers no devices, the role is not limited to one kind. This lets a mapping serve
+        // imported devices of several kinds.
         if (description.has_fixed_kind || self.registers(description))
             && let Some(kind) = &description.kind
         {
@@ -116,13 +120,14 @@ impl CommonArguments {
     }
 }
 
-/// No districts or no kinds: all.
+/// Builds a grant of `role` for these districts and kinds. An empty list means all districts or all kinds.
 pub(crate) fn grant(role: &'static str, districts: &[String], kinds: &[String]) -> Grant {
     let districts = districts.iter().map(|district| format!("districts/{district}")).collect();
     Grant { role, scope: AccessScope { districts, kinds: kinds.to_vec(), ..AccessScope::default() } }
 }
 
-/// A connector leaves its name to a `device` that has it, too.
+/// Returns the name of the connector's twin within its district. Appends the server's name if one is given, or else
+/// `-connector` if the connector's `device` has the same name.
 fn twin_name(mut name: String, device: Option<&str>, server: Option<&str>) -> String {
     if let Some(server) = server {
         name.truncate(NAME_PART_BYTES_MAX.saturating_sub(server.len() + 1));
@@ -137,7 +142,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_connector_leaves_its_name_to_a_device_with_the_same_one() {
+    fn the_twin_of_a_connector_gets_a_suffix_if_its_device_has_the_same_name() {
         let twin = |name: &str, device| twin_name(name.to_owned(), device, None);
         assert_eq!(twin("prices", Some("Prices")), "prices-connector");
         assert_eq!(twin("market", Some("prices")), "market");

@@ -1,4 +1,4 @@
-//! Corrects the times of messages from clocks that are certainly wrong, so that their readings are not lost. Pure.
+//! Corrects the timestamps from devices whose clock is clearly wrong, so that their readings are not lost. Pure.
 
 use std::collections::BTreeMap;
 
@@ -6,15 +6,16 @@ use jiff::{SignedDuration, Timestamp};
 
 use crate::observation::{Message, Observation};
 
-/// Of the notices about wrong times.
+/// The subject under which notices about wrong timestamps are reported.
 pub(crate) const SUBJECT: &str = "a wrong clock";
-/// The cluster refuses a reading that is further ahead.
+/// How far a timestamp may be in the future. The cluster refuses readings beyond this limit.
 pub(crate) const AHEAD: SignedDuration = SignedDuration::from_mins(10);
-/// Ten years. A clock that has lost its time starts at an epoch such as 1970, 1980, 2000 or 2012.
+/// A timestamp more than ten years old counts as wrong: a clock that was reset starts at an epoch such as 1970, 1980,
+/// 2000 or 2012.
 const BEHIND: SignedDuration = SignedDuration::from_hours(10 * 365 * 24);
 
-/// Moves the wrong times of each device, so that the newest is `arrived` and their distances stay. Returns a notice for
-/// the operator if there were any.
+/// Shifts each device's wrong timestamps so that the newest becomes `arrived` and the intervals between them are
+/// preserved. Returns a notice for the operator if any timestamp was wrong.
 pub(crate) fn correct(message: &mut Message, arrived: Timestamp) -> Option<String> {
     let is_wrong = |time: Timestamp| time > arrived + AHEAD || time < arrived - BEHIND;
     let mut newest = BTreeMap::<String, Timestamp>::new();
@@ -42,7 +43,8 @@ fn times(observation: &mut Observation) -> impl Iterator<Item = &mut Timestamp> 
 mod tests {
     use super::*;
 
-    /// Of times that are written without their seconds.
+    /// Corrects a message with these timestamps, written without seconds. Returns the new timestamps and whether a
+    /// notice was produced.
     fn corrected(times: &[&str]) -> (Vec<String>, bool) {
         let observation =
             |time: &&str| Ok(Observation { time: format!("{time}:00Z").parse().ok(), ..Observation::default() });
@@ -64,7 +66,7 @@ mod tests {
     }
 
     #[test]
-    fn the_readings_of_a_batch_keep_their_distances() {
+    fn corrected_readings_keep_the_intervals_between_them() {
         assert_eq!(corrected(&["2000-01-01T00:10", "2000-01-01T00:25"]).0, ["2026-12-25T11:45", "2026-12-25T12:00"]);
     }
 }

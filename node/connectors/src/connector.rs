@@ -1,4 +1,5 @@
-//! What a connector has to provide, and the parts of the kit that run beside it. `part.rs` starts and stops it.
+//! The trait that each connector implements, and the shared tasks (intake, health reports, order delivery) that run
+//! beside it. `part.rs` starts and stops a connector.
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -23,27 +24,29 @@ use crate::naming::Naming;
 use crate::observation::{Address, Message, similar};
 use crate::trace::OrderTrace;
 
-/// Time for committing and acknowledging what has arrived, and again for the last report of the connector's twin.
+/// How long a stopping connector may take to commit and acknowledge the messages it has received. The final status
+/// report to its twin gets the same time again.
 pub(crate) const STOP_TIMEOUT: Duration = Duration::from_secs(5);
-/// Commands that wait for the transport; further ones fail. Desired values are never dropped.
+/// Maximum number of commands that wait to be sent to devices; further commands fail. Desired values are never dropped.
 pub(crate) const ORDERS_MAX: usize = 65_536;
-/// The district of the twin of a connector that has none.
+/// The district for a connector's twin if no `--district` is given.
 pub(crate) const CITY: &str = "city";
 
 /// The kinds of devices, by name.
 pub(crate) type Kinds = BTreeMap<String, Arc<Kind>>;
 
-/// A source of messages.
+/// A source of device messages, such as an MQTT broker or a Modbus line.
 pub(crate) trait Connector {
     fn describe(&self) -> Description;
 
-    /// The roles that it needs beside `gateway`, if its twin is in `district`.
+    /// Returns the roles that the connector needs in addition to `gateway`, given the `district` of its twin.
     fn grants(&self, _district: &str) -> Vec<Grant> {
         Vec::new()
     }
 
-    /// Whether it can tell its devices that a hold has ended. With `Confirmation::Explicit`, it calls
-    /// `Gateway::confirm_release` for each release that a device has been told.
+    /// Returns whether the connector can notify a device that a desired value was released. With
+    /// `Confirmation::Explicit`, the connector calls `Gateway::confirm_release` for each release that it has sent to a
+    /// device.
     fn hand_back(&self) -> HandBackOptions {
         HandBackOptions { confirmation: Confirmation::Impossible, outage_max: None }
     }
@@ -51,21 +54,22 @@ pub(crate) trait Connector {
     /// Checks the connector's settings against the cluster's kinds, before anything is changed.
     fn check(&mut self, kinds: &Kinds) -> anyhow::Result<()>;
 
-    /// Calls its source once, if it has one to call. It stores nothing, and does not disturb a connector that runs.
+    /// Tests the connection by calling the source once, if the connector calls out at all. The call stores nothing and
+    /// does not disturb a running connector.
     async fn probe(&self) -> anyhow::Result<()> {
         Ok(())
     }
 
-    /// Reads what else it needs of the cluster, also for `--try`.
+    /// Reads any further data that the connector needs from the cluster. Also called for a dry run (`--try`).
     async fn load(&mut self, _client: &Client, _naming: &Naming) -> anyhow::Result<()> {
         Ok(())
     }
 
-    /// The messages in the file of `--try`.
+    /// Parses the messages in the recording that was passed to `--try`.
     fn recorded(&self, recording: &[u8]) -> anyhow::Result<Vec<Message>>;
 
-    /// Submits messages until `kit.stop` is cancelled, then settles those in flight. A source that fails is reported
-    /// to `kit.health` and tried again; an error ends the connector.
+    /// Submits messages until `kit.stop` is cancelled, then finishes the messages in flight. Failures of the source are
+    /// reported to `kit.health` and retried. Returning an error ends the connector.
     async fn run(self, kit: Kit<'_>) -> anyhow::Result<()>;
 }
 
@@ -73,25 +77,26 @@ pub(crate) trait Connector {
 pub(crate) struct Description {
     /// The default of `--name`.
     pub(crate) name: String,
-    /// For people; without secrets.
+    /// A human-readable description of the source. It must not contain secrets.
     pub(crate) source: String,
     /// Whether messages name their district, so that `--district` is not needed.
     pub(crate) has_districts: bool,
-    /// Further districts that the settings name.
+    /// Additional districts that the connector's settings refer to.
     pub(crate) also_in: Vec<String>,
-    /// The name of its device, if the settings say it.
+    /// The name of the connector's single device, if the settings specify one.
     pub(crate) device: Option<String>,
-    /// That of all devices that it registers.
+    /// The kind of all devices that the connector registers.
     pub(crate) kind: Option<String>,
-    /// It can serve no device of another kind.
+    /// Whether the connector can only serve devices of `kind`.
     pub(crate) has_fixed_kind: bool,
-    /// If there are any, it serves the registered devices of these kinds, and registers none.
+    /// If not empty, the connector serves the already registered devices of these kinds and registers no new ones.
     pub(crate) served_kinds: Vec<String>,
-    /// Messages name their sensor, which people can exchange.
+    /// Whether messages identify the physical sensor, which can be replaced while the device stays the same.
     pub(crate) has_sensor_ids: bool,
-    /// Messages may say that a device is offline.
+    /// Whether messages can report that a device is offline.
     pub(crate) has_availability: bool,
-    /// Its stop hands devices back, which needs neither the lease nor the cluster.
+    /// Whether the connector returns devices to their own control when it stops. That needs neither the lease nor the
+    /// cluster.
     pub(crate) releases_at_stop: bool,
     pub(crate) placement: Placement,
     pub(crate) listen: Option<SocketAddr>,
@@ -104,12 +109,14 @@ pub(crate) struct Kit<'a> {
     pub(crate) directory: &'a Directory<'a>,
     pub(crate) intake: Intake,
     pub(crate) health: Health,
-    /// A connector that cannot send to its devices drops this at once; their commands then fail with that reason.
-    /// Others read it at all times, and keep the latest desired values of each device until the device has them.
+    /// Commands and desired values to send to devices. A connector that cannot send drops this receiver at once, so
+    /// that commands fail with that reason. Other connectors must read it continuously, and keep each device's latest
+    /// desired values until the device has received them.
     pub(crate) orders: mpsc::Receiver<Order>,
-    /// A connector that finds a successor cancels it itself, so that its end is no failure.
+    /// Cancelled when the connector should stop. A connector that detects a successor cancels the token itself, so that
+    /// its exit does not count as a failure.
     pub(crate) stop: CancellationToken,
-    /// While it is not held, all writes to the cluster wait.
+    /// The lease that allows this server to run the connector. All writes to the cluster wait while it is not held.
     pub(crate) lease: &'a Lease,
 }
 
@@ -120,7 +127,7 @@ pub(crate) struct Order {
     pub(crate) trace: OrderTrace,
 }
 
-/// The kind that a user has typed.
+/// Looks up a device kind by a name that a user typed. The error suggests similar names.
 pub(crate) fn kind_named<'k>(kinds: &'k Kinds, typed: &str) -> Result<&'k Arc<Kind>, String> {
     kinds.get(typed).or_else(|| kinds.get(&plain_kind(typed))).ok_or_else(|| {
         let hint = similar(typed, kinds.keys().map(String::as_str));
@@ -128,12 +135,13 @@ pub(crate) fn kind_named<'k>(kinds: &'k Kinds, typed: &str) -> Result<&'k Arc<Ki
     })
 }
 
-/// A typed name as kinds have it.
+/// Normalises a kind name that a user typed: lower case, with underscores for hyphens and spaces.
 pub(crate) fn plain_kind(typed: &str) -> String {
     typed.to_lowercase().replace(['-', ' '], "_")
 }
 
-/// Runs the connector beside the parts of the kit, until it has stopped or one of them fails.
+/// Runs the connector together with the intake, the health reports and the order delivery, until the connector stops or
+/// one of these tasks fails.
 pub(crate) async fn serve(
     connector: impl Connector,
     twin: &DeviceName,
@@ -152,7 +160,7 @@ pub(crate) async fn serve(
         if releases_at_stop {
             return sleep(STOP_TIMEOUT).await;
         }
-        // Without the lease, nothing that has arrived can be committed.
+        // Stop waiting early if the lease is lost, because received messages can then no longer be committed.
         drop(timeout(STOP_TIMEOUT, lease.lost()).await);
     };
     let stop = context.stop.clone();
@@ -169,7 +177,8 @@ pub(crate) async fn serve(
     Err(failed)
 }
 
-/// The deliveries of devices that are being attached wait. They delay no others, since that may last a whole outage.
+/// Forwards the cluster's deliveries to the connector as orders. Deliveries for a device that is still being attached
+/// are set aside. They must not delay other devices, because attaching can take as long as a cluster outage.
 async fn pass_orders(
     mut deliveries: Deliveries,
     directory: &Directory<'_>,
@@ -178,7 +187,7 @@ async fn pass_orders(
     let mut early: Vec<(DeviceName, Delivery, OrderTrace)> = Vec::new();
     loop {
         tokio::select! {
-            // First, so that no later delivery overtakes them.
+            // The deliveries that were set aside come first, so that no later delivery overtakes them.
             biased;
             () = directory.attached(), if !early.is_empty() => {
                 for (device, delivery, trace) in early.drain(..) {

@@ -1,5 +1,6 @@
-//! The devices of a connector: attaches them when they are first seen, registers those that are new, and
-//! stores the routes by which it finds the others after a restart. A device that has moved keeps its name here.
+//! Tracks the devices of a connector. It attaches devices to the gateway session when they are first seen, and
+//! registers new ones. It also stores routes (a device's address at the source) in the twins, so that the connector
+//! finds its devices after a restart. A device that was moved keeps its old name here.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -19,25 +20,28 @@ use crate::naming::{CONNECTOR_LABEL, Candidate, Naming, is_named_by_source, move
 use crate::observation::{Address, OFFLINE, Observation, Refusal, quoted};
 use crate::senders::{Senders, spelt_for_topics};
 
-/// Devices of one connector.
+/// Maximum number of devices of one connector.
 const CONNECTOR_DEVICES_MAX: usize = 200_000;
-/// Districts in which a connector registers devices between two starts. A district cannot be removed again.
+/// Maximum number of districts in which a connector registers devices in one run. The limit exists because a district
+/// can never be removed.
 const CONNECTOR_DISTRICTS_MAX: usize = 100;
-/// For how long the cluster is not asked again about a device that is absent or refused.
+/// How long the connector remembers that a device is unregistered or refused, before it asks the cluster again.
 const ABSENCE_AGE_MAX: Duration = Duration::from_secs(5);
-/// Devices that are attached at once at the start.
+/// Maximum number of devices in one call to the cluster, for example when attaching them at startup.
 const DEVICES_PER_CALL: usize = 5_000;
 
 pub(crate) struct Directory<'a> {
     pub(crate) client: &'a Client,
     pub(crate) gateway: &'a Gateway,
     pub(crate) health: &'a Health,
-    /// Other servers run the same connector at the same time.
+    /// Whether other servers run the same connector at the same time.
     pub(crate) is_shared: bool,
-    /// One of them may have reported since that a device is offline, or back.
+    /// Whether the cached offline state of a device may be stale, because another server that runs this connector may
+    /// have reported a change.
     pub(crate) doubts_offline: bool,
     entries: Mutex<Entries>,
-    /// Held while devices are attached, since their deliveries can arrive before they are members.
+    /// Locked while devices are being attached, because their deliveries can arrive before they are listed in
+    /// `members`.
     attaching: tokio::sync::Mutex<()>,
 }
 
@@ -49,34 +53,36 @@ struct Entries {
     absent: HashMap<DeviceName, Option<Refusal>>,
     absent_since: Instant,
     districts_registered_in: HashSet<String>,
-    /// Steered members that a restarted connector would not find, or would give another address.
+    /// Controllable devices whose route must still be stored. Without it, a restarted connector would not find them, or
+    /// would use a different address.
     unrouted: BTreeMap<DeviceName, Address>,
 }
 
 struct Member {
     kind: Arc<Kind>,
     address: Address,
-    /// Whether the id in `address` is certainly the source's: a connector registered the device with it.
+    /// Whether the id in `address` is known to come from the source, because a connector registered the device with
+    /// that id.
     owns_id: bool,
-    /// The connector attaches it at its start.
+    /// Whether the connector attaches this device at startup, without waiting for a message from it.
     is_own: bool,
-    /// Its twin has `address` as its route.
+    /// Whether `address` is stored as the route in the device's twin.
     has_route: bool,
-    /// It was registered, and has not reported yet.
+    /// Whether the connector has just registered the device and has not submitted a reading for it yet.
     is_new: bool,
     readings: LastReadings,
 }
 
-/// What a message to a device needs to know.
+/// What the connector needs to know in order to send a message to a device.
 pub(crate) struct Contact {
     pub(crate) address: Address,
-    /// When its last message arrived.
+    /// When the last message from the device arrived.
     pub(crate) last_seen_at: Option<Timestamp>,
-    /// Its source has said so.
+    /// Whether the source has reported the device as offline.
     pub(crate) is_offline: bool,
 }
 
-/// A device that can report.
+/// A device whose readings the connector accepts.
 pub(crate) struct Admitted {
     pub(crate) kind: Arc<Kind>,
     pub(crate) is_new: bool,
@@ -104,12 +110,13 @@ impl<'a> Directory<'a> {
     }
 
     /// Attaches the devices of earlier runs, so that they get their desired values before they next report.
-    /// `skips_connected` leaves the orders of those that another server has attached to that server.
+    /// With `skips_connected`, devices that another server has attached are skipped, so that server keeps their orders.
     pub(crate) async fn attach_known(&self, naming: &Naming, skips_connected: bool) -> Result<(), ApiError> {
         self.adopt(naming.own_devices(self.client, skips_connected).await?, naming).await
     }
 
-    /// Attaches registered devices. Their orders may go to a stored address as soon as the caller awaits anything else.
+    /// Attaches devices that are already registered. Orders may be sent to their stored addresses as soon as the caller
+    /// next yields.
     async fn adopt(&self, mut candidates: BTreeMap<DeviceName, Candidate>, naming: &Naming) -> Result<(), ApiError> {
         self.claim(&mut candidates, naming).await?;
         let names: Vec<_> = candidates.keys().cloned().collect();
@@ -122,7 +129,8 @@ impl<'a> Directory<'a> {
         Ok(())
     }
 
-    /// Stores the claims of `candidates`, and removes those for which that fails.
+    /// Stores the route of each candidate that has a claim, which marks the device as served by this connector. Removes
+    /// the candidates for which that fails.
     async fn claim(&self, candidates: &mut BTreeMap<DeviceName, Candidate>, naming: &Naming) -> Result<(), ApiError> {
         let claims = candidates.iter().filter(|(_, candidate)| candidate.claim.is_some());
         let names: Vec<_> = claims.map(|(name, _)| name.clone()).collect();
@@ -166,7 +174,8 @@ impl<'a> Directory<'a> {
         if unknown.is_empty() {
             return Ok(());
         }
-        // Looking first keeps a registration from replacing the labels and the place that a person has set.
+        // Read the twins first, because registering an existing device would replace the labels and location that a
+        // person has set.
         let names: Vec<_> = unknown.keys().cloned().collect();
         let addresses: HashMap<_, _> = seen.iter().map(|(name, observation)| (*name, &observation.address)).collect();
         let mut found = BTreeMap::new();
@@ -193,7 +202,8 @@ impl<'a> Directory<'a> {
         Ok(())
     }
 
-    /// Forgets the members that a restore has lost, so that their next messages register them again.
+    /// After the cluster was restored from a backup, forgets the devices that the backup lacks, so that their next
+    /// message registers them again.
     async fn follow_restore(&self) -> Result<(), ApiError> {
         let cluster = self.client.cluster_id();
         if self.entries().cluster == cluster {
@@ -203,7 +213,7 @@ impl<'a> Directory<'a> {
         for names in names.chunks(DEVICES_PER_CALL) {
             let kept = through_outages(|| self.client.twins_following(names)).await?;
             names.iter().filter(|name| !kept.contains_key(*name)).for_each(|name| self.forget(name));
-            // The backup may be older than a claim.
+            // The backup may predate the device's route, in which case the route must be stored again.
             for (name, twin) in kept {
                 if moves::served_as(&twin).as_ref() != Some(&name)
                     && let Some(contact) = self.contact(&name)
@@ -216,7 +226,7 @@ impl<'a> Directory<'a> {
         Ok(())
     }
 
-    /// Returns those that the cluster has taken.
+    /// Registers `devices` and returns the names that the cluster accepted.
     async fn register(&self, devices: Vec<Device>) -> Result<Vec<DeviceName>, ApiError> {
         let mut registered = Vec::new();
         for registration in through_outages(|| self.client.register(devices.clone())).await? {
@@ -266,7 +276,8 @@ impl<'a> Directory<'a> {
         Ok(())
     }
 
-    /// The kind of an observation's device after [`Directory::prepare`], or why it cannot report.
+    /// Returns the kind of an observation's device, or the reason why its readings are refused. Call
+    /// [`Directory::prepare`] first.
     pub(crate) fn admit(
         &self,
         name: &DeviceName,
@@ -286,7 +297,8 @@ impl<'a> Directory<'a> {
         };
         let id = &observation.address.id;
         let is_by_name = naming.by_sensor(observation) == Ok(None);
-        // A longer id is not kept in a label, and has its hash in the name instead.
+        // Two ids can map to the same device name. Longer ids are not checked: they are not kept in a label, and the
+        // name contains their hash instead.
         let can_collide = member.owns_id && is_by_name && id.len() <= NAME_PART_BYTES_MAX;
         if can_collide && !member.address.id.eq_ignore_ascii_case(id) {
             let other = quoted(&member.address.id);
@@ -299,7 +311,8 @@ impl<'a> Directory<'a> {
         let admitted = Admitted { kind: Arc::clone(&member.kind), is_new: std::mem::take(&mut member.is_new) };
         let is_stored = member.is_own && member.address.includes(&observation.address);
         let is_steered = admitted.kind.attributes.iter().any(|attribute| attribute.writable);
-        // Orders may be in force under the earlier spelling, so `store_routes` decides.
+        // If the id is now spelled differently, orders may still be in force under the old spelling. Keep the address
+        // for now, and let `store_routes` decide.
         let is_respelt = is_steered && member.has_route && is_by_name && member.address.id != *id;
         if !is_respelt && member.address != observation.address {
             member.address = observation.address.clone();
@@ -311,7 +324,7 @@ impl<'a> Directory<'a> {
         Ok(admitted)
     }
 
-    /// Stores the routes that [`Directory::admit`] found missing.
+    /// Stores the routes that [`Directory::admit`] found to be missing from the twins.
     pub(crate) async fn store_routes(&self, naming: &Naming) {
         let unrouted = std::mem::take(&mut self.entries().unrouted);
         let names: Vec<_> = unrouted.keys().cloned().collect();
@@ -327,7 +340,8 @@ impl<'a> Directory<'a> {
                 self.entries().unrouted.extend(unrouted);
                 return;
             }
-            // A cluster that is being upgraded stores no routes yet, and takes the readings all the same.
+            // A cluster that is being upgraded may not store routes yet. It still accepts readings, so only report the
+            // error.
             Err(error) => names.into_iter().map(|name| (name, error.to_string())).collect(),
         };
         for (name, error) in errors.into_iter().filter(|(_, error)| !error.is_empty()) {
@@ -339,7 +353,8 @@ impl<'a> Directory<'a> {
         }
     }
 
-    /// `None`: the device keeps its address, since a release must go where the order went.
+    /// Changes the address of an attached device. Returns `None` and keeps the old address if the id changes while the
+    /// device is held by a desired value, because the release must go to the address that received the order.
     fn readdress(&self, name: &DeviceName, address: &Address, is_held: bool) -> Option<()> {
         let mut entries = self.entries();
         let member = entries.members.get_mut(name)?;
@@ -354,24 +369,26 @@ impl<'a> Directory<'a> {
         Some(())
     }
 
-    /// Lets the next message of a device that was retired, or left the connector's scope, count as its first.
+    /// Forgets a device that was retired or has left the connector's scope, so that its next message is treated as its
+    /// first.
     pub(crate) fn forget(&self, name: &DeviceName) {
         let mut entries = self.entries();
         entries.members.remove(name);
         self.health.set_devices(entries.members.len());
     }
 
-    /// `None` if the device is not attached.
+    /// Calls `visit` with the last readings of a device. Returns `None` if the device is not attached.
     pub(crate) fn with_readings<T>(&self, name: &DeviceName, visit: impl FnOnce(&mut LastReadings) -> T) -> Option<T> {
         self.entries().members.get_mut(name).map(|member| visit(&mut member.readings))
     }
 
-    /// Whether this is the last value that the device has reported.
+    /// Returns whether `value` is the last value that the device reported for `attribute`.
     pub(crate) fn has_reported(&self, name: &DeviceName, attribute: &str, value: &Value) -> bool {
         self.with_readings(name, |last| last.has(attribute, value)) == Some(true)
     }
 
-    /// `None` if the device is not attached, or not yet: see [`Directory::attached`].
+    /// Returns how to reach a device, or `None` if it is not attached. It may still be attaching: see
+    /// [`Directory::attached`].
     pub(crate) fn contact(&self, name: &DeviceName) -> Option<Contact> {
         let entries = self.entries();
         let Member { address, readings, .. } = entries.members.get(name)?;
@@ -379,7 +396,8 @@ impl<'a> Directory<'a> {
         Some(Contact { address: address.clone(), last_seen_at: readings.last_seen_at, is_offline })
     }
 
-    /// Sends the orders of devices with new hardware there, also before it has reported.
+    /// Redirects the orders of devices whose hardware was replaced to the new hardware's id, even before that hardware
+    /// has reported.
     pub(crate) fn follow_exchanges(&self, senders: &Senders) {
         let mut entries = self.entries();
         for (name, id) in senders.exchanged() {
@@ -411,7 +429,8 @@ impl<'a> Directory<'a> {
 }
 
 impl Entries {
-    /// The devices about which the cluster has to be asked, each with its registration if it may get one.
+    /// Returns the devices that must be looked up in the cluster, each with its registration if the connector may
+    /// register it.
     fn unknown(
         &mut self,
         seen: &[(&DeviceName, &Observation)],
@@ -435,7 +454,8 @@ impl Entries {
         unknown
     }
 
-    /// Notes that these devices are not registered, and returns the registrations that are within the limit.
+    /// Records that these devices are not registered, and returns the registrations that stay within the limit on
+    /// districts.
     fn note_missing(&mut self, missing: BTreeMap<DeviceName, Option<Device>>) -> Vec<Device> {
         let mut devices = Vec::new();
         for (name, registration) in missing {

@@ -15,13 +15,13 @@ use crate::values::out_of_range;
 
 const RECORDING_BYTES_MAX: usize = 16 << 20;
 
-/// The lines about one observation.
+/// The output lines and refusals that are printed for one observation.
 struct Preview {
     lines: Vec<String>,
     refusals: Vec<Refusal>,
 }
 
-/// Fails if anything would be refused.
+/// Prints the readings that each message in `file` would produce. Fails if any part of a message would be refused.
 pub(crate) async fn run(
     file: &Path,
     connector: &impl Connector,

@@ -1,7 +1,8 @@
 //! `kvarter connect gtfs-realtime`: polls an operator's vehicle positions, and reports them as buses.
 //!
-//! This file calls the server and the cluster. `fleet` decides what is new in an answer and which twin gets it, and
-//! `matching` finds a position's stop and delay on one of the `trips`. The messages are in `node/kit`.
+//! This file calls the operator's server and the cluster. `fleet` decides which positions in a response are new and
+//! which twin each belongs to. `matching` finds the stop and the delay for a position on one of the `trips`. The
+//! protobuf messages are defined in `node/kit`.
 
 mod fleet;
 mod matching;
@@ -35,11 +36,11 @@ use crate::provider::fetch::Failure;
 
 const KIND: &str = "bus";
 
-/// A new import is noticed after this time.
+/// How often the timetable is read again, in order to notice a new import.
 const TIMETABLE_REFRESH: Duration = Duration::from_secs(60);
-/// After failures, the pause grows to this multiple of the usual one.
+/// After repeated failures, the pause between polls grows to at most this multiple of the configured pause.
 const BACKOFF_FACTOR: u32 = 3;
-/// A longer `Retry-After` counts as this.
+/// Upper limit for the pause that a server can request with `Retry-After`.
 const RETRY_AFTER_MAX_S: i64 = HOUR_S;
 
 const EXAMPLES: &str = "\
@@ -67,15 +68,15 @@ pub(crate) struct GtfsRealtimeArguments {
 }
 
 pub(crate) struct GtfsRealtime {
-    /// `None` only with `--try`.
+    /// The server to poll. `None` only in a dry run (`--try`).
     server: Option<FeedServer>,
     pause: Duration,
     fleet: Fleet,
-    /// `None` until [`Connector::load`].
+    /// `None` until [`Connector::load`] has read the timetable.
     timetable: Option<Timetable>,
 }
 
-/// The copy of a district's timetable.
+/// The connector's cached copy of a district's timetable.
 struct Timetable {
     client: Client,
     district: DistrictName,
@@ -148,7 +149,8 @@ impl Connector for GtfsRealtime {
         let district = naming.only_district().context("say where the timetable is: --district NAME")?;
         self.timetable = Some(Timetable::read(client.clone(), DistrictName::new(district)?).await?);
         self.fleet.is_by_name = naming.is_by_name();
-        // A recording is shown whole, also if it is older than what the buses have reported.
+        // A dry run does not resume from the twins, so that it shows the whole recording even if the buses have
+        // reported newer positions.
         if self.server.is_none() {
             return Ok(());
         }
@@ -198,7 +200,8 @@ impl Connector for GtfsRealtime {
 }
 
 impl GtfsRealtime {
-    /// Waits for the commits, so that answers do not pile up while the cluster is away.
+    /// Submits the new positions in `feed`. Waits until they are committed, so that responses do not pile up while the
+    /// cluster is unavailable.
     async fn report(&mut self, feed: &FeedMessage, trips: &Trips, kit: &Kit<'_>) -> anyhow::Result<()> {
         let changes = self.fleet.read(feed, trips, kit.intake.now().as_second());
         match changes.problem {

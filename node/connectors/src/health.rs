@@ -1,4 +1,5 @@
-//! The connector's own twin: whether its source works, its counts, and its last refusals. Also logs them.
+//! Reports a connector's health to its own twin and to the log: whether its source works, its counters, and its latest
+//! refusals.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::convert::Infallible;
@@ -18,24 +19,25 @@ use kvarter_records::{Record, named_values, set, set_time};
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
-/// The kind of connectors' twins.
+/// The device kind of a connector's own twin.
 pub(crate) const KIND: &str = "connector";
 
 const STATUS: &str = connector::STATUS.key.name;
-/// Changes are reported together, this often.
+/// Interval at which changes are reported to the twin, in one batch.
 const REPORT_PAUSE: Duration = Duration::from_secs(2);
-/// The status is reported this often without a change: its interval in the kind.
+/// Interval at which an unchanged status is reported again. It matches the reporting interval that the kind declares.
 const HEARTBEAT: Duration = Duration::from_secs(30);
-/// A report that takes this long is logged as an outage. An election takes less.
+/// A report that takes this long to commit is logged as a cluster outage. A leader election takes less time.
 const OUTAGE_MIN: Duration = Duration::from_secs(10);
 const REFUSALS_KEPT: usize = 10;
 const UNKNOWN_SENDERS_MAX: usize = 30;
-/// Sizes that fit the kind, also if JSON doubles them.
+/// Maximum lengths of reported texts. They fit the limits of the twin's attributes even if JSON escaping doubles them.
 const ORIGIN_BYTES: usize = 160;
 const REASON_BYTES: usize = 400;
 const TEXT_BYTES: usize = 600;
 const NEEDED_ROLE: &str = "It needs the role `gateway` for that twin and its devices";
-/// Lines about single messages and devices that are logged in one [`REPORT_PAUSE`]; the rest is counted.
+/// Maximum number of log lines about single messages or devices in one [`REPORT_PAUSE`]. Further lines are only
+/// counted.
 const LINES_MAX: usize = 10;
 
 #[derive(Clone)]
@@ -48,31 +50,31 @@ pub(crate) struct Health {
 #[derive(Default)]
 struct State {
     clock: ClusterClock,
-    /// How the connector's twin is registered.
+    /// The registration of the connector's twin.
     twin: Device,
     source: String,
-    /// Why the source fails.
+    /// The current error of the source, if it is failing.
     error: Option<String>,
     devices: usize,
     accepted: i64,
     refused: i64,
     sent: i64,
     unsent: i64,
-    /// Values of accepted messages for which their kind has no attribute.
+    /// Number of values in accepted messages that were dropped because the device's kind has no attribute for them.
     unused: usize,
-    /// The kind has an attribute for that.
+    /// Whether the cluster's `connector` kind has the attribute for the count of unsent messages.
     counts_unsent: bool,
-    /// An earlier run of the connector has accepted messages.
+    /// Whether an earlier run of this connector accepted any messages.
     has_run_before: bool,
     last_accepted: Option<Timestamp>,
-    /// Newest first, one for each origin.
+    /// The latest refusal of each origin, newest first.
     refusals: VecDeque<LastRefusal>,
-    /// Their ids and last messages, newest first.
+    /// The id and the time of the last message of each sender that has no twin, newest first.
     unknown_senders: VecDeque<(String, Timestamp)>,
-    /// The kind has an attribute for them.
+    /// Whether the cluster's `connector` kind has the attribute that lists unknown senders.
     lists_senders: bool,
     warned_of: BTreeSet<String>,
-    /// Lines since the last report, logged or not.
+    /// Number of log lines since the last report, including the suppressed ones.
     lines: usize,
 }
 
@@ -103,7 +105,7 @@ impl Health {
     }
 
     async fn attach(&self, client: &Client, gateway: &Gateway) -> anyhow::Result<()> {
-        // A merge of districts moves this twin too.
+        // Follow moves, because merging two districts also moves the connector's twin.
         let mut twins = through_outages(|| client.twins_following_all(std::slice::from_ref(&self.name))).await?;
         match twins.remove(&self.name) {
             Some(twin) => {
@@ -140,25 +142,27 @@ impl Health {
         }
     }
 
-    /// The source works.
+    /// Records that the source works, and clears the error.
     pub(crate) fn succeed(&self) {
         self.state().error = None;
         self.work.succeed();
     }
 
-    /// The source does not work, perhaps only from this server. A standby may get the connector if that lasts.
+    /// Records that the source fails, possibly only from this server. If the failure lasts, a standby server may take
+    /// over the connector.
     pub(crate) fn fail(&self, error: impl Display) {
         self.work.fail(&error);
         self.show(error);
     }
 
-    /// The source answers, with a fault that another server would get too.
+    /// Records that the source is reachable but faulty. Another server would get the same fault, so this causes no
+    /// failover.
     pub(crate) fn fail_at_source(&self, error: impl Display) {
         self.work.succeed();
         self.show(error);
     }
 
-    /// Raises an alarm if it lasts for two minutes.
+    /// Sets the error on the twin, and logs it if it has changed. An error that lasts for two minutes raises an alarm.
     fn show(&self, error: impl Display) {
         let error = printable(&error.to_string(), TEXT_BYTES);
         if self.state().error.replace(error.clone()).as_ref() != Some(&error) {
@@ -192,13 +196,13 @@ impl Health {
         self.state().has_run_before
     }
 
-    /// Counts and lists a message to a device that was not passed on.
+    /// Counts a message that could not be sent to a device, and lists it among the refusals.
     pub(crate) fn count_unsent(&self, origin: &str, reason: &str) {
         self.state().unsent += 1;
         self.keep_refusal(origin, reason);
     }
 
-    /// Returns the count since the start.
+    /// Adds to the number of values that matched no attribute, and returns the total since the connector started.
     pub(crate) fn count_unused(&self, values: usize) -> usize {
         let mut state = self.state();
         state.unused += values;
@@ -210,7 +214,8 @@ impl Health {
         self.keep_refusal(origin, reason);
     }
 
-    /// Lists a refusal that is not about an incoming message. Logs it unless it repeats the last one of its origin.
+    /// Adds a refusal to the twin's list without counting a refused message. Also logs it, unless it repeats the last
+    /// refusal of the same origin.
     pub(crate) fn keep_refusal(&self, origin: &str, reason: &str) {
         let origin = printable(origin, ORIGIN_BYTES);
         let reason = printable(reason, REASON_BYTES);
@@ -220,18 +225,19 @@ impl Health {
         }
     }
 
-    /// Lists the latest notice about `subject` among the refusals, and logs the first. There must be few subjects.
+    /// Adds a notice to the twin's list of refusals, replacing the previous one about `subject`, and logs only the
+    /// first. Subjects are remembered forever, so there must be few of them.
     pub(crate) fn keep_notice(&self, subject: &str, notice: &str) {
         self.warn_once(subject, format_args!("{subject}: {notice}"));
         self.list_notice(subject, notice);
     }
 
-    /// The same, without logging it.
+    /// Like `keep_notice`, but does not log the notice.
     pub(crate) fn list_notice(&self, subject: &str, notice: &str) {
         self.state().list(subject, &printable(notice, REASON_BYTES));
     }
 
-    /// Lists a sender without a twin, unless no sensor can have its id.
+    /// Adds a sender that has no twin to the list of unknown senders, unless its id is not a valid sensor id.
     pub(crate) fn list_sender(&self, id: &str) {
         if id.len() > NAME_PART_BYTES_MAX || id.contains(char::is_control) || id.contains(['"', '\\']) {
             return;
@@ -247,26 +253,26 @@ impl Health {
         self.state().unknown_senders.retain(|(id, _)| is_unknown(id));
     }
 
-    /// Logs a line that may occur for each of many devices.
+    /// Logs a line with a rate limit. Use it for lines that may occur once for each of many devices.
     pub(crate) fn note(&self, line: impl Display) {
         self.state().note(line);
     }
 
-    /// Logs the first warning about `subject`, of which there must be few.
+    /// Logs only the first warning about `subject`. Subjects are remembered forever, so there must be few of them.
     pub(crate) fn warn_once(&self, subject: &str, warning: impl Display) {
         if self.state().warned_of.insert(subject.to_owned()) {
             log(format_args!("warning: {warning}"));
         }
     }
 
-    /// Reports what changes, until the gateway fails or the twin is retired.
+    /// Reports changes to the connector's twin until the gateway session fails or the twin is retired.
     pub(crate) async fn report(&self, client: &Client, gateway: &Gateway) -> anyhow::Result<Infallible> {
         loop {
             let cluster = client.cluster_id();
             let is_restored = || !cluster.is_empty() && client.cluster_id() != cluster;
             match self.report_until(is_restored, gateway).await {
                 Err(error) if !is_restored() => return Err(error),
-                // The twin may be younger than the restored state.
+                // The cluster was restored from a backup that may predate the twin, so register and attach it again.
                 Ok(()) | Err(_) => self.attach(client, gateway).await?,
             }
             log("the town was restored from a backup; the connector goes on");
@@ -295,7 +301,7 @@ impl Health {
         Ok(())
     }
 
-    /// Reports the last counts, and why the connector ends.
+    /// Reports the final counters and the status `stopped`, with the error that ended the connector, if any.
     pub(crate) async fn report_stop(&self, gateway: &Gateway, error: Option<&anyhow::Error>) -> anyhow::Result<()> {
         self.state().error = error.map(|error| printable(&format!("{error:#}"), TEXT_BYTES));
         let mut values = self.state().values();
@@ -332,7 +338,8 @@ async fn logging_outage(commit: impl Future<Output = anyhow::Result<()>>) -> any
 }
 
 impl State {
-    /// Returns whether the origin's last reason was another one.
+    /// Puts a refusal at the top of the list. Returns whether its reason differs from the previous one of the same
+    /// origin.
     fn list(&mut self, origin: &str, reason: &str) -> bool {
         let index = self.refusals.iter().position(|refusal| refusal.origin == origin);
         let before = index.and_then(|index| self.refusals.remove(index));
@@ -367,7 +374,7 @@ impl State {
             set(connector::MESSAGES_SENT, self.sent),
             set(connector::REFUSALS, &json!(refusals).to_string()),
         ];
-        // A cluster that is being upgraded may lack it.
+        // A cluster that is being upgraded may not have this attribute yet.
         values.extend(self.counts_unsent.then(|| set(connector::MESSAGES_UNSENT, self.unsent)));
         if self.lists_senders {
             let cells = self.unknown_senders.iter().flat_map(|(id, time)| [json!(time.as_second()), json!(id)]);

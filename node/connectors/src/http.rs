@@ -1,4 +1,5 @@
-//! The HTTP connector: takes POSTs with the mappings of MQTT, and the upserts of NGSI-LD. It answers after the commit.
+//! The HTTP connector. It accepts POSTs, which it converts with the same mappings as the MQTT connector, and NGSI-LD
+//! upserts. It responds only after the readings are committed.
 //!
 //! This file accepts connections, `request.rs` answers requests, and `ngsi.rs` converts entities.
 
@@ -26,7 +27,7 @@ use crate::connector::{Connector, Description, Kinds, Kit};
 use crate::mapping::{Mapping, MappingArguments, Transport};
 use crate::observation::Message;
 
-/// Open connections. Further ones wait until one is closed.
+/// Maximum number of open connections. Further clients wait until one is closed.
 const HTTP_CONNECTIONS_MAX: usize = 512;
 
 const EXAMPLES: &str = r#"Examples:
@@ -145,7 +146,7 @@ impl Connector for Http {
     }
 }
 
-/// Answers the requests of one connection. Only its client is affected if it breaks.
+/// Answers the requests of one connection. An error affects only that connection's client.
 async fn serve(tcp: TcpStream, tls: Option<TlsAcceptor>, endpoint: Arc<Endpoint>, stop: CancellationToken) {
     http_server::serve(tcp, tls, stop.cancelled(), |request| endpoint.answer(request)).await;
 }

@@ -1,4 +1,4 @@
-//! Takes the messages of a transport to the commit, in the order of their arrival, and gives each a receipt.
+//! Commits the messages that a connector receives, in order of arrival, and returns a receipt for each.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,28 +18,29 @@ use crate::naming::Naming;
 use crate::observation::{Fitted, FittedValue, Message, OFFLINE, Observation, Refusal, listed};
 use crate::values::out_of_range;
 
-/// The size of all messages between their arrival and their commit. Beyond it, a transport waits or refuses.
+/// Maximum total size of the messages that have arrived but are not committed yet. At the limit, a transport waits or
+/// refuses.
 const IN_FLIGHT_BYTES_MAX: usize = 16 << 20;
-/// What a message, or each of its elements, counts for beside its size.
+/// Bytes that each message, or each element of a message, counts towards the in-flight limit in addition to its size.
 const MESSAGE_OVERHEAD_BYTES: usize = 1_024;
 const MESSAGES_MAX: usize = IN_FLIGHT_BYTES_MAX / MESSAGE_OVERHEAD_BYTES;
-/// Messages whose new devices are registered together.
+/// Maximum number of messages in one round. The new devices of a round are registered together.
 const ROUND_MESSAGES: usize = 1_000;
-/// Without messages, an empty round follows after this time, so that orders reach exchanged devices.
+/// If no message arrives for this long, an empty round runs anyway, so that orders are redirected to replaced hardware.
 const ROUND_PAUSE: Duration = Duration::from_millis(250);
-/// A reading that is this much older than the value of its twin may come from a wrong clock.
+/// A reading that is this much older than the twin's current value causes a notice that a clock may be wrong.
 const SUSPECT_LATENESS: SignedDuration = SignedDuration::from_hours(1);
 
-/// Resolves when each value of a message is committed or refused for good, so that it may be acknowledged. Fails if
-/// the connector ends before.
+/// Resolves when every value of a message is committed or permanently refused, so the transport may acknowledge the
+/// message. Fails if the connector ends first.
 pub(crate) type Receipt = oneshot::Receiver<IntakeOutcome>;
 
 #[derive(Debug, Default)]
 pub(crate) struct IntakeOutcome {
-    /// Empty: all was stored. Otherwise the message's other values were.
+    /// Why values of the message were refused. All its other values were stored.
     pub(crate) refusals: Vec<Refusal>,
     pub(crate) has_new_device: bool,
-    /// The last device for which something was reported.
+    /// The last device for which the message reported a value.
     pub(crate) device: Option<DeviceName>,
 }
 
@@ -59,12 +60,12 @@ pub(crate) struct Submission {
     traceparent: String,
 }
 
-/// A message whose reports wait for their commits.
+/// A message whose readings were sent to the cluster and are waiting to be committed.
 struct Reported {
-    /// In the order of arrival, from 1.
+    /// Sequence number of the message in order of arrival, starting at 1.
     number: u64,
     origin: String,
-    /// Whether it was meant for this connector.
+    /// Whether the message was meant for this connector, and therefore counts in its statistics.
     counts: bool,
     commits: Vec<(DeviceName, Arc<Kind>, Commit)>,
     outcome: IntakeOutcome,
@@ -78,24 +79,27 @@ impl Intake {
         (Self { submissions, budget: Arc::new(Semaphore::new(IN_FLIGHT_BYTES_MAX)), clock }, submissions_rx)
     }
 
-    /// The cluster's time. It would refuse or misplace readings with the time of a wrong clock.
+    /// Returns the cluster's time. If the local clock were used and were wrong, the cluster would refuse or misdate
+    /// readings.
     pub(crate) fn now(&self) -> Timestamp {
         kvarter_kit::time::of(&self.clock)
     }
 
-    /// Waits while too much is in flight. Dropping the receipt does not withdraw the message.
+    /// Queues a message, waiting while the in-flight limit is reached. Dropping the receipt does not withdraw the
+    /// message.
     pub(crate) async fn submit(&self, message: Message) -> Receipt {
         let arrived = self.now();
         let permit = Arc::clone(&self.budget).acquire_many_owned(permits_for(&message)).await;
         let permit = permit.expect("the semaphore is never closed");
         let (receipt, receipt_rx) = oneshot::channel();
         let traceparent = Span::current().traceparent();
-        // If the connector is ending, the receipt fails.
+        // A failed send means that the connector is ending. The caller learns that from the failed receipt.
         drop(self.submissions.send(Submission { message, arrived, receipt, permit, traceparent }).await);
         receipt_rx
     }
 
-    /// For a source that has newer values next time, and must not wait. Returns whether the message was taken.
+    /// Queues a message only if that needs no waiting, and returns whether it did. This is for polled sources, which
+    /// get newer values with the next poll anyway.
     pub(crate) fn offer(&self, message: Message) -> bool {
         let Ok(permit) = Arc::clone(&self.budget).try_acquire_many_owned(permits_for(&message)) else { return false };
         let (receipt, _unread) = oneshot::channel();
@@ -108,7 +112,7 @@ impl Intake {
         self.budget.available_permits() == IN_FLIGHT_BYTES_MAX
     }
 
-    /// Whether a message of this size would be taken without waiting.
+    /// Returns whether a message of this size would be accepted without waiting.
     pub(crate) fn has_capacity(&self, bytes: usize) -> bool {
         self.budget.available_permits() >= bytes + MESSAGE_OVERHEAD_BYTES
     }
@@ -120,14 +124,15 @@ fn permits_for(message: &Message) -> u32 {
     u32::try_from(bytes).expect("below the limit")
 }
 
-/// Runs until the intake is dropped, or the cluster refuses the connector itself.
+/// Reports the submitted messages to the cluster and resolves their receipts. Runs until the intake is dropped, or the
+/// cluster rejects the connector itself.
 pub(crate) async fn run(
     submissions: mpsc::Receiver<Submission>,
     directory: &Directory<'_>,
     naming: Naming,
 ) -> anyhow::Result<()> {
     let (reported_tx, reported_rx) = mpsc::channel(MESSAGES_MAX);
-    // The number of the last message that has its receipt.
+    // This channel holds the sequence number of the last message whose receipt was resolved.
     let (settled_tx, settled_rx) = watch::channel(0);
     let reporting = report_all(submissions, reported_tx, settled_rx, directory, naming);
     try_join(reporting, settle_all(reported_rx, settled_tx, directory)).await?;
@@ -176,7 +181,7 @@ async fn report_all(
                     Err(refusal) => message.outcome.refusals.push(refusal),
                 }
             }
-            // The receiver ends only with this function.
+            // The send cannot fail, because the receiver runs as long as this function does.
             drop(reported.send(message).await);
         }
         directory.store_routes(&naming).await;
@@ -207,7 +212,8 @@ fn name_all(
     message.observations.drain(..).map(|observation| observation.and_then(named)).collect()
 }
 
-/// A twin that the connector serves under its sender's name has the history and the holds, so no label replaces it.
+/// Prefers the twin that the connector already serves under the sender's own name to a twin that was `found` by a
+/// label. The served twin has the history and the desired values.
 fn keep_served_twin(
     found: DeviceName,
     observation: &Observation,
@@ -220,7 +226,7 @@ fn keep_served_twin(
     own
 }
 
-/// Lists a sender that had no twin, so that people can give it to a device.
+/// Adds a sender without a twin to the list of unknown senders, so that an operator can assign it to a device.
 fn note_sender(observation: &Observation, naming: &Naming, directory: &Directory<'_>) {
     if naming.has_sensor_ids && !naming.has_device_with(&observation.address.id) {
         directory.health.list_sender(&observation.address.id);
@@ -239,7 +245,8 @@ impl Reported {
     ) -> Result<(), ApiError> {
         let admitted = match directory.admit(name, observation, naming) {
             Ok(admitted) => admitted,
-            // A source says that of all its devices, also of other kinds.
+            // A source reports availability for all its devices, including those of other kinds, so do not count this
+            // as a refusal.
             Err(_) if observation.is_offline().is_some() => {
                 self.counts = false;
                 return Ok(());
@@ -291,7 +298,7 @@ impl Reported {
             by_time.entry(time).or_default().push((attribute.name.clone(), value));
         }
         if let Some(earlier) = directory.with_readings(name, |last| last.follow(self.number, is_shifted)).flatten() {
-            // It fails only if the connector is ending.
+            // The wait fails only if the connector is ending.
             drop(settled.wait_for(|settled| *settled >= earlier).await);
         }
         for (time, values) in by_time {
@@ -322,7 +329,8 @@ async fn queue(
     }
 }
 
-/// Whether this is a new message of a device that was offline. Not every source says that it is back.
+/// Returns whether this is a new message from a device that was offline. Not every source reports that a device is back
+/// online.
 fn has_returned(name: &DeviceName, observation: &Observation, arrived: Timestamp, directory: &Directory<'_>) -> bool {
     let time = observation.time.unwrap_or(arrived);
     let was_offline = directory.with_readings(name, |last| last.was_offline_before(time)) == Some(true);
@@ -330,7 +338,8 @@ fn has_returned(name: &DeviceName, observation: &Observation, arrived: Timestamp
     (was_offline || directory.doubts_offline) && shows_online
 }
 
-/// Notes what the source says of a device. Returns whether its twin is to be told: it is news, and the kind can show it.
+/// Records whether the source reports a device as offline. Returns whether to report that to the twin, which requires
+/// that the state has changed and that the kind has an attribute for it.
 fn note_offline(
     name: &DeviceName,
     is_offline: bool,
@@ -353,7 +362,8 @@ fn note_offline(
     false
 }
 
-/// Notes the arrival. Of a device's first message, names the fields that are not stored, once for each kind.
+/// Records when a device's message arrived. For its first message, also warns about fields that are not stored, once
+/// per kind.
 fn note_arrival(
     name: &DeviceName,
     observation: &Observation,
@@ -393,7 +403,7 @@ async fn settle_all(
         } else if counts {
             directory.health.count_accepted();
         }
-        // The transport may have lost its connection.
+        // The transport may have dropped the receipt because it lost its connection.
         drop(receipt.send(outcome));
         settled.send_replace(number);
     }

@@ -1,7 +1,7 @@
-//! Finds the key in a connector's table that causes an error. Pure.
+//! Finds which key of a connector's table in the configuration file caused an error. Pure.
 //!
-//! Errors are worded for the command line. They carry their key ([`at_key`]), the keys that may be wrong ([`suspect`]), or
-//! the path of their file.
+//! Error messages are worded for the command line, so they do not name the key. Instead, an error carries its exact
+//! key, a list of keys that may be wrong, or the path of the file that could not be used.
 
 use std::fmt::Display;
 use std::path::Path;
@@ -9,16 +9,16 @@ use std::path::Path;
 use kvarter_kit::part::Fault;
 use kvarter_kit::text_file::UnusableFile;
 
-/// An error whose key is known.
+/// An error that is known to be caused by one particular configuration key.
 #[derive(Debug, thiserror::Error)]
 #[error("{message}")]
 pub(crate) struct ConfigKeyError {
-    /// For the command line.
+    /// The error message as it is shown on the command line.
     pub(crate) message: String,
     pub(crate) fault: Fault,
 }
 
-/// For `map_err`. The message stays the same.
+/// Returns a function for `map_err` that attaches the configuration `key` to an error, without changing its message.
 pub(crate) fn at_key<E: Display>(key: &str) -> impl FnOnce(E) -> anyhow::Error {
     move |error| {
         let fault = Fault::new(key, error);
@@ -26,12 +26,12 @@ pub(crate) fn at_key<E: Display>(key: &str) -> impl FnOnce(E) -> anyhow::Error {
     }
 }
 
-/// Like `ensure!`, with the key.
+/// Like `ensure!`: fails with `cause` unless the condition holds, and attaches the configuration `key` to the error.
 pub(crate) fn require(holds: bool, key: &str, cause: &str) -> anyhow::Result<()> {
     if holds { Ok(()) } else { Err(at_key(key)(cause)) }
 }
 
-/// An error that one of several keys may cause, or the context of one.
+/// An error, or the context of an error, that may be caused by any of several configuration keys.
 #[derive(Debug, thiserror::Error)]
 #[error("{message}")]
 pub(crate) struct Suspicion {
@@ -39,21 +39,23 @@ pub(crate) struct Suspicion {
     keys: &'static [&'static str],
 }
 
-/// The first of the `keys` that the table has counts.
+/// Creates an error that will be attributed to the first of `keys` that is set in the connector's table.
 pub(crate) fn suspect(keys: &'static [&'static str], message: impl Into<String>) -> Suspicion {
     Suspicion { message: message.into(), keys }
 }
 
-/// The keys that a table has, with `_`. There are none on the command line.
+/// The keys that are set in a connector's configuration table, spelled with underscores. Empty for a connector that was
+/// started from the command line.
 #[derive(Default)]
 pub(crate) struct TableKeys {
     pub(crate) all: Vec<String>,
-    /// Those that name a file, each with its path.
+    /// The keys whose value is a file, as pairs of key and path.
     pub(crate) files: Vec<(String, String)>,
 }
 
 impl TableKeys {
-    /// `default_keys` are for an error that names no key of the table; the first that the table has counts.
+    /// Attributes `error` to a key of the table. If the error points to no key, the first of the given fallback keys
+    /// that is set in the table is used.
     pub(crate) fn fault(&self, error: &anyhow::Error, default_keys: &[&str]) -> Fault {
         if let Some(keyed) = error.downcast_ref::<ConfigKeyError>() {
             return keyed.fault.clone();
@@ -74,7 +76,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_key_does_not_depend_on_the_words() {
+    fn the_key_of_an_error_does_not_depend_on_its_message() {
         let all = ["broker", "user", "ca"].map(str::to_owned).to_vec();
         let keys = TableKeys { all, files: vec![("ca".to_owned(), "ca.pem".to_owned())] };
         let key = |error: anyhow::Error| keys.fault(&error.context("mqtt://broker"), &["broker"]).key;

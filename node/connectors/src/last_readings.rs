@@ -1,9 +1,11 @@
-//! What a device has reported last, in short. Pure.
+//! A compact record of the last reading of each attribute of a device. Pure.
 //!
-//! Many sources count whole seconds, in which a state can change and change back. A node would take the third reading
-//! for a repeat of the first. So a value that differs from the last one of its time is stored a microsecond later.
-//! Such a time is found again for a message that a broker repeats only while it is the twin's last: see
-//! [`LastReadings::follow`].
+//! Many sources have timestamps in whole seconds, and a state can change and change back within one second. A node
+//! would discard the third reading as a duplicate of the first. So a value that differs from the last one with the same
+//! timestamp is stored one microsecond later.
+//!
+//! If a broker redelivers such a message, it gets the same shifted time again only while it is still the twin's latest
+//! value. [`LastReadings::follow`] ensures that.
 
 use std::hash::Hasher as _;
 use std::time::SystemTime;
@@ -16,18 +18,18 @@ use crate::observation::OFFLINE;
 
 #[derive(Debug, Default)]
 pub(crate) struct LastReadings {
-    /// One for each attribute.
+    /// The last reading of each attribute.
     readings: Vec<LastReading>,
     /// When the device's last message arrived, if one has since the connector started.
     pub(crate) last_seen_at: Option<Timestamp>,
-    /// The number of that message, and whether a value of it got another time.
+    /// The sequence number of the device's last message, and whether the time of one of its values was shifted.
     message: u64,
     is_shifted: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
 struct LastReading {
-    /// Hashes, since a connector may have 200,000 devices.
+    /// The attribute and the value are kept as hashes to save memory, since a connector may have 200,000 devices.
     attribute: u64,
     value: u64,
     stated_us: i64,
@@ -36,9 +38,9 @@ struct LastReading {
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) enum Placement {
-    /// It is the newest reading, and is to be stored with this time.
+    /// The reading is the newest, and must be stored with this time.
     Newest(Timestamp),
-    /// The twin has a value that is this much newer.
+    /// The reading is late: the twin has a value that is this much newer.
     Late(SignedDuration),
 }
 
@@ -50,7 +52,8 @@ impl LastReadings {
             Some(LastReading {
                 attribute: hashed(reported.attribute.as_bytes()),
                 value: hashed(&reported.value.as_ref()?.encode_to_vec()),
-                // An earlier run may have added microseconds.
+                // Round down to milliseconds, because an earlier run of the connector may have shifted the time by
+                // microseconds.
                 stated_us: stored_us - stored_us.rem_euclid(1_000),
                 stored_us,
             })
@@ -58,23 +61,25 @@ impl LastReadings {
         Self { readings: readings.collect(), ..Self::default() }
     }
 
-    /// Whether this is the last value of the attribute.
+    /// Returns whether `value` is the last value of `attribute`.
     pub(crate) fn has(&self, attribute: &str, value: &Value) -> bool {
         let attribute = hashed(attribute.as_bytes());
         self.readings.iter().any(|last| last.attribute == attribute && last.value == hashed(&value.encode_to_vec()))
     }
 
-    /// Whether the device is offline by a report from before `time`.
+    /// Returns whether the device is offline according to a report that is older than `time`.
     pub(crate) fn was_offline_before(&self, time: Timestamp) -> bool {
         let attribute = hashed(OFFLINE.as_bytes());
         let is_earlier = |last: &LastReading| last.attribute == attribute && last.stored_us < time.as_microsecond();
         self.readings.iter().any(is_earlier) && self.has(OFFLINE, &true.into())
     }
 
-    /// Notes a message whose values are placed, and returns the one that has to be acknowledged before it is reported.
+    /// Records the device's next message, once the times of its values are decided. Returns the number of an earlier
+    /// message that must be acknowledged before this one is reported, if any.
     ///
-    /// Around a shifted time, a device has one message in flight. A broker then repeats only the one that was stored
-    /// last, which is recognised. An earlier one would count as a further change.
+    /// Before and after a message with a shifted time, a device has only one message in flight. A broker can then
+    /// redeliver only the message that was stored last, which is recognised as a duplicate. An earlier message would
+    /// count as another change.
     pub(crate) fn follow(&mut self, message: u64, is_shifted: bool) -> Option<u64> {
         if message == self.message {
             self.is_shifted |= is_shifted;
@@ -86,7 +91,7 @@ impl LastReadings {
         earlier
     }
 
-    /// Takes the next reading in the order of arrival.
+    /// Records a reading and decides with which time it is stored. Call it in order of arrival.
     pub(crate) fn place(&mut self, attribute: &str, value: &Value, time: Timestamp, arrived: Timestamp) -> Placement {
         let stated_us = time.as_microsecond();
         let next = LastReading {
@@ -104,7 +109,7 @@ impl LastReadings {
             last.value = next.value;
             return Placement::Newest(Timestamp::from_microsecond(last.stored_us).unwrap_or(time));
         }
-        // A reading from the future gives way, as it does in the twin.
+        // A previous reading that is dated in the future does not make this one late. The twin applies the same rule.
         if stated_us < last.stated_us && last.stated_us <= arrived.as_microsecond() {
             return Placement::Late(SignedDuration::from_micros(last.stored_us - stated_us));
         }
@@ -136,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn of_states_with_one_time_the_last_to_arrive_is_the_newest_and_a_repeat_keeps_its_time() {
+    fn changes_with_the_same_timestamp_are_stored_in_order_of_arrival_and_a_duplicate_keeps_its_time() {
         let mut last = LastReadings::default();
         let placements = ["on", "off", "on", "on"].map(|state| place(&mut last, state, 0));
         assert_eq!(placements, [0, 1, 2, 2].map(|us| Placement::Newest(after_noon(us))));
@@ -146,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn a_message_with_a_shifted_time_and_the_next_one_wait_for_the_one_before() {
+    fn a_message_with_a_shifted_time_and_its_successor_each_wait_for_the_previous_message() {
         let mut last = LastReadings::default();
         let messages = [(1, false), (4, false), (5, true), (5, false), (8, false), (9, false)];
         let awaited = messages.map(|(message, is_shifted)| last.follow(message, is_shifted));
@@ -161,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn a_restarted_connector_goes_on_after_the_twin() {
+    fn a_restarted_connector_continues_from_the_shifted_time_in_the_twin() {
         let reported = ReportedAttribute {
             attribute: "powerState".to_owned(),
             value: Some("on".into()),

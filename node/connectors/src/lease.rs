@@ -1,8 +1,8 @@
-//! Whether this process may write as the connector. The supervisor decides that.
+//! The lease that allows this process to write as the connector. The supervisor grants and withdraws it.
 
 use tokio::sync::watch;
 
-/// Always held by a connector that runs alone or everywhere.
+/// The right to write as the connector. A connector that runs standalone, or on every server, always holds it.
 pub(crate) struct Lease(pub(crate) watch::Receiver<bool>);
 
 impl Lease {

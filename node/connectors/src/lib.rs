@@ -1,7 +1,7 @@
-//! `kvarter connect`: programs outside of the nodes that speak foreign protocols.
+//! `kvarter connect`: programs that run outside the nodes and translate third-party protocols.
 //!
-//! A connector is a pure converter and a transport, behind the trait in `connector.rs`; start there. The other
-//! modules do the rest once:
+//! A connector consists of a pure converter and a transport, behind the trait in `connector.rs`; start there. The
+//! remaining work is shared by all connectors:
 //!
 //! ```text
 //!   transport ─ Message ─► intake ─► directory ─► Gateway ─► cluster
@@ -9,9 +9,9 @@
 //!       └────── Order ◄──────────────────────────────────┘      health: the connector's own twin
 //! ```
 //!
-//! `part.rs` runs a connector, for its command and for the tables of `edge.toml` that `sort.rs` reads.
+//! `part.rs` runs a connector, either from the command line or from a table of `edge.toml`, which `sort.rs` reads.
 //!
-//! It knows the cluster by its public API alone. What other clients need, too, is in `node/kit`.
+//! This crate uses only the cluster's public API. Code that other clients also need is in `node/kit`.
 
 mod arguments;
 mod key_error;
@@ -100,7 +100,7 @@ enum Source {
 }
 
 impl ConnectArguments {
-    /// Runs the connector until a signal stops it. Needs the process's cryptography provider.
+    /// Runs the connector until a signal stops it. The process must have installed its TLS cryptography provider.
     pub fn run(self) -> anyhow::Result<()> {
         let Self { connection, common, recorded, source } = self;
         let recorded = recorded.as_deref();

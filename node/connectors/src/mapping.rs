@@ -1,8 +1,8 @@
-//! Mappings say how the JSON messages of a source become observations, and how orders become messages. Pure.
+//! A mapping defines how the JSON messages of a source become observations, and how orders become messages. Pure.
 //!
-//! A format is a mapping file that is built in; a user's file changes one. `file.rs` has the keys, `check.rs` compares
-//! them with the kinds, `idle.rs` finds those without effect, `origin.rs` finds the line of a wrong one, and `up.rs`
-//! and `down.rs` convert.
+//! A format is a built-in mapping file, and a user's file overrides parts of one. `file.rs` defines the keys,
+//! `check.rs` validates them against the kinds, `idle.rs` finds keys that have no effect, and `origin.rs` finds the
+//! line of a wrong key. `up.rs` converts messages from devices, and `down.rs` builds messages to devices.
 
 mod check;
 mod down;
@@ -38,7 +38,8 @@ use crate::key_error::{at_key, require};
 use crate::connector::Description;
 use crate::observation::Message;
 
-/// The part of an address, and the label, with the {device} of the topic if the key `device` gives another id.
+/// Name of the address part and label that keep the `{device}` level of the topic, when the key `device` takes the id
+/// from the message instead.
 const TOPIC_DEVICE: &str = "topic_device";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum, Deserialize)]
@@ -56,7 +57,7 @@ pub(crate) enum Format {
 }
 
 impl Format {
-    /// As a user's mapping file that changes nothing.
+    /// Returns the format as a user's mapping file that changes nothing.
     pub(crate) fn file(self) -> String {
         format!("format: {}\n{}", self.name(), self.source())
     }
@@ -96,11 +97,12 @@ pub(crate) struct MappingArguments {
 pub(crate) struct Mapping {
     format: Format,
     file: File,
-    /// The attributes that the user has named. A format also has rules for kinds that are not in use.
+    /// The attributes that the user's file has rules for. The built-in format also has rules for kinds that may not be
+    /// in use.
     own_attributes: Vec<String>,
     /// See [`File::changed_keys`].
     changed_keys: Vec<&'static str>,
-    /// Those that options of the command line replace.
+    /// The keys of the user's file that command-line options override.
     overridden_keys: Vec<&'static str>,
     origin: Origin,
     topic: TopicPattern,
@@ -108,7 +110,8 @@ pub(crate) struct Mapping {
 }
 
 impl MappingArguments {
-    /// `down_rate_max` is the option for the key `down.rate_max`.
+    /// Reads the mapping file and applies the command-line options. `down_rate_max` is the option that overrides the
+    /// key `down.rate_max`.
     pub(crate) fn load(self, down_rate_max: Option<f64>) -> anyhow::Result<Mapping> {
         let mut own = File::default();
         let mut origin = Origin { file: self.mapping, ..Origin::default() };
@@ -133,7 +136,7 @@ impl MappingArguments {
     }
 }
 
-/// Lets an option replace a key, and returns whether the key had another value.
+/// Overrides a key with a command-line option, if given. Returns whether the key had a different value.
 fn replace<T: PartialEq>(key: &mut Option<T>, option: Option<T>) -> bool {
     let Some(option) = option else { return false };
     let differs = key.as_ref().is_some_and(|key| *key != option);
@@ -164,7 +167,7 @@ impl Mapping {
         })
     }
 
-    /// What it says about a connector that uses it with `transport`, such as `mqtt`.
+    /// Describes a connector that uses this mapping over `transport`, such as `mqtt`.
     pub(crate) fn describe(&self, transport: &str) -> Description {
         let kind = self.file.kind.as_ref().map(|kind| format!("-{kind}")).unwrap_or_default();
         Description {
@@ -181,7 +184,7 @@ impl Mapping {
         self.file.kind.as_deref()
     }
 
-    /// The MQTT subscription.
+    /// Returns the MQTT topic filter to subscribe to.
     pub(crate) fn filter(&self) -> String {
         self.topic.filter()
     }
@@ -190,14 +193,15 @@ impl Mapping {
         self.file.state_topic.as_deref()
     }
 
-    /// The subscriptions for the states of the source and of its devices, which brokers retain.
+    /// Returns the topic filters for the online state of the source and of its devices. Brokers retain these messages.
     pub(crate) fn state_filters(&self) -> Vec<String> {
         let devices = self.filter().replace('#', "+");
         let availability = self.file.availability.iter().map(|level| format!("{devices}/{level}"));
         self.file.state_topic.iter().cloned().chain(availability).collect()
     }
 
-    /// The HTTP status for a message of which something is refused, if it is not 400.
+    /// Returns the HTTP status for a message that is refused in whole or in part, if the mapping overrides the default
+    /// of 400.
     pub(crate) fn refusal_status(&self) -> Option<u16> {
         self.file.refusal_status
     }
@@ -206,12 +210,12 @@ impl Mapping {
         self.topic.has_part("district") || self.file.district.is_some()
     }
 
-    /// Whether `topic` is one of the mapping's.
+    /// Returns whether `topic` is a data topic or an availability topic of this mapping.
     pub(crate) fn matches(&self, topic: &str) -> bool {
         self.topic.parts(topic).is_some() || self.availability_of(topic).is_some()
     }
 
-    /// Converts JSON documents, each of which may follow its topic, as `mosquitto_sub -v` prints them.
+    /// Converts a recording of JSON documents. Each may be preceded by its topic, as `mosquitto_sub -v` prints them.
     pub(crate) fn recorded(&self, recording: &str) -> anyhow::Result<Vec<Message>> {
         let mut messages = Vec::new();
         let mut rest = recording.trim();
@@ -227,7 +231,8 @@ impl Mapping {
             let mut documents = serde_json::Deserializer::from_str(after).into_iter::<IgnoredAny>();
             let length = match documents.next() {
                 Some(Ok(_)) => documents.byte_offset(),
-                // A broken document without a topic may span lines, so nothing after it can be told apart.
+                // A malformed document without a topic may span lines, so its end is unknown. Treat the rest as one
+                // message.
                 _ if begins_with_json => after.len(),
                 _ => after.lines().next().map_or(0, str::len),
             };

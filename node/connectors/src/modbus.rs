@@ -1,4 +1,4 @@
-//! The Modbus connector: polls and steers the registered devices that have a Modbus address.
+//! The Modbus connector: polls and controls the registered devices that have a Modbus address.
 //!
 //! ```text
 //!   roster ─► stations ─► station ─► line ─► the plant        one station and one line for each address
@@ -6,7 +6,8 @@
 //!                └─ uplink ─► intake, gateway
 //! ```
 //!
-//! `model.rs` says what registers mean; `mapping.rs` and `sunspec.rs` implement that. `commissioning.rs` reads once.
+//! `model.rs` has the trait that gives registers their meaning; `mapping.rs` and `sunspec.rs` implement it.
+//! `commissioning.rs` reads a device once, to try out a mapping.
 
 mod commissioning;
 mod condition;
@@ -90,10 +91,10 @@ pub(crate) struct ModbusArguments {
 
 pub(crate) struct Modbus {
     mappings: Vec<Mapping>,
-    /// Those of the cluster, after the check.
+    /// The cluster's device kinds. Empty until `check` has run.
     kinds: Kinds,
     networks: Networks,
-    /// `None`: the whole town.
+    /// The district whose devices are served, or `None` for the whole town.
     district: Option<String>,
 }
 
@@ -149,7 +150,7 @@ impl Connector for Modbus {
         }
     }
 
-    /// Also a connector that only reads confirms releases, since its devices follow no order.
+    /// Even a read-only connector confirms releases, because its devices never follow an order.
     fn hand_back(&self) -> HandBackOptions {
         let outage_max = self.mappings.iter().find_map(|mapping| mapping.outage_max);
         HandBackOptions { confirmation: Confirmation::Explicit, outage_max }

@@ -1,8 +1,8 @@
 //! The MQTT connector: a client of the town's broker, with a persistent session.
 //!
-//! `packet.rs` has the wire format of MQTT 3.1.1 and 5, `broker.rs` makes a connection, and `session.rs` runs it.
-//! `orders.rs` publishes what `outbox.rs` keeps for devices. `succession.rs` is for the time in which the lease is in
-//! doubt. `client.rs` is a plain client for simulated devices.
+//! `packet.rs` has the wire format of MQTT 3.1.1 and 5, `broker.rs` opens a connection, and `session.rs` runs it.
+//! `orders.rs` publishes the messages that `outbox.rs` keeps for devices. `succession.rs` handles the time in which the
+//! lease is in doubt. `client.rs` is a plain client for simulated devices.
 
 mod broker;
 mod client;
@@ -67,7 +67,7 @@ pub(crate) struct MqttArguments {
 
 pub(crate) struct Mqtt {
     mapping: Mapping,
-    /// `None` only with `--try`.
+    /// The broker to connect to. `None` only in a dry run (`--try`).
     broker: Option<Broker>,
 }
 
@@ -135,7 +135,8 @@ impl Connector for Mqtt {
     }
 }
 
-/// Runs one connection after the other, until the connector is stopped. Stops it if the broker shows a successor.
+/// Connects and reconnects to the broker until the connector is stopped. Stops the connector if a successor has taken
+/// over its session at the broker.
 async fn stay_connected(mut broker: Broker, twin: &DeviceName, lease: &Lease, session: &Session<'_>) {
     let Session { publisher, health, stop, .. } = *session;
     let mut had_session = health.has_run_before();
@@ -177,8 +178,8 @@ async fn stay_connected(mut broker: Broker, twin: &DeviceName, lease: &Lease, se
     }
 }
 
-/// `None` if the lease is lost or regained meanwhile. A connection ends that of a successor, so without the lease it is
-/// the last resort.
+/// Connects to the broker. Returns `None` if the lease is lost or regained in the meantime. Connecting disconnects any
+/// successor, which has the same client id, so without the lease it is only done as a last resort.
 async fn connect(
     broker: &mut Broker,
     twin: &DeviceName,

@@ -1,4 +1,4 @@
-//! Finds the twin's name for a source's id, and says how a new device is registered.
+//! Maps a source's device id to the name of a twin, and builds the registration of a new device.
 
 pub(crate) mod moves;
 
@@ -26,11 +26,11 @@ pub(crate) const CONNECTOR_LABEL: &str = "connector";
 const LABEL_BYTES_MAX: usize = 64;
 const TITLE_BYTES_MAX: usize = 128;
 
-/// What new devices have in common.
+/// The settings for all devices that the connector registers.
 pub(crate) struct Template {
     pub(crate) labels: BTreeMap<String, String>,
     pub(crate) location: Option<Point>,
-    /// Whether there are to be new devices at all.
+    /// Whether the connector registers new devices at all.
     pub(crate) registers: bool,
 }
 
@@ -38,17 +38,19 @@ pub(crate) struct Template {
 #[derive(Default)]
 pub(crate) struct Candidate {
     pub(crate) readings: LastReadings,
-    /// The address to store first, if the twin has moved and was not yet served under this name.
+    /// The address to store as the twin's route before attaching it. It is set if the twin has moved and was not yet
+    /// served under this name.
     pub(crate) claim: Option<Address>,
 }
 
-/// The address of a route.
+/// The JSON that is stored in the address field of a twin's route.
 #[derive(serde::Serialize, serde::Deserialize)]
 struct StoredAddress {
-    /// Empty if the route was stored only for its name, before the device had reported.
+    /// The device's address at the source. Empty if the route was stored only to record the name, before the device had
+    /// reported.
     #[serde(flatten)]
     address: Address,
-    /// The short name under which the connector serves a moved twin, unless that is its first.
+    /// The short name under which the connector serves a moved twin, unless that is the twin's original name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     later_name: Option<String>,
 }
@@ -61,9 +63,9 @@ impl StoredAddress {
 
 pub(crate) struct Naming {
     district: Option<String>,
-    /// Messages may name other districts.
+    /// Whether messages can name a district other than `district`.
     has_districts: bool,
-    /// Messages have the ids of sensors, so it matters which device has which sensor.
+    /// Whether messages identify physical sensors, so that the connector must track which device has which sensor.
     pub(crate) has_sensor_ids: bool,
     pub(crate) senders: Senders,
     kinds: Kinds,
@@ -83,7 +85,8 @@ impl Naming {
         Self { district, has_districts, has_sensor_ids, senders, kinds, template }
     }
 
-    /// Learns which device has which sensor. `has_unknown`: a sender has no twin yet. False: nothing has changed.
+    /// Updates which device has which sensor, and returns whether anything changed. `has_unknown` means that a message
+    /// has come from a sender without a twin.
     pub(crate) async fn refresh(&mut self, client: &Client, has_unknown: bool) -> Result<bool, ApiError> {
         if !self.has_sensor_ids {
             return Ok(false);
@@ -102,13 +105,15 @@ impl Naming {
         }
     }
 
-    /// The device that has the observation's sender as its sensor. Fails for a former sensor.
+    /// Returns the device whose sensor sent the observation, if known. Fails if the sender is a sensor that has been
+    /// replaced.
     pub(crate) fn by_sensor(&self, observation: &Observation) -> Result<Option<&DeviceName>, Refusal> {
         let district = observation.district.as_deref().map(name_part);
         self.senders.find(&observation.address.id, district.as_deref().or(self.only_district()))
     }
 
-    /// The sender's own name, if a mere label `dev_eui` leads to `found` instead. Earlier releases registered that name.
+    /// Returns the name derived from the sender's id, if the sender was matched to the different twin `found` only by a
+    /// `dev_eui` label. Earlier releases registered a twin under that derived name.
     pub(crate) fn own_name(&self, observation: &Observation, found: &DeviceName) -> Option<DeviceName> {
         let id = &observation.address.id;
         if !self.is_by_name() || !self.senders.is_sensor_of(found, id) || self.senders.exchanged_id(found).is_some() {
@@ -118,7 +123,7 @@ impl Naming {
         (own != *found && self.senders.exchanged_id(&own).is_none()).then_some(own)
     }
 
-    /// Whether a device has or had this sensor.
+    /// Returns whether any device has, or used to have, the sensor with this id.
     pub(crate) fn has_device_with(&self, id: &str) -> bool {
         self.senders.find(id, None) != Ok(None)
     }
@@ -158,7 +163,8 @@ impl Naming {
         self.district.as_deref().filter(|_| !self.has_districts)
     }
 
-    /// Why this connector must not attach a registered device. Desired values go to the gateway that attached it last.
+    /// Returns why this connector must not attach a registered device, if there is a reason. This matters because
+    /// desired values go to the gateway that attached the device last.
     pub(crate) fn attach_refusal(&self, name: &DeviceName, twin: &Twin) -> Option<Refusal> {
         if let Some(refusal) = moves::attach_refusal(name, twin) {
             return Some(refusal);
@@ -186,7 +192,8 @@ impl Naming {
         self.template.labels.get(CONNECTOR_LABEL).map_or("", String::as_str)
     }
 
-    /// Whether the device names this connector. A route is newer than the label.
+    /// Returns whether the device belongs to this connector. Its route takes precedence over its label, because the
+    /// route is newer.
     pub(crate) fn is_own(&self, device: &Device) -> bool {
         let routed = device.route.as_ref().map(|route| &route.gateway);
         routed.or(device.labels.get(CONNECTOR_LABEL)).is_some_and(|name| name == self.connector())
@@ -217,7 +224,8 @@ impl Naming {
         Ok(devices)
     }
 
-    /// The connectors of other districts whose devices one of all districts cannot tell from its own.
+    /// Returns the running connectors in other districts that have the same name. A connector that serves all districts
+    /// cannot distinguish their devices from its own.
     async fn running_namesakes(&self, client: &Client) -> Result<Vec<DeviceName>, ApiError> {
         if self.only_district().is_some() {
             return Ok(Vec::new());
@@ -237,7 +245,8 @@ impl Naming {
         }
         let readings = LastReadings::of(twin);
         if let Some(served) = moves::served_as(twin) {
-            // The address that it had under another name may be that of another sender here.
+            // Skip a twin that was served under another name, because its address from there may belong to a different
+            // sender here.
             return (served == name).then_some(Candidate { readings, claim: None });
         }
         let address = self.stored_address(&name, device);
@@ -245,7 +254,8 @@ impl Naming {
         (self.name(&message) == Ok(name)).then_some(Candidate { readings, claim: Some(Address::default()) })
     }
 
-    /// The other connectors of this source that do not run. This one may be meant to replace them.
+    /// Returns the names of other connectors for the same source that are not running. This connector may be meant to
+    /// replace them.
     pub(crate) async fn stopped_connectors(&self, client: &Client, source: &str) -> Result<Vec<String>, ApiError> {
         let stopped = |twin: &Twin| {
             let name =
@@ -257,7 +267,7 @@ impl Naming {
         Ok(list(client, self.only_district(), filter, stopped).await?.into_iter().map(|(_, name)| name).collect())
     }
 
-    /// The twin's registration with the route by which [`Naming::stored_address`] finds `address` again.
+    /// Returns the twin's registration with a route added, from which [`Naming::stored_address`] can recover `address`.
     pub(crate) fn with_route(&self, known_as: &DeviceName, twin: &Twin, address: &Address) -> Option<Device> {
         let later_name = (twin.names().next()? != *known_as).then(|| known_as.short());
         let stored = StoredAddress { address: address.clone(), later_name };
@@ -267,7 +277,8 @@ impl Naming {
         Some(Device { name, kind, location, labels, route, ..Device::default() })
     }
 
-    /// The address of a device that has sent nothing since the start. `name` may be a former one.
+    /// Returns the address of a device that has sent nothing since the connector started. `name` may be a former name
+    /// of the device.
     pub(crate) fn stored_address(&self, name: &DeviceName, device: &Device) -> Address {
         if let Some(address) = self.routed_address(name, device) {
             return address;
@@ -279,23 +290,26 @@ impl Naming {
         Address { id, parts: device.labels.clone().into_iter().collect() }
     }
 
-    /// The id of a device that is not found by its name.
+    /// Returns the id of a device that is not identified by its name: the id of its replacement sensor, or the value of
+    /// its id label.
     fn only_id<'a>(&'a self, name: &DeviceName, device: &'a Device) -> Option<&'a str> {
         self.senders.exchanged_id(name).or_else(|| label_of(device, self.senders.label.as_ref()?))
     }
 
-    /// The address that this connector has stored from a message of the device.
+    /// Returns the address that this connector stored in the device's route after receiving a message from it.
     pub(crate) fn reported_address(&self, device: &Device) -> Option<Address> {
         let route = device.route.as_ref().filter(|route| route.gateway == self.connector())?;
         Some(StoredAddress::of(route)?.address).filter(|address| !address.id.is_empty())
     }
 
-    /// `None` also if the route's id is the name of another twin.
+    /// Returns the address in the device's route. Returns `None` if there is none, or if its id would lead to a
+    /// different twin.
     fn routed_address(&self, name: &DeviceName, device: &Device) -> Option<Address> {
         let address = self.reported_address(device)?;
         match self.only_id(name, device) {
             Some(id) if self.senders.key(id) == self.senders.key(&address.id) => Some(address),
-            // New hardware is expected in the same application.
+            // The hardware was replaced. Keep the other parts of the address, since the new hardware is expected in the
+            // same application.
             Some(id) => Some(Address { id: spelt_for_topics(id), ..address }),
             None => self.leads_to(&address.id, name).then_some(address),
         }
@@ -306,12 +320,12 @@ impl Naming {
     }
 }
 
-/// A source must not report for services, records or connectors.
+/// Returns whether a connector may report for twins of this kind. That excludes services, records and connectors.
 pub(crate) fn is_for_sources(kind: &Kind) -> bool {
     matches!(kind.class(), KindClass::Device | KindClass::Unspecified) && kind.name != health::KIND
 }
 
-/// Whether a connector has registered the device under the name by which it is served.
+/// Returns whether a connector registered the device under the name by which it is now served.
 pub(crate) fn is_named_by_source(device: &Device) -> bool {
     device.labels.contains_key(CONNECTOR_LABEL) && later_name(device).is_none()
 }
@@ -337,9 +351,11 @@ fn is_connected(twin: &Twin) -> bool {
     twin.connectivity.is_some_and(|connectivity| connectivity.connected)
 }
 
-/// The devices of a district or the city that pass `filter`, each with what `keep` finds in its twin.
-/// The city does not include a drill's copies of its devices. A district includes those that have moved away. Each
-/// has the name of [`moves::name_for`], so that a move changes nothing for the connector.
+/// Lists the devices of a district, or of the whole city, that pass `filter`, each with what `keep` extracts from its
+/// twin.
+///
+/// A city-wide list excludes the copies that drills make of devices. A district's list includes the devices that have
+/// moved away. Names come from [`moves::name_for`], so a move changes nothing for the connector.
 pub(crate) async fn list<T>(
     client: &Client,
     district: Option<&str>,
@@ -365,7 +381,7 @@ pub(crate) async fn list<T>(
         if let Some(district) = district {
             devices.extend(moved_away(client, district, &selection).await?.iter().filter_map(&named));
         }
-        // One that moves meanwhile can be listed under both names.
+        // Remove duplicates: a device that moves during the listing can appear under both names.
         let mut seen = BTreeSet::new();
         devices.retain(|(name, _)| seen.insert(name.clone()));
         Ok(devices)
@@ -373,7 +389,7 @@ pub(crate) async fn list<T>(
     or_empty(through_outages(listing).await)
 }
 
-/// Those of the `known` devices that a listing has missed, because they were being moved.
+/// Returns the `known` devices that a listing missed because they were being moved.
 pub(crate) async fn missed_by<T>(
     client: &Client,
     listed: &[(DeviceName, T)],
@@ -386,17 +402,18 @@ pub(crate) async fn missed_by<T>(
     Ok(twins)
 }
 
-/// The twins that `selection` would have if they had not left its `district`.
+/// Returns the twins that would match `selection` if they had not moved out of `district`.
 async fn moved_away(client: &Client, district: &str, selection: &TwinSelection) -> Result<Vec<Twin>, ApiError> {
     let filter = TwinFilter { former_district: district.to_owned(), ..selection.filter.clone() };
     let anywhere = TwinSelection { district: None, filter, ..selection.clone() };
     let mut twins = client.twins(anywhere).collect().await?;
-    // Older nodes ignore the filter.
+    // Older nodes ignore the `former_district` filter, so drop the twins that have never moved.
     twins.retain(|twin| !twin.former_names.is_empty());
     Ok(twins)
 }
 
-/// A copy may have the labels of its original, but no route. Drills of connectors have other devices in these districts.
+/// Returns whether the device is a drill's copy of a real device. A copy may have the labels of its original, but has
+/// no route. Drill districts also contain other devices, which belong to drills of connectors.
 fn is_drill_copy(device: &Device) -> bool {
     is_in_drill_district(&device.name) && device.labels.contains_key(DRILL_LABEL) && device.route.is_none()
 }
@@ -404,7 +421,7 @@ fn is_drill_copy(device: &Device) -> bool {
 fn name_in(district: Option<&String>, id: &str) -> Result<DeviceName, Refusal> {
     let district = district.ok_or(text::WITHOUT_DISTRICT)?;
     let mut device = name_part(id);
-    // Long ids, such as URNs, often differ only at their end.
+    // Long ids, such as URNs, often differ only at the end. So a truncated name gets a hash of the whole id.
     if id.len() > NAME_PART_BYTES_MAX {
         let mut hash = fnv::FnvHasher::default();
         hash.write(id.as_bytes());

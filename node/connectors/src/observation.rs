@@ -1,4 +1,4 @@
-//! What converters make of messages, and how that becomes the values of a kind. Pure.
+//! The protocol-independent form of a device's message, and its conversion to the attribute values of a kind. Pure.
 
 use jiff::Timestamp;
 use kvarter_api::v1::{Attribute, Kind, Point, Value};
@@ -10,13 +10,14 @@ use serde_json::Value as Json;
 
 use crate::values;
 
-/// Names that a refusal lists.
+/// Maximum number of names that a refusal lists.
 const NAMES_SHOWN: usize = 8;
-/// How much of a foreign value or name a refusal quotes.
+/// Maximum length of a value or name from a message that a refusal quotes.
 const QUOTE_BYTES: usize = 60;
-/// These confirm only a kind whose first attribute they are.
+/// Attributes that many kinds have. A value for one of them confirms a new device's kind only if it is the first
+/// attribute of that kind.
 const COMMON_ATTRIBUTES: [&str; 4] = ["batteryLevel", "temperature", "voltage", OFFLINE];
-/// Fields that say which device it is, or when. They are not missed if they are no attributes.
+/// Fields that identify the device, its position or the time. The connector does not warn if they are not stored.
 const IDENTIFYING_FIELDS: [&str; 11] = [
     "id",
     "device",
@@ -30,20 +31,20 @@ const IDENTIFYING_FIELDS: [&str; 11] = [
     "lat",
     "lon",
 ];
-/// The boolean attribute for a device that its source cannot reach.
+/// The boolean attribute that is true while the source cannot reach the device.
 pub(crate) const OFFLINE: &str = "offline";
 
 /// Why a message, or a part of it, is not stored. A sentence for the connector's operator.
 pub(crate) type Refusal = String;
 
-/// The unit that is acknowledged to a source, and counted.
+/// A message from a source: the unit that is acknowledged and counted.
 #[derive(Debug)]
 pub(crate) struct Message {
-    /// Its topic, path or entity.
+    /// Where the message came from: its topic, URL path or entity id.
     pub(crate) origin: String,
-    /// Its size as it arrived.
+    /// The size of the message as it was received.
     pub(crate) bytes: usize,
-    /// Empty: it is not meant for this connector, and is not counted.
+    /// The message's observations. If empty, the message is not meant for this connector and is not counted.
     pub(crate) observations: Vec<Result<Observation, Refusal>>,
 }
 
@@ -51,17 +52,18 @@ pub(crate) struct Message {
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Observation {
     pub(crate) address: Address,
-    /// `None`: that of the connector.
+    /// The device's district, or `None` for the connector's district.
     pub(crate) district: Option<String>,
-    /// The kind, title and place with which the device is registered if it is new.
+    /// The kind, title and location with which the device is registered if it is new.
     pub(crate) kind: Option<String>,
     pub(crate) title: Option<String>,
     pub(crate) location: Option<Point>,
-    /// `None`: when it arrived.
+    /// When the values were measured. If `None`, the time of arrival is used.
     pub(crate) time: Option<Timestamp>,
-    /// Of several for one attribute, the first counts. Those that are no attributes are left out.
+    /// The values. If several fields match one attribute, the first is used. Fields that match no attribute are
+    /// ignored.
     pub(crate) fields: Vec<Field>,
-    /// The fields are the last values of a sensor that has failed since.
+    /// Whether the fields are the last known values of a sensor that has since failed.
     pub(crate) is_uncertain: bool,
 }
 
@@ -69,12 +71,13 @@ pub(crate) struct Observation {
 #[derive(Clone, Debug, Default, PartialEq, serde::Serialize, serde::Deserialize)]
 pub(crate) struct Address {
     pub(crate) id: String,
-    /// Other named parts of its topic, which messages to the device need.
+    /// The other named parts of the device's topic, which are needed to send messages to it.
     pub(crate) parts: Vec<(String, String)>,
 }
 
 impl Address {
-    /// Whether a message to this address goes where one to `other` goes.
+    /// Returns whether this address has the id and all parts of `other`, so that messages to both go to the same
+    /// device.
     pub(crate) fn includes(&self, other: &Self) -> bool {
         self.id == other.id && other.parts.iter().all(|part| self.parts.contains(part))
     }
@@ -82,17 +85,18 @@ impl Address {
 
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Field {
-    /// Matches an attribute whatever its letter case, underscores and hyphens.
+    /// The field's name. It matches an attribute regardless of letter case, underscores and hyphens.
     pub(crate) name: String,
-    /// `Null`: no value.
+    /// The value, or why it was refused. `Null` means that the field has no value.
     pub(crate) value: Result<Json, Refusal>,
     /// A symbol or a UN/CEFACT code, if the source states one. The value is converted to the unit of its attribute.
     pub(crate) unit: Option<String>,
-    /// How far a number may be outside of its attribute's range, and count as the nearest bound.
+    /// How far a number may lie outside its attribute's range and still be clamped to the nearest bound.
     pub(crate) tolerance: f64,
-    /// If it is not that of its observation.
+    /// The time of this value, if it differs from the time of the observation.
     pub(crate) time: Option<Timestamp>,
-    /// A rule of the format has made another field of it, so it is not missed if it is no attribute.
+    /// Whether a rule of the format has converted this field into another one. If so, the connector does not warn that
+    /// it is not stored.
     pub(crate) is_converted: bool,
 }
 
@@ -100,7 +104,7 @@ pub(crate) struct Field {
 #[derive(Debug, Default, PartialEq)]
 pub(crate) struct Fitted<'k> {
     pub(crate) values: Vec<FittedValue<'k>>,
-    /// Never empty if `values` is.
+    /// Why fields were refused. If there are no `values`, there is at least one refusal.
     pub(crate) refusals: Vec<Refusal>,
 }
 
@@ -108,7 +112,7 @@ pub(crate) struct Fitted<'k> {
 pub(crate) struct FittedValue<'k> {
     pub(crate) attribute: &'k Attribute,
     pub(crate) value: Value,
-    /// `None`: when it arrived.
+    /// When the value was measured. If `None`, the time of arrival is used.
     pub(crate) time: Option<Timestamp>,
 }
 
@@ -181,7 +185,8 @@ impl Observation {
         fitted
     }
 
-    /// Whether this shows that a new device is of `kind`. Devices of other kinds may share its topics.
+    /// Checks that this observation shows a new device to be of `kind`. The check is needed because devices of other
+    /// kinds may use the same topics.
     pub(crate) fn confirm(&self, kind: &Kind) -> Result<(), Refusal> {
         let Fitted { values, refusals: mut doubts } = self.fit(kind);
         for FittedValue { attribute, value, .. } in values {
@@ -196,13 +201,14 @@ impl Observation {
         Err(doubts.join("; "))
     }
 
-    /// Whether the device is offline, if this says nothing else.
+    /// If this observation only reports availability, returns whether the device is offline.
     pub(crate) fn is_offline(&self) -> Option<bool> {
         let [Field { name, value: Ok(Json::Bool(is_offline)), .. }] = self.fields.as_slice() else { return None };
         (name == OFFLINE).then_some(*is_offline)
     }
 
-    /// The readings that `kind` has no attribute for.
+    /// Returns the names of the fields that are lost because `kind` has no attribute for them, except for ids, times
+    /// and positions.
     pub(crate) fn unstored_fields(&self, kind: &Kind) -> impl Iterator<Item = &str> {
         self.unused_fields(kind).filter(|name| !IDENTIFYING_FIELDS.contains(name))
     }
@@ -223,12 +229,12 @@ impl Observation {
     }
 }
 
-/// With those that the Modbus connector derives.
+/// Returns the attributes that a connector may report: those that no service derives, and the Modbus status attributes.
 pub(crate) fn reported_by_devices(kind: &Kind) -> impl Iterator<Item = &Attribute> {
     kind.attributes.iter().filter(|attribute| !attribute.derived || modbus::is_attribute(&attribute.name))
 }
 
-/// `filling_level` is `fillingLevel`.
+/// Compares names regardless of case, underscores, hyphens and spaces, so `filling_level` equals `fillingLevel`.
 pub(crate) fn is_same_name(left: &str, right: &str) -> bool {
     fn letters(name: &str) -> impl Iterator<Item = u8> {
         name.bytes().filter(|byte| !matches!(byte, b'_' | b'-' | b' ')).map(|byte| byte.to_ascii_lowercase())
@@ -236,7 +242,7 @@ pub(crate) fn is_same_name(left: &str, right: &str) -> bool {
     left.len().abs_diff(right.len()) < 8 && letters(left).eq(letters(right))
 }
 
-/// ` (did you mean …?)`, or nothing.
+/// Returns the hint ` (did you mean …?)` with the `known` name closest to `typed`, or an empty string if none is close.
 pub(crate) fn similar<'a>(typed: &str, known: impl Iterator<Item = &'a str>) -> String {
     let typed = typed.to_lowercase();
     let scored = known.map(|name| (strsim::jaro_winkler(&typed, &name.to_lowercase()), name));

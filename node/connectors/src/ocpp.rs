@@ -66,9 +66,9 @@ use crate::intake::Intake;
 use crate::observation::{Message, Refusal};
 
 const CHARGER_KIND: &str = "ev_charger";
-/// Open connections. Further ones wait until one is closed.
+/// Maximum number of open connections. Further stations wait until one is closed.
 const OCPP_CONNECTIONS_MAX: u32 = 20_000;
-/// Results of commands and releases that wait for the gateway.
+/// Maximum number of command results and release confirmations that wait to be sent to the cluster.
 const COMPLETIONS_QUEUED: usize = 1_024;
 
 const EXAMPLES: &str = "\
@@ -120,7 +120,7 @@ pub(crate) struct Ocpp {
     kind_safe_w: Option<f64>,
 }
 
-/// What a station has done with an order.
+/// The result of an order to a station, to be reported to the cluster.
 enum Completion {
     Command(DeviceCommand, Result<(), Refusal>),
     Release(DesiredSetting),
@@ -130,14 +130,14 @@ enum Completion {
 struct Central {
     arguments: OcppArguments,
     gate: Gate,
-    /// The safe state of the kind `ev_charger`.
+    /// The charging limit in the safe state of the kind `ev_charger`, in watts.
     kind_safe_w: Option<f64>,
     stations: Stations,
     records: Records,
     intake: Intake,
     health: Health,
     completions: mpsc::Sender<Completion>,
-    /// Other servers take the same stations.
+    /// Whether other servers run this connector too, and accept the same stations.
     is_shared: bool,
     claims: mpsc::Sender<Claim>,
     stop: CancellationToken,
@@ -239,7 +239,8 @@ impl Connector for Ocpp {
         tokio::select! {
             () = accept_all(listener, &central) => Ok(()),
             Err(error) = pass_orders(orders, completions_rx, &central, gateway) => Err(error.into()),
-            // A reading with the real time would move a simulator's clock.
+            // Skip offline reports in simulated time, because a reading with the real time would move the simulator's
+            // clock.
             Err(error) = presence::report_offline(&central, directory), if has_real_time => Err(error),
             Err(error) = sharing::claim_all(claims_rx, directory) => Err(error.into()),
             Err(error) = central.records.run(reads) => Err(error.into()),
@@ -247,7 +248,7 @@ impl Connector for Ocpp {
     }
 }
 
-/// `outlets` are by their ids.
+/// Converts one recorded frame for a dry run. `outlets` keeps the state of each outlet between frames, by id.
 fn recorded_message(station: &str, frame: &str, outlets: &mut BTreeMap<String, Outlet>) -> Result<Message, Refusal> {
     let mut observations = Vec::new();
     if let Frame::Call { action, payload, .. } = Frame::parse(frame.as_bytes())? {
@@ -261,7 +262,7 @@ fn recorded_message(station: &str, frame: &str, outlets: &mut BTreeMap<String, O
     Ok(Message { origin: station.to_owned(), bytes: frame.len(), observations })
 }
 
-/// With a queue for all stations, since they connect at once after an outage.
+/// Listens with a backlog that fits all stations, because they all reconnect at once after an outage.
 fn listen(address: SocketAddr) -> std::io::Result<TcpListener> {
     let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
     socket.set_reuseaddr(true)?;
@@ -311,7 +312,8 @@ async fn pass_orders(
     }
 }
 
-/// A town may add writable attributes to the kind. OCPP has not sent them, so there is nothing to hand back.
+/// Immediately confirms the releases of attributes other than the charging limit. A town may add writable attributes to
+/// the kind, but OCPP never sends them, so there is nothing to release.
 fn confirm_unsent(order: &Order, gateway: &Gateway) {
     if let Delivery::Desired { settings, .. } = &order.delivery {
         for setting in settings.iter().filter(|it| it.is_released && it.attribute != allowance::LIMIT) {

@@ -1,5 +1,5 @@
-//! Follows the buses from one answer to the next: which twin a position is for, whether it is new, and when a bus has
-//! left its trip. Pure. Times are seconds since 1970.
+//! Tracks buses from one feed response to the next: which twin a position belongs to, whether the position is new, and
+//! when a bus has left its trip. Pure. Times are seconds since 1970.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,25 +19,28 @@ use super::matching::{Match, Sighting, locate};
 use super::trips::{Run, Trips};
 use crate::observation::{Address, Field, Message, Observation, listed};
 
-/// An older position is of no use to `public_transport`.
+/// Maximum age of a position. The `public_transport` service has no use for older ones.
 const AGE_MAX_S: i64 = 600;
-/// The operator's clock may be ahead by this.
+/// How far the operator's clock may be ahead of ours.
 const AHEAD_MAX_S: i64 = 60;
-/// A feed without a newer position is frozen. Departure boards drop live times at the same age.
+/// A feed counts as frozen when its newest position is older than this. Departure boards drop live times at the same
+/// age.
 const FROZEN_S: i64 = 180;
-/// A bus that answers have lacked for this long has left its trip.
+/// A bus that has been missing from the feed for this long is considered to have left its trip.
 const ABSENT_S: i64 = 60;
-/// A larger timestamp is in milliseconds.
+/// Timestamps above this value are assumed to be in milliseconds instead of seconds.
 const SECONDS_MAX: i64 = 100_000_000_000;
-/// An extra trip may have the id of the one that it copies, which would then seem to be late.
+/// Trips with these schedule relationships are ignored. An extra trip may reuse the id of the planned trip that it
+/// copies, which would make the planned trip seem late.
 const OFF_TIMETABLE: [i32; 4] = [ADDED, CANCELED, DUPLICATED, DELETED];
-/// Vehicles without an id get numbered twins, which later trips use again.
+/// Name prefix for vehicles without an id. They get numbered twins, which later trips reuse.
 const UNNAMED: &str = "unnamed-bus-";
 
 #[derive(Clone)]
 pub(super) struct Fleet {
     ignores_unknown_trips: bool,
-    /// Whether ids become names. They then get a prefix, since stops in the same district have numbers as names, too.
+    /// Whether vehicle ids become device names. If so, they get a prefix, because stops in the same district also have
+    /// numbers as names.
     pub(super) is_by_name: bool,
     /// The buses that are on a trip, by the id of their address.
     tracks: BTreeMap<String, Track>,
@@ -46,20 +49,20 @@ pub(super) struct Fleet {
 /// The last report of a bus.
 #[derive(Clone)]
 struct Track {
-    /// As the timetable names it.
+    /// The name of the trip in the timetable.
     trip: String,
     at_s: i64,
     place: Option<Point>,
     sequence: u32,
-    /// Between its first and its last stop.
+    /// Whether the bus is between its first and its last stop.
     is_under_way: bool,
-    /// Empty after a restart.
+    /// The best candidates for where the bus is on its trip. Empty after a restart.
     matches: Vec<Match>,
-    /// When an answer last had the bus.
+    /// When the bus was last listed in a feed response.
     listed_s: i64,
 }
 
-/// A position with a trip of the timetable.
+/// A vehicle position whose trip was found in the timetable.
 struct Entry<'a> {
     vehicle: &'a VehiclePosition,
     trip: &'a TripDescriptor,
@@ -68,7 +71,7 @@ struct Entry<'a> {
 
 pub(super) struct Changes {
     pub(super) messages: Vec<Message>,
-    /// Why the feed as a whole is of no use.
+    /// The reason why the whole feed is unusable, if it is.
     pub(super) problem: Option<String>,
 }
 
@@ -83,12 +86,12 @@ enum Cause {
     Future,
     NotRunning,
     OffRoute,
-    /// Only the stop is refused.
+    /// The stated stop is far from the bus. The stop is ignored, but the position is still used.
     FarStop,
 }
 
 impl Cause {
-    /// The origin of its refusal, and the words before the ids.
+    /// Returns the origin under which the refusal is reported, and the text that precedes the list of ids.
     fn texts(self) -> (&'static str, &'static str) {
         match self {
             Self::NoTripId => {
@@ -115,14 +118,15 @@ impl Fleet {
         Self { ignores_unknown_trips, is_by_name: true, tracks: BTreeMap::new() }
     }
 
-    /// Continues from what an earlier process has reported, so that nothing is reported twice.
+    /// Restores the last position of a bus from its twin after a restart, so that no position is reported twice.
     pub(super) fn resume(&mut self, id: String, twin: &Twin) {
         self.tracks.extend(Track::of(twin).map(|track| (id, track)));
     }
 
     pub(super) fn read(&mut self, feed: &FeedMessage, trips: &Trips, now_s: i64) -> Changes {
         let mut refused = BTreeMap::<Cause, BTreeSet<&str>>::new();
-        // After the time was set back, such a report would outrank all new ones.
+        // Drop tracks dated far in the future. After the clock was set back, they would make every new position look
+        // outdated.
         self.tracks.retain(|_, track| track.at_s - now_s <= AGE_MAX_S);
         let mut entries = Vec::new();
         let feed_s = feed_time_s(feed).unwrap_or(now_s);
@@ -164,7 +168,8 @@ impl Fleet {
             let (origin, reason) = cause.texts();
             messages.push(Message::refused(origin, format!("{reason}: {}", listed(ids.iter().copied()))));
         }
-        // The last bus of the day may keep its trip on the way to the depot.
+        // A single implausible position is not a problem of the feed: the last bus of the day may keep its trip on the
+        // way to the depot.
         let cause = refused.iter().find(|(cause, ids)| **cause <= Cause::UnknownTrip || ids.len() > 1);
         Changes { messages, problem: self.problem(cause.map(|(cause, _)| *cause), feed_s, now_s) }
     }
@@ -182,7 +187,7 @@ impl Fleet {
         self.tracks.is_empty().then(|| format!("no position can be used: the feed has {origin}"))
     }
 
-    /// The id of the address of each entry. The id of an entity is not used, since it need not last.
+    /// Returns the device id for each entry. The feed's entity id is not used, because it may change between responses.
     fn identify(&self, entries: &[Entry<'_>], trips: &Trips) -> Vec<String> {
         let prefix = if self.is_by_name { "bus-" } else { "" };
         let mut ids: Vec<_> = entries.iter().map(|entry| Some(format!("{prefix}{}", entry.vehicle_id()?))).collect();
@@ -190,7 +195,8 @@ impl Fleet {
         for (id, track) in self.tracks.iter().filter(|(id, _)| id.starts_with(UNNAMED)) {
             by_trip.entry(trips.id_of(&track.trip)).or_default().push((id, track));
         }
-        // Several buses run a repeated trip at once. Each is the one that was nearest.
+        // Several buses without an id may run the same frequency-based trip at once. Match each to the nearest bus of
+        // the previous response.
         let mut pairs = Vec::new();
         for (index, entry) in entries.iter().enumerate().filter(|(index, _)| ids[*index].is_none()) {
             for (id, track) in by_trip.get(entry.trip_id).into_iter().flatten() {
@@ -209,7 +215,8 @@ impl Fleet {
         ids.into_iter().filter_map(|id| id.or_else(|| free.next())).collect()
     }
 
-    /// `None` if the entry says nothing new. Otherwise also whether its stop was too far away to count.
+    /// Updates the track of bus `id`. Returns `None` if the entry contains nothing new. Otherwise returns the
+    /// observation, and whether the stated stop was ignored as too far away.
     fn follow(
         &mut self,
         id: String,
@@ -240,7 +247,8 @@ impl Fleet {
         let place = entry.place();
         if let Some(last) = self.tracks.get_mut(&id) {
             last.listed_s = now_s;
-            // Without a time of its own, a repeated position may be of any age.
+            // A position without its own timestamp that repeats the previous one may be arbitrarily old, so it is not
+            // reported again.
             let is_same_place = last.place == place && (place.is_some() || last.sequence == sequence);
             let is_repeated = own_s.is_none() && is_same_place && trips.id_of(&last.trip) == entry.trip_id;
             if at_s <= last.at_s || is_repeated {
@@ -268,7 +276,7 @@ impl Track {
         Some(Self { trip, at_s, place, sequence, is_under_way: true, matches: Vec::new(), listed_s: at_s })
     }
 
-    /// None if the bus was on another trip.
+    /// Returns the matches of the bus's last position on `runs`. The result is empty if the bus was on another trip.
     fn matches_on(&self, runs: &[Run<'_>]) -> Vec<Match> {
         let Some(run) = runs.iter().find(|run| run.name == self.trip) else { return Vec::new() };
         if !self.matches.is_empty() {
@@ -279,7 +287,8 @@ impl Track {
         locate(&[*run], &last, &[])
     }
 
-    /// Dated just after the last position, so that any later position replaces it.
+    /// Returns the observation that clears the bus's trip. It is dated just after the last position, so that any later
+    /// position replaces it.
     fn end(&self, id: String) -> Observation {
         Observation {
             address: Address { id, parts: Vec::new() },
@@ -291,7 +300,8 @@ impl Track {
 }
 
 impl Entry<'_> {
-    /// The trip that its route, direction and time of departure name. Of several, the only one that has its place.
+    /// Finds the trip by the entry's route, direction and departure time. If several trips match, exactly one of them
+    /// must fit the position of the bus.
     fn trip_by_departure<'t>(&self, trips: &'t Trips, feed_s: i64, now_s: i64) -> Result<&'t str, Cause> {
         let start_time = self.trip.start_time();
         let ids = trips.leaving(self.trip.route_id().trim(), self.trip.direction_id, start_time, now_s);
@@ -313,14 +323,15 @@ impl Entry<'_> {
         Some(self.vehicle.vehicle.as_ref()?.id().trim()).filter(|id| !id.is_empty())
     }
 
-    /// `None` also for 0, 0, which receivers send before they know their place.
+    /// Returns the position of the bus. The coordinates 0, 0 count as missing, because GPS receivers send them before
+    /// they have a fix.
     fn place(&self) -> Option<Point> {
         let position = self.vehicle.position.as_ref()?;
         let place = Point::from_degrees(position.latitude.into(), position.longitude.into());
         place.filter(|place| place.is_on_earth() && *place != Point::default())
     }
 
-    /// `None` also for a negative one, which stands for "unknown".
+    /// Returns a numeric field of the position. A negative number means "unknown" and counts as missing.
     fn measured<T: Into<f64>>(&self, field: impl Fn(&Position) -> Option<T>) -> Option<f64> {
         Some(field(self.vehicle.position.as_ref()?)?.into()).filter(|number| *number >= 0.0)
     }
@@ -329,7 +340,7 @@ impl Entry<'_> {
         Sighting {
             at_s,
             place: self.place(),
-            // 0 is also what a producer without a compass may write.
+            // Ignore a bearing of 0, because producers without a compass may send that value.
             bearing: self.measured(|it| it.bearing).filter(|degrees| *degrees > 0.0),
             sequence: self.vehicle.current_stop_sequence,
             stop_id: self.vehicle.stop_id.as_deref(),

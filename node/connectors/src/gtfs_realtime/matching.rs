@@ -1,23 +1,25 @@
 //! Finds where on its trip a bus is. Pure. Start at [`locate`].
 //!
-//! A route is the straight lines between its stops. On a loop, or on the way out and back, a place fits several of
-//! them. So each bus keeps its best few [`Match`]es, and each position extends the one that explains it best (the
-//! Viterbi algorithm). A wrong first guess is corrected when the bus moves against it. All constants are assumed.
+//! A route is modelled as straight lines between its stops. On a loop, or on an out-and-back route, one position fits
+//! several of these lines. So each bus keeps its best few [`Match`]es, and each new position extends the match that
+//! explains it best (the Viterbi algorithm). A wrong first guess is corrected once the movement of the bus contradicts
+//! it. All constants are assumptions, not measurements.
 
 use kvarter_conventions::Point;
 
 use super::trips::Run;
 
-/// A bus this near to a stop is at that stop.
+/// A bus within this distance of a stop counts as being at the stop.
 const AT_STOP_M: f64 = 40.0;
-/// The error of a position, and the width of a street.
+/// Tolerance for the error of a GPS position and the width of a street.
 const NOISE_M: f64 = 30.0;
-/// A street may leave the line between two stops by this, and by half of the line's length.
+/// How far a bus may be from the straight line between two stops: this distance plus half the length of the line.
 const OFF_ROUTE_M: f64 = 300.0;
-/// A bus may be early by this, and by half of the planned time since the start. An earlier one is driving to its start.
+/// How early a bus may be: this time plus half the planned time since the start of the trip. A bus that is even earlier
+/// is assumed to be driving to its first stop.
 const EARLY_S: f64 = 120.0;
 
-// Each of these costs 1.
+// Scales of the cost function: each of these amounts adds 1 to the cost of a match.
 const COST_OFF_ROUTE_M: f64 = 100.0;
 const COST_BACKWARDS_M: f64 = 50.0;
 const COST_DELAY_CHANGE_S: f64 = 120.0;
@@ -25,14 +27,14 @@ const COST_LATE_S: f64 = 600.0;
 const COST_EARLY_S: f64 = 200.0;
 
 const OPPOSITE_BEARING_COST: f64 = 1.0;
-/// Of a bus that is anywhere on the way to its first stop.
+/// Maximum cost of assuming that a bus is on its way to its first stop, wherever it is.
 const APPROACH_COST: f64 = 3.0;
-/// Of disregarding the bus's earlier positions.
+/// Cost of disregarding the earlier positions of the bus and starting the match afresh.
 const RESTART_COST: f64 = 6.0;
 const MATCHES_KEPT: usize = 8;
 const METRES_PER_DEGREE: f64 = 111_195.0;
 
-/// What a feed says about a bus.
+/// One report about a bus in a feed.
 pub(super) struct Sighting<'a> {
     pub(super) at_s: i64,
     pub(super) place: Option<Point>,
@@ -40,36 +42,38 @@ pub(super) struct Sighting<'a> {
     pub(super) bearing: Option<f64>,
     pub(super) sequence: Option<u32>,
     pub(super) stop_id: Option<&'a str>,
-    /// Counts only together with a stop.
+    /// Whether the bus stands at the stop. Used only if the report also names a stop.
     pub(super) is_standing: Option<bool>,
 }
 
 /// A point of a run at which a bus may be.
 #[derive(Clone, Copy)]
 pub(super) struct Match {
-    /// Of the run.
+    /// Start time of the run.
     pub(super) start_s: i64,
-    /// Of the stop at which the bus stands, or to which it drives.
+    /// Index of the stop at which the bus stands, or to which it drives.
     pub(super) index: usize,
     pub(super) is_standing: bool,
     pub(super) delay_s: f64,
-    /// From the first stop.
+    /// Distance along the route from the first stop.
     along_m: f64,
     cost: f64,
 }
 
-/// The point nearest to a place on the line between two stops.
+/// The projection of a position onto the straight line between two stops.
 struct Projection {
     /// 0 at the first stop, 1 at the second.
     fraction: f64,
     off_m: f64,
-    /// Of the line.
+    /// Direction of the line, in degrees clockwise from north.
     bearing: f64,
 }
 
-/// The best first; none if the bus is off its route. `before` is the result for its last position on this trip.
+/// Returns where on `runs` the bus may be, best match first. The result is empty if the bus is off its route. `before`
+/// is the result for the previous position of the bus on this trip.
 pub(super) fn locate(runs: &[Run<'_>], sighting: &Sighting<'_>, before: &[Match]) -> Vec<Match> {
-    // Which departure of a repeated trip a bus runs is open until it leaves.
+    // While a bus waits at the first stop of a frequency-based trip, it may still take any departure, so switching
+    // costs nothing.
     let is_waiting = before.first().is_some_and(|best| best.index == 0);
     let mut matches: Vec<_> = runs.iter().flat_map(|run| sighting.matches(run)).collect();
     for next in &mut matches {
@@ -97,8 +101,8 @@ impl Match {
 }
 
 impl Sighting<'_> {
-    /// The indices of the stops that the feed may mean; none if it names no stop of the run. Where `stop_id` and the
-    /// sequence disagree, the id counts.
+    /// Returns the indices of the stops that the report may refer to, or nothing if it names no stop of the run. If
+    /// `stop_id` and the stop sequence disagree, the id wins.
     fn stated(&self, run: &Run<'_>) -> Vec<usize> {
         let stops = &run.route.stops;
         let by_id: Vec<_> = (0..stops.len()).filter(|index| self.stop_id == Some(&stops[*index].id)).collect();
@@ -108,13 +112,15 @@ impl Sighting<'_> {
         }
     }
 
-    /// Whether the feed names a stop that the bus is far from, as when it is stuck at an earlier one.
+    /// Returns whether the report names a stop that is far from the bus, as happens when the feed is stuck at an
+    /// earlier stop.
     pub(super) fn has_far_stop(&self, run: &Run<'_>) -> bool {
         let stated = self.stated(run);
         !stated.is_empty() && stated.into_iter().all(|index| self.is_far_from(run, index))
     }
 
-    /// From the stop `index`, and from the way there unless the bus is said to stand.
+    /// Returns whether the bus is far from the stop `index`. Unless the bus is reported as standing, it must also be
+    /// far from the line that leads to that stop.
     fn is_far_from(&self, run: &Run<'_>, index: usize) -> bool {
         let Some((place, stop)) = self.place.zip(run.route.stops[index].place) else { return false };
         if place.distance_m(stop) <= OFF_ROUTE_M {
@@ -129,7 +135,7 @@ impl Sighting<'_> {
         })
     }
 
-    /// At most one for each stop, with the cost of this position alone.
+    /// Returns at most one match for each stop of `run`. The costs reflect only this position, not earlier ones.
     fn matches(&self, run: &Run<'_>) -> Vec<Match> {
         let mut stated = self.stated(run);
         let may_approach = stated.contains(&0) && self.is_standing != Some(true);
@@ -149,7 +155,8 @@ impl Sighting<'_> {
         matches
     }
 
-    /// The bus at the stop `index`, which is `along_m` from the first one, or on its way there.
+    /// Returns the match that puts the bus at the stop `index` or on its way there, if that is plausible. `along_m` is
+    /// the distance of that stop from the first stop.
     fn towards(&self, run: &Run<'_>, index: usize, along_m: f64, is_stated: bool) -> Option<Match> {
         let pattern = &run.route.pattern;
         let distance_m = |index: usize| Some(self.place?.distance_m(run.route.stops[index].place?));
@@ -185,7 +192,8 @@ impl Sighting<'_> {
         (is_stated || is_on_route && has_started).then_some(found)
     }
 
-    /// Onto the line to the stop `index`. `None` if the bus or one of the stops has no place.
+    /// Projects the position of the bus onto the line that leads to the stop `index`. Returns `None` if the bus or one
+    /// of the two stops has no coordinates.
     fn project(&self, run: &Run<'_>, index: usize) -> Option<Projection> {
         let from = run.route.stops[index - 1].place?;
         let metres = |point: Point| {
@@ -200,7 +208,7 @@ impl Sighting<'_> {
     }
 }
 
-/// From the stop before.
+/// Returns the straight-line distance from the previous stop to the stop `index`.
 fn length_m(run: &Run<'_>, index: usize) -> f64 {
     let stops = &run.route.stops;
     stops[index.saturating_sub(1)].place.zip(stops[index].place).map_or(0.0, |(from, to)| from.distance_m(to))

@@ -1,5 +1,5 @@
-//! The operator's server. A key may be in a header or anywhere in the address, so no text from here quotes a header,
-//! an answer, or more of the address than its origin.
+//! Downloads the feed from the operator's server. An API key may be in a header or anywhere in the URL, so messages
+//! from this file never quote a header, a response, or more of the URL than its origin.
 
 use std::path::PathBuf;
 
@@ -15,9 +15,9 @@ use url::Url;
 use crate::key_error::at_key;
 use crate::provider::fetch::{Failure, Fetcher, decompress, is_loopback};
 
-/// Before and after decompression.
+/// Maximum size of a feed, both before and after decompression.
 const FEED_BYTES_MAX: usize = 16 << 20;
-/// Some servers answer with JSON unless they are asked for this.
+/// The `Accept` header. Some servers answer with JSON unless the request asks for protobuf.
 const MEDIA_TYPES: &str =
     "application/x-protobuf, application/protobuf;q=0.9, application/octet-stream;q=0.8, */*;q=0.1";
 const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
@@ -88,7 +88,7 @@ impl FeedServer {
     }
 }
 
-/// Also from a file that is compressed with gzip.
+/// Decodes a feed of vehicle positions, which may be compressed with gzip.
 pub(super) fn decode(bytes: &[u8]) -> Result<FeedMessage, String> {
     let plain = bytes.starts_with(&GZIP_MAGIC).then(|| decompress(bytes, FEED_BYTES_MAX)).transpose()?;
     let bytes = plain.as_deref().unwrap_or(bytes);

@@ -36,7 +36,7 @@ fn bus(trip: &str, place: (f32, f32)) -> VehiclePosition {
 }
 
 impl Operator {
-    /// Its trips run on that day only, with two minutes between stops.
+    /// Creates a timetable with one route. Its trips run only on 6 January 2026, with two minutes between stops.
     fn new(stops: Stops) -> Self {
         let record = BTreeMap::from([
             ("line", "2A"),
@@ -65,7 +65,7 @@ impl Operator {
         self.fleet.read(&FeedMessage { header, entity: entity.collect() }, &self.trips, EIGHT_S + at_s)
     }
 
-    /// For each message its origin, and then trip, stop, status and delay.
+    /// Reads a feed of `buses` and returns one line per message: its origin, then the trip, stop, status and delay.
     fn lines(&mut self, at_s: i64, buses: &[VehiclePosition]) -> Vec<String> {
         let messages = self.read(at_s, None, buses).messages.into_iter();
         let lines = messages.map(|message| {
@@ -105,7 +105,7 @@ fn a_bus_is_followed_round_a_loop_and_out_and_back_however_late_and_wherever_it_
 }
 
 #[test]
-fn a_bus_that_drives_to_its_start_along_the_route_has_not_begun() {
+fn a_bus_that_drives_along_the_route_to_its_first_stop_has_not_begun_its_trip() {
     let mut operator = Operator::new(LOOP);
     assert_eq!(operator.lines(-200, &[bus("t", (600.0, 0.0))]), ["unnamed-bus-1 [t,0,IN_TRANSIT_TO,0.0]"]);
     for minute in 0..12_u8 {
@@ -136,7 +136,7 @@ fn buses_on_a_repeated_trip_keep_their_twins_and_departures_in_any_order() {
 }
 
 #[test]
-fn what_the_operator_states_counts_before_the_place() {
+fn the_stated_stop_and_departure_take_precedence_over_the_position() {
     let mut stated = bus("f", (900.0, 0.0));
     stated.vehicle = Some(VehicleDescriptor { id: Some("7".to_owned()) });
     stated.trip.as_mut().unwrap().start_time = Some("8:00:00".to_owned());
@@ -148,7 +148,7 @@ fn what_the_operator_states_counts_before_the_place() {
 }
 
 #[test]
-fn a_stated_stop_that_is_far_from_the_place_does_not_count() {
+fn a_stated_stop_that_is_far_from_the_position_is_ignored() {
     for (sequence, status) in [(0, Some(STOPPED_AT)), (10, Some(STOPPED_AT)), (0, None), (10, None), (40, None)] {
         let stuck = VehiclePosition {
             current_stop_sequence: Some(sequence),

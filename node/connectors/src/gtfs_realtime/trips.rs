@@ -1,4 +1,4 @@
-//! The imported trips of a district, by the ids of the operator's GTFS feed.
+//! The imported trips of a district, indexed by the ids of the operator's GTFS feed.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
@@ -12,36 +12,38 @@ use kvarter_records::Record;
 use kvarter_records::kinds::timetable;
 use kvarter_routing::{Pattern, TripRow, repeated_trip};
 
-/// A bus may report its trip this long before the start, and this long after the planned end.
+/// A bus may report a trip from `BEFORE_S` before its start until `AFTER_S` after its planned end.
 const BEFORE_S: i64 = 2 * HOUR_S;
 const AFTER_S: i64 = 3 * HOUR_S;
-/// A `start_time` may differ from the timetable by this, since some operators round to minutes.
+/// How far a reported `start_time` may differ from the timetable. Some operators round it to minutes.
 const START_TOLERANCE_S: i64 = 59;
-/// The same for a repeated trip, whose departures need not be exact.
+/// The tolerance for the `start_time` of a frequency-based trip, whose departures need not be exact.
 const REPEATED_START_TOLERANCE_S: i64 = 15 * 60;
 
 #[derive(Default)]
 pub(super) struct Trips {
-    /// Several for a repeated trip, and for one that two seasons have.
+    /// The trips by GTFS trip id. An id has several entries if the trip is frequency-based, or is in the timetables of
+    /// two seasons.
     by_id: HashMap<String, Vec<Trip>>,
     /// The ids of each route's trips.
     by_route: HashMap<String, BTreeSet<String>>,
 }
 
 struct Trip {
-    /// As the timetable names it.
+    /// The name of the trip in the timetable.
     name: String,
-    /// After midnight.
+    /// Departure time in seconds after midnight.
     start_s: i64,
     route: Arc<Route>,
 }
 
 pub(super) struct Route {
-    /// The operator's. Timetables of earlier releases have only the name of the line.
+    /// The operator's route id. Timetables imported by earlier releases lack it, and the name of the line is used
+    /// instead.
     pub(super) id: String,
     pub(super) direction: Option<u32>,
     pub(super) pattern: Pattern,
-    /// One for each of the pattern.
+    /// The id and position of each stop of `pattern`, in the same order.
     pub(super) stops: Vec<Stop>,
 }
 
@@ -56,7 +58,7 @@ pub(super) struct Stop {
 pub(super) struct Run<'a> {
     pub(super) name: &'a str,
     pub(super) route: &'a Route,
-    /// Seconds since 1970.
+    /// Departure time in seconds since 1970.
     pub(super) start_s: i64,
 }
 
@@ -108,12 +110,13 @@ impl Trips {
         self.by_id.contains_key(id)
     }
 
-    /// The operator's id of the trip that the timetable names so.
+    /// Returns the operator's trip id for the name of a trip in the timetable.
     pub(super) fn id_of<'a>(&self, name: &'a str) -> &'a str {
         if self.has(name) { name } else { name.rsplit_once(' ').map_or(name, |(id, _)| id) }
     }
 
-    /// The ids of the trips that leave nearest to `start_time` on a route, and run around `at_s`. `None`: that is no time.
+    /// Returns the ids of the route's trips that depart closest to `start_time` and run around `at_s`. Returns `None`
+    /// if `start_time` cannot be parsed.
     pub(super) fn leaving(
         &self,
         route_id: &str,
@@ -160,7 +163,7 @@ impl Trip {
     }
 }
 
-/// `00:10:00` and `24:10:00` are the same.
+/// Returns the difference between two times of day modulo 24 hours, so `00:10:00` and `24:10:00` are equal.
 fn clock_distance_s(one_s: i64, other_s: i64) -> i64 {
     (one_s - other_s).rem_euclid(DAY_S).min((other_s - one_s).rem_euclid(DAY_S))
 }

@@ -1,7 +1,7 @@
 //! Converts NGSI-LD entities (ETSI GS CIM 009) to observations, in normalized, concise or simplified form. Pure.
 //!
-//! No `@context` is fetched: a type or attribute is known by its term, or by the last part of its IRI. That is enough
-//! for the Smart Data Models, from which the built-in kinds have their names.
+//! No `@context` is fetched: a type or attribute is identified by its term, or by the last part of its IRI. That is
+//! enough for the Smart Data Models, from which the built-in kinds take their names.
 
 use jiff::Timestamp;
 use kvarter_kit::data_model::{model_of, term};
@@ -14,22 +14,22 @@ use crate::values::{point, shown, text};
 
 pub(super) const UPSERT_PATH: &str = "/ngsi-ld/v1/entityOperations/upsert";
 
-/// Members of an entity that are no readings.
+/// The members of an entity that are not readings.
 const OWN_MEMBERS: [&str; 7] = ["id", "@id", "type", "@type", "@context", "name", "scope"];
-/// Where the Smart Data Models have the time of attributes without `observedAt`.
+/// The members in which the Smart Data Models give the time for attributes that have no `observedAt`.
 const TIME_MEMBERS: [&str; 3] = ["dateObserved", "observationDateTime", "dateObservedTo"];
 const ENTITY_ID_BYTES_MAX: usize = 256;
 
-/// Knows the kind for each type of entity.
+/// Converts NGSI-LD entities to observations, and chooses the device kind from the entity's type.
 #[derive(Default)]
 pub(super) struct Entities {
-    /// A type, and the name of its kind.
+    /// Pairs of an entity type and the name of its device kind.
     kinds: Vec<(String, String)>,
-    /// From `--kind`, which overrides them.
+    /// The kind given with `--kind`, which is used for all entity types.
     kind: Option<String>,
 }
 
-/// Whether a recording is the body of an upsert.
+/// Returns whether a recording is the body of an NGSI-LD upsert.
 pub(super) fn has_entities(recording: &str) -> bool {
     let json: Json = serde_json::from_str(recording).unwrap_or_default();
     let first = json.get(0).unwrap_or(&json);
@@ -43,7 +43,7 @@ impl Entities {
         Self { kinds: own_names.chain(models).collect(), kind: kind.map(str::to_owned) }
     }
 
-    /// One message for each entity, with its id as the origin.
+    /// Converts a request body to one message per entity. The entity's id is the message's origin.
     pub(super) fn convert(&self, body: &[u8]) -> Result<Vec<Message>, Refusal> {
         let entities = match serde_json::from_slice(body).map_err(|error| format!("it is not JSON: {error}"))? {
             Json::Array(entities) => entities,
@@ -85,7 +85,8 @@ impl Entities {
         })
     }
 
-    /// `None` also if several kinds come from one model, as buses and other vehicles do.
+    /// Returns the device kind for an entity type. Returns `None` if there is none, or if several kinds share the data
+    /// model, as buses and other vehicles do.
     fn kind_of(&self, of_type: &str) -> Option<String> {
         let mut kinds = self.kinds.iter().filter(|(known, _)| is_same_name(known, of_type)).map(|(_, kind)| kind);
         let first = kinds.next()?;
@@ -103,7 +104,7 @@ fn field(name: &str, attribute: &Json) -> Field {
     field
 }
 
-/// A time, or the end of an interval. Times in NGSI-LD are in UTC, which some senders leave out.
+/// Parses a time, or the end of an interval. NGSI-LD times are in UTC, and some senders omit the `Z`.
 fn time(json: &Json) -> Result<Timestamp, Refusal> {
     let written = || {
         let end = json.as_str()?.rsplit('/').next()?;
@@ -112,7 +113,7 @@ fn time(json: &Json) -> Result<Timestamp, Refusal> {
     read_time(json).or_else(written).ok_or_else(|| format!("its time {} cannot be read", shown(json)))
 }
 
-/// Of an attribute with several instances, the one without a `datasetId`, or else the first.
+/// Picks one instance of an attribute that has several: the one without a `datasetId`, or else the first.
 fn default_instance(attribute: &Json) -> &Json {
     let instances = attribute.as_array().filter(|instances| instances.iter().all(|it| it.get("value").is_some()));
     let instances = instances.map(Vec::as_slice).unwrap_or_default();

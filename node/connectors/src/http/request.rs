@@ -21,10 +21,10 @@ use crate::intake::{Intake, IntakeOutcome};
 use crate::mapping::{Converted, Mapping};
 use crate::observation::Message;
 
-/// Size of a request's body.
+/// Maximum size of a request body.
 const HTTP_BODY_BYTES_MAX: usize = 1 << 20;
 const BODY_TIMEOUT: Duration = Duration::from_secs(15);
-/// Shorter than the 30 seconds that OS2iot waits by default.
+/// How long a request waits for its commit. This is shorter than the 30 seconds that OS2iot waits by default.
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(20);
 
 type Response = http::Response<Full<Bytes>>;
@@ -53,7 +53,7 @@ impl Endpoint {
             return response(StatusCode::OK, Some(&json!({ "status": "ok" })));
         }
         let path = request.uri().path().to_owned();
-        // ChirpStack posts all its events to one address.
+        // ChirpStack posts all its events to one URL, and names the type of event in the query parameter `event`.
         let mut parameters = request.uri().query().unwrap_or_default().split('&');
         let is_ignored =
             parameters.any(|it| it.strip_prefix("event=").is_some_and(|event| self.mapping.ignores(event)));
@@ -61,13 +61,14 @@ impl Endpoint {
         let body = match self.admit(request).await {
             Ok(body) => body,
             Err(problem) => {
-                // Strangers choose their paths, and must not push the refusals of devices off the list.
+                // List the refusal by status instead of by path. Otherwise an unauthenticated client could vary the
+                // path and push the refusals of real devices off the list.
                 self.health
                     .count_refused(&format!("a request with status {}", problem.status.as_u16()), &problem.detail);
                 return problem.response();
             }
         };
-        // Only an admitted client can start a span.
+        // The trace span starts only now, so that unauthenticated clients cannot create spans.
         let traceparent = traceparent.as_ref().and_then(|value| value.to_str().ok()).unwrap_or_default();
         let span = Span::child_of("POST", SpanKind::Server, traceparent);
         span.set("http.request.method", "POST");
@@ -92,14 +93,14 @@ impl Endpoint {
         }
     }
 
-    /// The body of a request that may be sent, and is within the limits.
+    /// Checks that a request is authorized and within the limits, and returns its body.
     async fn admit(&self, request: Request<Incoming>) -> Result<Bytes, Problem> {
         let header = |name| request.headers().get(name).map(|value| value.to_str().unwrap_or_default());
         match &self.tokens {
             Some(tokens) if !tokens.admit(header(AUTHORIZATION).unwrap_or_default()) => {
                 return Err(problem(StatusCode::UNAUTHORIZED, "send a known token: `Authorization: Bearer TOKEN`"));
             }
-            // Any web page can make a browser post to the loopback address.
+            // Without tokens, refuse browsers: any web page can make a browser post to the loopback address.
             None if header(ORIGIN).is_some() => {
                 return Err(problem(StatusCode::FORBIDDEN, "requests of browsers need a connector with --token-file"));
             }
@@ -136,7 +137,7 @@ impl Endpoint {
         if body.is_empty() {
             message = Message::refused(topic, "it has no body".to_owned());
         }
-        // Many devices may share one path.
+        // Many devices may share one path, so add the device's id to the origin.
         let device = message.observations.iter().flatten().next().map(|observation| &observation.address.id);
         message.origin = match device {
             Some(id) if !topic.contains(id) => format!("/{topic} for {id}"),
@@ -150,7 +151,7 @@ impl Endpoint {
         Err(problem(status.unwrap_or(StatusCode::BAD_REQUEST), outcome.refusals.join("; ")))
     }
 
-    /// Clauses 5.6.8 and 6.15 of ETSI GS CIM 009.
+    /// Handles a batch upsert of NGSI-LD entities, as specified in clauses 5.6.8 and 6.15 of ETSI GS CIM 009.
     async fn upsert(&self, body: &[u8]) -> Result<Response, Problem> {
         if self.mapping.has_own_rules() {
             self.health.warn_once("NGSI-LD", "of the mapping, only `kind` applies to entities of NGSI-LD");

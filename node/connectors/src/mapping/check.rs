@@ -1,4 +1,4 @@
-//! Compares a mapping with the kinds, so that a mistake shows at the start and not in each message.
+//! Validates a mapping against the device kinds, so that a mistake is reported at startup instead of for each message.
 
 use anyhow::{Context as _, ensure};
 use kvarter_api::v1::{Attribute, Kind, ValueType};
@@ -14,11 +14,11 @@ use crate::connector::{Kinds, kind_named};
 use crate::observation::similar;
 use crate::values::from_json;
 
-/// Messages a second.
+/// The allowed range of `down.rate_max`, in messages per second.
 const DOWN_RATES: std::ops::RangeInclusive<f64> = 0.001..=1e6;
 
 impl Mapping {
-    /// Without a kind of its own, a mapping may use the attributes and commands of any.
+    /// Validates the mapping. A mapping that names no kind may use the attributes and commands of any kind.
     pub(crate) fn check(&self, kinds: &Kinds) -> anyhow::Result<()> {
         let checked =
             self.check_kinds(kinds).and_then(|()| self.check_templates()).and_then(|()| self.check_settings());
@@ -79,7 +79,8 @@ impl Mapping {
         self.check_names("down.release.message", release.message.as_ref().unwrap_or(&Json::Null), &["attributes"])
     }
 
-    /// `own` are the names that this template may have beside those of the device.
+    /// Checks that `template` uses only known placeholders. `own` lists those that are allowed in addition to the
+    /// device's id and the parts of the topic.
     fn check_names(&self, key: &str, template: &Json, own: &[&str]) -> anyhow::Result<()> {
         let known = [&["device", "id"], own].concat();
         for name in names_in(template) {

@@ -13,10 +13,10 @@ use super::{Mapping, TOPIC_DEVICE};
 use crate::observation::{Address, Refusal, quoted};
 use crate::values::{shown, text};
 
-/// Without `down.repeat_after_s`.
+/// The default of `down.repeat_after_s`.
 const REPEAT_AFTER_DEFAULT: Duration = Duration::from_secs(30);
 
-/// The names in braces for the end of a hold.
+/// The template placeholders for the time at which a desired value expires.
 pub(super) const END_NAMES: [&str; 3] = ["until", "until_s", "for_s"];
 
 #[derive(Debug, PartialEq)]
@@ -25,30 +25,31 @@ pub(crate) struct Downlink {
     pub(crate) message: Json,
 }
 
-/// What a mapping says about when to send.
+/// The settings of a mapping that decide when messages are sent to a device.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct DownRules {
-    /// For how long the same desired values are not sent again.
+    /// Minimum time before the same desired values are sent again.
     pub(crate) repeat_after: Duration,
-    /// Messages have the end of the hold.
+    /// Whether messages include the time at which the desired value expires.
     pub(crate) states_end: bool,
-    /// A message replaces those that wait for the device.
+    /// Whether a new message replaces the messages that are queued for the device at the network server.
     pub(crate) replaces: bool,
 }
 
-/// The times of a message, and its place in the device's queue.
+/// The times of a message to a device, and how the message is queued.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Timing {
     pub(crate) now: Timestamp,
-    /// `None`: it does not expire.
+    /// When the message expires, or `None` if it never does.
     pub(crate) deadline: Option<Timestamp>,
-    /// The end of the hold.
+    /// When the desired value expires, or `None` if it has no end.
     pub(crate) until: Option<Timestamp>,
-    /// It must not replace the messages that wait.
+    /// Whether the message must be appended to the device's queue, instead of replacing the queued messages.
     pub(crate) appends: bool,
 }
 
-/// The values of the names in braces. `Null`: this message has none, and leaves out the texts with that name.
+/// The values of a template's placeholders. `Null` means that this message has no such value, and strings that use the
+/// placeholder are omitted.
 type Variables = BTreeMap<String, Json>;
 
 impl Mapping {
@@ -62,12 +63,13 @@ impl Mapping {
         }
     }
 
-    /// The least time between two messages.
+    /// Returns the minimum time between two messages to devices.
     pub(crate) fn down_pause(&self) -> Duration {
         self.file.down.rate_max.map_or(Duration::ZERO, |rate| Duration::from_secs_f64(rate.recip()))
     }
 
-    /// For how long the cluster may be out of reach before a person's hold without an end ends.
+    /// Returns how long the cluster may be unreachable before the connector ends a person's desired value that has no
+    /// expiry.
     pub(crate) fn outage_max(&self) -> Option<Duration> {
         self.file.down.outage_max_s.map(seconds)
     }
@@ -76,7 +78,8 @@ impl Mapping {
         self.file.down.release.as_ref()?.as_ref()
     }
 
-    /// Whether it can end a hold: with a release, or with the value that follows, such as a safe state.
+    /// Returns whether the mapping can end a desired value at the device, either with a release message or by sending
+    /// the next value, such as a safe state.
     pub(crate) fn can_hand_back(&self) -> bool {
         self.has_release() || self.file.down.topic.is_some()
     }
@@ -118,7 +121,8 @@ impl Mapping {
         self.downlink(release.topic.as_ref().or(down.topic.as_ref()), place, fields, &variables)
     }
 
-    /// Earlier rules of a list are for special values.
+    /// Returns the JSON pointer of `attribute` in a release. It comes from the attribute's last rule, because earlier
+    /// rules handle special values.
     fn release_pointer(&self, attribute: &str) -> String {
         let rule = self.file.attributes.get(attribute).and_then(|rules| rules.0.last());
         rule.map_or_else(|| format!("/{attribute}"), |rule| rule.down_pointer().to_owned())
@@ -146,7 +150,8 @@ impl Mapping {
         self.order(fields, &self.variables(address, timing), timing)
     }
 
-    /// A command without a message of its own in the mapping is sent as the attributes that it sets.
+    /// Builds the message for a command. If the mapping has no template for the command, it is sent as the attributes
+    /// that it sets.
     pub(crate) fn command(
         &self,
         address: &Address,
@@ -175,7 +180,7 @@ impl Mapping {
         self.downlink(append_topic.or(down.topic.as_ref()), down.fields.as_ref(), fields, variables)
     }
 
-    /// The mapping's message, with `fields` at `place`.
+    /// Fills in the mapping's message template, and inserts `fields` at the given JSON pointer.
     fn downlink(
         &self,
         topic: Option<&String>,
@@ -201,11 +206,11 @@ impl Mapping {
         let mut variables = Variables::from([("id".to_owned(), address.id.as_str().into())]);
         variables.extend(address.parts.iter().map(|(name, value)| (name.clone(), value.as_str().into())));
         let is_in_topic = self.changes("device") && self.topic.has_part("device");
-        // Twins from before the label have the topic's level as their id.
+        // Twins that were registered before the `topic_device` label existed have the topic's level as their id.
         let level = variables.get(TOPIC_DEVICE).filter(|_| is_in_topic).cloned();
         variables.insert("device".to_owned(), level.unwrap_or_else(|| address.id.as_str().into()));
         let written = |time: Option<Timestamp>| Json::from(time.map(|time| format!("{time:.0}")));
-        // Rounded up, since 0 often means no end.
+        // Round the remaining time up, because many devices read 0 as "no end".
         let left_s = until.map(|until| (until.duration_since(now).as_millis() + 999) / 1_000);
         let times = [
             ("deadline", written(deadline)),
@@ -222,14 +227,15 @@ fn seconds(seconds: u32) -> Duration {
     Duration::from_secs(seconds.into())
 }
 
-/// Objects within each other that have `value` at `pointer`.
+/// Builds nested objects that contain `value` at `pointer`.
 fn nested(pointer: &str, value: Json) -> Json {
     let keys = pointer.split('/').skip(1).map(|key| key.replace("~1", "/").replace("~0", "~"));
     let keys: Vec<_> = keys.collect();
     keys.into_iter().rev().fold(value, |inner, key| Json::Object(Map::from_iter([(key, inner)])))
 }
 
-/// Replaces the names in braces in all texts. A text that is only a name gets the type of its value. `None`: it is left out.
+/// Replaces the placeholders in all strings of `template`. A string that is only a placeholder takes the JSON type of
+/// its value. Returns `None` if the template is a string that must be omitted.
 fn fill(template: &Json, variables: &Variables) -> Result<Option<Json>, Refusal> {
     let lacks_value = |name: &&str| variables.get(*name).is_some_and(Json::is_null);
     let filled = match template {
@@ -271,14 +277,14 @@ fn fill_text(template: &str, variables: &Variables) -> Result<String, Refusal> {
     Ok(filled + rest)
 }
 
-/// The text before the first name in braces, the name, and the text after it.
+/// Splits `text` into the text before its first placeholder, the placeholder's name, and the text after it.
 fn next_name(text: &str) -> Option<(&str, &str, &str)> {
     let (before, rest) = text.split_once('{')?;
     let (name, after) = rest.split_once('}')?;
     Some((before, name, after))
 }
 
-/// The names in braces in all texts of `template`.
+/// Returns the names of the placeholders in all strings of `template`.
 pub(super) fn names_in(template: &Json) -> Vec<&str> {
     match template {
         Json::String(text) => {

@@ -39,7 +39,7 @@ pub(super) struct File {
     pub(super) down: Down,
 }
 
-/// Messages to devices.
+/// The `down` section, which describes messages to devices.
 #[derive(Debug, Default, PartialEq, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(super) struct Down {
@@ -50,7 +50,8 @@ pub(super) struct Down {
     pub(super) repeat_after_s: Option<u32>,
     pub(super) rate_max: Option<f64>,
     pub(super) outage_max_s: Option<u32>,
-    /// `Some(None)`: the file says `null`, which removes that of the format.
+    /// The release message. `Some(None)` means that the file sets it to `null`, which removes the format's release
+    /// message.
     #[serde(deserialize_with = "stated")]
     pub(super) release: Option<Option<Release>>,
     pub(super) commands: BTreeMap<String, Json>,
@@ -63,7 +64,7 @@ pub(super) struct Release {
     pub(super) topic: Option<String>,
     pub(super) fields: Option<Pointer>,
     pub(super) message: Option<Json>,
-    /// By attribute, as the device takes them.
+    /// The value that releases each attribute. It is sent as written, without conversion.
     pub(super) values: BTreeMap<String, Json>,
 }
 
@@ -76,16 +77,18 @@ impl File {
         Ok(serde_saphyr::from_str(text)?)
     }
 
-    /// These keys, and those of `format` that they leave out.
+    /// Merges this file over the built-in `format`, which supplies the keys that this file omits.
     pub(super) fn over(self, format: Self) -> Self {
         let mut attributes = format.attributes;
         attributes.extend(self.attributes);
-        // The format's topic would not reach the devices of other topics, unless only their beginning differs.
+        // If the user changed the uplink topic, the format's downlink topic would miss the devices. It can be adapted
+        // only if the topics differ just in their prefix.
         let down_topic = match (&self.topic, &format.topic) {
             (Some(own), Some(default)) => format.down.topic.as_ref().and_then(|down| moved(down, default, own)),
             _ => format.down.topic.clone(),
         };
-        // Another time may be that of a measurement, which can be long before its uplink.
+        // If the user takes the time from another field, that may be the time of measurement, long before the uplink.
+        // It must then not be checked against the server's time.
         let has_default_time = self.time.is_none() || self.time == format.time;
         let default_server_time = if has_default_time { format.server_time } else { None };
         Self {
@@ -116,7 +119,8 @@ impl File {
 }
 
 impl Down {
-    /// These keys, and those of `format` that they leave out. `moved_topic` is its topic for the user's devices.
+    /// Merges this section over that of `format`, which supplies the omitted keys. `moved_topic` is the format's
+    /// downlink topic, adapted to the user's uplink topic.
     fn over(self, format: Self, moved_topic: Option<String>) -> Self {
         let mut message = format.message;
         if let Some(own) = self.message {
@@ -143,14 +147,16 @@ impl Down {
     }
 }
 
-/// A format's topic `other` beside `own`, if that ends like the format's `usual` one.
+/// Derives a sibling of the user's topic `own` by replacing its last level with that of the format's topic `other`.
+/// Returns `None` unless `own` ends in the same level as the format's default topic.
 fn beside(other: &str, default: &str, own: &str) -> Option<String> {
     let (before, last) = own.rsplit_once('/')?;
     let (_, other_last) = other.rsplit_once('/')?;
     (last == default.rsplit_once('/')?.1).then(|| format!("{before}/{other_last}"))
 }
 
-/// The topic `down` of a format whose `usual` topic was replaced by `own`: with the levels of `own` up to the device.
+/// Adapts a format's downlink topic `down` to the user's uplink topic `own`, by taking the levels before the device
+/// from `own`. Returns `None` if `own` differs from the format's uplink topic after the device, or has a `+` before it.
 fn moved(down: &str, default: &str, own: &str) -> Option<String> {
     let split = |topic: &str| {
         let topic = super::topic::without_share(topic).replace("{device#}", "{device}");
@@ -161,7 +167,7 @@ fn moved(down: &str, default: &str, own: &str) -> Option<String> {
     is_alike.then_some(before + "{device}" + &split(down)?.1)
 }
 
-/// Adds the members of `own` to `base`, at any depth of objects and arrays. Anything else replaces it.
+/// Merges `own` into `base`, recursing into objects and arrays. Any other value replaces the one in `base`.
 pub(super) fn merge(base: &mut Json, own: Json) {
     match (base, own) {
         (Json::Object(base), Json::Object(own)) => {
@@ -194,7 +200,7 @@ impl TryFrom<String> for Pointer {
     }
 }
 
-/// One item, or a list of which the first that gives a value counts.
+/// A single item or a list of alternatives. The first alternative that yields a value is used.
 #[derive(Debug, PartialEq)]
 pub(super) struct FirstOf<T>(pub(super) Vec<T>);
 
@@ -204,7 +210,8 @@ impl<'de, T: Deserialize<'de> + From<Pointer>> Deserialize<'de> for FirstOf<T> {
     }
 }
 
-/// An untagged enum would do the same, but without saying which key is wrong.
+/// Deserializes one item or a list of items. An untagged enum would also work, but its errors would not name the wrong
+/// key.
 struct Items<T>(PhantomData<T>);
 
 impl<'de, T: Deserialize<'de> + From<Pointer>> Visitor<'de> for Items<T> {

@@ -1,4 +1,5 @@
-//! Finds the keys of a user's file that can have no effect, so that the connector names them at its start.
+//! Finds the keys of a user's mapping file that can have no effect, so that the connector can warn about them at
+//! startup.
 
 use kvarter_api::v1::{Attribute, ValueType};
 
@@ -6,7 +7,7 @@ use super::Mapping;
 use super::file::{Down, File};
 use crate::connector::{Kinds, kind_named};
 
-/// How messages arrive.
+/// The protocol over which messages arrive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Transport {
     Mqtt,
@@ -14,7 +15,8 @@ pub(crate) enum Transport {
 }
 
 impl File {
-    /// Of the keys whose effect depends on it, those that these keys set otherwise than `format`.
+    /// Returns the keys that this file sets to a different value than `format`. Only keys for which that difference
+    /// matters are compared.
     pub(super) fn changed_keys(&self, format: &Self) -> Vec<&'static str> {
         fn changes<T: PartialEq>(own: Option<&T>, default: Option<&T>) -> bool {
             own.is_some() && own != default
@@ -37,12 +39,13 @@ impl Mapping {
         self.changed_keys.contains(&key)
     }
 
-    /// Whether the user has rules that only messages of the format pass through.
+    /// Returns whether the user has changed the format. Such changes do not apply to NGSI-LD entities.
     pub(crate) fn has_own_rules(&self) -> bool {
         !self.own_attributes.is_empty() || !self.changed_keys.is_empty()
     }
 
-    /// A sentence for each key without effect. They are no errors, since one file may serve several connectors.
+    /// Returns a warning for each key that has no effect. These are not errors, because one file may serve several
+    /// connectors.
     pub(crate) fn idle_keys(&self, kinds: &Kinds, transport: Transport) -> Vec<String> {
         let file = &self.file;
         let is_http = transport == Transport::Http;

@@ -1,4 +1,5 @@
-//! Where the keys of a mapping were set, so that a fault can name an option, or a line of the file. Pure.
+//! Records where the keys of a mapping were set, so that an error can name the command-line option or the line of the
+//! file. Pure.
 
 use std::fmt::Display;
 use std::path::{Path, PathBuf};
@@ -11,7 +12,7 @@ use crate::key_error::ConfigKeyError;
 pub(crate) struct Origin {
     pub(super) file: Option<PathBuf>,
     pub(super) text: String,
-    /// The keys that options set, such as `down.rate_max`.
+    /// The keys that were set by command-line options, such as `down.rate_max`.
     pub(super) options: Vec<&'static str>,
 }
 
@@ -20,7 +21,7 @@ impl Origin {
         Self { file: Some(file.to_owned()), text, options: Vec::new() }
     }
 
-    /// Takes an error that blames a key of the mapping, such as `down.topic`, or one of its syntax.
+    /// Adds the location to a syntax error, or to an error about a key of the mapping such as `down.topic`.
     pub(crate) fn locate(&self, error: &anyhow::Error) -> anyhow::Error {
         let message = format!("{error:#}");
         let key = error.downcast_ref::<ConfigKeyError>().map_or("", |keyed| keyed.fault.key.as_str());
@@ -41,7 +42,7 @@ impl Origin {
     }
 }
 
-/// The line of a dotted key in YAML, or else that of the nearest key above it which is found.
+/// Returns the line of a dotted key in YAML text. If the key is missing, returns the line of its nearest ancestor.
 fn line_of(text: &str, key: &str) -> Option<u64> {
     let mut names = key.split('.');
     let top = format!("{}:", names.next()?);
@@ -60,7 +61,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_key_is_found_below_its_parent_in_both_styles() {
+    fn a_key_is_found_below_its_parent_in_block_and_flow_style() {
         let text = "topic: a\nattributes: {level: /l}\ndown:\n  append_topic: b\n  topic: c\n";
         let keys = ["topic", "attributes.level", "down.topic", "down.message", "kind"];
         assert_eq!(keys.map(|key| line_of(text, key)), [Some(1), Some(2), Some(5), Some(3), None]);

@@ -15,15 +15,15 @@ pub(super) struct Rule {
     pub(super) pointer: Pointer,
     pub(super) factor: Option<f64>,
     pub(super) offset: Option<f64>,
-    /// Of the result, if it is not that of the attribute.
+    /// The unit of the converted value, if it differs from the attribute's unit.
     pub(super) unit: Option<String>,
-    /// How far a result may be outside of its attribute's range, and count as the nearest bound.
+    /// How far a converted value may lie outside the attribute's range and still be clamped to the nearest bound.
     #[serde(default)]
     pub(super) tolerance: f64,
-    /// To whole numbers, in both directions.
+    /// Whether to round to whole numbers, both for readings and for desired values.
     #[serde(default)]
     pub(super) round: bool,
-    /// The attribute's value for each of the device's.
+    /// A lookup table from the device's values to the attribute's values.
     #[serde(default)]
     pub(super) values: BTreeMap<String, Json>,
     /// Where a desired value goes, within `down.fields`. Default: the last part of `pointer`.
@@ -41,7 +41,7 @@ impl Rule {
         self.factor.is_some() || self.offset.is_some() || self.round
     }
 
-    /// The attribute's value for the device's.
+    /// Converts a value from the device to the attribute's value.
     pub(super) fn up(&self, found: &Json) -> Result<Json, Refusal> {
         if !self.values.is_empty() {
             let key = text(found).unwrap_or_default();
@@ -59,7 +59,7 @@ impl Rule {
         scaled.ok_or_else(|| format!("{} is too large", shown(found)))
     }
 
-    /// The device's value for the attribute's; `None` if the table lacks it.
+    /// Converts a desired value to the device's value. Returns `None` if the lookup table does not contain it.
     pub(super) fn down(&self, desired: &Json) -> Option<Json> {
         if !self.values.is_empty() {
             let (key, _) = self.values.iter().find(|(_, value)| is_same(value, desired))?;
@@ -81,7 +81,7 @@ impl Rule {
     }
 }
 
-/// YAML reads `on` without quotes as `true`.
+/// Compares a value of the lookup table with a desired value, allowing for YAML reading an unquoted `on` as `true`.
 fn is_same(in_table: &Json, desired: &Json) -> bool {
     match in_table {
         Json::Bool(in_table) => boolean(desired) == Some(*in_table),

@@ -1,4 +1,4 @@
-//! The formats and the keys of mapping files, on messages in the form that their makers document.
+//! Tests the built-in formats and the keys of mapping files, with messages in the form that their vendors document.
 
 mod hand_back;
 mod real_devices;
@@ -36,7 +36,7 @@ fn one(mapping: &Mapping, topic: &str, message: &Json) -> Observation {
     observation.unwrap()
 }
 
-/// Of a message that expires at noon.
+/// Returns the timing of a message that expires at noon.
 fn timing() -> Timing {
     Timing { now: noon(), deadline: Some(noon()), until: None, appends: false }
 }
@@ -132,7 +132,7 @@ fn a_zigbee_lamp_reports_each_level_that_it_is_set_to() {
 }
 
 #[test]
-fn the_zigbee_bridge_says_whether_it_is_online() {
+fn the_zigbee_bridge_reports_whether_it_is_online() {
     let mapping = mapping("format: zigbee2mqtt\ntopic: zigbee2mqtt/lamps/{device#}");
     assert_eq!(mapping.source_state("zigbee2mqtt/bridge/state", br#"{"state":"offline"}"#), Some(false));
     assert_eq!(mapping.source_state("zigbee2mqtt/bridge/state", b"Online"), Some(true));
@@ -151,7 +151,7 @@ fn neither_a_common_value_nor_one_out_of_range_confirms_a_kind() {
 }
 
 #[test]
-fn a_level_within_the_tolerance_is_the_bound_and_a_sensors_error_code_is_not() {
+fn a_level_within_the_tolerance_is_clamped_but_a_sensor_error_code_is_not() {
     let mapping = mapping("attributes: {fillingLevel: {pointer: /cm, factor: -0.01, offset: 1.2, tolerance: 0.2}}");
     for (distance, level) in [(5, json!(1)), (70, json!(0.5)), (130, json!(0)), (6_553, json!(-64.33))] {
         let observation = one(&mapping, "devices/bin", &json!({ "cm": distance }));
@@ -200,7 +200,7 @@ fn a_bare_value_is_taken_by_the_empty_pointer() {
 }
 
 #[test]
-fn a_command_is_its_own_message_or_the_attributes_that_it_sets() {
+fn a_command_is_sent_with_its_template_or_as_the_attributes_that_it_sets() {
     let address = Address { id: "a".to_owned(), parts: Vec::new() };
     let send = |yaml: &str, action: &str, argument: &str| {
         let arguments = [(argument.to_owned(), Value::from(3.0))].into();

@@ -13,14 +13,15 @@ use crate::key_error::{at_key, require};
 use crate::observation::Refusal;
 use crate::values::{number, shown, text};
 
-/// In seconds this is the year 5138, and in milliseconds 1973. So the size of a number tells its unit.
+/// The largest number that is read as seconds. In seconds it is the year 5138 and in milliseconds 1973, so the size of
+/// a timestamp reveals its unit.
 const SECONDS_MAX: f64 = 1e11;
 
 #[derive(Debug)]
 pub(super) struct TimeReader {
-    /// For `strptime`.
+    /// The `strptime` format of the timestamps.
     format: Option<String>,
-    /// Of times without an offset.
+    /// The time zone for timestamps that have no UTC offset.
     zone: Option<TimeZone>,
 }
 
@@ -51,7 +52,8 @@ impl TimeReader {
         Ok(Self { format, zone: zone.map(parse).transpose()? })
     }
 
-    /// Of a local time that occurs twice, it takes the one that is nearer to `now`.
+    /// Parses a timestamp. A local time that occurs twice, at the end of daylight saving time, resolves to the one
+    /// nearer to `now`.
     pub(super) fn read(&self, json: &Json, now: Timestamp) -> Result<Timestamp, Refusal> {
         let written = text(json).unwrap_or_default();
         let (exact, local) = match self.format.as_ref().map(|format| strtime::parse(format, written.trim())) {

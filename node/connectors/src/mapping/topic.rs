@@ -2,7 +2,7 @@
 
 #[derive(Debug)]
 pub(super) struct TopicPattern {
-    /// `$share/GROUP/`, or nothing.
+    /// The prefix `$share/GROUP/` of a shared subscription, or empty.
     share: String,
     levels: Vec<Level>,
 }
@@ -10,13 +10,13 @@ pub(super) struct TopicPattern {
 #[derive(Debug)]
 enum Level {
     Literal(String),
-    /// `+` or `{name}`
+    /// A wildcard for one level: `+` or `{name}`.
     One(Option<String>),
-    /// `#` or `{name#}`
+    /// A wildcard for all remaining levels: `#` or `{name#}`.
     Rest(Option<String>),
 }
 
-/// Without the prefix of a shared subscription.
+/// Strips the `$share/GROUP/` prefix of a shared subscription.
 pub(super) fn without_share(pattern: &str) -> &str {
     pattern.strip_prefix("$share/").and_then(|rest| rest.split_once('/')).map_or(pattern, |(_group, rest)| rest)
 }
@@ -54,7 +54,8 @@ impl TopicPattern {
         self.levels.iter().any(|level| matches!(level, Level::One(None) | Level::Rest(_)))
     }
 
-    /// The levels of a matching topic that are under `+` or `#`, and so may be anything but a device's id.
+    /// Returns the levels of a matching topic that fall under `+` or `#`. Such levels may name an event instead of a
+    /// device.
     pub(super) fn open_levels<'a>(&'a self, topic: &'a str) -> impl Iterator<Item = &'a str> {
         let matches = self.parts(topic).is_some();
         let is_open = move |index: usize| {
@@ -86,7 +87,7 @@ impl TopicPattern {
 
 impl Level {
     fn parse(text: &str) -> Option<Self> {
-        // Names become labels.
+        // The names of wildcards become labels, so they must be valid label names.
         let name = |name: &str| {
             let is_valid = name.starts_with(|first: char| first.is_ascii_lowercase())
                 && name.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'_'));

@@ -10,27 +10,27 @@ use super::{Mapping, TOPIC_DEVICE, read_time};
 use crate::observation::{Address, Field, Message, OFFLINE, Observation, Refusal, listed};
 use crate::values::{boolean, place, shown, text};
 
-/// Elements of an array in one message.
+/// Maximum number of array elements in one message.
 pub(crate) const MESSAGE_ELEMENTS_MAX: usize = 1_000;
 const TOPIC_BYTES_MAX: usize = 512;
-/// A device's id, and a value that all elements of an array share.
+/// Maximum length of a device's id, and of a value that all elements of an array share.
 const SHARED_BYTES_MAX: usize = 256;
 
-/// A message's time may differ this much from that of the server that has received it.
+/// How far the timestamp in a message may differ from the time at which the network server received it.
 const TRANSIT: SignedDuration = SignedDuration::from_secs(10);
 
 pub(crate) struct Converted {
     pub(crate) message: Message,
-    /// For the operator, if a wrong time was replaced by the server's.
+    /// A notice for the operator, if a wrong timestamp was replaced by the network server's time.
     pub(crate) wrong_clock: Option<String>,
 }
 
 /// What all elements of a message share.
 struct Context<'a> {
-    /// The named parts of its topic.
+    /// The named parts of the message's topic.
     parts: Vec<(&'a str, &'a str)>,
     now: Timestamp,
-    /// A time that was replaced.
+    /// A wrong timestamp that was found in the message and replaced.
     wrong_time: Option<String>,
 }
 
@@ -38,7 +38,7 @@ struct Context<'a> {
 #[derive(Clone, Copy)]
 struct Element<'a> {
     own: &'a Json,
-    /// The message around it.
+    /// The enclosing message, if this is an element of an array.
     outer: Option<&'a Json>,
 }
 
@@ -56,7 +56,8 @@ impl<'a> Element<'a> {
         pointers?.0.iter().find_map(|pointer| self.at(pointer))
     }
 
-    /// The field by the first rule that gives a value; `None` if none of their pointers leads anywhere.
+    /// Extracts a field with the first rule that yields a value. Returns `None` if no rule's pointer is found in the
+    /// message.
     fn field(self, name: &str, rules: &[Rule]) -> Option<Field> {
         let mut refused = None;
         for (index, rule) in rules.iter().enumerate() {
@@ -70,7 +71,8 @@ impl<'a> Element<'a> {
             if field.value.is_ok() {
                 return Some(field);
             }
-            // A miss in one rule's table leaves the value to the next rule, even if that finds nothing.
+            // A value that is missing from a rule's lookup table is not refused if another rule follows, even if that
+            // rule finds nothing.
             if rule.values.is_empty() || index + 1 == rules.len() {
                 refused = Some(field);
             }
@@ -80,9 +82,9 @@ impl<'a> Element<'a> {
 }
 
 impl Mapping {
-    /// Whether a level of a topic, or the name of an event, says that the message has no readings.
+    /// Returns whether `word`, a topic level or an event name, marks a message that has no readings.
     pub(crate) fn ignores(&self, word: &str) -> bool {
-        // The connector may get its own releases.
+        // The subscription may also match the releases that the connector itself publishes.
         let release_topic = self.own_release().and_then(|release| release.topic.as_deref());
         self.file.ignore.iter().flatten().any(|ignored| ignored == word)
             || release_topic.is_some_and(|topic| topic.rsplit('/').next() == Some(word))
@@ -93,19 +95,20 @@ impl Mapping {
         self.state_topic() == Some(topic) || self.topic.open_levels(device_topic).any(|level| self.ignores(level))
     }
 
-    /// The topic of a device, if `topic` is the one that says whether it is online.
+    /// If `topic` is the availability topic of a device, returns that device's data topic.
     pub(crate) fn availability_of<'t>(&self, topic: &'t str) -> Option<&'t str> {
         let (device_topic, last) = topic.rsplit_once('/')?;
         let is_availability = self.file.availability.as_deref() == Some(last) && !self.changes("device");
         (is_availability && self.topic.parts(device_topic).is_some()).then_some(device_topic)
     }
 
-    /// Whether the source is online, if the message says that.
+    /// Returns whether the source is online, or `None` if this is not a message about the state of the source.
     pub(crate) fn source_state(&self, topic: &str, payload: &[u8]) -> Option<bool> {
         if self.state_topic() == Some(topic) { is_online(payload) } else { None }
     }
 
-    /// A message whose topic does not match has to name its device itself.
+    /// Converts a message from a device to observations. If the topic does not match the pattern, the payload must
+    /// contain the device's id.
     pub(crate) fn convert(&self, topic: &str, payload: &[u8], now: Timestamp) -> Converted {
         let availability_of = self.availability_of(topic);
         let parts = self.topic.parts(availability_of.unwrap_or(topic)).unwrap_or_default();
@@ -159,7 +162,7 @@ impl Mapping {
         })
     }
 
-    /// `None`: it is an event without a payload, such as a join.
+    /// Converts one element of a message. Returns `None` for an event without a payload, such as a LoRaWAN join.
     fn observe(&self, element: Element<'_>, ctx: &mut Context<'_>) -> Result<Option<Observation>, Refusal> {
         let device = self.device(element, ctx)?;
         let fields = self.fields(element);
@@ -172,7 +175,8 @@ impl Mapping {
         Ok(Some(Observation { time: self.time(element, ctx)?, fields: fields?, ..device }))
     }
 
-    /// An observation that says only which device it is. The user's pointers override the topic.
+    /// Returns an observation that identifies the device but has no values yet. The user's pointers override the parts
+    /// of the topic.
     fn device(&self, element: Element<'_>, ctx: &Context<'_>) -> Result<Observation, Refusal> {
         let file = &self.file;
         let part = |name| ctx.parts.iter().find(|(part, _)| *part == name).map(|(_, value)| (*value).to_owned());
@@ -198,7 +202,8 @@ impl Mapping {
         })
     }
 
-    /// The server's time counts if the message's own agrees neither with it nor with the arrival.
+    /// Returns the time of a message. The network server's time is used if the message's own timestamp agrees neither
+    /// with that time nor with the time of arrival.
     fn time(&self, element: Element<'_>, ctx: &mut Context<'_>) -> Result<Option<Timestamp>, Refusal> {
         let of_server = element.first(self.file.server_time.as_ref()).and_then(read_time);
         let Some(written) = element.first(self.file.time.as_ref()) else { return Ok(of_server) };
@@ -231,7 +236,7 @@ impl Mapping {
                 None => {}
             }
         }
-        // So that `--try` can name the rules that find nothing.
+        // Add an empty field for each rule that found nothing, so that `--try` can list those rules.
         for name in &self.own_attributes {
             if !fields.iter().any(|field| field.name == *name) {
                 fields.push(Field::new(name, Json::Null));
@@ -268,7 +273,7 @@ impl Mapping {
     }
 }
 
-/// What a message of a source or a device says about its connection.
+/// Parses whether a status message of a source or a device means online or offline.
 fn is_online(payload: &[u8]) -> Option<bool> {
     let state = String::from_utf8_lossy(payload).to_lowercase();
     if let Ok(Json::Object(members)) = serde_json::from_str(&state)

@@ -1,12 +1,13 @@
 //! Restores words such as `OFF` in the messages to devices, which YAML reads as booleans unless they have quotes.
 //!
-//! Only a table of `values` shows that a field takes such a word. Elsewhere a device may rely on the boolean.
+//! A word is restored only if a `values` table shows that the field accepts it. In other fields, a device may expect
+//! the boolean.
 
 use serde_json::Value as Json;
 
 use super::file::File;
 
-/// `text` is the user's mapping file.
+/// Restores the words in the `down` section of `file`. `text` is the source of the user's mapping file.
 pub(super) fn restore(file: &mut File, text: &str) {
     let options = serde_saphyr::options! { strict_booleans: true };
     let written: Json = serde_saphyr::from_str_with_options(text, options).unwrap_or_default();
@@ -35,7 +36,8 @@ pub(super) fn restore(file: &mut File, text: &str) {
     }
 }
 
-/// `words` has the names of fields, each with a word that it takes.
+/// Replaces booleans in `value` with the words that were `written` in the file. `words` has pairs of a field name and a
+/// word that the field accepts.
 fn restore_field(field: &str, value: &mut Json, written: &Json, words: &[(&str, &str)]) {
     match value {
         Json::Bool(_) if written.as_str().is_some_and(|word| words.contains(&(field, word))) => {
@@ -62,7 +64,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_word_of_a_table_needs_no_quotes_in_its_field() {
+    fn a_word_from_a_values_table_needs_no_quotes_in_a_message_template() {
         let text = "attributes: {powerState: {pointer: /state, values: {ON: on, OFF: off}}}\n\
             down: {commands: {stop: {state: OFF, confirmed: OFF}}, release: {values: {powerState: ON}}}";
         let mut file = File::parse(text).unwrap();

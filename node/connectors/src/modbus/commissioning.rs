@@ -1,6 +1,6 @@
-//! `kvarter connect modbus read`: reads a device once, and shows what its mapping makes of it.
+//! `kvarter connect modbus read`: reads a device once, and shows the values that its mapping produces.
 //!
-//! It never writes to the device, and needs no cluster. `report.rs` words the result.
+//! The command never writes to the device, and needs no cluster. `report.rs` formats the result.
 
 mod report;
 
@@ -25,9 +25,10 @@ use super::sunspec::{Discovery, Settings};
 use crate::connector::{Kinds, kind_named};
 use crate::naming::is_for_sources;
 
-/// The cluster only improves the result, so nobody should wait long for it.
+/// How long to wait for the cluster's kinds. It is short, because the command also works without them.
 const CLUSTER_TIMEOUT: Duration = Duration::from_secs(3);
-/// Some devices ignore a request for registers that they lack, so one timeout does not show that a device is dead.
+/// Number of unanswered requests after which a device counts as dead. One is not enough, because some devices ignore
+/// requests for registers that they lack.
 const SILENT_REQUESTS: usize = 3;
 
 const EXAMPLES: &str = "\
@@ -69,7 +70,7 @@ impl ReadArguments {
         let output = Output::new(self.json);
         let runtime = Needs::default().runtime()?;
         let report = runtime.block_on(Box::pin(self.read(connection)));
-        // The look-up of a cluster's name may still be waiting.
+        // Do not wait for background tasks: the DNS lookup of the cluster may still be blocked.
         runtime.shutdown_background();
         let report = report?;
         output.print(&report.json(), &report)?;
@@ -112,7 +113,7 @@ impl ReadArguments {
 }
 
 impl Unit {
-    /// Repeats a request without an answer, since that may only be late.
+    /// Reads a block of registers. Retries if there is no response, because the device may just be slow.
     async fn read(&mut self, block: Block) -> Result<Vec<u16>, LineError> {
         let mut repeats = if self.has_answered { 2 } else { 1 };
         loop {
@@ -222,13 +223,13 @@ fn is_answer(reply: &Result<Vec<u16>, LineError>) -> bool {
     matches!(reply, Ok(_) | Err(LineError::Exception(_)))
 }
 
-/// `None` without a profile, or without an answer.
+/// Fetches the cluster's kinds. Returns `None` if no connection profile exists or the cluster does not answer in time.
 async fn cluster_kinds(connection: &ConnectionArguments) -> Option<Kinds> {
     let listed = Box::pin(async { anyhow::Ok(connection.connect().await?.kinds().await?) });
     timeout(CLUSTER_TIMEOUT, listed).await.ok()?.ok().map(by_name)
 }
 
-/// Returns the built-in kinds. The mapping of a town's own kind stays unchecked.
+/// Checks the mapping against the built-in kinds, and returns them. A mapping for a custom kind is not checked.
 fn check_without_cluster(mapping: &mut Mapping, report: &mut Report) -> anyhow::Result<Kinds> {
     let kinds = built_in_kinds();
     let unknown = mapping.kinds().iter().find_map(|kind| kind_named(&kinds, kind).err());

@@ -1,4 +1,4 @@
-//! What a device's twin shows about its Modbus line. Pure.
+//! The status of a device's Modbus line, as its twin shows it. Pure.
 
 use kvarter_api::v1::Kind;
 use kvarter_kit::printable;
@@ -6,7 +6,7 @@ use kvarter_records::modbus::{ERROR, STATUS, WRITES};
 
 use crate::observation::Field;
 
-/// What a text attribute takes by default.
+/// Maximum length of the error text: the default limit of a text attribute.
 const ERROR_BYTES: usize = 256;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -21,7 +21,7 @@ pub(super) enum ModbusStatus {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct LineCondition {
     pub(super) status: ModbusStatus,
-    /// With the status ok, it names the values that cannot be known, if any.
+    /// The cause of the status. If the status is `Ok`, the text names any values that could not be determined.
     pub(super) error: String,
 }
 
@@ -42,7 +42,7 @@ impl ModbusStatus {
 }
 
 impl LineCondition {
-    /// Those that `kind` has. `writes` is absent if the mapping only reads.
+    /// Returns the status fields for which `kind` has an attribute. `writes` is `None` if the mapping is read-only.
     pub(super) fn fields(&self, writes: Option<u32>, kind: &Kind) -> Vec<Field> {
         let mut fields = vec![Field::new(STATUS, self.status.name()), Field::new(ERROR, self.error.as_str())];
         fields.extend(writes.map(|writes| Field::new(WRITES, writes)));

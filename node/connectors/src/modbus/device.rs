@@ -1,6 +1,7 @@
-//! One twin on a line: its next request, and what follows from the reply. Pure.
+//! The state of one polled Modbus device: which request it sends next, and how it handles the reply. Pure.
 //!
-//! It goes one request at a time, so that the units of a line can take turns. `steering.rs` decides what is written.
+//! A device issues one request at a time, so that the units on a line can take turns. `steering.rs` decides what is
+//! written.
 
 mod discovery;
 mod overdue;
@@ -25,15 +26,17 @@ use super::sunspec::ModelSearch;
 use super::turn::{Need, Rhythm, Urgency};
 use crate::observation::{Field, Refusal};
 
-/// After a request without an answer, and after a poll that has failed.
+/// Backoff after an unanswered request or a failed poll.
 const BACKOFF: Backoff = Backoff { first: Duration::from_millis(500), max: Duration::from_secs(10) };
-/// After this many requests in a row without an answer, a unit is only probed. One may be a lost frame.
+/// After this many unanswered requests in a row, a unit counts as dead and is only probed. A single one may just be a
+/// lost frame.
 const SILENCES_OF_DEAD: u32 = 2;
-/// A new device is polled within this time.
+/// Maximum delay before a new device is first polled.
 const FIRST_POLL: Duration = Duration::from_secs(5);
-/// While its polls fail, a SunSpec device is discovered again after this many.
+/// While the polls of a SunSpec device fail, its models are discovered again after every this many polls.
 const POLLS_PER_DISCOVERY: u32 = 30;
-/// A sound device shows a fault once that has lasted for this many polls, or for [`FAULT_TIME`].
+/// A healthy device reports a fault only once the fault has lasted for this many polls or for [`FAULT_TIME`], whichever
+/// is shorter.
 const FAULT_POLLS: u32 = 3;
 const FAULT_TIME: Duration = Duration::from_secs(15);
 
@@ -48,23 +51,24 @@ pub(super) struct PolledDevice {
     pub(super) steering: Steering,
     pub(super) gaps: Gaps,
     pub(super) memory: RegisterMemory,
-    /// `None` before the first discovery.
+    /// The meaning of the registers. For a SunSpec device, it is `None` until the first discovery.
     model: Option<Arc<dyn Model>>,
-    /// Only for SunSpec.
+    /// The state of model discovery. Only SunSpec devices have it.
     search: Option<ModelSearch>,
-    /// What an overdue round still has to read, the next one last.
+    /// The blocks that must still be read before an overdue release or watchdog feed can be written. The next block is
+    /// last.
     overdue_reads: Vec<Block>,
-    /// It has sent an ordinary read since its last overdue round.
+    /// Whether the device has sent a normal read since it last attempted an overdue write.
     has_read: bool,
     poll: Option<OpenPoll>,
     rhythm: Rhythm,
     poll_at: Instant,
-    /// It sends no request before this.
+    /// The device sends no request before this time.
     resume_at: Instant,
     silences: u32,
-    /// Polls in a row in which a block has failed.
+    /// Number of consecutive polls in which a block failed.
     flawed_polls: u32,
-    /// Without what the steering says. `None` before the first result.
+    /// The result of polling, not including problems with writes. `None` before the first result.
     condition: Option<LineCondition>,
     faulty_since: Option<Instant>,
     has_lease: bool,
@@ -73,13 +77,13 @@ pub(super) struct PolledDevice {
 
 struct OpenPoll {
     began_at: Instant,
-    /// When it was due, unless only the steering has asked for it.
+    /// When the poll was scheduled, or `None` if it is an extra poll that the steering requested.
     due_at: Option<Instant>,
     /// The index of the next block.
     next: usize,
     registers: Registers,
     flaw: Option<Refusal>,
-    /// What a sound SunSpec device leaves unknown.
+    /// The reasons why some values of an otherwise healthy SunSpec device are unknown.
     unknown: Vec<Refusal>,
     is_answered: bool,
 }
@@ -122,14 +126,15 @@ impl PolledDevice {
         self.steering.advance(now, day, has_lease);
     }
 
-    /// Call it before [`PolledDevice::advance`], and again before [`PolledDevice::need`].
+    /// Updates what the device knows about the twins that share its registers. Call it before
+    /// [`PolledDevice::advance`], and again before [`PolledDevice::need`].
     pub(super) fn heed(&mut self, partners: Partners) {
         self.steering.touched_at = partners.touched_at.into_iter().fold(self.steering.touched_at, Instant::max);
         self.memory.merge(&partners.memory);
         self.partners = partners;
     }
 
-    /// From a poll until the plant shows the writes that have followed from it.
+    /// A device is busy from the start of a poll until the plant shows the effect of the resulting writes.
     pub(super) fn is_busy(&self) -> bool {
         self.poll.is_some() || self.is_writing() || self.is_settling()
     }
@@ -146,7 +151,7 @@ impl PolledDevice {
         self.silences == 0 && self.flawed_polls == 0
     }
 
-    /// Otherwise it uses the line only to end holds.
+    /// Returns whether the device polls and reports readings. If not, it uses the line only to release desired values.
     pub(super) fn reports(&self) -> bool {
         self.has_lease && !self.steering.is_leaving()
     }
@@ -155,7 +160,8 @@ impl PolledDevice {
         self.silences >= SILENCES_OF_DEAD
     }
 
-    /// Steering is due at once, and a poll before the next one. A slow poll lets others go between its requests.
+    /// Returns when the device needs the line. Steering has no slack, while a poll may take until the next poll is due.
+    /// A slow poll lets other devices go between its requests.
     pub(super) fn need(&self) -> Option<Need> {
         let waits = self.partners.is_busy && !self.is_busy();
         if (self.partners.is_writing && !self.is_writing()) || (waits && self.partners.is_settling) {
@@ -177,7 +183,7 @@ impl PolledDevice {
         Some(Need { at, deadline, probe, urgency })
     }
 
-    /// `None`: the steering has nothing more to write.
+    /// Returns the next request to send, or `None` if the current round of writes has just ended.
     pub(super) fn next_request(&mut self, now: Instant) -> Option<DeviceRequest> {
         let Some(model) = self.model.clone() else { return self.discovery_block().map(DeviceRequest::Read) };
         self.start_if_overdue(model.as_ref(), now);
@@ -202,7 +208,7 @@ impl PolledDevice {
         }
         let blocks = model.blocks();
         if self.is_dead() {
-            // In turn, since a unit may ignore one block.
+            // Probe with each block in turn, because a unit may ignore one particular block.
             return Some(DeviceRequest::Read(blocks[self.silences as usize % blocks.len()]));
         }
         let due_at = (self.reports() && self.poll_at <= now).then_some(self.poll_at.max(self.resume_at));
@@ -218,7 +224,7 @@ impl PolledDevice {
         Some(DeviceRequest::Read(blocks[self.poll.get_or_insert_with(begun).next]))
     }
 
-    /// Returns the readings of a poll that is complete.
+    /// Handles the result of a read. Returns the readings if this read completed a poll.
     pub(super) fn finish_read(
         &mut self,
         block: Block,
@@ -251,11 +257,11 @@ impl PolledDevice {
         Vec::new()
     }
 
-    /// An error: it is perhaps written.
+    /// Handles the result of a write. After an error, the write may or may not have been applied.
     pub(super) fn finish_write(&mut self, write: &Write, result: Result<(), Refusal>, now: Instant) {
         if result.is_ok() {
             self.remember(write.block(), &write.words, now);
-            // A poll from before an overdue release cannot confirm it.
+            // Discard the open poll: it began before this overdue release, so it cannot confirm the release.
             if self.steering.is_releasing() {
                 self.poll = None;
             }
@@ -327,7 +333,8 @@ impl PolledDevice {
         fields
     }
 
-    /// The first poll with a flaw is repeated. After that, the device is steered with the blocks that it has.
+    /// Evaluates a completed poll. The first poll with a failed block is retried. After that, the device is controlled
+    /// with the blocks that could be read.
     fn finish_poll(&mut self, model: &dyn Model, poll: OpenPoll, now: Instant) {
         let OpenPoll { began_at, due_at, mut registers, flaw, unknown, is_answered, .. } = poll;
         let mismatch = model.check(&registers).err();
@@ -344,11 +351,13 @@ impl PolledDevice {
             self.restart_discovery();
             return;
         }
-        // The first discovery does not believe that models are gone.
+        // Discover again after the second failed poll, because the first rediscovery never accepts that models have
+        // disappeared.
         if has_moved || self.flawed_polls == 2 {
             self.restart_discovery();
         }
-        // A partner's overdue round may have written since the poll has read.
+        // A twin that shares these registers may have made an overdue write since they were polled, so use their latest
+        // known contents.
         for block in model.basis() {
             if registers.words(*block).is_some() {
                 self.memory.recall(*block, Duration::MAX, now, &mut registers);

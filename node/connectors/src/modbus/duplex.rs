@@ -1,7 +1,8 @@
-//! What a twin must know of its *partners*: the twins of its unit that write one of its registers. Pure.
+//! What a twin must know about its *partners*: the other twins on the same unit that write to one of its registers.
+//! Pure.
 //!
-//! Two pumps on one controller often have one watchdog, one switch to remote control, or one command word.
-//! `mapping/sharing.rs` says what they may share.
+//! Two pumps on one controller often share a watchdog, a remote-control switch or a command word. `mapping/sharing.rs`
+//! defines what they may share.
 
 use std::sync::Arc;
 
@@ -14,16 +15,17 @@ use super::model::Held;
 
 #[derive(Default)]
 pub(super) struct Partners {
-    /// The twin waits, so that none of them writes between another's poll and its writes.
+    /// Whether a partner is busy. The twin then waits, so that no twin writes between another's poll and the writes
+    /// that are based on it.
     pub(super) is_busy: bool,
-    /// One is in a round. The twin waits even with an open poll.
+    /// Whether a partner is in a round of writes. The twin then waits even in the middle of its own poll.
     pub(super) is_writing: bool,
-    /// The write of one has not shown yet. The twin waits even with an overdue write.
+    /// Whether a partner's write has not shown up in a poll yet. The twin then delays even an overdue write.
     pub(super) is_settling: bool,
-    /// Those that need their controls, with the values that the plant has got.
+    /// The register maps of the partners that need remote control to stay on, with the values that they have written.
     pub(super) held: Vec<(Arc<RegisterMap>, Held)>,
     pub(super) memory: RegisterMemory,
-    /// When one of them may last have restarted the twin's timer.
+    /// The latest time at which a partner may have restarted the timer that it shares with this twin.
     pub(super) touched_at: Option<Instant>,
 }
 
@@ -53,7 +55,8 @@ mod tests {
     use super::*;
     use crate::modbus::test_harness::{Bench, Habit, REMOTE, WATCHDOG};
 
-    /// Both run, and have one byte each of the setpoint's register. The second is on the bench.
+    /// Sets up two running pumps that each own one byte of the setpoint register. The second pump is the one on the
+    /// bench.
     fn station() -> (Bench, PolledDevice) {
         let [mut bench, second] = ["0..7", "8..15"].map(|bits| {
             let speed = format!("speed: {{input: 0, down: {{holding: 1, bits: {bits}, release: 0}}}}");
@@ -88,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn a_release_without_a_true_poll_keeps_the_partners_bits_and_control() {
+    fn a_release_without_a_valid_poll_keeps_the_partners_bits_and_control() {
         for habit in [Habit::Blank, Habit::IgnoresReads] {
             let (mut bench, mut other) = station();
             switch(&mut bench, &mut other);

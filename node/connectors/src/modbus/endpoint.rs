@@ -1,4 +1,4 @@
-//! Where a device listens, and the networks that a connector may call. Pure.
+//! The network address of a device, and the networks that a connector is allowed to call. Pure.
 
 use std::fmt;
 use std::net::{IpAddr, Ipv6Addr};
@@ -10,7 +10,8 @@ use crate::observation::{Refusal, quoted};
 
 const PORT_DEFAULT: u16 = 502;
 
-/// `HOST` or `HOST:PORT`. Two spellings of one IP address or of one name are equal.
+/// An address of the form `HOST` or `HOST:PORT`. It is normalised, so different spellings of one IP address or name
+/// compare equal.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Endpoint {
     pub(super) host: String,
@@ -36,7 +37,8 @@ impl FromStr for Endpoint {
             return Ok(Self { host: address.to_canonical().to_string(), port });
         }
         let is_name = host.chars().all(|sign| sign.is_ascii_alphanumeric() || matches!(sign, '-' | '.' | '_'));
-        // A resolver reads `10.0.7` as 10.0.0.7 and `10.0.7.021` as 10.0.7.17, which are other plants.
+        // Refuse malformed IP addresses. A resolver would read `10.0.7` as 10.0.0.7 and `10.0.7.021` as 10.0.7.17, and
+        // so reach a different plant.
         let has_letter = host.contains(|sign: char| sign.is_ascii_alphabetic());
         if is_name && has_letter { Ok(Self { host: host.to_owned(), port }) } else { Err(malformed()) }
     }

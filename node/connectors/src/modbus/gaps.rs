@@ -1,4 +1,5 @@
-//! Finds the attributes that a device has stopped giving, so that services stop trusting their last values. Pure.
+//! Finds the attributes for which a device no longer delivers values, so that services stop trusting the last ones.
+//! Pure.
 //!
 //! The last values come from the twin, since the connector may have restarted.
 
@@ -13,11 +14,12 @@ use tokio::time::Instant;
 use super::roster::Assignment;
 use crate::observation::Field;
 
-/// A value is uncertain after this many intervals of polls without one, but not before [`GAP_SHORTEST`].
+/// A value becomes uncertain after this many poll intervals without a new one, but not before [`GAP_SHORTEST`].
 const GAP_POLLS: u32 = 3;
 const GAP_SHORTEST: Duration = Duration::from_secs(30);
 
-/// What SunSpec can give, except for properties. A device that does not answer cannot say which of them it has.
+/// All attributes that SunSpec can deliver, except properties. The full list is needed because an unresponsive device
+/// cannot be asked which of them it has.
 const SUNSPEC_ATTRIBUTES: [&str; 13] = [
     solar::ACTIVE_POWER.key.name,
     solar::ENERGY_GENERATED.key.name,
@@ -35,11 +37,11 @@ const SUNSPEC_ATTRIBUTES: [&str; 13] = [
 ];
 
 pub(super) struct Gaps {
-    /// Since when the device is polled.
+    /// When polling of the device began.
     began_at: Instant,
     /// When each attribute last had a value.
     last_value_at: BTreeMap<String, Instant>,
-    /// The attributes whose present gap is reported.
+    /// The attributes that were already reported as uncertain during their current gap.
     reported: BTreeSet<String>,
 }
 
@@ -48,7 +50,7 @@ impl Gaps {
         Self { began_at: now, last_value_at: BTreeMap::new(), reported: BTreeSet::new() }
     }
 
-    /// Takes the fields of a poll.
+    /// Records which attributes had a value in a poll.
     pub(super) fn on_poll(&mut self, fields: &[Field], now: Instant) {
         for field in fields.iter().filter(|field| field.value.is_ok() && field.has_value()) {
             self.last_value_at.insert(field.name.clone(), now);
@@ -56,8 +58,8 @@ impl Gaps {
         }
     }
 
-    /// Those of the twin's `trusted` values that are to be reported as uncertain. Another gateway may report the
-    /// attributes that the mapping does not read.
+    /// Returns the twin's `trusted` values that must now be reported as uncertain. Attributes that the mapping does not
+    /// read are skipped, because another gateway may report them.
     pub(super) fn overdue(&self, assignment: &Assignment, trusted: &[(String, Value)], now: Instant) -> Vec<Field> {
         let Assignment { mapping, kind, .. } = assignment;
         let gap = (mapping.poll * GAP_POLLS).max(GAP_SHORTEST);
@@ -89,7 +91,7 @@ mod tests {
     use crate::modbus::test_harness::{Bench, CONTROL};
 
     #[test]
-    fn a_value_that_stays_away_is_uncertain_once_for_each_gap_also_after_a_restart() {
+    fn a_missing_value_is_reported_as_uncertain_once_per_gap_even_after_a_restart() {
         let bench = Bench::new(CONTROL);
         let start = Instant::now();
         let at = |seconds: u64| start + Duration::from_secs(seconds);

@@ -1,7 +1,8 @@
-//! One connection to a controller or a gateway, which its units share. Start at [`Line::read`].
+//! One connection to a Modbus controller or gateway, shared by all units behind it. Start at [`Line::read`].
 //!
-//! `tokio-modbus` makes the frames, and checks the unit, the function and the transaction or checksum of a reply. This
-//! adds the timeout, the length and the echo. `unanswered.rs` keeps a late reply from being taken for another one.
+//! `tokio-modbus` builds the frames, and checks the unit, the function and the transaction id or checksum of a reply.
+//! This file adds the timeout, and checks the length of a read and the echo of a write. `unanswered.rs` prevents a late
+//! reply from being matched to the wrong request.
 
 mod socket;
 mod unanswered;
@@ -23,19 +24,20 @@ use self::unanswered::{Sent, Unanswered};
 pub(super) use super::endpoint::{Endpoint, Networks};
 use super::register::{Block, Register, Table, Write};
 
-/// Between two calls to a device that turns the connection away after a timeout.
+/// Pause between connection attempts to a device that refuses new connections after a timeout.
 const RECONNECT_PAUSE: Duration = Duration::from_millis(500);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct LineSettings {
     pub(super) framing: Framing,
-    /// For connecting, and again for each reply.
+    /// Timeout for connecting, and separately for each reply.
     pub(super) timeout: Duration,
-    /// Before each request.
+    /// Minimum pause before each request.
     pub(super) pause: Duration,
-    /// `None`: 16 for several registers, and for one if the device does not know 6.
+    /// The function for writing registers. If `None`, a single register is written with function 6 unless the device
+    /// rejects that, and everything else with function 16.
     pub(super) write_function: Option<WriteFunction>,
-    /// `None`: 5, and 15 if the device does not know 5.
+    /// The function for writing coils. If `None`, function 5 is used, or 15 if the device rejects 5.
     pub(super) coil_function: Option<WriteFunction>,
 }
 
@@ -45,16 +47,16 @@ pub(super) enum Framing {
     #[default]
     #[serde(alias = "TCP")]
     Tcp,
-    /// Serial frames, through a gateway that passes them on as they are.
+    /// Serial (RTU) frames, sent through a gateway that forwards them unchanged.
     #[serde(alias = "RTU")]
     Rtu,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum WriteFunction {
-    /// 6 for each register, or 5 for each coil.
+    /// One request per value: function 6 for a register, or 5 for a coil.
     Single,
-    /// 16 for registers, or 15 for coils.
+    /// One request for all values: function 16 for registers, or 15 for coils.
     Multiple,
 }
 
@@ -72,7 +74,7 @@ pub(super) enum LineError {
     Timeout(Duration),
     #[error("no reply before a release or a watchdog needed the line")]
     Interrupted,
-    /// Exception 10 or 11.
+    /// Modbus exception 10 or 11, which comes from the gateway instead of the unit.
     #[error("its gateway cannot reach the unit (exception {})", u8::from(*.0))]
     NoUnit(ExceptionCode),
     /// The unit has refused the request.
@@ -83,7 +85,7 @@ pub(super) enum LineError {
 }
 
 impl LineError {
-    /// For spans.
+    /// Returns the error code that is recorded in trace spans.
     pub(super) fn code(&self) -> &'static str {
         match self {
             Self::NotAllowed(_) | Self::Broadcast => "not_allowed",
@@ -98,16 +100,18 @@ impl LineError {
     }
 }
 
-/// It connects when it has to. All calls are cancel safe: a dropped one ends the connection.
+/// A Modbus client that connects on demand. All calls are cancel safe: dropping one closes the connection.
 pub(super) struct Line {
     endpoint: Endpoint,
-    /// `None`: all.
+    /// The networks that may be called, or `None` for no restriction.
     allowed: Option<Networks>,
     connection: Option<Connection>,
     unanswered: Unanswered,
-    /// A device that allows one connection keeps the old one until it has sent its late reply.
+    /// Until this time, refused connections are retried. A device that allows only one connection keeps the old one
+    /// until it has sent its late reply.
     busy_until: Option<Instant>,
-    /// The units that have refused a single write to a table, and taken a multiple one.
+    /// The pairs of unit and table for which the single-write function was refused and the multiple-write function
+    /// worked.
     multiple_only: BTreeSet<(u8, Table)>,
 }
 
@@ -142,7 +146,7 @@ impl Line {
         }
     }
 
-    /// Exactly the words of `block`. A coil or a discrete input is 0 or 1.
+    /// Reads `block` and returns exactly one word per register. A coil or a discrete input is 0 or 1.
     pub(super) async fn read(
         &mut self,
         unit: u8,
@@ -160,7 +164,8 @@ impl Line {
         Ok(words)
     }
 
-    /// After a timeout, a wrong reply or a closed connection, it is perhaps written.
+    /// Writes registers or coils. After a timeout, a wrong reply or a closed connection, the write may or may not have
+    /// been applied.
     pub(super) async fn write(&mut self, unit: u8, write: &Write, settings: &LineSettings) -> Result<(), LineError> {
         let table = write.first.table;
         let stated = if table == Table::Coil { settings.coil_function } else { settings.write_function };
@@ -176,7 +181,7 @@ impl Line {
                     self.multiple_only.insert((unit, table));
                 }
             } else if is_unknown {
-                // The device may have been replaced.
+                // Forget which function the unit accepts, because the device may have been replaced.
                 self.multiple_only.remove(&(unit, table));
             }
             result?;
@@ -196,7 +201,7 @@ impl Line {
             open.pause(settings).await;
             if open.socket.is_quiet() {
                 match self.exchange(open, unit, request.clone(), settings).await {
-                    // Many devices close a connection that was idle.
+                    // Many devices close an idle connection, so retry on a new one.
                     Err(LineError::Closed) => {}
                     ended => return ended,
                 }
@@ -220,7 +225,8 @@ impl Line {
         }
     }
 
-    /// Calls only addresses that it has checked, so a name cannot lead elsewhere in between.
+    /// Resolves the host and connects only to the IP addresses that passed the check, so the name cannot resolve to
+    /// something else in between.
     async fn connect(&self) -> Result<TcpStream, LineError> {
         let addresses = lookup_host((self.endpoint.host.as_str(), self.endpoint.port)).await;
         let mut failure = None;
@@ -237,7 +243,7 @@ impl Line {
         Err(failure.unwrap_or_else(|| no_connection(&ErrorKind::NotFound.into())))
     }
 
-    /// Keeps the connection only if the request has got its reply.
+    /// Sends one request and waits for its reply. The connection is kept only if the right reply arrived.
     async fn exchange(
         &mut self,
         mut connection: Connection,
@@ -248,7 +254,7 @@ impl Line {
         let sent = sent_of(&request);
         self.unanswered.note_request(unit, sent, Instant::now());
         let deadline = Instant::now() + settings.timeout;
-        // It stays after a timeout, and if this call is dropped.
+        // Set this before the call, so that it remains set after a timeout or if the call is dropped.
         let busy_before = self.busy_until.replace(deadline + settings.timeout);
         connection.context.set_slave(Slave(unit));
         let result = match timeout_at(deadline, connection.context.call(request.clone())).await {
@@ -265,7 +271,8 @@ impl Line {
                 self.unanswered.note_reply(unit, sent, result.is_err());
                 self.connection = Some(Connection { used_at: Instant::now(), ..connection });
             }
-            // The right reply may still come, and a gateway would pass it to the next connection.
+            // Wait out the timeout: the right reply may still come, and a gateway would deliver it on the next
+            // connection.
             Err(LineError::WrongReply(_)) => sleep_until(deadline).await,
             Err(_) => {}
         }
@@ -334,11 +341,13 @@ fn multiple_write(write: &Write) -> Request<'_> {
     Request::WriteMultipleRegisters(write.first.address, Cow::Borrowed(write.words.as_slice()))
 }
 
-/// What a read has got, with bits in whole bytes; nothing for a write. The library has compared the functions.
+/// Validates a response, and returns the words of a read (with bits padded to whole bytes), or nothing for a write. The
+/// library has already checked the function code.
 fn words_of(request: &Request<'_>, response: Response) -> Result<Vec<u16>, LineError> {
     let is_echo = match (request, &response) {
         (Request::WriteSingleCoil(sent, _), Response::WriteSingleCoil(address, _)) => sent == address,
-        // A device may echo the value to which it has limited a setpoint. The next poll shows that.
+        // Compare only the address, because a device may echo the value to which it clamped a setpoint. The next poll
+        // detects that.
         (Request::WriteSingleRegister(sent, _), Response::WriteSingleRegister(address, _)) => sent == address,
         (Request::WriteMultipleRegisters(sent, words), Response::WriteMultipleRegisters(address, count)) => {
             sent == address && words.len() == usize::from(*count)

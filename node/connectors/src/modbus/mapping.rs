@@ -1,8 +1,9 @@
-//! A mapping file says how to call one model of device, and what its registers mean. Start at [`Mapping::read`].
+//! A mapping file describes how to call one model of device, and what its registers mean. Start at [`Mapping::read`].
 //!
-//! `file.rs` has the keys. `address.rs` and `slot.rs` say where a number is, `rule.rs` reads it, and `down.rs` writes
-//! it. `register_map.rs` puts them together as a model, `sharing.rs` compares two of these, and `survey.rs` shows
-//! one to people. `direction.rs` is for devices that keep a sign apart from its number.
+//! `file.rs` defines the keys. `address.rs` and `slot.rs` locate a number in the registers, `rule.rs` reads it, and
+//! `down.rs` writes it. `register_map.rs` combines these into a model, `sharing.rs` checks whether two models can share
+//! a unit, and `survey.rs` displays a model for commissioning. `direction.rs` handles devices that store a sign
+//! separately from its number.
 
 mod address;
 mod direction;
@@ -43,14 +44,14 @@ const WRITES_PER_DAY_DEFAULT: u32 = 1_000;
 
 #[derive(Debug)]
 pub(super) struct Mapping {
-    /// By which a device chooses among several mappings of its kind.
+    /// The model name, by which a device selects one of several mappings for its kind.
     pub(super) model: String,
-    /// For devices that have none of their own.
+    /// The unit id for devices that do not specify their own.
     pub(super) unit_id: u8,
     pub(super) poll: Duration,
     pub(super) line: LineSettings,
     pub(super) writes_per_day: u32,
-    /// For how long the cluster may be out of reach before a person's hold without an end ends.
+    /// How long the cluster may be unreachable before the connector ends a person's desired value that has no expiry.
     pub(super) outage_max: Option<Duration>,
     pub(super) layout: Layout,
     origin: Origin,
@@ -63,12 +64,12 @@ pub(super) enum Layout {
 }
 
 impl Mapping {
-    /// An error names the file, and the line and the key.
+    /// Reads a mapping file. Errors name the file, the line and the key.
     pub(super) fn read(file: &Path) -> anyhow::Result<Self> {
         Self::parse(file, &text_file::read(file)?)
     }
 
-    /// `text` is the content of `file`.
+    /// Parses `text`, which is the content of `file`.
     pub(super) fn parse(file: &Path, text: &str) -> anyhow::Result<Self> {
         let origin = Origin::of_file(file, text.to_owned());
         let stem = file.file_stem().unwrap_or_default().to_string_lossy();
@@ -78,7 +79,7 @@ impl Mapping {
         Ok(Self { origin, ..mapping })
     }
 
-    /// For `--format sunspec`. It only reads.
+    /// Returns the read-only mapping for `--format sunspec`.
     pub(super) fn sunspec() -> Self {
         let keys = File { format: Some("sunspec".to_owned()), ..File::default() };
         Self::new(&keys, "sunspec").expect("the defaults are valid")
@@ -111,7 +112,7 @@ impl Mapping {
         })
     }
 
-    /// The kinds of the devices that it can serve.
+    /// Returns the device kinds that this mapping can serve.
     pub(super) fn kinds(&self) -> Vec<String> {
         match &self.layout {
             Layout::Registers(map) => vec![map.kind.clone()],
@@ -119,7 +120,7 @@ impl Mapping {
         }
     }
 
-    /// `None` for SunSpec.
+    /// Returns the register map, or `None` for a SunSpec mapping.
     pub(super) fn registers(&self) -> Option<&Arc<RegisterMap>> {
         match &self.layout {
             Layout::Registers(map) => Some(map),
@@ -134,7 +135,8 @@ impl Mapping {
         }
     }
 
-    /// Compares the registers with their kind, and takes its types and units. Values are right only after this.
+    /// Validates the mapping against its kind, and adopts the kind's types and units. Values are converted correctly
+    /// only after this call.
     pub(super) fn check(&mut self, kinds: &Kinds) -> anyhow::Result<()> {
         let Layout::Registers(map) = &mut self.layout else { return Ok(()) };
         let kind = kind_named(kinds, &map.kind).map_err(at("kind"));
@@ -142,7 +144,8 @@ impl Mapping {
     }
 }
 
-/// With the file and the line also on the command line, where a connector may have several files.
+/// Adds the file and the line to an error. This is done on the command line too, because a connector may have several
+/// mapping files.
 fn located(origin: &Origin, error: &anyhow::Error) -> anyhow::Error {
     match origin.locate(error).downcast::<ConfigKeyError>() {
         Ok(ConfigKeyError { fault, .. }) => at_key(&fault.key)(&fault.cause),
@@ -150,7 +153,8 @@ fn located(origin: &Origin, error: &anyhow::Error) -> anyhow::Error {
     }
 }
 
-/// Between braces, YAML takes the decimals of `0,02` for the next key.
+/// Explains an "unknown field" error that a decimal comma caused: between braces, YAML reads the `02` of `0,02` as the
+/// next key.
 fn decimal_comma(cause: &str, text: &str) -> Option<anyhow::Error> {
     let (place, rest) = cause.split_once("unknown field `")?;
     let (decimals, _) = rest.split_once('`')?;

@@ -7,7 +7,7 @@ use tokio::time::Instant;
 
 use super::register::{Block, Register, Registers};
 
-/// Each content has the time at which it was read, or its write was acknowledged.
+/// The content of each register, with the time at which it was read or its write was acknowledged.
 #[derive(Default)]
 pub(super) struct RegisterMemory(BTreeMap<Register, (Instant, u16)>);
 
@@ -18,7 +18,7 @@ impl RegisterMemory {
         }
     }
 
-    /// Keeps the later content of each register.
+    /// Merges `other` into this memory, keeping the newer content of each register.
     pub(super) fn merge(&mut self, other: &Self) {
         for (register, others) in &other.0 {
             let own = self.0.entry(*register).or_insert(*others);
@@ -26,7 +26,7 @@ impl RegisterMemory {
         }
     }
 
-    /// Copies what it knows of `block` into `registers`, unless that is older than `age_max`.
+    /// Copies the remembered contents of `block` into `registers`, except those older than `age_max`.
     pub(super) fn recall(&self, block: Block, age_max: Duration, now: Instant, registers: &mut Registers) {
         let known = self.0.range(block.first..);
         for (register, (at, word)) in known.take_while(|(first, _)| block.overlaps(Block { first: **first, count: 1 }))

@@ -1,4 +1,5 @@
-//! What the registers of one model of device mean. A mapping file says that, or the device itself by SunSpec. Pure.
+//! What the registers of one model of device mean. The meaning comes from a mapping file, or from the device itself
+//! through SunSpec. Pure.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -13,26 +14,27 @@ pub(super) type Held = BTreeMap<String, Value>;
 
 const MODE_MAX: f64 = 7.0;
 
-/// From half to double. So a pump that stands is never near one that runs.
+/// Returns whether `shown` is between half and double of `wanted`. A stopped pump is therefore never near a running
+/// one.
 pub(super) fn is_near(shown: f64, wanted: f64) -> bool {
     (0.5..=2.0).contains(&(shown / wanted))
 }
 
 pub(super) trait Model {
-    /// What each poll reads: the readings, and the registers that are written, if they can be read back.
+    /// Returns the blocks that each poll reads: the readings, and the written registers that can be read back.
     fn blocks(&self) -> &[Block];
 
-    /// Whether a device that refuses this block is still sound.
+    /// Returns whether a device that refuses this block still counts as healthy.
     fn is_optional(&self, _block: Block) -> bool {
         false
     }
 
-    /// With the numbers of the vendor's table.
+    /// Formats a block with the register numbers that the vendor's documentation uses.
     fn block_name(&self, block: Block) -> String {
         block.to_string()
     }
 
-    /// An error if these registers show that the device no longer has this layout.
+    /// Fails if these registers show that the device no longer has this layout.
     fn check(&self, _registers: &Registers) -> Result<(), Refusal> {
         Ok(())
     }
@@ -40,7 +42,7 @@ pub(super) trait Model {
     /// The registers from which writes are computed.
     fn basis(&self) -> &[Block];
 
-    /// Those of the basis that are read just before a write, also when there is no time for a poll.
+    /// Returns the blocks of `basis` that must be read just before a write, even when there is no time for a full poll.
     fn volatile_blocks(&self, _known: &Registers) -> Vec<Block> {
         self.basis().to_vec()
     }
@@ -49,26 +51,29 @@ pub(super) trait Model {
         self.basis().iter().all(|block| registers.words(*block).is_some()) && self.check(registers).is_ok()
     }
 
-    /// The order in force in a control that others write too, as a grid operator does with an inverter's limit.
+    /// Returns the order that is in force in a control that other controllers also write, such as an inverter's power
+    /// limit that a grid operator sets.
     fn shared_order(&self, _attribute: &str, _registers: &Registers) -> Option<SharedOrder> {
         None
     }
 
-    /// The readings. A sentinel, or a register that was not read, gives no field.
+    /// Converts registers to readings. A register that was not read, or contains a "no value" marker, yields no field.
     fn fields(&self, registers: &Registers) -> Vec<Field>;
 
-    /// What the device must contain to follow this value, in the order of writing. The caller leaves out what it
-    /// contains already. Further writes may follow once `registers` show these. An error says why the attribute or the
-    /// value cannot be written.
+    /// Returns the writes that make the device follow `value`, in order. The caller skips those that the device already
+    /// contains. Further writes may follow once `registers` show these. Fails if the attribute or the value cannot be
+    /// written.
     fn take(&self, attribute: &str, value: &Value, registers: &Registers) -> Result<Vec<Write>, Refusal>;
 
-    /// Whether the last write of [`Model::take`] must follow any other one, even if the device contains it.
+    /// Returns whether the last write of [`Model::take`] applies the others, so it must be repeated after them even if
+    /// the device already contains it.
     fn applies_with_last_write(&self) -> bool {
         false
     }
 
-    /// Whether the device has about this value, though not exactly: only numbers differ, and they are [`is_near`].
-    /// By default, the registers are signed integers, of which the small ones are switches and modes.
+    /// Returns whether the device has approximately this value: only numbers differ, and they satisfy [`is_near`]. The
+    /// default reads the registers as signed integers, and treats small ones as switches or modes that must match
+    /// exactly.
     fn has_about(&self, attribute: &str, value: &Value, registers: &Registers) -> bool {
         let number = |words: &[u16]| match *words {
             [word] => f64::from(word.cast_signed()),
@@ -83,32 +88,34 @@ pub(super) trait Model {
         self.take(attribute, value, registers).is_ok_and(|writes| writes.iter().all(has_about))
     }
 
-    /// What returns an attribute to local control while the values in `held` stay. Empty if only the device's timer does.
+    /// Returns the writes that return `attribute` to local control while the values in `held` stay in force. The result
+    /// is empty if only the device's timer can do that.
     fn release(&self, attribute: &str, held: &Held, registers: &Registers) -> Result<Vec<Write>, Refusal>;
 
-    /// The timer with which the device ends a hold by itself.
+    /// Returns the timer with which the device falls back to local control by itself, if it has one.
     fn timer(&self) -> Option<Timer>;
 
-    /// Whether that timer runs while the device has this value.
+    /// Returns whether the device's timer runs while the device has this value.
     fn is_timed(&self, _value: &Value) -> bool {
         true
     }
 
-    /// What restarts that timer. It is written even if the device contains it. `beat` counts the calls.
+    /// Returns the writes that restart the device's timer. They are sent even if the device already contains them.
+    /// `beat` counts the feeds.
     fn feed(&self, held: &Held, beat: u16, registers: &Registers) -> Vec<Write>;
 }
 
 pub(super) struct SharedOrder {
-    /// The registers of its value, as the device has them.
+    /// The registers that hold the order's value, with their current contents.
     pub(super) value: Write,
-    /// A limit of 100 % does not.
+    /// Whether the order restricts the device. A limit of 100 %, for example, does not.
     pub(super) restricts: bool,
 }
 
-/// A watchdog or a revert time.
+/// A watchdog or revert timer, which returns the device to local control unless it is fed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Timer {
-    /// Between two feeds.
+    /// Time between two feeds of the timer.
     pub(super) interval: Duration,
     /// After the last feed, the device is under local control within this time.
     pub(super) timeout: Duration,

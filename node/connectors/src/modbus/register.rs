@@ -15,7 +15,7 @@ pub(super) enum Table {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Register {
     pub(super) table: Table,
-    /// From 0.
+    /// The address on the wire, counted from 0.
     pub(super) address: u16,
 }
 
@@ -48,12 +48,12 @@ impl Registers {
         self.words(write.block()).as_ref() == Some(&write.words)
     }
 
-    /// Whether all of them were read as 0.
+    /// Returns whether all registers of `block` were read as 0.
     pub(super) fn is_blank(&self, block: Block) -> bool {
         self.words(block).is_some_and(|words| words.iter().all(|word| *word == 0))
     }
 
-    /// `None` unless all of them were read.
+    /// Returns the contents of a block, or `None` unless all its registers were read.
     pub(super) fn words(&self, Block { first, count }: Block) -> Option<Vec<u16>> {
         let word = |offset| self.0.get(&Register { address: first.address.checked_add(offset)?, ..first }).copied();
         (0..count).map(word).collect()

@@ -1,4 +1,4 @@
-//! Which devices the connector serves, and how: lists their twins, and gives each an address and a mapping.
+//! Decides which devices the connector serves: lists their twins, and assigns each an address and a mapping.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
@@ -23,7 +23,8 @@ use crate::directory::Directory;
 use crate::naming::{self, moves};
 use crate::observation::{Refusal, is_same_name, listed, quoted};
 
-/// The pause between two listings is this many times the last one's duration, within the two bounds.
+/// The pause between two listings of the twins is this multiple of the last listing's duration, clamped to the two
+/// bounds below.
 const LISTING_PAUSES: u32 = 20;
 const LISTING_PAUSE_SHORT: Duration = Duration::from_secs(2);
 const LISTING_PAUSE_LONG: Duration = Duration::from_secs(10);
@@ -33,7 +34,7 @@ pub(super) struct Listing {
     pub(super) twins: Vec<(DeviceName, ListedTwin)>,
 }
 
-/// What the connector needs of a twin.
+/// The parts of a twin that the connector needs.
 #[derive(Clone, Debug, Default)]
 pub(super) struct ListedTwin {
     pub(super) kind: String,
@@ -41,17 +42,18 @@ pub(super) struct ListedTwin {
     pub(super) address: String,
     pub(super) unit: Option<f64>,
     pub(super) index: Option<f64>,
-    /// Empty: it names none.
+    /// The twin's `modbusModel`, or empty if it has none.
     pub(super) model: String,
     pub(super) status: String,
     pub(super) error: String,
     pub(super) is_out_of_service: bool,
-    /// The budgeted writes of a day.
+    /// Number of writes that counted against the daily budget on the day `writes_day`.
     pub(super) writes: u32,
     pub(super) writes_day: i64,
     /// The attributes that have a desired value.
     pub(super) held: Vec<String>,
-    /// The reported values that a service may trust. It has its own limits of age.
+    /// The reported values whose quality lets a service trust them. Stale values are included, because each service has
+    /// its own age limit.
     pub(super) trusted: Vec<(String, Value)>,
 }
 
@@ -61,35 +63,36 @@ pub(super) struct Assignment {
     pub(super) kind: Arc<Kind>,
     pub(super) endpoint: Endpoint,
     pub(super) unit: u8,
-    /// Which of the unit's SunSpec devices of its kind it is, from 1.
+    /// The position of the device among the unit's SunSpec devices of the same kind, starting at 1.
     pub(super) index: usize,
     pub(super) mapping: Rc<Mapping>,
 }
 
 #[derive(Debug, PartialEq)]
 pub(super) enum Unserved {
-    /// No mapping has its kind.
+    /// No mapping is for the twin's kind.
     OtherKind,
-    /// It is left to another connector.
+    /// No mapping is for the twin's model, so the twin is left to another connector.
     OtherModel(Refusal),
     Refused(Refusal),
 }
 
-/// Gives out the assignments of one listing. Earlier twins go first.
+/// Assigns addresses and mappings to the twins of one listing. In a conflict, the twin that comes first wins.
 pub(super) struct Assigner<'a> {
     mappings: &'a [Rc<Mapping>],
     kinds: &'a Kinds,
     addresses_max: u64,
-    /// For each address, the devices that write.
+    /// For each address, the devices that the connector writes to.
     writers: BTreeMap<Endpoint, Vec<Assignment>>,
 }
 
-/// Since 1970, in UTC.
+/// Returns the number of days since 1970, in UTC.
 pub(super) fn day_of(time: Timestamp) -> i64 {
     time.as_second().div_euclid(DAY_S)
 }
 
-/// Lists the devices that have an address, again and again. A listing that fails changes nothing.
+/// Periodically lists the devices that have a Modbus address, and sends the result to `listings`. A failed listing
+/// changes nothing.
 pub(super) async fn watch(
     district: Option<&str>,
     directory: &Directory<'_>,
@@ -105,7 +108,7 @@ pub(super) async fn watch(
             Ok(mut twins) => {
                 known = twins.iter().map(|(name, _)| name.clone()).collect();
                 twins.sort_by_key(|(_, twin)| twin.registered_at);
-                // The receiver ends only with the connector.
+                // The send fails only if the connector is ending.
                 drop(listings.send(Listing { began_at, twins }).await);
             }
             Err(error) => directory.health.fail(format_args!("the devices cannot be listed: {error}")),
@@ -114,7 +117,7 @@ pub(super) async fn watch(
     }
 }
 
-/// `known` are the devices of the last listing.
+/// Lists the twins that the connector serves. `known` contains the devices of the previous listing.
 async fn list(
     district: Option<&str>,
     directory: &Directory<'_>,
@@ -124,17 +127,21 @@ async fn list(
     let keep = |twin: &Twin| Some((served_name(twin, district, directory)?, ListedTwin::of(twin)?));
     let listed = naming::list(directory.client, district, filter, keep).await?;
     let mut twins: Vec<_> = listed.into_iter().map(|(_, kept)| kept).collect();
-    // Their plants would be handed back.
+    // Look up the known devices that the listing missed. Otherwise their plants would be returned to local control by
+    // mistake.
     let missed = naming::missed_by(directory.client, &twins, known.iter()).await?;
     twins.extend(missed.values().filter_map(keep));
     Ok(twins)
 }
 
-/// `None`: it has moved, and another connector has it. Two must not write to one plant.
+/// Returns the name under which this connector serves a twin, or `None` if the twin has moved and belongs to another
+/// connector. Two connectors must never write to one plant.
 fn served_name(twin: &Twin, district: Option<&str>, directory: &Directory<'_>) -> Option<DeviceName> {
-    // No other connector takes an attached device, so dropping it would leave its holds unserved.
+    // Keep a device that is already attached. No other connector would take it over, so its desired values would go
+    // unserved.
     let attached = twin.names().find(|name| directory.is_member(name));
-    // A restore may have lost its route, and another connector may have stored one while this one was cut off.
+    // A missing route does not count, since a restore may have lost it. A different route means that another connector
+    // took the device while this one was disconnected.
     let is_taken = twin.device.as_ref()?.route.is_some() && moves::served_as(twin) != attached;
     if attached.is_some() && !is_taken {
         return attached;
@@ -153,7 +160,8 @@ fn served_name(twin: &Twin, district: Option<&str>, directory: &Directory<'_>) -
 }
 
 impl ListedTwin {
-    /// Only properties say what is called. A gateway could report the same attributes.
+    /// Extracts what the connector needs from a twin. The address, unit and model come only from properties, because
+    /// any gateway could report attributes with those names.
     fn of(twin: &Twin) -> Option<Self> {
         let device = twin.device.as_ref()?;
         let text = |value: Option<&Value>| value.and_then(Value::text).unwrap_or_default().trim().to_owned();
@@ -194,13 +202,14 @@ impl Assignment {
             && Rc::ptr_eq(&self.mapping, &other.mapping)
     }
 
-    /// Whether both write one register of one unit.
+    /// Returns whether both devices write to the same register of the same unit.
     pub(super) fn is_partner(&self, other: &Self) -> bool {
         let maps = self.mapping.registers().zip(other.mapping.registers());
         self.unit == other.unit && maps.is_some_and(|(own, others)| own.shares_register(others))
     }
 
-    /// Why it cannot be steered beside an earlier twin of its address.
+    /// Returns why this twin cannot be controlled together with an `earlier` twin at the same address, if they
+    /// conflict.
     fn collision(&self, earlier: &Self) -> Option<Refusal> {
         if self.unit != earlier.unit || self.index != earlier.index {
             return None;

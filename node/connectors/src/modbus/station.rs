@@ -1,7 +1,8 @@
-//! One address: carries the requests of its devices over its line, and their results to the cluster.
+//! A station serves one Modbus address: it sends the requests of its devices over one line, and passes the results to
+//! the cluster.
 //!
-//! Deliveries change the devices at once, also while a request waits. A device that has left stays in its place, so it
-//! can still confirm a release.
+//! Deliveries from the cluster update the devices immediately, even while a request is waiting for its reply. A device
+//! that has left keeps its index in the station, so that it can still confirm a release.
 
 mod trace;
 
@@ -33,9 +34,10 @@ use super::turn::{Rhythm, Turn, next_turn};
 use super::uplink::Uplink;
 use crate::trace::OrderTrace;
 
-/// On a busy line, sound units get this many times the duration of a probe before the next one.
+/// After probing a dead unit, a busy line serves the healthy units for this multiple of the probe's duration before the
+/// next probe.
 const PROBE_PAUSES: u32 = 9;
-/// The longest interval of polls.
+/// Upper bound for the random offset of a station's polls. It equals the longest poll interval.
 const OFFSET_MS: u64 = HOUR_MS;
 
 pub(super) struct Station {
@@ -45,16 +47,16 @@ pub(super) struct Station {
     is_stopping: Cell<bool>,
 }
 
-/// A device, and what its answers to the cluster need.
+/// A device of a station, with the state that is needed to answer the cluster.
 pub(super) struct Served {
     pub(super) device: PolledDevice,
-    /// Their indices in the station.
+    /// The station's indices of the devices that write to one of this device's registers.
     partners: Vec<usize>,
     releases: Vec<DesiredSetting>,
     commands: Vec<(DeviceCommand, OrderTrace)>,
-    /// That of its desired values.
+    /// The trace of the device's desired values.
     pub(super) trace: OrderTrace,
-    /// Its condition and its count of writes, as they were last reported.
+    /// The condition and the count of writes that were last reported to the twin.
     shown: Option<(LineCondition, Option<u32>)>,
 }
 
@@ -70,7 +72,7 @@ impl Station {
         Self { units: RefCell::default(), rhythm, has_changed: Notify::new(), is_stopping: Cell::new(false) }
     }
 
-    /// Returns its index.
+    /// Adds a device to the station, and returns its index.
     pub(super) fn add(&self, assignment: Assignment, budget: Budget) -> usize {
         let device = PolledDevice::new(assignment, budget, self.rhythm, Instant::now());
         let mut units = self.units.borrow_mut();
@@ -108,7 +110,7 @@ impl Station {
         self.wake();
     }
 
-    /// Runs until it is stopped, and then until its devices are handed back.
+    /// Serves the devices until the station is stopped and has released them.
     pub(super) async fn run(self: Rc<Self>, mut line: Line, uplink: &Uplink<'_>) {
         let mut probe_at = Instant::now();
         while !self.has_ended() {
@@ -145,7 +147,8 @@ impl Station {
         self.is_stopping.get() && self.units.borrow().iter().all(|served| served.device.steering.has_left())
     }
 
-    /// `None`: a device has ended its round.
+    /// Decides what to do next. Returns `None` if a device has just ended its round of writes, so the caller should ask
+    /// again.
     fn next_step(&self, probe_at: Instant, uplink: &Uplink<'_>) -> Option<NextAction> {
         let now = Instant::now();
         let day = day_of(uplink.intake.now());
@@ -213,11 +216,12 @@ impl Station {
                 self.with_served(index, |served| served.device.finish_write(&write, result, Instant::now()));
             }
         }
-        // A line may never be idle.
+        // Report here too, because a busy line may never reach the idle step that also reports conditions.
         self.with_served(index, |served| served.report_condition(uplink));
     }
 
-    /// Gives the request up when a device whose index it `yields_to` can no longer wait with a release or a feed.
+    /// Awaits `request`, but abandons it when a device can no longer delay a release or a watchdog feed. `yields_to`
+    /// selects the indices of the devices that may interrupt.
     async fn unless_interrupted<T>(
         &self,
         request: impl Future<Output = Result<T, LineError>>,
@@ -241,7 +245,8 @@ impl Station {
         }
     }
 
-    /// The other devices that wait for the line would each find the same, after a timeout of their own.
+    /// Passes a connection error on to the other devices that wait for the line. Otherwise each would wait for its own
+    /// timeout to get the same error.
     fn share_silence(&self, index: usize, error: &LineError) {
         let now = Instant::now();
         for (other, Served { device, .. }) in self.units.borrow_mut().iter_mut().enumerate() {
@@ -285,7 +290,7 @@ impl Served {
         }
     }
 
-    /// `values` are what it sets.
+    /// Queues a command. `values` contains the attribute values that the command sets.
     pub(super) fn accept_command(&mut self, command: DeviceCommand, trace: OrderTrace, values: Held, now: SystemTime) {
         let Ok(left) = command.deadline.duration_since(now) else { return };
         self.commands.retain(|(open, _)| open.deadline > now);
@@ -294,7 +299,7 @@ impl Served {
         self.commands.push((command, trace));
     }
 
-    /// It has left, and has nothing more to hand back or to confirm.
+    /// Returns whether the device has left the station and has nothing more to release or confirm.
     pub(super) fn is_gone(&self) -> bool {
         self.device.steering.has_left() && self.releases.is_empty()
     }
@@ -303,13 +308,13 @@ impl Served {
         self.shown.as_ref().is_some_and(|(shown, _)| shown.status != ModbusStatus::Ok)
     }
 
-    /// Reports its condition again if the twin has another status, as after a restore.
+    /// Arranges to report the device's condition again if the twin shows a different status, as it may after a restore.
     pub(super) fn compare_status(&mut self, status: &str) {
         let has_status = || self.device.assignment.kind.attributes.iter().any(|attribute| attribute.name == STATUS);
         self.shown.take_if(|(shown, _)| shown.status.name() != status && has_status());
     }
 
-    /// Reports those of the twin's `trusted` values as uncertain that the device has stopped giving.
+    /// Reports the twin's `trusted` values as uncertain if the device no longer delivers them.
     pub(super) fn report_gaps(&mut self, trusted: &[(String, Value)], uplink: &Uplink<'_>) {
         let device = &mut self.device;
         if !device.reports() || !uplink.lease.is_held() {
@@ -336,7 +341,7 @@ impl Served {
         }
     }
 
-    /// Reports what has changed.
+    /// Reports the device's Modbus status and count of writes, if they have changed.
     fn report_condition(&mut self, uplink: &Uplink<'_>) {
         let Some(condition) = self.device.condition().filter(|_| self.device.reports()) else { return };
         let budget = self.device.steering.budget;

@@ -27,9 +27,10 @@ use crate::connector::{Kinds, Order};
 use crate::open_files;
 use crate::trace::OrderTrace;
 
-/// Of one connector.
+/// Maximum number of Modbus addresses that one connector calls.
 const MODBUS_ADDRESSES_MAX: u32 = 20_000;
-/// For the releases of a stop. The connector has a little longer.
+/// How long a stopping connector waits for its releases to be written. It is slightly shorter than the connector's stop
+/// timeout.
 const RELEASE_TIMEOUT: Duration = Duration::from_secs(4);
 const NOT_SERVED: &str = "the Modbus connector does not serve it: see its `modbusAddress` and `modbusError`";
 
@@ -42,18 +43,19 @@ pub(super) struct Stations<'a> {
     stations: BTreeMap<Endpoint, Rc<Station>>,
     running: FuturesUnordered<LocalBoxFuture<'a, ()>>,
     members: BTreeMap<DeviceName, Member>,
-    /// Those that are not served, and whose twins show a fault that this connector has found.
+    /// The devices that are not served, and whose twins show a fault that this connector has reported.
     faulty: BTreeMap<DeviceName, Arc<Kind>>,
 }
 
 #[derive(Default)]
 struct Member {
-    /// Its last station, and its index there.
+    /// The device's most recent station, and its index there.
     place: Option<(Rc<Station>, usize)>,
-    /// `None`: it is not served at present.
+    /// The device's address and mapping, or `None` if it is currently not served.
     assignment: Option<Assignment>,
     is_out_of_service: bool,
-    /// For its next address, each with the time of its delivery. The cluster does not repeat them.
+    /// The device's desired values, each with the time of its delivery. They are kept in case the address changes,
+    /// because the cluster does not send them again.
     holds: Vec<(DesiredSetting, Instant)>,
 }
 
@@ -153,7 +155,7 @@ impl<'a> Stations<'a> {
 
     fn end_vacant_stations(&mut self) {
         self.stations.retain(|_, station| {
-            // Only this map and its own run have it, and no member.
+            // A count of 2 means that only this map and the station's own task refer to it, and no member does.
             let is_unused = Rc::strong_count(station) == 2 && station.is_vacant();
             if is_unused {
                 station.stop();
@@ -166,7 +168,8 @@ impl<'a> Stations<'a> {
         let station = self.station(&assignment.endpoint);
         let member = self.members.entry(assignment.name.clone()).or_default();
         member.is_out_of_service = twin.is_out_of_service;
-        // After a restore, or a new registration of its name, no release will end these.
+        // Release the desired values that the twin no longer has. After a restore, or after the name was registered
+        // anew, the cluster sends no release for them.
         let is_gone =
             |(hold, at): &mut (DesiredSetting, Instant)| *at < listed_at && !twin.held.contains(&hold.attribute);
         let gone: Vec<_> = member.holds.extract_if(.., is_gone).collect();
@@ -196,7 +199,7 @@ impl<'a> Stations<'a> {
         station
     }
 
-    /// The connector fails only if all its devices do, and one of them is in service.
+    /// Reports the connector as failing only if all its devices are dead and at least one of them is in service.
     fn report_health(&self, served: usize) {
         let health = self.uplink.directory.health;
         let is_dead = |member: &Member| member.with_served(|served| served.device.is_dead()) == Some(true);
@@ -215,7 +218,7 @@ impl<'a> Stations<'a> {
         match delivery {
             Delivery::Command(command) => self.deliver_command(command, trace),
             Delivery::Desired { device, kind, mut settings } => {
-                // A property is for the services, and has no register.
+                // Properties are meant for services and have no register, so confirm them without writing.
                 let is_property = |name: &str| kind.attributes.iter().any(|it| it.name == name && it.property);
                 for property in settings.extract_if(.., |setting| is_property(&setting.attribute)) {
                     self.uplink.directory.gateway.confirm_release(&property);
@@ -275,7 +278,7 @@ impl Member {
         self.assignment.is_none() && self.holds.is_empty() && self.with_served(|served| served.is_gone()) != Some(false)
     }
 
-    /// Its plant is handed back at its old address.
+    /// Stops serving the device, and returns its plant at the old address to local control.
     fn leave(&mut self) {
         if self.assignment.take().is_some() {
             self.change(|served| served.steering().leave(Instant::now()));

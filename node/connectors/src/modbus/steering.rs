@@ -1,8 +1,10 @@
-//! Brings one plant to its holds, and hands it back when they end. Pure.
+//! Writes the desired values (*holds*) to one plant, and returns the plant to local control when they end. Pure.
 //!
-//! It writes only in a *round*, which follows a poll; `round.rs` chooses the writes. After a release or a
-//! value it asks for the next poll, which shows what the plant has made of it. `desired.rs` has what the cluster wants,
-//! and `setpoint.rs` how far each attribute has come. `overdue.rs` writes releases and feeds when polls fail.
+//! Writes happen only in a *round*, which follows a poll; `round.rs` chooses them. After writing a value or a release,
+//! the steering requests another poll to see how the plant has reacted.
+//!
+//! `desired.rs` stores what the cluster wants, and `setpoint.rs` tracks the progress of each attribute. `overdue.rs`
+//! writes releases and feeds the plant's timer when polls fail.
 
 mod desired;
 mod overdue;
@@ -23,55 +25,56 @@ use super::model::{Held, Timer};
 use super::register::{Registers, Write};
 use crate::observation::Refusal;
 
-/// Fewer failed feeds in a row may be late replies, and are not shown.
+/// Number of consecutive failed timer feeds at which a problem is reported. Fewer may just be late replies.
 const FEED_FAILURES: u32 = 3;
 
-/// The writes of one day, without releases, feeds and persons' values.
+/// The daily limit on writes to a device. Releases, timer feeds and values set by a person do not count.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Budget {
-    /// Since 1970, in UTC.
+    /// The day that is being counted, in days since 1970 (UTC).
     pub(super) day: i64,
     pub(super) writes: u32,
-    /// 0: the mapping only reads.
+    /// Maximum number of writes per day. 0 means that the mapping is read-only.
     pub(super) writes_max: u32,
 }
 
-/// For the cluster.
+/// A result that must be reported to the cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Answer {
-    /// The attribute is under local control.
+    /// The named attribute is back under local control.
     Released(String),
-    /// With the id of the command. One that reaches its deadline gets no answer.
+    /// The command with this id has finished. A command that reaches its deadline gets no answer.
     Completed(String, Result<(), Refusal>),
 }
 
 pub(super) struct Steering {
-    /// That of the model, once that is known.
+    /// The plant's watchdog or revert timer, once its model is known.
     pub(super) timer: Option<Timer>,
-    /// The plant has not answered for a while.
+    /// Whether the plant was unresponsive for a while, and so may have rebooted.
     pub(super) may_have_rebooted: bool,
     pub(super) answers: Vec<Answer>,
     pub(super) budget: Budget,
-    /// A value did not fit into the budget, so the device is handed back for the rest of the day.
+    /// Whether a value exceeded the write budget. The device then follows only persons' values for the rest of the day.
     pub(super) is_spent: bool,
-    /// Without it, there may be a successor.
+    /// Whether this process holds the connector's lease. If not, a successor may be controlling the plant.
     has_lease: bool,
-    /// It takes no further holds.
+    /// Whether the device is being removed, and therefore accepts no new desired values.
     is_leaving: bool,
     desired: Desired,
     setpoints: Vec<Setpoint>,
     round: Option<Round>,
     check_at: Option<Instant>,
     feed_at: Instant,
-    /// When the plant's timer was last restarted. `None`: it has run out, or is left to.
+    /// When the plant's timer was last restarted. `None` if the timer has expired, or is being left to expire.
     fed_at: Option<Instant>,
-    /// Since when a changed value waits for a poll.
+    /// Since when a changed desired value has been waiting for a poll.
     outdated_at: Option<Instant>,
     attempts: Attempts,
     beat: u16,
-    /// With the number of failures in a row.
+    /// Why the last feed of the timer failed, with the number of consecutive failures.
     feed_problem: Option<(Refusal, u32)>,
-    /// No write of this run or an earlier one has restarted the plant's timer since.
+    /// The latest time at which a write by this or an earlier run of the connector may have restarted the plant's
+    /// timer.
     pub(super) touched_at: Instant,
 }
 
@@ -84,11 +87,11 @@ struct Round {
 }
 
 struct Job {
-    /// The index of its setpoint. `None`: it feeds the timer.
+    /// The index of the setpoint that the job writes, or `None` if the job feeds the timer.
     setpoint: Option<usize>,
     is_budgeted: bool,
     writes: VecDeque<Write>,
-    /// That of a write after which the job has gone on.
+    /// The error of an earlier write of this job, if the job continued despite it.
     failure: Option<Refusal>,
 }
 
@@ -130,7 +133,7 @@ impl Steering {
         }
     }
 
-    /// `last` is the value that has ended.
+    /// Returns an attribute to local control. `last` is the desired value that has ended.
     pub(super) fn release(&mut self, attribute: &str, last: &Value, now: Instant) {
         let setpoint = self.setpoint(attribute, last, now);
         let is_newly_unconfirmed = !setpoint.is_unconfirmed && setpoint.stage != Stage::Free;
@@ -142,7 +145,7 @@ impl Steering {
         self.follow_desired(now);
     }
 
-    /// Without the lease its result could not be stored, so it expires.
+    /// Queues a command. Without the lease its result could not be stored, so the command is dropped and expires.
     pub(super) fn command(&mut self, command: Command, now: Instant) {
         if self.has_lease && !self.is_leaving {
             for (attribute, value) in &command.values {
@@ -154,14 +157,15 @@ impl Steering {
         }
     }
 
-    /// Ends all holds.
+    /// Ends all desired values, because the device is no longer served here.
     pub(super) fn leave(&mut self, now: Instant) {
         self.is_leaving = true;
         self.desired = Desired::default();
         self.follow_desired(now);
     }
 
-    /// Ends the holds that nothing else would end. A timer lets the next run go on without a gap.
+    /// Prepares for the connector to stop, by ending the desired values that nothing else would end on time. A plant
+    /// with a timer is left as it is, so that the next run can continue without a gap.
     pub(super) fn stop(&mut self, now: Instant) {
         self.is_leaving = true;
         if self.timer.is_some() {
@@ -172,7 +176,7 @@ impl Steering {
         self.follow_desired(now);
     }
 
-    /// Lets the time pass. Call it before the other methods, and at [`Steering::wake_at`].
+    /// Advances the time. Call it before the other methods, and at [`Steering::wake_at`].
     pub(super) fn advance(&mut self, now: Instant, day: i64, has_lease: bool) {
         if day > self.budget.day {
             self.budget = Budget { day, writes: 0, ..self.budget };
@@ -189,7 +193,7 @@ impl Steering {
             self.follow_desired(now);
         }
         self.fed_at.take_if(|fed_at| self.timer.is_none_or(|timer| now >= *fed_at + timer.timeout));
-        // A successor may feed the timer.
+        // Without the lease, the timer cannot be assumed to have expired, because a successor may be feeding it.
         let has_lapsed = has_lease && self.has_lapsed(now);
         for setpoint in &mut self.setpoints {
             let is_abandoned = self.is_leaving && self.may_have_rebooted;
@@ -210,7 +214,7 @@ impl Steering {
         self.desired.first_deadline().into_iter().chain(lapses_at).min()
     }
 
-    /// When it needs a poll, or its round needs the line.
+    /// Returns when the steering next needs the line, for a poll or for the writes of its current round.
     pub(super) fn due_at(&self) -> Option<Instant> {
         match &self.round {
             Some(round) => Some(round.polled_at),
@@ -227,17 +231,17 @@ impl Steering {
         self.setpoints.iter().any(|setpoint| matches!(setpoint.stage, Stage::Written | Stage::Released))
     }
 
-    /// Whether it relies on remote control, and will end that itself.
+    /// Returns whether this twin needs the plant's remote control to stay on, and will later release it itself.
     pub(super) fn needs_control(&self) -> bool {
         self.setpoints.iter().any(|setpoint| setpoint.needs_control() && self.is_in_charge(setpoint))
     }
 
-    /// The values that the plant has for its holds.
+    /// Returns the values that were written to the plant for the current desired values.
     pub(super) fn held_values(&self) -> Held {
         self.setpoints.iter().filter_map(|it| Some((it.attribute.clone(), it.held_value()?.clone()))).collect()
     }
 
-    /// Whether the job under way is a release.
+    /// Returns whether the job in progress is a release.
     pub(super) fn is_releasing(&self) -> bool {
         let index = self.round.as_ref().and_then(|round| round.job.as_ref()?.setpoint);
         index.is_some_and(|index| self.setpoints[index].stage == Stage::Releasing)
@@ -247,7 +251,7 @@ impl Steering {
         self.is_leaving
     }
 
-    /// Whether it is leaving, and has nothing more to hand back.
+    /// Returns whether the device is leaving and has nothing more to release.
     pub(super) fn has_left(&self) -> bool {
         let is_done = |setpoint: &Setpoint| setpoint.hold.is_some() || !self.is_in_charge(setpoint);
         self.is_leaving && self.setpoints.iter().all(is_done)
@@ -258,7 +262,7 @@ impl Steering {
         self.setpoints.iter().find_map(|setpoint| setpoint.problem.as_ref()).or(lasting.map(|(problem, _)| problem))
     }
 
-    /// Whether this process may have to write it.
+    /// Returns whether this process is responsible for writing `setpoint`.
     fn is_in_charge(&self, setpoint: &Setpoint) -> bool {
         match setpoint.stage {
             _ if !self.has_lease => setpoint.is_ours(),
@@ -268,7 +272,7 @@ impl Steering {
         }
     }
 
-    /// Whether the plant's timer has certainly run out.
+    /// Returns whether the plant's timer has certainly expired.
     pub(super) fn has_lapsed(&self, now: Instant) -> bool {
         self.timer.is_some_and(|timer| now >= self.touched_at + timer.timeout)
     }
@@ -302,7 +306,7 @@ impl Steering {
         }
     }
 
-    /// Also ends the round, so that no outdated write follows.
+    /// Requests a poll now, and ends the current round so that no outdated write follows.
     fn ask_for_poll(&mut self, now: Instant) {
         self.round = None;
         self.check_at = Some(self.check_at.map_or(now, |at| at.min(now)));

@@ -1,8 +1,9 @@
 //! SunSpec: inverters, batteries and meters that describe their own registers. Pure.
 //!
-//! [`Discovery`] finds a device's models, and makes a [`Plant`] of them for each kind that the device can be. A hybrid
-//! inverter is both a `solar` and a `battery`. `readings` and `control` have the points, and `point` their encoding.
-//! `members` tells apart several devices under one unit id, and `solaredge` reads batteries that are in no model.
+//! [`Discovery`] finds a device's SunSpec models, and builds a [`Plant`] from them for each kind that the device can
+//! be. A hybrid inverter is both a `solar` and a `battery`. `readings` and `control` define the data points, and
+//! `point` their encoding. `members` separates several devices under one unit id, and `solaredge` reads batteries that
+//! are not in any SunSpec model.
 
 mod control;
 mod members;
@@ -29,16 +30,18 @@ use crate::observation::{Refusal, listed};
 /// The kinds that a SunSpec device can be.
 pub(super) const KINDS: [&str; 3] = [Solar::NAME, Battery::NAME, ElectricityMeter::NAME];
 
-/// The default budget. `grid` may change an order each minute, which takes two writes.
+/// The default daily write budget. The `grid` service may change an order every minute, and each change takes two
+/// writes.
 pub(super) const WRITES_PER_DAY: u32 = 4_000;
 
 /// The addresses at which a device may have [`MARKER`], the likeliest first.
 const BASES: [u16; 3] = [40_000, 0, 50_000];
-/// `SunS`.
+/// The ASCII text `SunS`, which marks the start of the SunSpec registers.
 const MARKER: [u16; 2] = [0x5375, 0x6E53];
-/// The id after the last model. Some devices have 0 there, or no register.
+/// The model id that ends the list of models. Some devices have 0 there instead, or no register at all.
 const END: u16 = 0xFFFF;
-/// The model that names the device, and its registers up to the end of the serial number.
+/// The id of the common model, which identifies the device, and the number of its registers up to the end of the serial
+/// number.
 const COMMON: u16 = 1;
 const IDENTITY_LENGTH: u16 = 64;
 
@@ -47,7 +50,8 @@ const HIDDEN_BATTERY: &str = "its battery registers cannot be read; if it has a 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Settings {
     pub(super) steers: bool,
-    /// The device returns to its own control this long after the last write. Whole seconds, at most `u16::MAX - 1`.
+    /// The device returns to its own control this long after the last write. Must be whole seconds, at most `u16::MAX -
+    /// 1`.
     pub(super) revert: Duration,
 }
 
@@ -55,15 +59,16 @@ pub(super) struct Settings {
 #[derive(Clone, Debug)]
 pub(super) struct Discovery {
     step: DiscoveryStep,
-    /// Those that may still have the marker, the next one first.
+    /// The base addresses that may still have the SunSpec marker. The first is tried next.
     bases: Vec<u16>,
     has_marker: bool,
-    /// It has reached [`END`].
+    /// Whether the discovery has reached the [`END`] marker.
     has_end: bool,
-    /// A request has got no reply.
+    /// Whether a request went unanswered.
     has_silence: bool,
-    /// The registers of SolarEdge's first battery cannot be read, and no battery is known. Some inverters refuse them
-    /// although they have one (WillCodeForCats/solaredge-modbus-multi#22).
+    /// Whether the device may have an undetected battery: the registers of SolarEdge's first battery cannot be read,
+    /// and no battery is known. Some inverters refuse those registers although they have one
+    /// (WillCodeForCats/solaredge-modbus-multi#22).
     may_hide_battery: bool,
     batteries: BatterySearch,
     identity: Option<Identity>,
@@ -73,10 +78,10 @@ pub(super) struct Discovery {
 #[derive(Clone, Copy, Debug)]
 enum DiscoveryStep {
     Marker,
-    /// With the address of a model's id.
+    /// Reads the id and length of the model at this address.
     Header(u16),
     Identity(Section),
-    /// With the index of one of SolarEdge's batteries.
+    /// Reads the SolarEdge battery with this index.
     Battery(usize),
     Done,
 }
@@ -97,12 +102,12 @@ pub(super) struct Identity {
     pub(super) serial_number: String,
 }
 
-/// What was found, for people.
+/// A summary of what the discovery found, for display.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Description {
     pub(super) identity: Identity,
     pub(super) models: Vec<u16>,
-    /// Those of [`KINDS`] for which it has the models.
+    /// The [`KINDS`] for which the device has the required models.
     pub(super) kinds: Vec<&'static str>,
 }
 
@@ -127,14 +132,14 @@ impl Discovery {
         }
     }
 
-    /// A new one, which begins at the base that this one has reached.
+    /// Returns a fresh discovery that starts at the base address that this one has reached.
     fn again(&self) -> Self {
         let mut discovery = Self { batteries: self.batteries.clone(), ..Self::new() };
         discovery.bases.rotate_left(BASES.iter().position(|base| *base == self.bases[0]).unwrap_or(0));
         discovery
     }
 
-    /// What to read next. `None`: the discovery has ended.
+    /// Returns the block to read next, or `None` if the discovery has ended.
     pub(super) fn next(&self) -> Option<Block> {
         match self.step {
             DiscoveryStep::Marker => self.bases.first().map(|base| holding(*base, 2)),
@@ -145,7 +150,7 @@ impl Discovery {
         }
     }
 
-    /// Takes the reply to [`Self::next`]. `None`: the device has no such registers.
+    /// Handles the reply to [`Self::next`]. Pass `None` if the device does not have those registers.
     pub(super) fn take(&mut self, reply: Option<&[u16]>) {
         self.step = match (self.step, reply) {
             (DiscoveryStep::Marker, Some(words)) if words == MARKER => {
@@ -172,7 +177,7 @@ impl Discovery {
         };
     }
 
-    /// Goes on without a reply to [`Self::next`]. Some devices ignore a request for registers that they lack.
+    /// Continues after [`Self::next`] got no reply. Some devices ignore a request for registers that they lack.
     pub(super) fn take_silence(&mut self) {
         self.has_silence = true;
         self.take(None);
@@ -182,7 +187,7 @@ impl Discovery {
         self.has_end && !(self.has_silence && self.may_hide_battery)
     }
 
-    /// What it may have missed.
+    /// Returns a warning about what the discovery may have missed.
     pub(super) fn doubt(&self) -> Option<&'static str> {
         if self.may_hide_battery {
             return Some(HIDDEN_BATTERY);
@@ -194,13 +199,14 @@ impl Discovery {
         self.has_marker
     }
 
-    /// After no reply. Some devices ignore a request for registers that they lack, so the other bases go first.
+    /// Moves the current base address to the end of the queue after it got no reply. Some devices ignore a request for
+    /// registers that they lack.
     pub(super) fn postpone_base(&mut self) {
         self.bases.rotate_left(1);
     }
 
     fn add(&mut self, header: u16, id: u16, length: u16) -> DiscoveryStep {
-        // The model and the header after it.
+        // Stop if the model and the header after it would not fit into the address space.
         if header.checked_add(length).and_then(|address| address.checked_add(3)).is_none() {
             return self.after_models();
         }
@@ -246,12 +252,12 @@ impl Discovery {
         }
     }
 
-    /// How many twins of `kind` the unit can be.
+    /// Returns how many devices of `kind` the unit contains.
     pub(super) fn count(&self, kind: &str) -> usize {
         Role::of(kind).map_or(0, |role| role.members(&self.sections).len())
     }
 
-    /// One of those twins. `index` counts from 1.
+    /// Builds the model for one of the unit's devices of `kind`. `index` counts from 1.
     pub(super) fn model(&self, kind: &str, index: usize, settings: &Settings) -> Result<Plant, Refusal> {
         let Description { models, kinds, .. } = self.describe()?;
         let role = Role::of(kind).filter(|role| role.is_possible(&self.sections)).ok_or_else(|| {
@@ -269,7 +275,7 @@ impl Discovery {
         Ok(Plant::new(role, sections, self.maker(), *settings))
     }
 
-    /// An error if it is no SunSpec device.
+    /// Summarises what was found. Fails if the unit is not a SunSpec device.
     pub(super) fn describe(&self) -> Result<Description, Refusal> {
         if !self.has_marker {
             return Err("it has no SunSpec marker at 40000, 0 or 50000: switch SunSpec on in the device, \

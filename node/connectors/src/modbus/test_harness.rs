@@ -1,4 +1,4 @@
-//! A dull pump controller, and a device that serves it in simulated time.
+//! A simple simulated pump controller, and a polled device that serves it in simulated time.
 
 use std::path::Path;
 use std::rc::Rc;
@@ -22,7 +22,7 @@ use crate::connector::Kinds;
 
 pub(super) static KINDS: LazyLock<Kinds> = LazyLock::new(built_in_kinds);
 
-/// Holding registers.
+/// The addresses of the pump's holding registers.
 pub(super) const REMOTE: u16 = 0;
 pub(super) const SETPOINT: u16 = 1;
 pub(super) const HEARTBEAT: u16 = 2;
@@ -36,7 +36,7 @@ const REPLY_TIME: Duration = Duration::from_millis(10);
 pub(super) enum Habit {
     Normal,
     Dead,
-    /// It carries out writes, and does not acknowledge them.
+    /// The pump applies writes, but does not acknowledge them.
     Mute,
     /// Each reply takes this many seconds.
     Slow(u64),
@@ -57,7 +57,7 @@ pub(super) struct Bench {
     /// The registers and contents of all write requests.
     pub(super) writes: Vec<(u16, u16)>,
     pub(super) reads: usize,
-    /// The attributes of the last readings.
+    /// The attribute names in the last readings.
     pub(super) reported: Vec<String>,
     pub(super) answers: Vec<Answer>,
     pub(super) now: Instant,
@@ -73,7 +73,7 @@ pub(super) fn mapping(model: &str, text: &str) -> Rc<Mapping> {
     Rc::new(mapping)
 }
 
-/// With these keys in its `down`. Without any, it only reads.
+/// Returns a pump mapping with these keys in its `down` section. If `down` is empty, the mapping is read-only.
 pub(super) fn pump_mapping(down: &str) -> String {
     let head = "kind: pump\naddress_base: 0\nattributes:\n  flow: {input: 0}\n";
     if down.is_empty() {
@@ -86,7 +86,7 @@ pub(super) fn pump_at(address: &str) -> ListedTwin {
     ListedTwin { kind: "pump".to_owned(), address: address.to_owned(), ..ListedTwin::default() }
 }
 
-/// `text` is a whole mapping.
+/// Builds a device of `kind` from `text`, which is a complete mapping file.
 pub(super) fn polled_device(kind: &str, text: &str, now: Instant) -> PolledDevice {
     let mappings = [mapping(kind, text)];
     let twin = ListedTwin { kind: kind.to_owned(), ..pump_at("plant.example") };
@@ -96,7 +96,7 @@ pub(super) fn polled_device(kind: &str, text: &str, now: Instant) -> PolledDevic
     PolledDevice::new(assignment, twin.budget(&mappings[0]), rhythm, now)
 }
 
-/// `None`: it needs the line now.
+/// Returns until when the device is idle, at most `end`. Returns `None` if it needs the line now.
 pub(super) fn idle_until(device: &PolledDevice, now: Instant, end: Instant) -> Option<Instant> {
     let Turn::Wait(until) = next_turn(&[device.need()], now, now) else { return None };
     Some(until.into_iter().chain(device.steering.wake_at(now)).fold(end, Instant::min))
@@ -107,7 +107,7 @@ impl Bench {
         Self::of(&pump_mapping(down))
     }
 
-    /// `text` is a whole mapping.
+    /// Builds a bench from `text`, which is a complete mapping file.
     pub(super) fn of(text: &str) -> Self {
         let now = Instant::now();
         Self {
@@ -126,12 +126,12 @@ impl Bench {
         }
     }
 
-    /// A service's.
+    /// Sets the desired speed as a service would.
     pub(super) fn hold(&mut self, speed: u16) {
         self.hold_as(speed, false);
     }
 
-    /// A person's has no end.
+    /// Sets the desired speed as a person or as a service. A person's value has no end time.
     pub(super) fn hold_as(&mut self, speed: u16, is_persons: bool) {
         let hold = Hold { value: f64::from(speed).into(), is_persons, has_end: !is_persons };
         self.device.steering.hold("speed", hold, self.now);
@@ -141,7 +141,7 @@ impl Bench {
         self.device.steering.release("speed", &0.0.into(), self.now);
     }
 
-    /// The setpoint under remote control.
+    /// Returns the pump's setpoint if it is under remote control.
     pub(super) fn obeyed(&self) -> Option<u16> {
         (self.holding[usize::from(REMOTE)] == 1).then_some(self.holding[usize::from(SETPOINT)])
     }
@@ -162,7 +162,8 @@ impl Bench {
         self.answers.contains(&Answer::Released("speed".to_owned()))
     }
 
-    /// Fails if a release is confirmed while the pump obeys, or if the device is never idle.
+    /// Runs the simulation for `seconds`. Panics if a release is confirmed while the pump is still under remote
+    /// control, or if the device is never idle.
     pub(super) fn run(&mut self, seconds: u64) {
         let end = self.now + Duration::from_secs(seconds);
         for _ in 0..100 * (seconds + 1) {

@@ -1,43 +1,45 @@
-//! Which device gets the line next, and when a station polls. Pure.
+//! Decides which device gets the line next, and when a station polls. Pure.
 
 use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// What a device needs of the line.
+/// When and how urgently a device needs the line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Need {
     pub(super) at: Instant,
-    /// The earliest goes first.
+    /// Of the devices that are ready, the one with the earliest deadline goes first.
     pub(super) deadline: Instant,
-    /// For a unit that does not answer: how long its request may block the line.
+    /// Set if the request probes an unresponsive unit: how long the request may block the line.
     pub(super) probe: Option<Duration>,
     pub(super) urgency: Option<Urgency>,
 }
 
-/// From its time on, a release or a feed goes before all else.
+/// The priority of an overdue release or timer feed, which goes before everything else from the time `at`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Urgency {
-    /// The unit with the fewest unanswered requests goes first.
+    /// Number of unanswered requests. Among urgent units, the one with the fewest goes first.
     pub(super) silences: u32,
     pub(super) at: Instant,
 }
 
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Turn {
-    /// With the index of its need.
+    /// The device with this index gets the line.
     Device(usize),
     Wait(Option<Instant>),
 }
 
-/// The units of a station are polled together, which leaves a gap for probes. Stations differ in their offsets.
+/// The poll schedule of a station. Its units are polled together, which leaves a gap for probes. Each station has a
+/// different offset.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Rhythm {
     pub(super) start: Instant,
     pub(super) offset: Duration,
 }
 
-/// A probe goes when it delays no sound unit. On a line that has no such gap, it goes from `probe_at` on.
+/// Chooses the device that gets the line. A dead unit is probed when that delays no healthy unit. If the line has no
+/// such gap, it is probed from `probe_at` on.
 pub(super) fn next_turn(needs: &[Option<Need>], probe_at: Instant, now: Instant) -> Turn {
     let urgent = needs.iter().enumerate().filter_map(|(index, need)| Some((need.as_ref()?.urgency?, index)));
     if let Some((_, index)) = urgent.clone().filter(|(urgency, _)| urgency.at <= now).min() {
@@ -59,7 +61,7 @@ pub(super) fn next_turn(needs: &[Option<Need>], probe_at: Instant, now: Instant)
 }
 
 impl Rhythm {
-    /// The first beat after `now`.
+    /// Returns the first scheduled poll time after `now`.
     pub(super) fn next(self, interval: Duration, now: Instant) -> Instant {
         let beats = (now - self.start + self.offset).div_duration_f64(interval);
         now + interval.mul_f64(1.0 - beats.fract())

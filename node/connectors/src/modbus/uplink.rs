@@ -1,4 +1,4 @@
-//! What stations send to the cluster. None of it waits for the cluster.
+//! Passes readings and results from the stations to the cluster, without making a station wait for the cluster.
 
 use std::convert::Infallible;
 
@@ -13,7 +13,7 @@ use crate::intake::Intake;
 use crate::lease::Lease;
 use crate::observation::{Address, Field, Message, Observation, Refusal};
 
-/// What one field counts for in the intake.
+/// Bytes that one field counts towards the intake's in-flight limit.
 const FIELD_BYTES: usize = 128;
 
 type CommandResult = (DeviceCommand, Result<(), Refusal>);
@@ -26,12 +26,12 @@ pub(super) struct Uplink<'a> {
 }
 
 impl Uplink<'_> {
-    /// Returns whether the intake had room. Otherwise the next poll has newer readings.
+    /// Submits readings, and returns whether the intake accepted them. Dropped readings are replaced by the next poll.
     pub(super) fn report(&self, name: &DeviceName, fields: Vec<Field>) -> bool {
         self.offer(name, Observation { fields, ..Observation::default() })
     }
 
-    /// The same for last values that are no longer good.
+    /// Like `report`, but marks the values as uncertain. Used for last values that the device no longer confirms.
     pub(super) fn report_uncertain(&self, name: &DeviceName, fields: Vec<Field>) -> bool {
         self.offer(name, Observation { fields, is_uncertain: true, ..Observation::default() })
     }
@@ -52,7 +52,7 @@ impl Uplink<'_> {
         is_taken
     }
 
-    /// Logs a change, and lists it in the connector's twin.
+    /// Logs a change of a device's condition, and lists any error in the connector's twin.
     pub(super) fn note(&self, name: &DeviceName, LineCondition { status, error }: &LineCondition) {
         let health = self.directory.health;
         if *status == ModbusStatus::Ok && error.is_empty() {
@@ -72,7 +72,7 @@ impl Uplink<'_> {
             let _current = Span::remote(&command.traceparent).enter();
             self.refuse(&command.device, refusal);
         }
-        // If so many results wait, the command expires.
+        // If the queue of results is full, the result is dropped and the command expires.
         drop(self.results.try_send((command, result)));
     }
 

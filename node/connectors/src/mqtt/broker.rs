@@ -1,4 +1,4 @@
-//! The broker's address and credentials, and the beginning of a connection.
+//! The broker's address and credentials, and the handshake that opens a connection.
 
 use std::fmt;
 use std::io;
@@ -23,7 +23,7 @@ use crate::key_error::{Suspicion, at_key, suspect};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 const KEEP_ALIVE_S: u16 = 30;
-/// Long enough for a holiday.
+/// How long the broker keeps the session of a disconnected connector: two weeks, which covers a holiday.
 const SESSION_EXPIRY_S: u32 = 14 * DAY_S;
 
 #[derive(Debug, Default, clap::Args)]
@@ -71,7 +71,7 @@ pub(super) struct Link {
     pub(super) version: Version,
     pub(super) keep_alive: Duration,
     pub(super) receive_maximum: u16,
-    /// The broker has no earlier session of this client, although none was discarded on purpose.
+    /// Whether the broker has no earlier session of this client, although the connector did not discard one.
     pub(super) lacks_session: bool,
 }
 
@@ -87,14 +87,14 @@ impl BrokerArguments {
         let has_tls_files = self.ca.is_some() || self.key.is_some();
         ensure!(has_tls || !has_tls_files, suspect(&["ca", "certificate"], "--ca and --certificate need mqtts://"));
         let broker = Broker { host, port, has_tls, arguments: self };
-        // A file that is wrong from the start ends the connector.
+        // Read the certificate and password files now, so that a wrong file stops the connector at startup.
         broker.tls()?;
         broker.request(String::new())?;
         Ok(Some(broker))
     }
 }
 
-/// The host, the port, and whether it has TLS.
+/// Parses a broker's address into its host, its port, and whether it uses TLS.
 fn parse_address(address: &str) -> anyhow::Result<(String, u16, bool)> {
     let scheme = if address.contains("://") { "" } else { "mqtt://" };
     let advice = "the broker's address must be mqtt://HOST[:PORT], or mqtts://HOST[:PORT] for TLS";
@@ -128,25 +128,28 @@ impl Broker {
         broker.connect_as_guest().await.with_context(|| broker.to_string())
     }
 
-    /// Connects under a new id, for a session that ends with the connection. It disturbs no other client.
+    /// Connects with a random client id and a session that ends with the connection, so that no other client is
+    /// disturbed.
     async fn connect_as_guest(&self) -> anyhow::Result<Link> {
-        // MQTT 3.1.1 promises only ids of up to 23 letters and digits.
+        // MQTT 3.1.1 guarantees only that ids of up to 23 letters and digits are accepted.
         let client_id = format!("kvarter{:016x}", random());
         let request = Connect { client_id, is_clean: true, session_expiry_s: 0, ..self.request(String::new())? };
         self.negotiate(&request).await
     }
 
-    /// Logs in as a guest, and leaves.
+    /// Tests the login by connecting with a temporary client id and disconnecting again.
     pub(super) async fn try_login(&self) -> anyhow::Result<()> {
         let mut link = Box::pin(self.connect_as_guest()).await?;
         Ok(send(&mut link.socket, &Outgoing::Disconnect, link.version).await?)
     }
 
-    /// Reads the password and the certificates anew, since they may have been renewed.
+    /// Connects with the persistent session. The password and the certificates are read again each time, because they
+    /// may have been renewed.
     pub(super) async fn connect(&mut self, twin: &DeviceName) -> anyhow::Result<Link> {
         let request = self.request(format!("kvarter-{}", twin.short().replace('/', "-")))?;
         if self.arguments.reset_session {
-            // In MQTT 3.1.1 a clean session is not kept either, so it gets a connection of its own.
+            // Discard the old session with a separate connection, because in MQTT 3.1.1 a clean session does not
+            // persist.
             let mut link = self.negotiate(&Connect { is_clean: true, session_expiry_s: 0, ..request.clone() }).await?;
             send(&mut link.socket, &Outgoing::Disconnect, link.version).await?;
             let link = self.negotiate(&request).await?;
@@ -229,7 +232,7 @@ impl Broker {
     }
 }
 
-/// Why no packet could be read.
+/// Describes a read error for the operator.
 pub(super) fn described(error: &io::Error) -> String {
     match error.kind() {
         io::ErrorKind::UnexpectedEof | io::ErrorKind::ConnectionReset => "it has closed the connection".to_owned(),

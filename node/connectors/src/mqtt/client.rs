@@ -15,12 +15,12 @@ use super::broker::{Broker, Link, described};
 use super::packet::{self, FAILURE, Incoming, Outgoing, Publish, SUBSCRIPTION_ID, Version};
 use super::{orders, session};
 
-/// For how long the broker keeps a message for a subscriber that is away: a day.
+/// How long the broker keeps a message for a disconnected subscriber: one day.
 const MESSAGE_EXPIRY_S: u32 = DAY_S;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MqttMessage {
-    /// At most 65,535 bytes.
+    /// The topic, which may be at most 65,535 bytes long.
     pub topic: String,
     pub payload: Vec<u8>,
 }
@@ -33,8 +33,8 @@ impl MqttClient {
         Broker::connect_once(address).await.map(Self)
     }
 
-    /// Publishes `messages` until that channel is closed and the broker has acknowledged them all. Meanwhile the
-    /// messages that match `filter` go to `received`, which has to be emptied for publishing to continue.
+    /// Publishes `messages` until that channel is closed and the broker has acknowledged them all. Meanwhile, messages
+    /// that match `filter` are sent to `received`. The caller must drain that channel, or publishing stalls.
     pub async fn run(
         self,
         filter: &str,
@@ -48,7 +48,7 @@ impl MqttClient {
         let window = receive_maximum.min(orders::IN_FLIGHT_MAX);
         let connection = Connection { outgoing, window, permits: Semaphore::new(window.into()) };
         tokio::select! {
-            // The reader knows better than the writer why a connection has ended.
+            // Prefer the reader's error, because it explains better than the writer's why the connection ended.
             biased;
             Err(error) = connection.read(BufReader::new(reading), version, keep_alive * 3 / 2, received) => Err(error),
             Err(error) = connection.publish(messages) => Err(error),
@@ -59,15 +59,16 @@ impl MqttClient {
 
 struct Connection {
     outgoing: mpsc::Sender<Outgoing>,
-    /// Messages that may wait for their acknowledgement.
+    /// Maximum number of unacknowledged messages.
     window: u16,
-    /// The free part of the window.
+    /// One permit for each further message that fits into the window.
     permits: Semaphore,
 }
 
 impl Connection {
     async fn publish(&self, mut messages: mpsc::Receiver<MqttMessage>) -> anyhow::Result<Infallible> {
-        // A broker acknowledges in order, so an id is free again long before its next turn.
+        // Cycling through the packet ids is safe: a broker acknowledges in order, so an id is free long before it is
+        // reused.
         for id in (SUBSCRIPTION_ID + 1..=u16::MAX).cycle() {
             let Some(MqttMessage { topic, payload }) = messages.recv().await else { break };
             self.permits.acquire().await?.forget();

@@ -1,4 +1,4 @@
-//! The latest desired values and releases of one device, and how far each has come. Pure.
+//! The latest desired values and releases of one device, and whether each has been published. Pure.
 //!
 //! Each attribute has only its latest value or release, so an older order never follows a release.
 
@@ -10,10 +10,12 @@ use kvarter_api::v1::Value;
 
 use crate::mapping::DownRules;
 
-/// A message that the cluster would repeat expires when it may be repeated, but is valid for at least this long.
+/// Minimum lifetime of a message with desired values. Otherwise such a message expires when the value may be sent
+/// again.
 const VALIDITY_MIN: Duration = Duration::from_secs(30);
-/// For the first message with a person's value that the device reports already, which the cluster does not repeat. Any
-/// other would change a device that returns long after the hold has ended.
+/// Lifetime of the first message with a person's value that the device already reports. The cluster does not repeat
+/// such a value, so the message must not expire. All other values get a short lifetime, because they would change a
+/// device that comes back long after they have ended.
 const PERSONS_VALIDITY: Duration = Duration::from_hours(365 * 24);
 
 /// The desired value of an attribute, or its release.
@@ -24,11 +26,11 @@ pub(super) struct Hold {
     pub(super) until: Option<Timestamp>,
     pub(super) is_released: bool,
     pub(super) is_persons: bool,
-    /// The device's last report had this value.
+    /// Whether the device's last report had this value.
     pub(super) is_reported: bool,
 }
 
-/// What a message is about. Each has at most one message in flight.
+/// The two types of message. A device has at most one message of each type in flight.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Subject {
     Release,
@@ -39,16 +41,16 @@ pub(super) enum Subject {
 #[derive(Debug, PartialEq)]
 pub(super) struct Draft {
     pub(super) holds: Vec<Hold>,
-    /// `None`: it does not expire.
+    /// When the message expires, or `None` if it never does.
     pub(super) deadline: Option<Timestamp>,
-    /// The first end of its values.
+    /// The earliest end time of the values in the message.
     pub(super) until: Option<Timestamp>,
 }
 
 #[derive(Default)]
 pub(super) struct Holds {
     entries: BTreeMap<String, Entry>,
-    /// The device's id in topics, at the last delivery.
+    /// The id under which the device was addressed in topics at the last delivery.
     receiver: String,
 }
 
@@ -60,12 +62,12 @@ struct Entry {
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Progress {
     New,
-    /// It was published, and is due again.
+    /// The value was published before, and is due to be published again.
     Repeated,
     InFlight {
         repeat_at: Timestamp,
     },
-    /// The broker has it.
+    /// The broker has acknowledged the message.
     Taken {
         at: Timestamp,
         repeat_at: Timestamp,
@@ -77,7 +79,8 @@ impl Hold {
         if self.is_released { Subject::Release } else { Subject::Values }
     }
 
-    /// Whether a device that has got `earlier` has to get this, too. A service's renewal is news only if messages have the end.
+    /// Returns whether a device that received `earlier` must receive this too. If a service only extends its value,
+    /// that matters only if messages state the end time.
     fn must_resend_after(&self, earlier: &Self, rules: DownRules) -> bool {
         let end_matters = self.is_released || self.is_persons || rules.states_end;
         self.value != earlier.value
@@ -92,7 +95,8 @@ impl Entry {
         matches!(self.progress, Progress::New | Progress::Repeated)
     }
 
-    /// Whether it may still wait in the network, since the device has sent nothing after it.
+    /// Returns whether the message may still be queued in the network, because the device has sent nothing since it was
+    /// published.
     fn may_wait(&self, last_seen_at: Option<Timestamp>) -> bool {
         match self.progress {
             Progress::Taken { at, .. } => last_seen_at.is_none_or(|last_seen_at| last_seen_at <= at),
@@ -103,9 +107,10 @@ impl Entry {
 }
 
 impl Holds {
-    /// Takes a delivery, and returns whether it has news. The attributes that it lacks stay as they are.
+    /// Applies a delivery from the cluster, and returns whether anything changed. Attributes that it does not contain
+    /// stay as they are.
     pub(super) fn update(&mut self, holds: Vec<Hold>, rules: DownRules, now: Timestamp) -> bool {
-        // A repeat is more than one interval away only after the time has jumped back.
+        // If the next repeat is more than one interval away, the clock has jumped back, so repeat now.
         let is_due = |repeat_at: Timestamp| repeat_at <= now || repeat_at > now + rules.repeat_after;
         let mut has_changes = false;
         for hold in holds {
@@ -120,7 +125,7 @@ impl Holds {
         has_changes
     }
 
-    /// Makes all values due if the device has another id now, since they went to the former one.
+    /// Sets the device's id. If it has changed, all values become due again, because they were sent to the old id.
     pub(super) fn address_to(&mut self, id: String) {
         if self.receiver != id {
             self.receiver = id;
@@ -128,7 +133,7 @@ impl Holds {
         }
     }
 
-    /// Forgets the others.
+    /// Keeps only the values and releases that satisfy `is_kept`.
     pub(super) fn retain(&mut self, is_kept: impl Fn(&Hold) -> bool) {
         self.entries.retain(|_, entry| is_kept(&entry.hold));
     }
@@ -138,7 +143,7 @@ impl Holds {
         self.of_mut(Subject::Values).for_each(|entry| entry.progress = Progress::New);
     }
 
-    /// Makes all due that a broker may have lost.
+    /// Makes all messages due again that may still have been queued, since the broker may have lost them.
     pub(super) fn renew_waiting(&mut self, last_seen_at: Option<Timestamp>) {
         let waiting = self.entries.values_mut().filter(|entry| entry.may_wait(last_seen_at));
         waiting.for_each(|entry| entry.progress = Progress::New);
@@ -148,7 +153,7 @@ impl Holds {
         self.of(subject).any(Entry::is_due)
     }
 
-    /// Releases and persons' new values go before those of services.
+    /// Returns whether a release or a person's new value is waiting. These are sent before the values of services.
     pub(super) fn is_urgent(&self, subject: Subject) -> bool {
         self.of(subject).any(|it| it.progress == Progress::New && (it.hold.is_released || it.hold.is_persons))
     }
@@ -157,7 +162,7 @@ impl Holds {
         self.entries.get(attribute).is_some_and(|entry| matches!(entry.progress, Progress::Taken { .. }))
     }
 
-    /// Whether a message about `subject` may still wait for the device.
+    /// Returns whether a message about `subject` may still be queued for the device in the network.
     pub(super) fn may_wait(&self, subject: Subject, last_seen_at: Option<Timestamp>) -> bool {
         self.of(subject).any(|entry| entry.may_wait(last_seen_at))
     }
@@ -171,7 +176,8 @@ impl Holds {
         unsent
     }
 
-    /// The message that is due, which is then in flight. One with values has all that are in force.
+    /// Returns the message that is due for `subject`, and marks it as in flight. A message with values contains all
+    /// values that are in force.
     pub(super) fn take(
         &mut self,
         subject: Subject,
@@ -200,14 +206,15 @@ impl Holds {
         Some(draft)
     }
 
-    /// Notes the broker's answer to the message in flight. What has changed meanwhile stays due.
+    /// Records the broker's answer to the message in flight. Values that changed in the meantime remain due.
     pub(super) fn settle(&mut self, subject: Subject, is_taken: bool, now: Timestamp) {
         for entry in self.of_mut(subject) {
             if let Progress::InFlight { repeat_at } = entry.progress {
                 entry.progress = if is_taken { Progress::Taken { at: now, repeat_at } } else { Progress::New };
             }
         }
-        // A release may return the whole device to its local control, or replace the messages that wait.
+        // Send the remaining values again, because a release may return the whole device to local control or replace
+        // its queued messages.
         if subject == Subject::Release && is_taken {
             self.renew_values();
         }

@@ -1,5 +1,5 @@
-//! Runs the outbox: takes orders, publishes, and answers the cluster. None of the three waits for another, so devices are
-//! handed back while the cluster is out of reach, and orders are kept while the broker is.
+//! Drives the outbox with three tasks: accepting orders, publishing, and answering the cluster. None waits for another,
+//! so devices can be released while the cluster is unreachable, and orders are kept while the broker is unreachable.
 //!
 //! A command succeeds, and a release is confirmed, when the broker has acknowledged its message.
 
@@ -17,7 +17,7 @@ use crate::directory::Directory;
 use crate::lease::Lease;
 use crate::mapping::Mapping;
 
-/// Messages that wait for the broker's acknowledgement.
+/// Maximum number of published messages that wait for the broker's acknowledgement.
 pub(super) const IN_FLIGHT_MAX: u16 = 256;
 
 pub(super) struct Publisher<'a> {
@@ -43,7 +43,7 @@ impl<'a> Publisher<'a> {
         self.outbox.borrow().has_recipients()
     }
 
-    /// Takes the broker's acknowledgement of a message.
+    /// Handles the broker's acknowledgement of a message.
     pub(super) fn acknowledge(&self, id: u16, code: u8) {
         self.change(|outbox| outbox.settle(id, code));
     }
@@ -64,7 +64,7 @@ impl<'a> Publisher<'a> {
         }
     }
 
-    /// Publishes on one connection, whose broker takes `receive_maximum` messages ahead of its acknowledgements.
+    /// Publishes the outbox on one connection. The broker accepts at most `receive_maximum` unacknowledged messages.
     pub(super) async fn publish(
         &self,
         outgoing: &mpsc::Sender<Outgoing>,
@@ -91,7 +91,7 @@ impl<'a> Publisher<'a> {
         }
     }
 
-    /// Gives the cluster the results of commands that wait.
+    /// Sends the pending command results to the cluster.
     pub(super) async fn answer(&self) -> Result<(), ApiError> {
         loop {
             let next = self.outbox.borrow_mut().next_result();

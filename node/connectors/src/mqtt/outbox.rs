@@ -1,5 +1,5 @@
-//! All that waits to be published: commands, and the latest holds of each device. It outlives connections, and keeps the
-//! mapping's rate.
+//! Everything that waits to be published: commands, and the latest desired values and releases of each device. The
+//! outbox outlives connections, and enforces the mapping's rate limit.
 //!
 //! Commands go first, then releases and persons' values, then the rest. `holds.rs` has the state of one device.
 
@@ -22,15 +22,15 @@ use crate::mapping::{Downlink, Mapping, Timing};
 use crate::observation::Refusal;
 use crate::trace::OrderTrace;
 
-/// After a message that was refused, or had no subscriber.
+/// Backoff after the broker refused a message, or reported that it had no subscriber.
 const BACKOFF: Backoff = Backoff { first: Duration::from_secs(1), max: Duration::from_secs(30) };
-/// Between two looks at whether a device is online again.
+/// Pause between two checks of whether a device is online again.
 const OFFLINE_PAUSE: Duration = Duration::from_secs(2);
 
-/// What to do next.
+/// What the publisher should do next.
 pub(super) enum Turn {
     Publish(Outgoing),
-    /// Until this time, or until something happens.
+    /// Wait until the given time, if any, or until the outbox changes.
     Wait(Option<Instant>),
 }
 
@@ -39,29 +39,32 @@ pub(super) struct Outbox<'a> {
     directory: &'a Directory<'a>,
     devices: BTreeMap<DeviceName, Recipient>,
     commands: VecDeque<(DeviceCommand, OrderTrace)>,
-    /// An item of these three counts only while its lane has that stage.
+    /// The three queues of lanes (a lane is one type of message to one device). An entry is stale, and is skipped,
+    /// unless its lane is still in the matching stage.
     urgent: VecDeque<(DeviceName, Subject)>,
     ordinary: VecDeque<(DeviceName, Subject)>,
     paused: BTreeSet<(Instant, DeviceName, Subject)>,
-    /// By packet id.
+    /// The unacknowledged messages, by packet id.
     in_flight: BTreeMap<u16, (InFlight, Span)>,
-    /// For the cluster.
+    /// The command results that have not been sent to the cluster yet.
     results: VecDeque<(DeviceCommand, Result<(), Refusal>)>,
-    /// When the rate allows the next message.
+    /// When the rate limit allows the next message.
     free_at: Instant,
     pub(super) is_source_offline: bool,
-    /// The lease is in doubt. A command's result could not be stored, so a successor would send it again.
+    /// Whether commands are held back because the lease is in doubt. A command's result could not be stored, so a
+    /// successor would send the command again.
     pub(super) withholds_commands: bool,
 }
 
 #[derive(Default)]
 struct Recipient {
     holds: Holds,
-    /// Those that are not confirmed yet.
+    /// The releases that have not been confirmed to the cluster yet.
     releases: Vec<DesiredSetting>,
-    /// By subject.
+    /// The sending state of releases and of values, indexed by `Subject`.
     lanes: [Lane; 2],
-    /// It lasts until the broker has all that is due, or until the first failure.
+    /// The trace of the desired values. It ends when the broker has acknowledged everything that is due, or at the
+    /// first failure.
     trace: OrderTrace,
 }
 
@@ -107,7 +110,7 @@ impl<'a> Outbox<'a> {
         }
     }
 
-    /// Whether any device has got a desired value.
+    /// Returns whether any device has been given a desired value.
     pub(super) fn has_recipients(&self) -> bool {
         !self.devices.is_empty()
     }
@@ -131,7 +134,8 @@ impl<'a> Outbox<'a> {
             trace.fail("overloaded");
             return self.finish_command(command, Err(format!("{ORDERS_MAX} commands wait for the broker")));
         }
-        // An earlier value or release would undo the command. The cluster delivers what holds after it.
+        // Drop earlier values and releases of the attributes that the command sets, because they would undo it. The
+        // cluster delivers the desired values that apply afterwards.
         let described = command.kind.commands.iter().find(|described| described.name == command.action);
         if let Some((described, recipient)) = described.zip(self.devices.get_mut(&command.device)) {
             let is_kept = |attribute: &String| described.sets.values().all(|set| set != attribute);
@@ -177,14 +181,14 @@ impl<'a> Outbox<'a> {
         }
     }
 
-    /// Confirms the releases that the broker has, and queues what is due.
+    /// Confirms the releases that the broker has acknowledged, and queues the device's messages that are due.
     fn advance(&mut self, device: &DeviceName) {
         let Some(Recipient { holds, releases, lanes, trace }) = self.devices.get_mut(device) else { return };
         for release in releases.extract_if(.., |release| holds.is_taken(&release.attribute)) {
             self.directory.gateway.confirm_release(&release);
         }
         for subject in [Subject::Release, Subject::Values] {
-            // Values are sent after each release anyway.
+            // Do not queue values while a release is pending, because they are sent again after each release anyway.
             let is_releasing = matches!(lanes[Subject::Release as usize].stage, Stage::Urgent | Stage::InFlight);
             if is_releasing || !holds.is_due(subject) {
                 continue;
@@ -207,7 +211,7 @@ impl<'a> Outbox<'a> {
         }
     }
 
-    /// `window` messages may wait for their acknowledgement.
+    /// Returns the next message to publish, or how long to wait. At most `window` messages may be unacknowledged.
     pub(super) fn next_turn(&mut self, window: u16) -> Turn {
         let now = Instant::now();
         while self.paused.first().is_some_and(|(end, ..)| *end <= now) {
@@ -246,7 +250,7 @@ impl<'a> Outbox<'a> {
         Turn::Wait(self.paused.first().map(|(end, ..)| *end))
     }
 
-    /// Takes a lane from the queues, and leaves it idle.
+    /// Pops the next lane from the queues, urgent ones first, and marks it as idle.
     fn next_lane(&mut self) -> Option<(DeviceName, Subject)> {
         loop {
             let (queued, (device, subject)) = match self.urgent.pop_front() {
@@ -278,7 +282,7 @@ impl<'a> Outbox<'a> {
         Ok((self.mapping.command(&contact.address, kind, action, arguments, timing)?, Some(deadline)))
     }
 
-    /// `None` if nothing can be published now.
+    /// Builds a device's message with values or releases. Returns `None` if nothing can be published now.
     fn holds_message(&mut self, device: &DeviceName, subject: Subject) -> Option<Result<Expiring, Refusal>> {
         let now = time::of(self.directory.client.clock());
         let ended = self.devices.get_mut(device)?.holds.remove_ended(now);
@@ -328,7 +332,7 @@ impl<'a> Outbox<'a> {
         Turn::Publish(Outgoing::Publish { id, topic, payload: message.to_string().into(), expiry_s })
     }
 
-    /// Takes the broker's answer to a message.
+    /// Handles the broker's acknowledgement of the message with packet id `id`.
     pub(super) fn settle(&mut self, id: u16, code: u8) {
         let Some((message, span)) = self.in_flight.remove(&id) else { return };
         let _current = span.enter();
@@ -376,7 +380,8 @@ impl<'a> Outbox<'a> {
         self.advance(device);
     }
 
-    /// After a connection has ended. A command in flight is not published again: it expires instead of running twice.
+    /// Fails the messages in flight after a connection has ended. A command is not published again: it expires rather
+    /// than risk running twice.
     pub(super) fn disconnect(&mut self) {
         self.is_source_offline = false;
         for (message, span) in std::mem::take(&mut self.in_flight).into_values() {
@@ -390,7 +395,8 @@ impl<'a> Outbox<'a> {
         }
     }
 
-    /// For messages that a broker has probably forgotten, or that a source has missed.
+    /// Sends again the messages that may not have reached their devices. Call it when the broker has lost the session,
+    /// or the source has been offline.
     pub(super) fn repeat_waiting(&mut self) {
         for device in self.devices.keys().cloned().collect::<Vec<_>>() {
             let last_seen_at = self.directory.contact(&device).and_then(|contact| contact.last_seen_at);

@@ -1,6 +1,7 @@
 //! The packets that a client with QoS 1 needs, in MQTT 3.1.1 and MQTT 5 (OASIS standards of 2014 and 2019).
 //!
-//! Not here: QoS 2, wills, topic aliases and enhanced authentication. A broker sends none of them unless it is asked.
+//! Not here: QoS 2, wills, topic aliases and enhanced authentication. A broker uses none of them unless the client
+//! asks.
 
 use std::fmt;
 use std::io;
@@ -8,9 +9,9 @@ use std::io;
 use bytes::{Buf as _, BufMut as _, Bytes};
 use tokio::io::{AsyncRead, AsyncReadExt as _};
 
-/// Size of an MQTT message with its topic. The rest of a larger one is discarded as it arrives.
+/// Maximum size of an MQTT message, including its topic. The rest of a larger one is discarded as it arrives.
 pub(super) const MQTT_MESSAGE_BYTES_MAX: usize = 256 << 10;
-/// Messages that a broker with MQTT 5 is asked to send ahead of their acknowledgements. Mosquitto would stop at 20.
+/// How many unacknowledged messages an MQTT 5 broker may send us. Without this request, Mosquitto would stop at 20.
 const UNACKNOWLEDGED_MAX: u16 = 1_000;
 
 const CONNECT: u8 = 1;
@@ -29,11 +30,11 @@ const SERVER_KEEP_ALIVE: u8 = 0x13;
 const RECEIVE_MAXIMUM: u8 = 0x21;
 
 pub(super) const NO_SUBSCRIBERS: u8 = 0x10;
-/// Reason codes from here on are failures.
+/// Reason codes from this value upwards are failures.
 pub(super) const FAILURE: u8 = 0x80;
 pub(super) const UNSUPPORTED_VERSION: u8 = 0x84;
 pub(super) const SESSION_TAKEN_OVER: u8 = 0x8e;
-/// The packet id of the subscription. Messages use the others.
+/// The packet id of the subscription. Published messages use the other ids.
 pub(super) const SUBSCRIPTION_ID: u16 = 1;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
@@ -56,28 +57,29 @@ pub(super) struct Connect {
     pub(super) user: Option<String>,
     pub(super) password: Option<String>,
     pub(super) keep_alive_s: u16,
-    /// Discards the session that the broker has.
+    /// Whether to discard the session that the broker has stored.
     pub(super) is_clean: bool,
-    /// For how long the broker keeps the session. In MQTT 3.1.1, only its own settings limit that.
+    /// How long the broker keeps the session. In MQTT 3.1.1, only the broker's own settings limit that.
     pub(super) session_expiry_s: u32,
 }
 
-/// To the broker. Texts are at most 65,535 bytes long.
+/// A packet to the broker. Strings must be at most 65,535 bytes long.
 #[derive(Debug)]
 pub(super) enum Outgoing {
     Connect(Connect),
-    /// With QoS 1.
+    /// Subscribes with QoS 1.
     Subscribe {
         filter: String,
-        /// Further ones, whose retained messages are wanted on each connection. The broker may refuse them.
+        /// Additional topic filters, whose retained messages are requested on every connection. The broker may refuse
+        /// them.
         state_filters: Vec<String>,
     },
-    /// With QoS 1.
+    /// Publishes with QoS 1.
     Publish {
         id: u16,
         topic: String,
         payload: Vec<u8>,
-        /// `None`: it does not expire.
+        /// Seconds until the message expires, or `None` if it never does.
         expiry_s: Option<u32>,
     },
     Acknowledge {
@@ -87,16 +89,16 @@ pub(super) enum Outgoing {
     Disconnect,
 }
 
-/// From the broker. Codes are reason codes of MQTT 5.
+/// A packet from the broker. All codes are MQTT 5 reason codes.
 #[derive(Debug, PartialEq)]
 pub(super) enum Incoming {
     Connected {
         code: u8,
-        /// The broker has kept the session of an earlier connection.
+        /// Whether the broker has kept the session of an earlier connection.
         has_session: bool,
         limits: BrokerLimits,
     },
-    /// The code is that of the first filter: the granted QoS, or a failure.
+    /// The answer to a subscription. The code is for the first filter: the granted QoS, or a failure.
     Subscribed {
         code: u8,
     },
@@ -114,18 +116,18 @@ pub(super) enum Incoming {
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub(super) struct BrokerLimits {
     pub(super) keep_alive_s: Option<u16>,
-    /// Messages that may wait for the broker's acknowledgement.
+    /// Maximum number of our messages that may wait for the broker's acknowledgement.
     pub(super) receive_maximum: Option<u16>,
 }
 
 #[derive(Debug, PartialEq)]
 pub(super) struct Publish {
-    /// `None`: QoS 0.
+    /// The packet id, or `None` for a message with QoS 0.
     pub(super) id: Option<u16>,
     pub(super) topic: String,
-    /// Sent because of the subscription, not because it is new.
+    /// Whether this is a stored message that the broker sent because we subscribed, rather than a new one.
     pub(super) is_retained: bool,
-    /// `Err`: its size, which is above the limit.
+    /// The payload, or the size of the message if it exceeds the limit.
     pub(super) payload: Result<Bytes, usize>,
 }
 
@@ -235,7 +237,7 @@ fn decode(first: u8, mut body: Bytes, length: usize, version: Version) -> Option
         CONNACK => {
             let has_session = body.try_get_u8().ok()? & 1 == 1;
             let code = as_reason_code(body.try_get_u8().ok()?);
-            // A broker that refuses MQTT 5 answers in the older form.
+            // A broker that refuses MQTT 5 answers in the MQTT 3.1.1 format, which has no properties.
             let limits =
                 if code < FAILURE { broker_limits(take_properties(&mut body)?)? } else { BrokerLimits::default() };
             Incoming::Connected { code, has_session, limits }
@@ -263,7 +265,7 @@ fn decode(first: u8, mut body: Bytes, length: usize, version: Version) -> Option
     })
 }
 
-/// Translates the return codes of MQTT 3.1.1.
+/// Translates an MQTT 3.1.1 return code to an MQTT 5 reason code.
 fn as_reason_code(code: u8) -> u8 {
     match code {
         1 => UNSUPPORTED_VERSION,
@@ -305,7 +307,7 @@ pub(super) fn reason(code: u8) -> String {
     words.to_owned()
 }
 
-/// The properties of a CONNACK, by the types in section 3.2.2.3.
+/// Parses the properties of a CONNACK, using the types in section 3.2.2.3 of the MQTT 5 standard.
 fn broker_limits(mut properties: Bytes) -> Option<BrokerLimits> {
     let mut limits = BrokerLimits::default();
     while let Ok(name) = properties.try_get_u8() {

@@ -1,5 +1,5 @@
-//! One connection to the broker. Messages are acknowledged in the order of their arrival, each after its commit, and
-//! never on another connection: the broker sends the unacknowledged ones again.
+//! Runs one connection to the broker. Messages are acknowledged in order of arrival, each after its commit. An
+//! acknowledgement is never sent on a later connection; instead, the broker redelivers the message.
 
 use std::convert::Infallible;
 use std::time::Duration;
@@ -21,16 +21,17 @@ use crate::intake::{Intake, Receipt};
 use crate::mapping::{Converted, Mapping};
 use crate::observation::Message;
 
-/// Packets that wait for the socket, and are then written together.
+/// Maximum number of packets that wait for the socket and are then written in one batch.
 pub(super) const OUTGOING_MAX: usize = 1_024;
 const READ_BUFFER_BYTES: usize = 64 << 10;
 /// Time for the broker to read the last acknowledgements and to close the connection.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 const FIRST_MESSAGE_WAIT: Duration = Duration::from_secs(60);
-/// For how long a message waits for room. Then reading goes on, since releases need the broker's acknowledgements.
+/// How long a message waits for capacity in the intake. After that, reading continues without it, because releases
+/// depend on reading the broker's acknowledgements.
 const STALL_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// What each connection uses.
+/// The state that all connections of the connector share.
 pub(super) struct Session<'a> {
     pub(super) mapping: &'a Mapping,
     pub(super) publisher: &'a Publisher<'a>,
@@ -39,13 +40,14 @@ pub(super) struct Session<'a> {
     pub(super) stop: &'a CancellationToken,
 }
 
-/// What becomes of the messages that arrive.
+/// What happens to incoming messages.
 #[derive(Clone, Copy, PartialEq)]
 enum Inflow {
     Submitted,
-    /// The intake is full: those with QoS 0 are refused, until it is empty.
+    /// The intake is full. Messages with QoS 0 are refused until it is empty again.
     Refused,
-    /// As `Refused`, and one with QoS 1 was not acknowledged. The broker sends it again on the next connection.
+    /// Like `Refused`, but a message with QoS 1 was left unacknowledged. The broker redelivers it on the next
+    /// connection.
     Left,
 }
 
@@ -54,9 +56,9 @@ enum Inflow {
 pub(super) enum Loss {
     /// The broker says that another client has connected with the same id.
     TakenOver,
-    /// The broker has closed it in order, without a reason.
+    /// The broker closed the connection cleanly, without giving a reason.
     Closed,
-    /// Also a reset, with which a host answers after its restart.
+    /// Any other cause, including the TCP reset that a host sends after a restart.
     Other,
 }
 
@@ -73,8 +75,8 @@ impl Loss {
     }
 }
 
-/// `Ok` if the connector was stopped, or needs a new connection for messages that it has left with the broker. It
-/// publishes nothing before `may_publish` has ended.
+/// Runs the connection. Returns `Ok` if the connector was stopped, or if it must reconnect to receive messages that it
+/// left unacknowledged. Nothing is published until `may_publish` resolves.
 pub(super) async fn run(
     link: Link,
     session: &Session<'_>,
@@ -86,9 +88,9 @@ pub(super) async fn run(
     let mut reading = BufReader::with_capacity(READ_BUFFER_BYTES, reading);
     let (outgoing, outgoing_rx) = mpsc::channel(OUTGOING_MAX);
     outgoing.send(Outgoing::Subscribe { filter: mapping.filter(), state_filters: mapping.state_filters() }).await?;
-    // One message for each packet id can be unacknowledged.
+    // The channel has one slot per packet id, which is the most that can be unacknowledged.
     let (receipts, receipts_rx) = mpsc::channel(u16::MAX.into());
-    // The broker answers a ping twice in this time.
+    // The broker should answer at least two pings in this time.
     let silence_max = keep_alive * 3 / 2;
     let receiving = async {
         try_join(session.read(&mut reading, version, silence_max, receipts), acknowledge(receipts_rx, &outgoing))
@@ -101,14 +103,14 @@ pub(super) async fn run(
         publisher.publish(&outgoing, receive_maximum).await
     };
     tokio::select! {
-        // The reader knows better than the writer why a connection has ended.
+        // Prefer the reader's error, because it explains better than the writer's why the connection ended.
         biased;
         Err(error) = receiving => return Err(error),
         never = warn_of_silence(health, mapping) => match never {},
         Err(error) = publishing => return Err(error),
         written = write(writing, outgoing_rx, version, keep_alive) => written.context("cannot send")?,
     }
-    // Closing a socket with unread data would reset it, and the broker could miss what was sent last.
+    // Drain the socket first. Closing it with unread data would reset it, and the broker could miss our last packets.
     drop(timeout(CLOSE_TIMEOUT, tokio::io::copy(&mut reading, &mut tokio::io::sink())).await);
     Ok(())
 }
@@ -166,7 +168,7 @@ impl Session<'_> {
         Ok(())
     }
 
-    /// `None` if there is no room for it.
+    /// Submits a message to the intake. Returns `None` if the intake is full.
     async fn submit(&self, publish: &Publish, inflow: &mut Inflow) -> Option<Receipt> {
         if *inflow == Inflow::Refused && self.intake.is_idle() {
             *inflow = Inflow::Submitted;
@@ -186,7 +188,7 @@ impl Session<'_> {
         let Some(is_online) = self.mapping.source_state(&publish.topic, payload) else { return };
         self.publisher.change(|outbox| outbox.is_source_offline = !is_online);
         if is_online {
-            // It has missed what was published before it subscribed again.
+            // The source has missed whatever was published while it was offline, so send that again.
             self.publisher.change(Outbox::repeat_waiting);
             self.health.succeed();
         } else {
@@ -225,7 +227,7 @@ impl Session<'_> {
     }
 }
 
-/// The end of the connection is an error, which [`Loss::of`] can read.
+/// Reads the next packet. The end of the connection is returned as an error, which [`Loss::of`] can classify.
 async fn next_packet(
     socket: &mut (impl AsyncRead + Unpin),
     version: Version,
@@ -263,7 +265,7 @@ async fn acknowledge(
     outgoing: &mpsc::Sender<Outgoing>,
 ) -> anyhow::Result<()> {
     while let Some((id, receipt)) = receipts.recv().await {
-        // A refused message is acknowledged too: it would be refused again.
+        // Acknowledge refused messages too, because they would only be refused again.
         receipt.await.context("the connector is ending")?;
         outgoing.send(Outgoing::Acknowledge { id }).await?;
     }
@@ -307,7 +309,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_takeover_is_told_from_a_shutdown_and_from_a_close_without_a_reason() {
+    async fn a_takeover_is_distinguished_from_a_shutdown_and_from_a_close_without_a_reason() {
         assert_eq!(loss_after(b"\xe0\x02\x8e\x00").await, Loss::TakenOver);
         assert_eq!(loss_after(b"\xe0\x02\x8b\x00").await, Loss::Other);
         assert_eq!(loss_after(b"").await, Loss::Closed);

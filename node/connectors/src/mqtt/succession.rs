@@ -1,8 +1,10 @@
-//! What a connector does at the broker while its lease is in doubt, since it cannot ask the cluster for a successor.
+//! How the connector uses the broker to detect a successor while its lease is in doubt and it cannot ask the cluster.
 //!
-//! All instances have one client id, so each connection ends the one before: the broker is the witness. A holder that
-//! has lost its connection, and has holds to end, connects again on probation. A successor then takes the session back
-//! before the holder publishes anything. This needs no topic of our own, and so no further right at the broker.
+//! All instances of a connector have the same client id, so each new connection ends the previous one. If an instance
+//! without the lease loses its connection and still has desired values to release, it reconnects *on probation*: it
+//! waits before publishing anything. If a successor exists, it takes the session back during that wait.
+//!
+//! This needs no topic of our own, and therefore no additional permission at the broker.
 
 use std::time::Duration;
 
@@ -14,28 +16,32 @@ use super::orders::Publisher;
 use super::session::Loss;
 use crate::lease::Lease;
 
-/// A successor whose connection has ended makes a new one within this time.
+/// How long a connection without the lease waits before publishing. A successor that was disconnected reconnects within
+/// this time.
 const PROBATION: Duration = BACKOFF.max.saturating_add(Duration::from_secs(2));
-/// A broker that accepts a guest within this time after it has closed a connection has not been restarted.
+/// If the broker accepts a test login within this time after closing our connection, the cause was not a restart of the
+/// broker.
 const WITNESS_TIMEOUT: Duration = Duration::from_secs(2);
-/// If the broker is back because the network has healed, the supervisor learns of a successor within this time. A call
-/// that began before may last 10 s. The next one follows within 2 s, and may first try nodes that are gone.
+/// If the broker is reachable again because the network has healed, the supervisor learns of a successor within this
+/// time. A call to the cluster that began earlier may last 10 s. The next one follows within 2 s, and may first try
+/// nodes that are gone.
 const HEALING_PAUSE: Duration = Duration::from_secs(20);
 /// A timer that is this late shows that the process was frozen.
 const LATENESS_MAX: Duration = Duration::from_secs(2);
 
-/// Whether the end of a connection on probation shows a successor. `accepts_guest` asks the broker, and is awaited only
-/// if that is needed.
+/// Returns whether the way in which a connection on probation ended proves that a successor exists. `accepts_guest`
+/// tries a test login at the broker, and is awaited only if needed.
 pub(super) async fn has_successor(loss: Loss, accepts_guest: impl Future<Output = bool>) -> bool {
     match loss {
         Loss::TakenOver => true,
-        // Mosquitto 2.0.11 and MQTT 3.1.1 give no reason.
+        // Mosquitto 2.0.11 and MQTT 3.1.1 give no reason for a takeover, so check whether the broker is still running.
         Loss::Closed => timeout(WITNESS_TIMEOUT, accepts_guest).await == Ok(true),
         Loss::Other => false,
     }
 }
 
-/// Returns when a holder without its lease has reason to disturb a successor. Fails while the broker is out of reach.
+/// Waits until an instance without the lease is justified in reconnecting, which may disturb a successor. That requires
+/// devices with desired values. Fails if the broker is unreachable.
 pub(super) async fn wait_for_need(broker: &Broker, publisher: &Publisher<'_>) -> anyhow::Result<()> {
     Box::pin(broker.try_login()).await?;
     sleep_awake(HEALING_PAUSE).await;
@@ -45,7 +51,7 @@ pub(super) async fn wait_for_need(broker: &Broker, publisher: &Publisher<'_>) ->
     Ok(())
 }
 
-/// Returns when a new connection may publish.
+/// Waits until a new connection may publish: the lease is held, or the probation is over.
 pub(super) async fn pass_probation(lease: &Lease) {
     tokio::select! {
         () = lease.held() => {}
@@ -53,7 +59,8 @@ pub(super) async fn pass_probation(lease: &Lease) {
     }
 }
 
-/// Sleeps again if the process was frozen meanwhile, since it then had no time to learn of a successor.
+/// Sleeps for `pause`, and starts over if the process was frozen in the meantime, because it then had no chance to
+/// learn of a successor.
 async fn sleep_awake(pause: Duration) {
     loop {
         let end = Instant::now() + pause;
@@ -94,7 +101,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_holder_does_not_count_the_time_in_which_it_was_frozen() {
+    async fn time_in_which_the_process_was_frozen_does_not_count_as_waiting() {
         let frozen = HEALING_PAUSE * 3;
         let began = Instant::now();
         tokio::join!(biased; sleep_awake(HEALING_PAUSE), tokio::time::advance(frozen));

@@ -1,6 +1,7 @@
-//! A moved twin has several names, and only one of them leads a sender to it. Start at [`known_as`].
+//! A moved twin has several names, but connectors serve it under only one of them. Start at [`known_as`].
 //!
-//! Otherwise senders with the same id in two districts would share a twin after a merge, and both get its orders.
+//! Without this rule, two senders with the same id in different districts would share a twin after the districts are
+//! merged, and both would get its orders.
 
 use std::collections::BTreeSet;
 
@@ -15,7 +16,8 @@ use super::{Naming, is_connected, later_name, list, originates_in, with_source};
 use crate::health;
 use crate::observation::Refusal;
 
-/// The name under which connectors serve the twin. That is its present one if it has moved before any did.
+/// Returns the name under which connectors serve the twin. If it moved before any connector served it, that is its
+/// current name. A label can select another of its names.
 pub(crate) fn known_as(twin: &Twin) -> Option<DeviceName> {
     let default = served_as(twin).or_else(|| twin.names().last())?;
     let Some(chosen) = twin.device.as_ref()?.labels.get(KNOWN_AS_LABEL) else { return Some(default) };
@@ -23,8 +25,8 @@ pub(crate) fn known_as(twin: &Twin) -> Option<DeviceName> {
     if is_chosen(&default) { Some(default) } else { twin.names().find(is_chosen).or(Some(default)) }
 }
 
-/// The name under which it was last attached. A connector stores any but the first in the route before it attaches.
-/// `None`: it has moved, and was never attached.
+/// Returns the name under which the twin was last attached, or `None` if it has moved and was never attached. Before
+/// attaching a twin under any name but its first, a connector stores that name in the route.
 pub(crate) fn served_as(twin: &Twin) -> Option<DeviceName> {
     let first = twin.names().next();
     if twin.former_names.is_empty() {
@@ -39,13 +41,14 @@ pub(crate) fn served_as(twin: &Twin) -> Option<DeviceName> {
     twin.names().find(|name| Some(name.short()) == stored).or(first)
 }
 
-/// The name that the twin has for a connector of `district`, or of the city. It may have an [`attach_refusal`].
+/// Returns the twin's name for a connector of `district`, or of the whole city. The connector may still be forbidden to
+/// attach it under that name.
 pub(crate) fn name_for(twin: &Twin, district: Option<&str>) -> Option<DeviceName> {
     let is_local = |name: &DeviceName| district.is_none_or(|district| name.district() == district);
     known_as(twin).filter(is_local).or_else(|| twin.names().filter(is_local).last())
 }
 
-/// Why no connector may attach the twin as `name`.
+/// Returns why no connector may attach the twin as `name`, if there is a reason.
 pub(crate) fn attach_refusal(name: &DeviceName, twin: &Twin) -> Option<Refusal> {
     let present = twin.names().last()?.short();
     let known = known_as(twin)?;
@@ -60,13 +63,13 @@ pub(crate) fn attach_refusal(name: &DeviceName, twin: &Twin) -> Option<Refusal> 
 /// A device that has moved into the connector's district, and is served under a name in `home`.
 struct Arrival {
     home: String,
-    /// It is not connected, and its connector has the name of this one.
+    /// Whether the device is disconnected, and belongs to a connector with the same name as this one.
     awaits_namesake: bool,
 }
 
 impl Naming {
-    /// Fails if the connector seems to have changed its `--district` to that into which its devices have moved. Its
-    /// senders would report for the devices that had their ids there.
+    /// Fails if someone seems to have changed the connector's `--district` to the district into which its devices were
+    /// moved. Its senders would then report for the wrong devices: those that already had the same ids there.
     pub(crate) async fn check_district(
         &self,
         client: &Client,
@@ -98,7 +101,7 @@ impl Naming {
              --district, or they get the orders of other devices. A further connector needs a --name of its own",
             own_twin.short()
         );
-        // The old connector's twin may be retired.
+        // Also check the devices themselves, because the old connector's twin may have been retired.
         if let Some((device, Arrival { home, .. })) = arrivals.iter().find(|(_, arrival)| arrival.awaits_namesake) {
             bail!(
                 "{} has moved from {home}, and waits for a connector with this name. If this source has that device, \
@@ -117,11 +120,11 @@ impl Naming {
         has_arrived.then_some(Arrival { home, awaits_namesake })
     }
 
-    /// The present name of a connector of `home` that this one seems to replace.
+    /// Returns the current name of a connector from the district `home` that this connector seems to replace.
     async fn predecessor(&self, client: &Client, home: &str, source: &str) -> Result<Option<DeviceName>, ApiError> {
         let replaced = |twin: &Twin| {
             let device = twin.device.as_ref().filter(|device| device.kind == health::KIND)?;
-            // A rolling update starts the successor first.
+            // A running connector with our name also counts, because a rolling update starts the successor first.
             let is_replaced = !is_connected(twin) || self.is_own(device);
             if is_replaced && originates_in(twin, home) { twin.names().last() } else { None }
         };
@@ -142,7 +145,7 @@ mod tests {
     use crate::naming::tests::{naming, pump};
     use crate::observation::Address;
 
-    /// `connected` is `None` if no gateway has ever attached it.
+    /// Builds a twin that has moved twice. `connected` is `None` if no gateway has ever attached it.
     fn moved(labels: &[(&str, &str)], connected: Option<bool>) -> Twin {
         let former = |name: &str| FormerName { name: DeviceName::in_full(name), ..FormerName::default() };
         let change_time = Some(std::time::UNIX_EPOCH.into());
@@ -165,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn a_twin_that_was_never_served_has_its_present_name_and_then_that_of_its_route() {
+    fn a_twin_that_was_never_served_is_known_by_its_current_name_until_a_route_names_another() {
         let twin = moved(&[], None);
         assert_eq!(admitted(&twin), ["quay/pump-1"]);
         for name in twin.names() {

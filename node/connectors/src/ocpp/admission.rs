@@ -1,4 +1,4 @@
-//! Takes a connection from TCP to an open WebSocket: which station it is, whether it has proved that, and its version.
+//! Upgrades a TCP connection to a WebSocket: identifies the station, authenticates it, and negotiates the OCPP version.
 
 use std::collections::HashMap;
 use std::convert::Infallible;
@@ -26,19 +26,19 @@ use url::Url;
 use super::frame::OcppVersion;
 use crate::health::Health;
 
-/// As in OCPP 2.0.1.
+/// Maximum length of a station's id, as specified in OCPP 2.0.1.
 const STATION_ID_BYTES_MAX: usize = 48;
-/// From RFC 6455.
+/// The fixed GUID of the WebSocket handshake (RFC 6455).
 const WEBSOCKET_GUID: &[u8] = b"258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
 
 pub(super) struct Gate {
     pub(super) tls: Option<TlsAcceptor>,
     pub(super) passwords: Passwords,
-    /// Otherwise every station is admitted.
+    /// Whether stations must authenticate. If not, every station is admitted.
     pub(super) authenticates: bool,
 }
 
-/// Their digests, by the ids of stations in lower case.
+/// The hashes of the stations' passwords, by lower-case station id.
 #[derive(Default)]
 pub(super) struct Passwords(HashMap<String, Vec<u8>>);
 
@@ -80,7 +80,8 @@ impl Passwords {
         Ok(Self(passwords))
     }
 
-    /// In OCPP 1.6, a key is configured in hexadecimal digits. Some stations send these, and some the bytes.
+    /// Checks a station's `Authorization` header. In OCPP 1.6, the key is configured as hexadecimal digits. Some
+    /// stations send those digits and some send the bytes, so both are accepted.
     pub(super) fn admit(&self, id: &str, authorization: &str) -> bool {
         let encoded = authorization.split_once(' ').filter(|(scheme, _)| scheme.eq_ignore_ascii_case("basic"));
         let decoded = encoded.and_then(|(_, encoded)| BASE64_STANDARD.decode(encoded.trim()).ok()).unwrap_or_default();
@@ -92,7 +93,8 @@ impl Passwords {
 }
 
 impl Gate {
-    /// `None` if the connection has ended without a WebSocket. The caller limits the time.
+    /// Performs the TLS and WebSocket handshakes. Returns `None` if the connection ends without a WebSocket. The caller
+    /// must apply a timeout.
     pub(super) async fn admit(&self, tcp: TcpStream, health: &Health) -> Option<(Handshake, Upgraded)> {
         let (socket, certified) = self.secure(tcp, health).await?;
         let admitted = OnceLock::new();
@@ -111,14 +113,15 @@ impl Gate {
             ready(Ok::<_, Infallible>(response))
         });
         let mut http = http1::Builder::new();
-        // Small HTTP clients compare the names of headers with their case.
+        // Send header names in title case, because some small HTTP clients compare them case-sensitively.
         http.max_buf_size(HEAD_BYTES_MAX).title_case_headers(true);
         http.serve_connection(TokioIo::new(socket), service).with_upgrades().await.ok()?;
         let (handshake, upgrade) = admitted.into_inner()?;
         Some((handshake, upgrade.await.ok()?))
     }
 
-    /// With the common name of the station's certificate, if it has shown one.
+    /// Performs the TLS handshake, if TLS is configured. Also returns the common name of the station's certificate, if
+    /// it presented one.
     async fn secure(&self, tcp: TcpStream, health: &Health) -> Option<(Box<dyn Socket>, Option<String>)> {
         let Some(tls) = &self.tls else { return Some((Box::new(tcp), None)) };
         let peer = tcp.peer_addr().ok()?.ip().to_string();
@@ -175,7 +178,8 @@ impl HandshakeError {
     }
 }
 
-/// The last part of the path: a station appends its id to an address that may already end with it, or with a slash.
+/// Extracts the station's id from the last part of the path. A station appends its id to the configured URL, which may
+/// already end with the id or with a slash.
 fn station_id(path: &str) -> Option<String> {
     let last = path.strip_prefix("/ocpp/")?.rsplit('/').find(|part| !part.is_empty())?;
     let id = percent_decode_str(last).decode_utf8().ok()?;
@@ -189,7 +193,8 @@ fn newest_offered(headers: &HeaderMap) -> Option<OcppVersion> {
     OcppVersion::NEWEST_FIRST.into_iter().find(|version| offered.contains(&version.subprotocol()))
 }
 
-/// Browsers let any site open a WebSocket to a loopback address.
+/// Returns whether an `Origin` header belongs to a non-local web page. Browsers let any site open a WebSocket to a
+/// loopback address.
 fn is_foreign(origin: &str) -> bool {
     !Url::parse(origin).is_ok_and(|url| matches!(url.host_str(), None | Some("localhost" | "127.0.0.1" | "[::1]")))
 }

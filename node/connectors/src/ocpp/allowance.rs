@@ -1,4 +1,4 @@
-//! What an outlet may draw, now and when its holds end, as its twin says. Pure.
+//! The power that an outlet may draw, now and after each of its desired values ends, according to its twin. Pure.
 
 use std::time::SystemTime;
 
@@ -7,24 +7,26 @@ use kvarter_api::v1::{Bound, DesiredValue, Priority, Twin, Value};
 use kvarter_records::kinds::ev_charger;
 
 pub(super) const LIMIT: &str = ev_charger::CHARGING_LIMIT.key.name;
-/// A limit is sent again after this time.
+/// Interval at which a limit is sent to the station again.
 pub(super) const RENEWAL: SignedDuration = SignedDuration::from_mins(5);
-/// For how long a service's limit above the safe state holds without the cluster.
+/// How long a service's limit above the safe state stays in force without confirmation from the cluster.
 const HIGH_LEASE: SignedDuration = SignedDuration::from_mins(15);
-/// For a lower one. When Kvarter is gone, all outlets have fallen to their safe states before any rises to it.
+/// How long a service's limit at or below the safe state stays in force. It is longer, so that in an outage all high
+/// limits fall to the safe state before any low limit rises to it.
 const LOW_LEASE: SignedDuration = SignedDuration::from_mins(30);
-/// Between a phase and the neutral conductor (EN 50160).
+/// The voltage between a phase and the neutral conductor (EN 50160).
 pub(super) const VOLTS: f64 = 230.0;
-/// A car cannot be offered less (IEC 61851).
+/// The lowest current that a car can be offered (IEC 61851).
 pub(super) const LOWEST_A: f64 = 6.0;
-/// 32 A on one phase.
+/// The highest rating of a single-phase outlet: 32 A on one phase.
 const ONE_PHASE_W: f64 = 7_400.0;
 
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Allowance {
-    /// The one in force first. Each applies when those before it have ended.
+    /// The limits in order of precedence. The first is in force, and each later one applies once those before it have
+    /// ended.
     pub(super) holds: Vec<Hold>,
-    /// What applies after them. `None`: the station's own control.
+    /// The limit that applies after all `holds` have ended, or `None` for the station's own control.
     pub(super) safe_w: Option<f64>,
     pub(super) phases: u8,
 }
@@ -33,12 +35,13 @@ pub(super) struct Allowance {
 pub(super) struct Hold {
     pub(super) limit_w: f64,
     pub(super) until: Option<Timestamp>,
-    /// It also ends when the cluster no longer confirms it. An operator's hold does not.
+    /// Whether the limit also ends when the cluster stops confirming it. An operator's limit does not.
     pub(super) is_leased: bool,
 }
 
 impl Allowance {
-    /// Without any hold. `kind_safe_w` is for an outlet without a safe state of its own.
+    /// Returns the allowance with only the safe state. `kind_safe_w` is used if the outlet has no safe state of its
+    /// own.
     pub(super) fn safe(twin: &Twin, kind_safe_w: Option<f64>) -> Self {
         let own_safe_w = limits(twin).find(|desired| is_safe_state(desired)).and_then(watts);
         let property = |name| twin.value(name).and_then(Value::number);
@@ -46,9 +49,10 @@ impl Allowance {
         Self { holds: Vec::new(), safe_w: own_safe_w.or(kind_safe_w), phases }
     }
 
-    /// `None`: nothing limits the outlet.
+    /// Returns the allowance that the twin's desired values define, or `None` if nothing limits the outlet.
     pub(super) fn desired_by(twin: &Twin, kind_safe_w: Option<f64>) -> Option<Self> {
-        // A limit of the kind only stands in for the value below it.
+        // A value with the priority `Limit` only caps the value below it, so that lower value decides whether the limit
+        // is leased.
         let wanted = limits(twin).find(|desired| desired.priority() != Priority::Limit);
         let mut values = limits(twin);
         let in_force = values.next()?;
@@ -58,7 +62,7 @@ impl Allowance {
         Some(Self { holds, ..Self::safe(twin, kind_safe_w) })
     }
 
-    /// Gives each lease its end, counted from `confirmed`.
+    /// Gives each leased limit a fixed end time, counted from when the cluster last `confirmed` it.
     pub(super) fn leased_at(mut self, confirmed: Timestamp) -> Self {
         for hold in self.holds.iter_mut().filter(|hold| hold.is_leased) {
             let is_high = self.safe_w.is_some_and(|safe_w| hold.limit_w > safe_w);
@@ -68,7 +72,8 @@ impl Allowance {
         self
     }
 
-    /// Without the holds that have ended, or will have before their turn. The safe state is the hold if none is left.
+    /// Removes the limits that have ended by `now`, or that will end before they come into force. If none is left, the
+    /// safe state becomes the limit.
     pub(super) fn at(mut self, now: Timestamp) -> Self {
         let mut turn = now;
         self.holds.retain(|hold| {
@@ -94,7 +99,8 @@ impl Allowance {
     }
 }
 
-/// Three, unless the outlet can charge with less than three need. The current of one would triple their power.
+/// Guesses the number of phases: three, unless the outlet can charge with less power than three phases need. Three is
+/// the safe guess, because a current computed for one phase would triple the power on three.
 fn phases(rating_w: Option<f64>, lowest_w: Option<f64>) -> u8 {
     let phase_min_w = LOWEST_A * VOLTS;
     match (rating_w, lowest_w) {
@@ -104,7 +110,7 @@ fn phases(rating_w: Option<f64>, lowest_w: Option<f64>) -> u8 {
     }
 }
 
-/// The one in force first.
+/// Returns the twin's desired charging limits, starting with the one in force.
 fn limits(twin: &Twin) -> impl Iterator<Item = &DesiredValue> {
     let values = twin.desired.iter().chain(&twin.outranked);
     values.filter(|desired| desired.attribute == LIMIT && desired.bound() == Bound::Unspecified)

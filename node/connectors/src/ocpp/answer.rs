@@ -1,4 +1,5 @@
-//! Answers the calls of a station, each after the commit of its readings and its session.
+//! Answers the calls of a station. Each answer is sent only after the call's readings and charging session are
+//! committed.
 
 use std::collections::BTreeSet;
 
@@ -24,7 +25,7 @@ use crate::observation::{Message, Observation, Refusal, listed};
 const HEARTBEAT_S: u32 = 240;
 
 impl StationLink {
-    /// Runs until the connector stops.
+    /// Answers the station's calls in order, until the connector stops.
     pub(super) async fn answer_all(&self, mut calls: mpsc::Receiver<StationCall>) -> anyhow::Result<()> {
         while let Some(Some(call)) = self.central.stop.run_until_cancelled(calls.recv()).await {
             let lead_before = self.station.state().clock.lead;
@@ -40,13 +41,15 @@ impl StationLink {
                 matches!(&request, StationRequest::Transaction(message, _) if message.stage != Stage::Updated);
             match Box::pin(self.answer(request)).await {
                 Ok(result) => self.send(&frame::result(&call.id, &result)).await?,
-                // No answer, as in an outage: after a few errors, the station would discard its message.
+                // Send no answer, as if there were an outage, so that the station retries. After a few error responses,
+                // it would discard its message.
                 Err(error) => self.central.health.count_refused(&self.id, &format!("{error:#}")),
             }
             if is_boot {
                 self.station.state().on_boot();
             }
-            // A `TxProfile` has to follow the result that gives the transaction its id.
+            // Wake the steering only now, because a `TxProfile` must be sent after the result that gives the
+            // transaction its id.
             if is_boot || may_change_transaction || self.station.state().clock.lead != lead_before {
                 self.station.changed.notify_one();
             }
@@ -113,7 +116,8 @@ impl StationLink {
         }
     }
 
-    /// The station as a whole has no twin, so its errors go to each outlet. Every station has an outlet 1.
+    /// Reports a status of the whole station. The station has no twin, so its errors go to each outlet, or to outlet 1
+    /// if none is known yet. Every station has an outlet 1.
     async fn report_for_station(&self, mut report: OutletReport) -> anyhow::Result<()> {
         if !std::mem::take(&mut report.samples).is_empty() {
             self.central.health.count_refused(&self.id, "the station's main meter, connector 0, has no twin");
@@ -133,7 +137,7 @@ impl StationLink {
         Ok(())
     }
 
-    /// Returns after the commit. The first report of an outlet registers its twin.
+    /// Submits an outlet's report and waits for its commit. The first report of an outlet registers its twin.
     pub(super) async fn report(&self, number: u32, report: OutletReport) -> anyhow::Result<()> {
         self.restore(number).await?;
         self.name_unused(&report.samples);
@@ -148,7 +152,8 @@ impl StationLink {
         Ok(())
     }
 
-    /// Nearly every station sends some, so its message does not count as refused.
+    /// Lists the measurands that no attribute stores in a notice. Nearly every station sends some, so the message does
+    /// not count as refused.
     fn name_unused(&self, samples: &[MeterSample]) {
         let unused: BTreeSet<_> = samples.iter().flat_map(|sample| sample.unused.iter().copied()).collect();
         if unused.is_empty() {
@@ -159,7 +164,8 @@ impl StationLink {
         self.central.health.keep_notice("measurands that are not stored", &notice);
     }
 
-    /// Lets an outlet go on from its twin, so that its counter and its errors outlast a restart of the connector.
+    /// Restores an outlet's state from its twin, so that its energy counter and its errors survive a restart of the
+    /// connector.
     async fn restore(&self, number: u32) -> anyhow::Result<()> {
         if self.station.state().outlet(number).is_restored {
             return Ok(());
@@ -178,16 +184,19 @@ impl StationLink {
         let outlet = state.outlet(number);
         let now = self.central.intake.now();
         if self.central.arguments.simulated_time {
-            // With the time of the last power, a lower limit would seem to be exceeded.
+            // Date a new limit 1 ms after the last reading. With the same time as the last power, a lower limit would
+            // seem to be exceeded.
             let delay = SignedDuration::from_millis(report.limit.is_some().into());
             return outlet.observe(&address, report, outlet.observed.map_or(now, |last| last + delay));
         }
         outlet.observe_live(&address, report, now)
     }
 
-    /// The session is stored last. If it has the message, so have the readings.
+    /// Handles a transaction message. The charging session is stored last, so if it includes the message, the readings
+    /// are stored too.
     async fn transact(&self, message: &Transaction, report: OutletReport) -> anyhow::Result<Json> {
-        // An unknown id may also be that of an earlier central system, for a session at another outlet.
+        // An unknown transaction id may come from a previous central system and belong to another outlet. So match it
+        // to an open session only if the token or a single outlet makes that unambiguous.
         let is_unambiguous = message.token.is_some() || self.station.twins().len() == 1;
         let may_have_own_id = self.version == OcppVersion::V16 && is_unambiguous;
         let before = self.central.records.session_of(&self.id, message, may_have_own_id).await?;
@@ -226,7 +235,7 @@ impl StationLink {
         Ok(status.map_or_else(|| json!({}), |status| self.token_result(status)))
     }
 
-    /// Adds to a report that its session has begun or ended at the outlet.
+    /// Adds to `report` whether its charging session has begun or ended at the outlet.
     async fn follow_session(
         &self,
         outlet: u32,
@@ -243,7 +252,7 @@ impl StationLink {
                 report.needs = Some(ChargingNeeds { energy_wh: Some(0.0), departure: Some(Timestamp::UNIX_EPOCH) });
             }
         } else if report.begins_transaction {
-            // A station that loses its power may never end the session before.
+            // Close any previous session at this outlet, because a station that lost power may never end it.
             if let Some(earlier) = transaction_at(&self.twin(outlet).await?).filter(|id| *id != session.id()) {
                 let mut abandoned = self.central.records.session(&self.id, earlier).await?;
                 if abandoned.is_active() {
@@ -255,7 +264,7 @@ impl StationLink {
         Ok(report)
     }
 
-    /// Empty if the outlet has none.
+    /// Reads an outlet's twin. Returns an empty twin if the outlet has none yet.
     pub(super) async fn twin(&self, outlet: u32) -> anyhow::Result<Twin> {
         let Some(name) = self.station.twins().remove(&outlet) else { return Ok(Twin::default()) };
         Ok(self.central.records.twin(&name).await?.unwrap_or_default())

@@ -1,4 +1,5 @@
-//! The connector's calls to a station in both versions, except for charging profiles. Pure.
+//! Builds the calls from the connector to a station, for both OCPP versions. Charging profiles are in `profile.rs`.
+//! Pure.
 
 use jiff::Timestamp;
 use serde_json::{Value as Json, json};
@@ -32,12 +33,12 @@ pub(super) const MEASURANDS: StationSetting =
 pub(super) const SAMPLE_INTERVAL: StationSetting =
     StationSetting { key: "MeterValueSampleInterval", component: "SampledDataCtrlr", variable: "TxUpdatedInterval" };
 
-/// In whole seconds, since some stations cannot read fractions.
+/// Formats a time in whole seconds, because some stations cannot parse fractions.
 pub(super) fn time(time: Timestamp) -> String {
     format!("{time:.0}")
 }
 
-/// Whether a result says that the station does what it was asked.
+/// Fails unless the station's result says that it accepted the request.
 pub(super) fn check_accepted(result: &Json) -> Result<(), Refusal> {
     let status = result.pointer("/setVariableResult/0/attributeStatus").unwrap_or(&result["status"]);
     match status.as_str() {
@@ -58,7 +59,8 @@ impl StationSetting {
         }
     }
 
-    /// A station may answer with all its keys.
+    /// Extracts this setting's value from a result. It is looked up by key, because a station may answer with all its
+    /// keys.
     pub(super) fn value_in(&self, result: &Json) -> Option<String> {
         match result["configurationKey"].as_array() {
             Some(keys) => values::text(&keys.iter().find(|entry| entry["key"] == self.key)?["value"]),
@@ -96,7 +98,7 @@ pub(super) fn start(version: OcppVersion, outlet: u32, token: &str, request_id: 
     }
 }
 
-/// `None`: that is no id of this version.
+/// Builds the call that stops a transaction. Returns `None` if `transaction` is not a valid id in this OCPP version.
 pub(super) fn stop(version: OcppVersion, transaction: &str) -> Option<CentralCall> {
     Some(match version {
         V16 => ("RemoteStopTransaction", json!({ "transactionId": transaction.parse::<i32>().ok()? })),

@@ -1,4 +1,4 @@
-//! Releases, and the end of a hold in orders.
+//! Tests release messages, and orders that state when their desired value expires.
 
 use std::time::Duration;
 
@@ -15,7 +15,7 @@ fn release(yaml: &str) -> (String, Json) {
 }
 
 #[test]
-fn the_plain_format_releases_beside_each_topic_that_ends_in_set() {
+fn the_json_format_derives_its_release_topic_from_a_topic_that_ends_in_set() {
     let message = json!({ "attributes": ["dimmingLevel"] });
     assert_eq!(release("format: json"), ("devices/lamp/release".to_owned(), message));
     assert_eq!(release("topic: town/{device}").0, "town/lamp/release");

@@ -1,4 +1,5 @@
-//! Wrong clocks, events without readings, devices that are offline, and keys that must not be ignored.
+//! Tests what real installations produce: wrong clocks, events without readings, offline devices, and mapping keys that
+//! must not be silently ignored.
 
 use super::*;
 
@@ -34,7 +35,7 @@ fn joins_and_uplinks_on_port_0_are_skipped_and_undecoded_ones_are_refused() {
 }
 
 #[test]
-fn a_device_is_offline_if_the_topic_of_its_availability_says_so() {
+fn a_device_is_offline_if_its_availability_topic_reports_that() {
     let zigbee = mapping("format: zigbee2mqtt");
     let offline = one(&zigbee, "zigbee2mqtt/Hall/Lamp/availability", &json!({ "state": "offline" }));
     assert_eq!((offline.address.id.as_str(), offline.is_offline()), ("Hall/Lamp", Some(true)));

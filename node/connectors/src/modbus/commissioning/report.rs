@@ -16,27 +16,27 @@ use crate::modbus::sunspec::{Description, Identity};
 use crate::observation::{Field, Observation};
 use crate::values::text;
 
-/// The headings of the tables, and the members of their rows in JSON.
+/// The column headings of the two tables, which are also the field names of their rows in JSON.
 const READINGS: [&str; 6] = ["attribute", "register", "raw", "value", "other_word_order", "other_address_base"];
 const WRITES: [&str; 5] = ["purpose", "register", "raw", "held", "released"];
 
 #[derive(Default)]
 pub(super) struct Report {
-    /// Of a SunSpec device.
+    /// The self-description of the device. Only SunSpec devices have one.
     description: Option<Description>,
     readings: Vec<[String; 6]>,
     writes: Vec<[String; 5]>,
-    /// What the connector would report.
+    /// The values that the connector would report to the twin.
     values: Vec<Reported>,
     pub(super) commands: Vec<String>,
     pub(super) warnings: Vec<String>,
-    /// Each request of a poll has failed.
+    /// Whether every request of the poll failed.
     pub(super) has_read_nothing: bool,
 }
 
 struct Reported {
     kind: String,
-    /// Among the unit's devices of this kind, from 1.
+    /// The position among the unit's devices of this kind, starting at 1.
     index: usize,
     attribute: String,
     value: Json,
@@ -68,13 +68,14 @@ impl Report {
         }));
     }
 
-    /// Adds what a SunSpec device would get for an order of 0, or why it cannot be steered.
+    /// Adds the writes that a SunSpec device would get for a desired value of 0, or a warning that says why it cannot
+    /// be controlled.
     pub(super) fn add_controls(&mut self, kind: &Kind, plant: &impl Model, registers: &Registers) {
         let hexadecimal =
             |words: &[u16]| words.iter().map(|word| format!("0x{word:04X}")).collect::<Vec<_>>().join(" ");
         for attribute in steered(kind) {
             let name = &attribute.name;
-            // The order follows once the device has its revert time.
+            // The value is written only once the device has its revert time, so simulate that first step.
             let mut prepared = registers.clone();
             for setting in plant.take(name, &Value::from(0.0), registers).unwrap_or_default() {
                 prepared.insert(setting.first, &setting.words);
@@ -127,7 +128,7 @@ impl Report {
         })
     }
 
-    /// Each is a list of lines.
+    /// Returns the paragraphs of the text report, each as a list of lines.
     fn paragraphs(&self) -> Vec<Vec<String>> {
         let device = self.description.iter().flat_map(|Description { identity, models, .. }| {
             let Identity { maker, product, serial_number } = identity;
@@ -157,7 +158,7 @@ impl Report {
 }
 
 impl fmt::Display for Report {
-    /// Without a final line break, and without the control characters that a device may have sent.
+    /// Prints the report without a final line break, and removes any control characters that the device sent.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let joined = |lines: &Vec<String>| {
             lines.iter().map(|line| printable(line.trim_end(), usize::MAX)).collect::<Vec<_>>().join("\n")
@@ -174,7 +175,7 @@ fn objects<const N: usize>(names: [&str; N], rows: &[[String; N]]) -> Json {
     rows.iter().map(object).collect()
 }
 
-/// Aligned columns; no lines without rows.
+/// Formats `rows` as a table with aligned columns. Returns no lines if there are no rows.
 fn table<const N: usize>(names: [&str; N], rows: &[[String; N]]) -> Vec<String> {
     if rows.is_empty() {
         return Vec::new();
@@ -189,7 +190,7 @@ fn table<const N: usize>(names: [&str; N], rows: &[[String; N]]) -> Vec<String> 
     all().map(line).collect()
 }
 
-/// The lines indented below their title; nothing without lines.
+/// Indents `lines` below a title. Returns nothing if there are no lines.
 fn titled(title: &str, lines: impl IntoIterator<Item = String>) -> Vec<String> {
     let mut lines: Vec<_> = lines.into_iter().map(|line| format!("  {line}")).collect();
     if !lines.is_empty() {
@@ -204,7 +205,7 @@ mod tests {
     use crate::modbus::commissioning::built_in_kinds;
 
     #[test]
-    fn people_and_programs_get_the_same_result() {
+    fn the_text_and_the_json_report_have_the_same_values() {
         let row = ["flow", "input 30001", "0x00B4", "180 m³/h", "", "refused"].map(str::to_owned);
         let mut report = Report::default();
         report.add_survey(Survey { readings: vec![row], writes: Vec::new(), warnings: vec!["a\u{1b}b".to_owned()] });

@@ -1,6 +1,6 @@
-//! Gives a SunSpec device its model, and keeps that current. Pure.
+//! Discovers the register layout (the model) of a SunSpec device, and keeps it up to date. Pure.
 //!
-//! The old model stays until a discovery has found another. That is safe, since each read checks it.
+//! The old model stays in use until a discovery has found another. That is safe, because every poll verifies the model.
 
 use std::sync::Arc;
 
@@ -16,7 +16,8 @@ use crate::modbus::register::Block;
 use crate::modbus::sunspec::SearchResult;
 
 impl PolledDevice {
-    /// What a running discovery reads next. A dead unit is probed with its old blocks and with the bases in turn.
+    /// Returns the block that a running discovery reads next. A dead unit is probed alternately with its known blocks
+    /// and with the SunSpec base addresses.
     pub(super) fn discovery_block(&self) -> Option<Block> {
         if self.is_dead() && self.model.is_some() && self.silences.is_multiple_of(2) {
             return None;
@@ -24,7 +25,8 @@ impl PolledDevice {
         self.search.as_ref().filter(|search| search.is_running())?.discovery.next()
     }
 
-    /// New firmware, a setting or another device may have moved the models.
+    /// Starts the discovery again, because new firmware, a changed setting or a replaced device may have moved the
+    /// models.
     pub(super) fn restart_discovery(&mut self) {
         if let Some(search) = &mut self.search {
             search.restart();
@@ -55,9 +57,9 @@ impl PolledDevice {
             return;
         }
         let Layout::SunSpec(settings) = self.assignment.mapping.layout else { return };
-        // The time of a discovery does not make the next poll slow.
+        // Postpone the next poll, so that the time spent on discovery does not make it count as slow.
         self.poll_at = self.poll_at.max(now);
-        // An incomplete list must not take away a control that may still have an order.
+        // An incomplete list of models must not remove a control that may still have one of our orders in force.
         let may_shrink = discovery.is_complete() || self.steering.timer.is_none() || self.steering.has_lapsed(now);
         let is_in_doubt = self.model.is_none() || (self.flawed_polls > 1 && may_shrink);
         match search.finish(is_in_doubt, now) {

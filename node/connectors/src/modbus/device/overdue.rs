@@ -1,4 +1,5 @@
-//! Gets the line for a release or a feed whose poll does not come, and reads the little that it needs. Pure.
+//! Claims the line for a release or a watchdog feed that cannot wait for a poll any longer, and reads the few registers
+//! that the write depends on. Pure.
 
 use std::time::Duration;
 
@@ -9,11 +10,12 @@ use crate::modbus::model::Model;
 use crate::modbus::register::Registers;
 use crate::modbus::steering::Overdue;
 
-/// If a register cannot be read, its other bits are written back as they were at most this long ago.
+/// If a shared register cannot be read, a write keeps its other bits from the last known content, provided that this is
+/// no older than this limit.
 const BITS_AGE: Duration = Duration::from_mins(5);
 
 impl PolledDevice {
-    /// When a request that began at `began_at` must leave the line to this device.
+    /// Returns when a request that began at `began_at` must be interrupted, so that this device gets the line.
     pub(in crate::modbus) fn interrupts_at(&self, began_at: Instant) -> Option<Instant> {
         self.urgent().map(|overdue| overdue.at.max(began_at) + overdue.grace)
     }
@@ -26,9 +28,10 @@ impl PolledDevice {
         if self.is_writing() {
             return;
         }
-        // After failures, attempts and ordinary reads take turns.
+        // After repeated failures, attempts at the overdue write alternate with normal reads.
         let is_due = self.steering.overdue().is_some_and(|it| it.at <= now && (it.is_urgent() || self.has_read));
-        // Without the lease, a plant that answers must first show that it has no successor's value.
+        // Without the lease, a responsive plant must be polled first, to be sure that a successor has not written its
+        // own value.
         if !is_due || (!self.has_lease && self.is_healthy()) {
             return;
         }
@@ -46,7 +49,8 @@ impl PolledDevice {
             return;
         }
         self.overdue_reads.clear();
-        // A SunSpec control may have moved, or have another controller's order. Its revert time ends ours.
+        // Never write blindly to a SunSpec device: the control may have moved, or may hold another controller's order.
+        // The device's revert time will end our order anyway.
         if !has_succeeded && self.search.is_some() {
             return self.steering.fail_overdue_round(now);
         }

@@ -1,4 +1,4 @@
-//! Polls of a pump that is dead, slow, or refuses a block.
+//! Tests polling of a pump that is dead, is slow, or refuses a block.
 
 use crate::modbus::condition::ModbusStatus;
 use crate::modbus::test_harness::{Bench, CONTROL, Habit};

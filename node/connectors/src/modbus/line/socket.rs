@@ -1,4 +1,4 @@
-//! A TCP stream that the line can still look at after it has given it to `tokio-modbus`.
+//! A TCP stream that the line can still inspect after handing it to `tokio-modbus`.
 
 use std::io::{self, ErrorKind};
 use std::pin::Pin;
@@ -17,7 +17,8 @@ impl Socket {
         Self(Arc::new(Mutex::new(FencedStream::new(stream))))
     }
 
-    /// Whether it is open, and nothing has arrived since the last reply. Otherwise it must not be used again.
+    /// Returns whether the socket is open and nothing has arrived since the last reply. If not, it must not be used
+    /// again.
     pub(super) fn is_quiet(&self) -> bool {
         self.stream().try_read(&mut [0]).is_err_and(|error| error.kind() == ErrorKind::WouldBlock)
     }
@@ -28,7 +29,8 @@ impl Socket {
 }
 
 impl AsyncRead for Socket {
-    /// The end of the stream is an error. The library would report it as the thread's last error of any system call.
+    /// Turns the end of the stream into an explicit error. Otherwise `tokio-modbus` would report the thread's last OS
+    /// error, which may be unrelated.
     fn poll_read(self: Pin<&mut Self>, ctx: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         let before = buffer.filled().len();
         ready!(Pin::new(&mut *self.stream()).poll_read(ctx, buffer))?;

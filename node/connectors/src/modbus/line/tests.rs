@@ -1,4 +1,4 @@
-//! The line against loopback servers that misbehave. A register's content is its address.
+//! Tests the line against loopback servers that misbehave. Each register of these servers contains its own address.
 
 use std::collections::VecDeque;
 use std::convert::Infallible;
@@ -10,11 +10,11 @@ use super::*;
 
 const UNIT: u8 = 3;
 
-/// What a server does with its next request. After the last of them, it is sound.
+/// How the test server handles its next request. When the list of these is used up, it answers correctly.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Deed {
     Answer,
-    /// It passes the reply on in place of that to the next request, which it loses.
+    /// Holds the reply back, and sends it in place of the reply to the next request.
     AnswerLate,
     AnswerTwice,
     AnswerAndClose,
@@ -33,7 +33,7 @@ fn checksum(bytes: &[u8]) -> [u8; 2] {
     bytes.iter().fold(0xFFFF, |crc: u16, byte| (0..8).fold(crc ^ u16::from(*byte), step)).to_le_bytes()
 }
 
-/// To a read, or to a write of one register. Both have the unit in front.
+/// Builds the reply to a read, or to a write of one register. Request and reply both start with the unit id.
 fn reply(request: &[u8], deed: Deed) -> Vec<u8> {
     let word = |index: usize| u16::from_be_bytes([request[index], request[index + 1]]);
     let unit = request[0] + u8::from(deed == Deed::AnswerAsOtherUnit);
@@ -49,7 +49,8 @@ fn reply(request: &[u8], deed: Deed) -> Vec<u8> {
     }
 }
 
-/// Takes one connection at a time. Like a gateway, it gives a late reply the number of the request that waits.
+/// Serves one connection at a time. Like a gateway, it gives a late reply the transaction id of the request that is
+/// waiting.
 async fn serve(listener: &TcpListener, framing: Framing, deeds: &[Deed]) -> Infallible {
     let mut deeds = VecDeque::from(deeds.to_vec());
     let mut late = None;
@@ -59,7 +60,7 @@ async fn serve(listener: &TcpListener, framing: Framing, deeds: &[Deed]) -> Infa
         while stream.read_exact(&mut frame).await.is_ok() {
             let request = if framing == Framing::Tcp { &frame[6..] } else { &frame[..6] };
             if request[1] == 16 {
-                // A write of one register is three bytes longer with this function.
+                // With function 16, a write of one register is three bytes longer.
                 stream.read_exact(&mut [0_u8; 3]).await.unwrap();
             }
             if request[1] == 15 {
@@ -92,7 +93,8 @@ async fn serve(listener: &TcpListener, framing: Framing, deeds: &[Deed]) -> Infa
     }
 }
 
-/// Runs `test` with each framing. Its first settings are for requests that must fail, and the second for the others.
+/// Runs `test` with each framing. It gets two settings: a short timeout for requests that must fail, and a long one for
+/// the others.
 async fn against(deeds: &[Deed], test: impl AsyncFn(&mut Line, &LineSettings, &LineSettings)) {
     for framing in [Framing::Tcp, Framing::Rtu] {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -100,7 +102,7 @@ async fn against(deeds: &[Deed], test: impl AsyncFn(&mut Line, &LineSettings, &L
         let long_timeout = LineSettings { framing, timeout: Duration::from_secs(60), ..LineSettings::default() };
         let short_timeout = LineSettings { timeout: Duration::from_millis(200), ..long_timeout };
         let calls = async {
-            // So that no request has to connect in a hurry.
+            // Connect first, so that no request has to connect within the short timeout.
             assert_eq!(line.read(UNIT, holding(1, 1), &long_timeout).await, Ok(vec![1]));
             test(&mut line, &short_timeout, &long_timeout).await;
         };
@@ -132,7 +134,7 @@ async fn a_device_that_turns_connections_away_after_a_timeout_is_called_again() 
 }
 
 #[tokio::test]
-async fn a_short_reply_or_that_of_another_unit_is_no_value() {
+async fn a_short_reply_or_a_reply_from_another_unit_is_rejected() {
     for deed in [Deed::AnswerShort, Deed::AnswerAsOtherUnit] {
         against(&[deed], async |line, short_timeout, long_timeout| {
             let wrong = line.read(UNIT, holding(10, 2), short_timeout).await;
@@ -144,7 +146,7 @@ async fn a_short_reply_or_that_of_another_unit_is_no_value() {
 }
 
 #[tokio::test]
-async fn a_doubled_reply_and_a_closed_connection_cost_no_poll() {
+async fn a_duplicate_reply_or_a_closed_connection_does_not_fail_a_read() {
     for deed in [Deed::AnswerTwice, Deed::AnswerAndClose, Deed::Close] {
         against(&[deed], async |line, _, long_timeout| {
             for address in [10, 20] {
@@ -156,7 +158,7 @@ async fn a_doubled_reply_and_a_closed_connection_cost_no_poll() {
 }
 
 #[tokio::test]
-async fn the_exception_of_a_gateway_is_not_that_of_its_unit() {
+async fn a_gateway_exception_is_distinguished_from_a_unit_exception() {
     against(&[Deed::Refuse(2), Deed::Refuse(11)], async |line, _, long_timeout| {
         let refused = line.read(UNIT, holding(10, 1), long_timeout).await;
         assert_eq!(refused, Err(LineError::Exception(ExceptionCode::IllegalDataAddress)));
@@ -181,7 +183,8 @@ async fn a_unit_that_has_refused_function_6_gets_16_until_it_refuses_that() {
     against(&[Deed::Refuse(1), Deed::Answer, Deed::Refuse(1)], async |line, _, long_timeout| {
         let write = Write { first: holding(10, 1).first, words: vec![80] };
         assert_eq!(line.write(UNIT, &write, long_timeout).await, Ok(()));
-        // After function 6, this exception would lead to a second request, which the server takes.
+        // The error shows that function 16 was used. Had function 6 been refused, the line would have retried, and
+        // succeeded.
         assert_eq!(line.write(UNIT, &write, long_timeout).await, Err(LineError::Exception(ExceptionCode::IllegalFunction)));
         assert!(line.multiple_only.is_empty());
     })
@@ -221,7 +224,7 @@ fn a_read_waits_for_markers_until_no_reply_of_its_length_can_follow() {
     unanswered.note_request(UNIT, Sent::Read(holding(10, 2)), now);
     unanswered.note_request(UNIT, Sent::Read(holding(20, 1)), now);
     assert_eq!(unanswered.marker(UNIT + 1, holding(30, 1), now), None);
-    // Each exception may be the late reply to the oldest read.
+    // An exception may be the late reply to the oldest open read, so each one clears only that read.
     for count in [3, 2] {
         assert_eq!(unanswered.marker(UNIT, holding(30, 1), now), Some(holding(30, count)));
         unanswered.note_request(UNIT, Sent::Read(holding(30, count)), now);
@@ -239,7 +242,7 @@ fn a_marker_reads_registers_that_the_unit_has_and_the_echo_of_a_write_replaces_i
     unanswered.note_reply(UNIT, Sent::Read(holding(0, 2)), false);
     unanswered.note_request(UNIT, Sent::Write(2), now);
     unanswered.note_request(UNIT, Sent::Read(holding(10, 1)), now);
-    // The first echo may be that of the earlier write.
+    // Two writes are needed, because the first echo may belong to the earlier write.
     for _ in 0..2 {
         assert_eq!(unanswered.marker(UNIT, holding(20, 1), now), Some(holding(0, 2)));
         unanswered.note_request(UNIT, Sent::Write(2), now);

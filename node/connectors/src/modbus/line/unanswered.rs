@@ -1,9 +1,11 @@
-//! The requests whose replies may still come. Pure.
+//! Tracks the requests whose replies may still arrive, so that a late reply is never taken for a newer one. Pure.
 //!
-//! The reply to a read does not name its registers. A new connection and a transaction number do not help, since a
-//! gateway passes a late serial reply to whichever request waits. But a unit answers in order, and a reply has a
-//! length. So a read is never sent while one of the same table and length is unanswered. A *marker* of another length
-//! goes first, and its reply shows that no earlier one will follow. So does the echo of a write.
+//! The reply to a read does not say which registers it contains. Neither a new connection nor a transaction id helps,
+//! because a gateway passes a late serial reply to whichever request is waiting.
+//!
+//! But a unit answers in order, and a reply has a length. So a read is never sent while another read of the same table
+//! and length is unanswered. A *marker*, a read of a different length, is sent first. Its reply proves that no earlier
+//! reply will follow. The echo of a write proves the same.
 
 use std::time::Duration;
 
@@ -11,21 +13,23 @@ use tokio::time::Instant;
 
 use crate::modbus::register::{Block, Table};
 
-/// No reply is later than this. A unit that ignores markers is read again after this time.
+/// No reply is assumed to arrive later than this. A unit that ignores marker reads is read normally again after this
+/// time.
 const LATENESS: Duration = Duration::from_secs(60);
 
 #[derive(Default)]
 pub(super) struct Unanswered {
-    /// Oldest first.
+    /// The unanswered requests, oldest first.
     open: Vec<OpenRequest>,
-    /// For each unit, table and length, the last block that was read. Some units ignore reads of other registers.
+    /// The last block that was read successfully for each unit, table and length. These make good markers, because some
+    /// units ignore reads of other registers.
     answered: Vec<(u8, Block)>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Sent {
     Read(Block),
-    /// With the address that its reply echoes.
+    /// A write, with the address that its reply echoes.
     Write(u16),
 }
 
@@ -35,7 +39,7 @@ struct OpenRequest {
     sent_at: Instant,
 }
 
-/// In registers, or in bits, which come in whole bytes.
+/// Returns the number of values in the reply to a read: registers, or bits rounded up to whole bytes.
 pub(super) fn reply_length(Block { first, count }: Block) -> usize {
     match first.table {
         Table::Coil | Table::Discrete => usize::from(count).next_multiple_of(8),
@@ -48,7 +52,8 @@ fn is_alike(one: Block, other: Block) -> bool {
 }
 
 impl OpenRequest {
-    /// Whether the reply to `sent` could be its own. An exception has no length and no address.
+    /// Returns whether a reply that matches `sent` could also belong to this request. An exception has no length or
+    /// address to tell them apart.
     fn fits(&self, unit: u8, sent: Sent, is_exception: bool) -> bool {
         let fits = match (self.sent, sent) {
             (Sent::Read(own), Sent::Read(other)) if is_exception => own.first.table == other.first.table,
@@ -61,7 +66,8 @@ impl OpenRequest {
 }
 
 impl Unanswered {
-    /// What has to be read before `block`, if anything. It prefers registers that the unit has.
+    /// Returns the marker that must be read before `block`, if one is needed. Prefers registers that the unit is known
+    /// to have.
     pub(super) fn marker(&mut self, unit: u8, block: Block, now: Instant) -> Option<Block> {
         self.forget_old(now);
         let open_like = |block: &Block| self.open.iter().filter(|it| it.fits(unit, Sent::Read(*block), false)).count();
@@ -80,7 +86,7 @@ impl Unanswered {
         self.open.push(OpenRequest { unit, sent, sent_at: now });
     }
 
-    /// A reply counts for the oldest request that it fits, and ends those before it.
+    /// Attributes a reply to the oldest open request that it matches, and closes the unit's earlier requests too.
     pub(super) fn note_reply(&mut self, unit: u8, sent: Sent, is_exception: bool) {
         if !is_exception && let Sent::Read(block) = sent {
             self.answered.retain(|(other, known)| *other != unit || !is_alike(*known, block));

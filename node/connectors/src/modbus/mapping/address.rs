@@ -13,18 +13,18 @@ const TABLES: [(Table, &str, u32); 4] = [
     (Table::Input, "input", 3),
     (Table::Holding, "holding", 4),
 ];
-/// What the first digit counts in numbers of five digits, and of six.
+/// The place value of the table digit in register numbers with five digits, and with six.
 const FIVE_DIGITS: u32 = 10_000;
 const SIX_DIGITS: u32 = 100_000;
 
 pub(super) const BASE_ADVICE: &str = "write 0, 1, 40000 or 40001: the number of the first holding register";
 
-/// How a vendor's table counts.
+/// How a vendor's documentation numbers the registers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(try_from = "u32")]
 pub(super) struct AddressBase {
     counts_from_one: bool,
-    /// The first digit of a number names its table.
+    /// Whether the first digit of a register number identifies its table, as in 40001.
     has_table_digit: bool,
 }
 
@@ -47,7 +47,7 @@ impl fmt::Display for AddressBase {
 }
 
 impl AddressBase {
-    /// The register that a vendor calls `written`.
+    /// Parses a register number as the vendor writes it.
     pub(super) fn register(self, table: Table, written: &str) -> Result<Register, String> {
         let written = written.trim();
         let (key, _) = key_and_digit(table);
@@ -67,7 +67,8 @@ impl AddressBase {
         let step = if written.len() < 6 { FIVE_DIGITS } else { SIX_DIGITS };
         match TABLES.iter().find(|(.., digit)| *digit == number / step) {
             Some((found, ..)) if *found == table => Ok(Some((number % step).into())),
-            // A short number is rather one that lacks its first digit than that of a coil.
+            // A short number more likely lacks its table digit than refers to a coil, so give this hint only for long
+            // numbers.
             Some((_, key, _)) if written.len() >= 5 => {
                 Err(format!("with `address_base: {self}`, {written} is in another table: write `{key}: {written}`"))
             }
@@ -75,12 +76,12 @@ impl AddressBase {
         }
     }
 
-    /// As the vendor writes it, such as `holding 40001`.
+    /// Formats a register as the vendor writes it, such as `holding 40001`.
     pub(super) fn name(self, register: Register) -> String {
         format!("{} {}", key_and_digit(register.table).0, self.number(register))
     }
 
-    /// Such as `holding 40001 to 40003`.
+    /// Formats a block as the vendor writes it, such as `holding 40001 to 40003`.
     pub(super) fn block_name(self, Block { first, count }: Block) -> String {
         let last = Register { address: first.address.saturating_add(count.saturating_sub(1)), ..first };
         if last == first { self.name(first) } else { format!("{} to {}", self.name(first), self.number(last)) }
@@ -101,13 +102,14 @@ impl AddressBase {
         Self { counts_from_one: !self.counts_from_one, ..self }
     }
 
-    /// What the number of `register` means with the [`Self::other`] base.
+    /// Returns the register that the same written number would mean with the [`Self::other`] base.
     pub(super) fn neighbour(self, register: Register) -> Option<Register> {
         let address = register.address.checked_add_signed(if self.counts_from_one { 1 } else { -1 })?;
         Some(Register { address, ..register })
     }
 
-    /// Whether the number of `register` begins like those of its table, although this base takes it as it is.
+    /// Returns whether the number of `register` seems to start with a table digit, although this base treats it as a
+    /// plain address.
     pub(super) fn ignores_table_digit(self, register: Register) -> bool {
         let (_, digit) = key_and_digit(register.table);
         !self.has_table_digit && digit > 0 && u32::from(register.address) / FIVE_DIGITS == digit
@@ -119,7 +121,7 @@ fn key_and_digit(table: Table) -> (&'static str, u32) {
     (key, digit)
 }
 
-/// From `31`, `0031`, `-1`, `0x1F` or `1Fh`.
+/// Parses an integer written as `31`, `0031`, `-1`, `0x1F` or `1Fh`.
 pub(super) fn integer(written: &str) -> Option<i128> {
     let decimal = || written.trim().parse::<i64>().ok().map(i128::from);
     let large = || written.trim().parse::<u64>().ok().map(i128::from);
@@ -132,12 +134,13 @@ pub(super) fn hexadecimal(written: &str) -> Option<u64> {
     u64::from_str_radix(digits, 16).ok()
 }
 
-/// The address after the last one of `block`.
+/// Returns the first address after `block`.
 pub(super) fn end(block: Block) -> u32 {
     u32::from(block.first.address) + u32::from(block.count)
 }
 
-/// Joins adjacent and overlapping `values` into blocks of at most `count_max`. Each is whole in one of them.
+/// Joins adjacent and overlapping `values` into blocks of at most `count_max` registers. Each value lies completely
+/// within one block.
 pub(super) fn merged(mut values: Vec<Block>, count_max: u16) -> Vec<Block> {
     values.sort_unstable();
     let mut blocks: Vec<Block> = Vec::new();

@@ -17,18 +17,19 @@ pub(super) struct DirectionCodes {
     zero: u64,
 }
 
-/// What an unsigned register gets of a signed value.
+/// The part of a signed value that is written to an unsigned register.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(super) enum SignedPart {
     Magnitude,
-    /// 0 for a negative value.
+    /// The value if it is positive, and 0 if it is negative.
     Positive,
     /// The magnitude of a negative value, and 0 for a positive one.
     Negative,
 }
 
-/// Written in this order, a battery's power is always between the old and the new one, also if a write fails.
+/// The order in which the parts of a signed value are written. It keeps a battery's power between the old and the new
+/// value at all times, even if a write fails.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum SignedWrite {
     LowerPart,
@@ -57,7 +58,8 @@ impl DirectionCodes {
         }
     }
 
-    /// 1, -1 or 0. `None`: the content is none of the three.
+    /// Returns the sign (1, -1 or 0) that a register's content stands for, or `None` if the content is not a known
+    /// code.
     pub(super) fn sign(self, content: u64) -> Option<f64> {
         [1.0, -1.0, 0.0].into_iter().find(|sign| self.content(*sign) == content)
     }
@@ -73,7 +75,8 @@ impl SignedPart {
     }
 }
 
-/// Sorts the contents of directions and parts by [`SignedWrite`], if all are read back. Others keep their places.
+/// Reorders the writes of directions and parts as [`SignedWrite`] defines, provided that all of them can be read back.
+/// Other writes keep their positions.
 pub(super) fn sort_signed_writes(contents: &mut [Content], targets: &[Target], registers: &Registers) {
     let mut places = Vec::new();
     let mut writes = Vec::new();
@@ -96,7 +99,8 @@ pub(super) fn sort_signed_writes(contents: &mut [Content], targets: &[Target], r
     }
 }
 
-/// Refuses the targets of an attribute if they lose the sign: a battery would discharge when it is told to charge.
+/// Refuses the write targets of an attribute if they would lose the sign, since a battery would then discharge when it
+/// should charge.
 pub(super) fn check_parts(parts: &[SignedPart], has_direction: bool) -> Result<(), String> {
     if parts.contains(&SignedPart::Magnitude) && !has_direction {
         return Err("down: `part: magnitude` needs another target with `direction`".to_owned());

@@ -1,4 +1,5 @@
-//! The registers that a mapping writes: the targets of attributes, the switch to remote control, and the timer. Pure.
+//! The registers that a mapping writes: the targets of desired values, the remote-control switch, and the watchdog or
+//! revert timer. Pure.
 
 use std::time::Duration;
 
@@ -14,15 +15,15 @@ use crate::modbus::model::{Timer, is_near};
 use crate::modbus::register::Table;
 use crate::values::{boolean, shown};
 
-/// Between two feeds of a watchdog whose times are not stated, seconds.
+/// Seconds between two feeds of a watchdog, if the mapping specifies no times.
 const FEED_EVERY_DEFAULT_S: f64 = 10.0;
-/// Feeds within a timer's timeout, so that one may be lost.
+/// Number of feeds within a timer's timeout, chosen so that one feed may be lost.
 const FEEDS_PER_TIMEOUT: f64 = 3.0;
-/// A watchdog without `timeout_s` is taken to run out after this many missed feeds. Too few would confirm a release
-/// that has not happened.
+/// A watchdog without `timeout_s` is assumed to expire after this many missed feeds. If the number were too low, the
+/// connector would confirm a release that has not happened yet.
 const MISSED_FEEDS_DEFAULT: f64 = 6.0;
 const REVERT_DEFAULT_S: u32 = 120;
-/// Some plants read their watchdog as a signed number.
+/// The largest value of a watchdog counter. It is limited because some plants read the counter as a signed number.
 const COUNTER_MAX: u16 = 0x7FFF;
 
 pub(super) const REPEAT_ADVICE: &str = "to repeat a setpoint, write `revert: {timeout_s: …}` without a register";
@@ -35,7 +36,7 @@ pub(super) struct Target {
     pub(super) values: Values,
     pub(super) direction: Option<DirectionCodes>,
     pub(super) part: Option<SignedPart>,
-    /// The content for any value that `values` lacks.
+    /// The content that is written for any value that is not listed in `values`.
     pub(super) take: Option<u64>,
     pub(super) release: Option<u64>,
     pub(super) is_read_back: bool,
@@ -83,7 +84,7 @@ impl Target {
         })
     }
 
-    /// Takes the attribute's type and unit, or says why the target does not suit it.
+    /// Adopts the attribute's type and unit, or returns why the target cannot be used for that attribute.
     pub(super) fn fit(&mut self, attribute: &Attribute) -> Result<(), String> {
         self.scale.fit(attribute)?;
         if self.splits_sign() {
@@ -101,7 +102,7 @@ impl Target {
             self.take = self.slot.encode(1.0);
         }
         self.values.values_mut().try_for_each(|value| fit_value(value, attribute))?;
-        // A run coil is on for each speed but 0, also for one that its `values` lack.
+        // A run coil must be on for every speed except 0, including speeds that are not listed in its `values`.
         if is_switch && self.slot.is_bit() && self.take.is_none() {
             let off = self.values.iter().find(|(_, value)| boolean(value) == Some(false));
             self.take = off.map(|(content, _)| content ^ 1);
@@ -113,18 +114,18 @@ impl Target {
         self.direction.is_some() || self.part.is_some()
     }
 
-    /// Whether it takes a number, and these two contents stand for about the same one.
+    /// Returns whether the target holds a number, and the two contents stand for approximately the same number.
     pub(super) fn is_about(&self, shown: u64, wanted: u64) -> bool {
         let takes_number = self.values.is_empty() && self.take.is_none() && self.direction.is_none();
         takes_number && is_near(self.number(shown), self.number(wanted))
     }
 
-    /// A content in the device's unit, without the offset.
+    /// Decodes a content to a number in the device's unit, with the offset removed.
     pub(super) fn number(&self, content: u64) -> f64 {
         self.slot.decode(content) - self.scale.down(0.0)
     }
 
-    /// The content for a desired value. One that does not fit is refused.
+    /// Encodes a desired value as the register's content. Fails if the value does not fit.
     pub(super) fn content(&self, desired: &Json) -> Result<u64, String> {
         if let Some((direction, value)) = self.direction.zip(desired.as_f64()) {
             return Ok(direction.content(value));
@@ -142,7 +143,8 @@ impl Target {
     }
 }
 
-/// Whether a target is encoded like the reading of its rule. A status bit says nothing about a command.
+/// Returns whether a write target inherits the encoding of the rule that reads the attribute. Different bits or coils
+/// do not, because the encoding of a status bit implies nothing about a command.
 fn is_alike(target: SlotKeys<'_>, rule: SlotKeys<'_>) -> bool {
     let is_same = target.addresses == rule.addresses && target.bit.or(target.bits) == rule.bit.or(rule.bits);
     is_same || (target.is_whole() && rule.is_whole())
@@ -155,7 +157,7 @@ pub(super) struct Control {
     pub(super) take: u64,
     pub(super) release: u64,
     pub(super) is_read_back: bool,
-    /// The plant takes values only under remote control.
+    /// Whether the switch is written before the values, because the plant accepts values only under remote control.
     pub(super) is_first: bool,
 }
 
@@ -171,13 +173,13 @@ impl Control {
     }
 }
 
-/// A watchdog or a revert time.
+/// A timer in the device that returns it to local control unless the connector feeds it: a watchdog or a revert time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Feed {
-    /// `None`: the revert time is set in the device itself.
+    /// The timer's register and what to write there, or `None` if the revert time is configured in the device itself.
     pub(super) register: Option<(Slot, Signal)>,
     pub(super) timer: Timer,
-    /// The timer restarts when the values are written, and the register only says how long it runs.
+    /// Whether this is a revert time: writing the values restarts the timer, and the register only sets its duration.
     pub(super) is_revert: bool,
 }
 
@@ -231,7 +233,7 @@ impl Feed {
         self.register.map(|(slot, _)| slot)
     }
 
-    /// A counter leaves out 0, which some plants take for no signal.
+    /// Returns what to write for feed number `beat`. A counter skips 0, which some plants interpret as no signal.
     pub(super) fn content(&self, beat: u16) -> Option<Content> {
         let (slot, signal) = self.register?;
         let count_max = u16::try_from(slot.content_max()).unwrap_or(COUNTER_MAX).min(COUNTER_MAX);

@@ -1,6 +1,7 @@
 //! The keys of a mapping file; `node/docs/reference/modbus.md` describes them.
 //!
-//! Addresses and contents are texts here, since YAML's numbers lose the zeros of `00001` and the `0x` of a bit pattern.
+//! Addresses and register contents are parsed as strings, because YAML numbers would lose the zeros of `00001` and the
+//! `0x` of a bit pattern.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -27,7 +28,7 @@ pub(super) struct File {
     pub(super) address_base: Option<AddressBase>,
     pub(super) word_order: Option<WordOrder>,
     pub(super) swap_bytes: bool,
-    /// By type: one content, or a list.
+    /// For each data type, the content or list of contents that means "no value".
     pub(super) missing: BTreeMap<Type, Json>,
     pub(super) unit_id: Option<u8>,
     pub(super) poll_s: Option<f64>,
@@ -60,7 +61,7 @@ pub(super) struct DirectionKeys {
     pub(super) zero: Option<String>,
 }
 
-/// The keys that say where a content is.
+/// The keys that locate a value in the registers.
 #[derive(Clone, Copy)]
 pub(super) struct SlotKeys<'k> {
     pub(super) addresses: [(Table, Option<&'k str>); 4],
@@ -151,7 +152,7 @@ impl SlotKeys<'_> {
         self.addresses.iter().any(|(_, address)| address.is_some())
     }
 
-    /// Whether they name whole registers, and no coil or bits.
+    /// Returns whether the keys refer to whole registers, as opposed to a coil, a discrete input or single bits.
     pub(super) fn is_whole(&self) -> bool {
         let is_bit = |(table, address): &(Table, Option<&str>)| {
             address.is_some() && matches!(table, Table::Coil | Table::Discrete)
@@ -160,12 +161,13 @@ impl SlotKeys<'_> {
     }
 }
 
-/// For `map_err`: puts the dotted `key` before a cause, and lets the error find its line.
+/// Returns a function for `map_err` that prefixes an error with the dotted `key`, and records the key so that its line
+/// can be found.
 pub(super) fn at(key: &str) -> impl FnOnce(String) -> anyhow::Error {
     move |cause| at_key(key)(format!("{key}: {cause}"))
 }
 
-/// A key without a value counts as stated.
+/// Deserializes `down`, treating the key as present even if it has no value.
 fn stated<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<DownKeys>, D::Error> {
     Ok(Some(Option::<DownKeys>::deserialize(deserializer)?.unwrap_or_default()))
 }
@@ -180,7 +182,8 @@ impl<'de, T: Deserialize<'de>> Deserialize<'de> for OneOrMore<T> {
     }
 }
 
-/// An untagged enum would do the same, but without saying which key is wrong.
+/// Deserializes one item or a list of items. An untagged enum would also work, but its errors would not name the wrong
+/// key.
 struct Items<T>(PhantomData<T>);
 
 impl<'de, T: Deserialize<'de>> Visitor<'de> for Items<T> {

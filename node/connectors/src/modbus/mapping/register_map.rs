@@ -18,7 +18,7 @@ use crate::modbus::register::{Block, Registers, Write};
 use crate::observation::{Field, Refusal, similar};
 use crate::values::rounded;
 
-/// The most registers that Modbus reads with one request.
+/// Maximum number of registers that Modbus can read with one request.
 const REGISTERS_MAX: u16 = 125;
 
 #[derive(Clone, Debug)]
@@ -28,9 +28,9 @@ pub(in crate::modbus) struct RegisterMap {
     pub(super) attributes: BTreeMap<String, Binding>,
     pub(super) controls: Vec<Control>,
     pub(super) feed: Option<Feed>,
-    /// The controls that a release leaves as they are, since another twin needs them.
+    /// The remote-control switches that a release must leave on, because another twin needs them.
     pub(super) kept: Vec<Control>,
-    /// What the holds of those twins have written.
+    /// The contents that other twins on this unit have written for their desired values.
     pub(super) kept_contents: Vec<Content>,
     blocks: Vec<Block>,
     /// The registers of which only some bits are written.
@@ -44,7 +44,7 @@ pub(super) struct Binding {
     pub(super) targets: Vec<Target>,
 }
 
-/// A slot, and the content that it shall have.
+/// A slot, and the content to write to it.
 pub(super) type Content = (Slot, u64);
 
 impl RegisterMap {
@@ -107,7 +107,7 @@ impl RegisterMap {
         Err(at(&format!("attributes.{name}"))(cause.to_owned()))
     }
 
-    /// An attribute that is written, and has no `release` of its own.
+    /// Returns an attribute that is written but has no `release` of its own, if there is one.
     pub(super) fn without_release(&self) -> Option<&String> {
         let is_stuck = |binding: &Binding| !binding.targets.is_empty() && binding.releases().next().is_none();
         self.attributes.iter().find(|(_, binding)| is_stuck(binding)).map(|(name, _)| name)
@@ -126,7 +126,7 @@ impl RegisterMap {
         Ok(())
     }
 
-    /// Each with its key in the file.
+    /// Returns all slots that the mapping writes, each with its key in the file.
     pub(super) fn written_slots(&self) -> Vec<(String, Slot)> {
         let mut written = Vec::new();
         for (name, binding) in &self.attributes {
@@ -137,7 +137,8 @@ impl RegisterMap {
         written
     }
 
-    /// What a poll reads. The timer's register changes by itself, and is needed only for the bits beside it.
+    /// Returns the slots that a poll reads. The timer's register changes by itself, so it is read only if other bits of
+    /// that register must be preserved.
     pub(super) fn polled_slots(&self) -> Vec<Slot> {
         let mut slots = Vec::new();
         for binding in self.attributes.values() {
@@ -158,7 +159,7 @@ impl RegisterMap {
         Ok(merged(values, count_max))
     }
 
-    /// Takes the types and units of the attributes. Nothing can be reported or written before.
+    /// Adopts the types and units of the kind's attributes. Call this before reporting or writing any value.
     pub(super) fn fit(&mut self, kind: &Kind) -> anyhow::Result<()> {
         for (name, binding) in &mut self.attributes {
             binding.fit(name, kind).map_err(at(&format!("attributes.{name}")))?;
@@ -174,12 +175,14 @@ impl RegisterMap {
         self.attributes.get(attribute).filter(|binding| !binding.targets.is_empty())
     }
 
-    /// The switches that come before the values, or those after them.
+    /// Returns the remote-control switches that are written before the values if `is_first`, or else those written
+    /// after them.
     fn switches(&self, is_first: bool) -> impl Iterator<Item = &Control> {
         self.controls.iter().filter(move |control| control.is_first == is_first)
     }
 
-    /// A revert time comes first, so that no value is ever in force without it.
+    /// Returns what to write for a desired value, in order. A revert time comes first, so that no value is ever in
+    /// force without it.
     pub(super) fn contents(&self, attribute: &str, value: &Value) -> Result<Vec<Content>, Refusal> {
         let binding = self.written(attribute).ok_or_else(|| format!("the mapping has no `down` for {attribute}"))?;
         let taken = |control: &Control| (control.slot, control.take);
@@ -194,7 +197,8 @@ impl RegisterMap {
         Ok(contents)
     }
 
-    /// Slots that share a register become one write, at the place of the last.
+    /// Converts slot contents to writes. Slots that share a register are merged into one write, at the position of the
+    /// last of them.
     fn encode(&self, contents: &[Content], registers: &Registers) -> Result<Vec<Write>, Refusal> {
         let mut registers = registers.clone();
         let mut writes: Vec<Write> = Vec::new();
@@ -273,7 +277,7 @@ impl Model for RegisterMap {
             }
             Some(feed) => Vec::from_iter(feed.content(beat)),
         };
-        // A timer that cannot be fed runs out, which hands the device back.
+        // Ignoring the error is safe: a timer that is not fed expires, which returns the device to local control.
         self.encode(&contents, registers).unwrap_or_default()
     }
 }
@@ -315,7 +319,7 @@ impl Binding {
         self.targets.iter_mut().try_for_each(|target| target.fit(attribute)).map_err(|cause| format!("down: {cause}"))
     }
 
-    /// `None`: a register that it needs is missing, or was not read.
+    /// Reads the attribute's value. Returns `None` if a required register was not read or contains a "no value" marker.
     fn read(&self, registers: &Registers) -> Option<Result<Json, Refusal>> {
         let mut unlisted = None;
         let mut sign: Option<f64> = None;
@@ -336,7 +340,8 @@ impl Binding {
         unlisted.map(|number| Err(format!("the mapping's `values` lack {number}; add it, or `else`")))
     }
 
-    /// In the reverse order of taking, so that a pump is not run with a setpoint that is released already.
+    /// Returns the release contents in the reverse order of writing, so that a pump never runs with a setpoint that is
+    /// already released.
     fn releases(&self) -> impl Iterator<Item = Content> {
         self.targets.iter().rev().filter_map(|target| Some((target.slot, target.release?)))
     }

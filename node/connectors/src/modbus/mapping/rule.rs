@@ -15,7 +15,7 @@ use crate::modbus::register::Table;
 use crate::observation::quoted;
 use crate::values::{from_json, rounded, text};
 
-/// The attribute's value for each content.
+/// A lookup table from register contents to attribute values.
 pub(super) type Values = BTreeMap<u64, Json>;
 
 #[derive(Clone, Debug)]
@@ -23,29 +23,31 @@ pub(super) struct Rule {
     pub(super) slot: Slot,
     /// The contents that mean no value.
     missing: Vec<u64>,
-    /// The same for the whole registers, of which the slot may be some bits.
+    /// The contents that mean no value when compared with the whole registers, even if the slot covers only some of
+    /// their bits.
     missing_whole: Vec<u64>,
     pub(super) scale: Scale,
     rounds: bool,
     values: Values,
     otherwise: Option<Json>,
-    /// With these, it gives only the sign for the rules after it.
+    /// If set, the rule yields only a sign, which is applied to the value of the following rules.
     pub(super) direction: Option<DirectionCodes>,
 }
 
 #[derive(Debug, PartialEq)]
 pub(super) enum Reading {
     Value(Json),
-    /// 1, -1 or 0.
+    /// The sign for the following rules: 1, -1 or 0.
     Sign(f64),
-    /// A sentinel, or a float that is no number.
+    /// The register contains a "no value" marker, or a float that is NaN or infinite.
     Missing,
-    /// The rule's `values` or `direction` lack this number.
+    /// The register contains this number, which is not listed in the rule's `values` or `direction`.
     Unlisted(f64),
 }
 
 impl Rule {
-    /// `default_missing` is the key `missing` of the file.
+    /// Builds a rule from its keys. The last parameter is the file-wide `missing` key, which applies unless the rule
+    /// has its own.
     pub(super) fn new(
         keys: &RuleKeys,
         defaults: Defaults,
@@ -76,17 +78,17 @@ impl Rule {
         Ok(rule)
     }
 
-    /// The same rule for another place or word order.
+    /// Returns a copy of this rule that reads another address or word order.
     pub(super) fn with_slot(&self, slot: Slot) -> Self {
         Self { slot, ..self.clone() }
     }
 
-    /// Whether a later rule of a list can get its turn.
+    /// Returns whether this rule can leave the value to a later rule in the list.
     pub(super) fn may_pass(&self) -> bool {
         self.direction.is_some() || (!self.values.is_empty() && self.otherwise.is_none())
     }
 
-    /// Takes the attribute's type and unit, or says why the rule does not suit it.
+    /// Adopts the attribute's type and unit, or returns why the rule cannot be used for that attribute.
     pub(super) fn fit(&mut self, attribute: &Attribute) -> Result<(), String> {
         if self.direction.is_some() {
             return check_has_sign(attribute);
@@ -105,7 +107,7 @@ impl Rule {
         self.values.values_mut().chain(&mut self.otherwise).try_for_each(|value| fit_value(value, attribute))
     }
 
-    /// `words` are those of its slot's block.
+    /// Decodes the `words` of the registers that the rule's slot covers.
     pub(super) fn read(&self, words: &[u16]) -> Reading {
         let content = self.slot.content(words);
         let number = self.slot.decode(content);
@@ -132,7 +134,7 @@ pub(super) struct Scale {
     factor: Option<f64>,
     offset: Option<f64>,
     pub(super) unit: Option<String>,
-    /// From `unit` to that of the attribute.
+    /// The factor that converts from `unit` to the attribute's unit.
     unit_factor: f64,
 }
 
@@ -181,7 +183,7 @@ pub(super) fn values(written: &BTreeMap<String, Json>, slot: Slot) -> Result<Val
     Ok(values)
 }
 
-/// Spells `value` as the cluster does, so that it can be compared with a desired value.
+/// Normalises `value` to the cluster's spelling, so that it can be compared with a desired value.
 pub(super) fn fit_value(value: &mut Json, attribute: &Attribute) -> Result<(), String> {
     *value = to_json(&from_json(value, attribute)?);
     Ok(())
@@ -192,7 +194,7 @@ pub(super) fn needs_values(attribute: &Attribute) -> String {
     format!("it needs `values` with the device's numbers, such as {{{}}}", rows.join(", "))
 }
 
-/// The contents for one sentinel or a list.
+/// Parses the `missing` key, which is one "no value" marker or a list of them, into register contents.
 fn sentinels(written: Option<&Json>, slot: Slot) -> Result<Vec<u64>, String> {
     let list: &[Json] = match written {
         None => &[],
@@ -203,7 +205,8 @@ fn sentinels(written: Option<&Json>, slot: Slot) -> Result<Vec<u64>, String> {
     for sentinel in list {
         let sentinel = text(sentinel).ok_or("`missing` must be a number, or a list of numbers")?;
         contents.push(slot.literal(&sentinel).map_err(|cause| format!("in `missing`, {cause}"))?);
-        // YAML has made a number of 0xFF7FFFFF, which may have meant the bits of a float.
+        // YAML has already turned a literal such as 0xFF7FFFFF into a number. It may have meant the bits of a float, so
+        // accept that too.
         if slot.r#type.is_float() {
             contents.extend(integer(&sentinel).and_then(|bits| u64::try_from(bits).ok()));
         }

@@ -1,4 +1,5 @@
-//! What the mappings of two twins on one unit may both write: a control, a timer, and different bits. Pure.
+//! Decides what the mappings of two twins on one unit may both write: a remote-control switch, a timer, or different
+//! bits of a register. Pure.
 
 use std::sync::Arc;
 
@@ -8,11 +9,12 @@ use super::slot::Slot;
 use crate::modbus::model::Held;
 use crate::modbus::register::Registers;
 
-/// Why two twins cannot be steered side by side.
+/// Why two twins on one unit cannot both be controlled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::modbus) enum Collision {
     SameRegisters,
-    /// They share a control or a timer, so one would keep its last order while the other is held.
+    /// The twins share a remote-control switch or a timer, so a released twin would keep its last order while the other
+    /// is still controlled.
     NoHandBack,
 }
 
@@ -28,7 +30,7 @@ impl RegisterMap {
         (!are_apart).then_some(Collision::NoHandBack)
     }
 
-    /// Also if they write different bits of it.
+    /// Returns whether both maps write to the same register, even if they write different bits of it.
     pub(in crate::modbus) fn shares_register(&self, other: &Self) -> bool {
         self.writes_with(other, |own, others| own.block().overlaps(others.block()))
     }
@@ -37,7 +39,8 @@ impl RegisterMap {
         self.feed.and_then(Feed::slot).is_some() && self.feed == other.feed
     }
 
-    /// Its releases leave the controls and bits that these twins need for their values.
+    /// Returns a copy of this map whose releases leave alone the switches and bits that the `others` need for their
+    /// values.
     pub(in crate::modbus) fn beside(&self, others: &[(Arc<Self>, Held)]) -> Self {
         let mut map = self.clone();
         for (other, held) in others {
@@ -50,7 +53,8 @@ impl RegisterMap {
         map
     }
 
-    /// Some devices show zeros for a while. Writing those back would clear the bits of other twins.
+    /// Restores the other twins' bits in registers that were polled as zero. Some devices show zeros for a while, and
+    /// writing those back would clear the bits.
     pub(super) fn with_kept_bits(&self, polled: &Registers) -> Registers {
         let mut registers = polled.clone();
         for (slot, content) in self.kept_contents.iter().filter(|(slot, _)| polled.is_blank(slot.block())) {

@@ -1,6 +1,7 @@
 //! Where a number is in a device's registers, and how it is encoded there. Pure.
 //!
-//! A *content* is the bits of a slot, with the least significant at 0, whatever the order of its words and bytes.
+//! A *slot* is the registers or bits that hold one number. Its *content* is the value of those bits, with the least
+//! significant at bit 0, regardless of the word and byte order on the wire.
 
 use std::fmt;
 use std::ops::RangeInclusive;
@@ -30,7 +31,7 @@ pub(super) enum Type {
 impl TryFrom<String> for Type {
     type Error = String;
 
-    /// Vendors disagree on the size of `int` and `long`, so these are refused.
+    /// Parses the name of a type. `int` and `long` are refused, because vendors disagree on their sizes.
     fn try_from(name: String) -> Result<Self, String> {
         match name.trim().to_ascii_lowercase().as_str() {
             "u16" | "uint16" | "word" => Ok(Self::U16),
@@ -89,7 +90,7 @@ impl WordOrder {
     }
 }
 
-/// What a file says about all its slots.
+/// The file-wide settings that apply to all slots.
 #[derive(Clone, Copy)]
 pub(super) struct Defaults {
     pub(super) base: AddressBase,
@@ -105,7 +106,7 @@ pub(super) struct Bits {
 }
 
 impl Bits {
-    /// From `3` or `4..7`.
+    /// Parses a single bit such as `3`, or a range such as `4..7`.
     fn parse(written: &str, of: Type) -> Result<Self, String> {
         let (from, to) = written.split_once("..").or_else(|| written.split_once('-')).unwrap_or((written, written));
         let width = 16 * of.words();
@@ -123,7 +124,7 @@ pub(super) struct Slot {
     pub(super) r#type: Type,
     pub(super) word_order: WordOrder,
     pub(super) swap_bytes: bool,
-    /// `None`: all of them.
+    /// The bits that the slot covers, or `None` for the whole registers.
     pub(super) bits: Option<Bits>,
 }
 
@@ -170,7 +171,7 @@ impl Slot {
         self.first.address.checked_add(self.r#type.words() - 1).is_some()
     }
 
-    /// With the other bits of its registers.
+    /// Returns the slot widened to all bits of its registers.
     pub(super) fn whole(self) -> Self {
         Self { bits: None, ..self }
     }
@@ -187,7 +188,7 @@ impl Slot {
         }
     }
 
-    /// In bits.
+    /// Returns the width of the slot in bits.
     fn width(self) -> u16 {
         match (self.first.table, self.bits) {
             (Table::Coil | Table::Discrete, _) => 1,
@@ -208,14 +209,14 @@ impl Slot {
         self.content_max() << self.shift()
     }
 
-    /// The numbers that it holds, unless it is a float.
+    /// Returns the range of numbers that an integer slot can hold.
     fn integers(self) -> RangeInclusive<i128> {
         let max = i128::from(self.content_max());
         let is_signed = self.bits.is_none() && matches!(self.r#type, Type::I16 | Type::I32 | Type::I64);
         if is_signed { -(max / 2) - 1..=max / 2 } else { 0..=max }
     }
 
-    /// Converts between the order on the wire and that with the most significant byte first, in both directions.
+    /// Converts words from the order on the wire to big-endian order, or back.
     fn reordered(self, mut words: Vec<u16>) -> Vec<u16> {
         if self.word_order == WordOrder::LowFirst {
             words.reverse();
@@ -223,13 +224,14 @@ impl Slot {
         if self.swap_bytes { words.into_iter().map(u16::swap_bytes).collect() } else { words }
     }
 
-    /// `words` are those of its block.
+    /// Extracts the slot's content from the `words` of its registers.
     pub(super) fn content(self, words: &[u16]) -> u64 {
         let whole = self.reordered(words.to_vec()).into_iter().fold(0_u64, |high, word| (high << 16) | u64::from(word));
         (whole & self.mask()) >> self.shift()
     }
 
-    /// `None`: it shares its registers with other bits, which are not among `registers`.
+    /// Builds the write that sets the slot to `content`. Returns `None` if other bits of its registers must be
+    /// preserved and are missing from `registers`.
     pub(super) fn write(self, content: u64, registers: &Registers) -> Option<Write> {
         let before = if self.bits.is_some() { self.whole().content(&registers.words(self.block())?) } else { 0 };
         let bytes = ((before & !self.mask()) | (content << self.shift())).to_be_bytes();
@@ -240,7 +242,7 @@ impl Slot {
 
     pub(super) fn decode(self, content: u64) -> f64 {
         match self.r#type {
-            // By its shortest digits, so that 0.1 does not become 0.100000001.
+            // Convert through the shortest decimal form, so that 0.1 does not become 0.100000001.
             Type::F32 => {
                 let bits = u32::try_from(content).expect("a content fits its slot");
                 f32::from_bits(bits).to_string().parse().expect("a float's own digits")
@@ -251,7 +253,7 @@ impl Slot {
         }
     }
 
-    /// The nearest content; `None` if `number` does not fit.
+    /// Encodes `number` as the nearest content. Returns `None` if it does not fit.
     #[expect(clippy::cast_possible_truncation, reason = "the casts saturate, and their results are checked")]
     pub(super) fn encode(self, number: f64) -> Option<u64> {
         match self.r#type {
@@ -267,7 +269,8 @@ impl Slot {
         self.integers().contains(&integer).then_some(content)
     }
 
-    /// A content as a mapping states it: its number, or its bits. So an `i16` takes both -1 and 0xFFFF.
+    /// Parses a content from a mapping file, written as a number or as a bit pattern. An `i16` therefore accepts both
+    /// -1 and 0xFFFF.
     pub(super) fn literal(self, written: &str) -> Result<u64, String> {
         let as_bits = |bits: i128| u64::try_from(bits).ok().filter(|bits| *bits <= self.content_max());
         let content = match hexadecimal(written) {
@@ -284,7 +287,7 @@ impl Slot {
         content.ok_or_else(|| format!("{} does not fit: {}", quoted(written), self.capacity()))
     }
 
-    /// For errors.
+    /// Describes what the slot can hold, for error messages.
     pub(super) fn capacity(self) -> String {
         if self.r#type.is_float() {
             return format!("the register holds a float of {} bits", self.width());

@@ -16,7 +16,8 @@ use crate::modbus::model::Model as _;
 use crate::modbus::register::{Block, Table};
 use crate::values::text;
 
-/// No measured float is outside of these sizes, unless it is 0. Halves of two different floats often are.
+/// The plausible magnitudes of a measured float other than 0. A float that is assembled from the wrong words often lies
+/// outside this range.
 const FLOAT_SIZES: std::ops::Range<f64> = 1e-6..1e12;
 
 pub(in crate::modbus) type Replies = BTreeMap<Block, Result<Vec<u16>, LineError>>;
@@ -26,7 +27,8 @@ pub(in crate::modbus) struct Survey {
     /// For each rule: its attribute, register, raw content and value, and the values with the other word order and with
     /// the other address base.
     pub(in crate::modbus) readings: Vec<[String; 6]>,
-    /// For each written register: its purpose, name and raw content, and its contents during a hold and after it.
+    /// For each written register: its purpose, name and raw content, and what is written to take control and to release
+    /// it.
     pub(in crate::modbus) writes: Vec<[String; 5]>,
     pub(in crate::modbus) warnings: Vec<String>,
 }
@@ -37,17 +39,19 @@ struct Surveyor<'a> {
     survey: Survey,
 }
 
-/// What one rule makes of a reply.
+/// The result of applying one rule to a reply.
 struct RuleOutcome {
     shown: String,
-    /// It has a value, and not one from empty registers, which suit any encoding.
+    /// Whether the result is evidence for this encoding: it has a value, and the registers are not all zero, which
+    /// would suit any encoding.
     is_conclusive: bool,
-    /// Follows the attribute's name in a warning.
+    /// What looks wrong with the value, worded to follow the attribute's name in a warning.
     doubt: Option<String>,
 }
 
 impl RegisterMap {
-    /// What a survey reads: the blocks of a poll, each value alone, and its neighbour.
+    /// Returns the blocks that a survey reads: those of a normal poll, each value on its own, and each value at its
+    /// address under the other address base.
     pub(in crate::modbus) fn survey_blocks(&self) -> Vec<Block> {
         let rules = self.attributes.values().flat_map(|binding| &binding.rules);
         let neighbours = rules.filter_map(|rule| self.neighbour(rule.slot));
@@ -56,7 +60,8 @@ impl RegisterMap {
         self.blocks().iter().copied().chain(alone).collect()
     }
 
-    /// Without its `kind`, values are in the mapping's units, and no range is known.
+    /// Builds the survey from the `replies`. Without a `kind`, values stay in the mapping's units, and their ranges are
+    /// not checked.
     pub(in crate::modbus) fn survey(&self, kind: Option<&Kind>, replies: &Replies) -> Survey {
         let mut surveyor = Surveyor { map: self, replies, survey: Survey::default() };
         for (name, binding) in &self.attributes {
@@ -256,7 +261,7 @@ fn passed_bound(value: &Json, attribute: &Attribute) -> Option<String> {
     below.or_else(|| attribute.maximum.filter(|maximum| number > *maximum).map(|maximum| format!("above {maximum}")))
 }
 
-/// What a target gets: its table, or an example of its scale.
+/// Describes what is written to a target: its lookup table, or an example of its scaling.
 fn held(target: &Target, attribute: Option<&Attribute>) -> String {
     let unit = attribute.map_or("", |attribute| unit_symbol(&attribute.unit));
     let row = |content: u64, value: &Json| format!("{} for {}", target.slot.decode(content), with_unit(value, unit));

@@ -45,7 +45,7 @@ fn map(text: &str) -> Arc<RegisterMap> {
     }
 }
 
-/// A file that counts from 40001. Its `attributes` are in line 4, and `rest` follows them.
+/// Returns a mapping file with the address base 40001. Its `attributes` are on line 4, followed by `rest`.
 fn file(kind: &str, attributes: &str, rest: &str) -> String {
     format!("kind: {kind}\naddress_base: 40001\nword_order: high_first\nattributes: {{{attributes}}}\n{rest}\n")
 }
@@ -54,7 +54,7 @@ fn block(table: Table, address: u16, count: u16) -> Block {
     Block { first: Register { table, address }, count }
 }
 
-/// From addresses on the wire.
+/// Builds register contents from triples of table, address on the wire and word.
 fn registers(contents: &[(Table, u16, u16)]) -> Registers {
     let mut registers = Registers::default();
     for &(table, address, word) in contents {
@@ -93,7 +93,7 @@ fn a_sentinel_and_half_a_value_give_no_reading() {
 }
 
 #[test]
-fn the_sentinels_of_a_type_count_unless_a_rule_has_its_own() {
+fn the_sentinels_of_a_type_apply_unless_a_rule_has_its_own() {
     let attributes = "speed: {input: 30001, type: INT16}, flow: {input: 30002, type: i16, missing: -1}, \
                       activePower: {input: 30003, type: REAL}";
     let map = map(&file("pump", attributes, "missing: {i16: 0x7FFF, f32: [-9999, 0xFF7FFFFF]}"));
@@ -143,7 +143,7 @@ fn addresses_are_read_as_vendors_write_them() {
 }
 
 #[test]
-fn sunspec_steers_only_with_down() {
+fn a_sunspec_mapping_writes_only_if_it_has_a_down_key() {
     assert!(!Mapping::sunspec().writes());
     assert!(!checked("format: SunSpec\n").unwrap().writes());
     for down in ["down:", "down: {}", "down: {revert: {timeout_s: 60}}"] {
@@ -151,7 +151,7 @@ fn sunspec_steers_only_with_down() {
     }
 }
 
-/// Of a device that refuses all registers but `contents`, and blocks of more than `count_max`.
+/// Surveys a device that has only the registers in `contents`, and refuses blocks longer than `count_max`.
 fn surveyed(text: &str, contents: &[(Table, u16, u16)], count_max: u16) -> Survey {
     let map = map(text);
     let device = registers(contents);

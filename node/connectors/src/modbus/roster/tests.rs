@@ -3,7 +3,7 @@
 use super::*;
 use crate::modbus::test_harness::{CONTROL, KINDS, mapping, pump_at, pump_mapping};
 
-/// For each twin, its model or why it is not served.
+/// Returns for each twin the model that it is assigned, or the reason why it is not served.
 fn outcomes(mappings: &[Rc<Mapping>], twins: &[ListedTwin]) -> Vec<String> {
     let mut assigner = Assigner::new(mappings, &KINDS, 2);
     let outcome = |(index, twin): (usize, &ListedTwin)| match assigner
@@ -57,7 +57,7 @@ fn two_pumps_share_a_watchdog_or_a_control_only_if_each_can_be_handed_back_alone
 }
 
 #[test]
-fn an_index_tells_sunspec_devices_apart_and_is_refused_for_others() {
+fn an_index_distinguishes_sunspec_devices_and_is_refused_for_others() {
     let mappings = [mapping("sunspec", "format: sunspec\ndown: {}"), mapping("pump", &pump_mapping(""))];
     let twin = |kind: &str, index| ListedTwin { kind: kind.to_owned(), index, ..pump_at("a") };
     let found = outcomes(&mappings, &[twin("solar", None), twin("solar", Some(2.0)), twin("pump", Some(2.0))]);

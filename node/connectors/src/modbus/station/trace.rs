@@ -1,4 +1,4 @@
-//! The spans of a device's orders. An order takes a poll, its writes, and the polls that show their effect.
+//! Trace spans for a device's orders. An order covers a poll, its writes, and the polls that show their effect.
 
 use std::time::SystemTime;
 
@@ -11,7 +11,7 @@ use crate::modbus::line::LineError;
 use crate::modbus::uplink::Uplink;
 
 impl Served {
-    /// One span for each sampled order that waits for the request.
+    /// Starts a span for `request` in each sampled order that is waiting for it.
     pub(super) fn trace_request(&mut self, request: &DeviceRequest) -> Vec<Span> {
         let name = match request {
             DeviceRequest::Read(_) => "modbus read",
@@ -28,13 +28,13 @@ impl Served {
                 span.set_number("kvarter.modbus.exception_code", u8::from(*code));
             }
         }
-        // After these two, the connector goes on at once.
+        // After an exception or an interruption the connector continues at once, so the order's trace does not fail.
         if !matches!(error, LineError::Exception(_) | LineError::Interrupted) {
             self.trace.fail(error.code());
         }
     }
 
-    /// Ends the traces of expired commands, and that of the desired values once they need no further request.
+    /// Ends the traces of expired commands, and the trace of the desired values once they need no further request.
     pub(super) fn end_traces(&mut self, now: Instant, uplink: &Uplink<'_>) {
         for (command, trace) in &mut self.commands {
             if trace.is_sampled() && command.deadline <= SystemTime::from(uplink.intake.now()) {

@@ -1,4 +1,4 @@
-//! What the cluster wants of one device: its holds, and the commands that set values. Pure.
+//! What the cluster wants of one device: its desired values, and the commands that set values. Pure.
 
 use std::collections::BTreeMap;
 
@@ -7,11 +7,11 @@ use tokio::time::Instant;
 
 use crate::modbus::model::Held;
 
-/// The desired value of an attribute. The gateway delivers its end.
+/// The desired value of an attribute. It has no expiry time here, because the gateway delivers a release when it ends.
 #[derive(Clone, Debug, PartialEq)]
 pub(in crate::modbus) struct Hold {
     pub(in crate::modbus) value: Value,
-    /// Of an operator or an emergency order, which the budget does not limit.
+    /// Whether the value has operator or emergency priority. The write budget does not limit such values.
     pub(in crate::modbus) is_persons: bool,
     pub(in crate::modbus) has_end: bool,
 }
@@ -26,9 +26,10 @@ pub(in crate::modbus) struct Command {
 #[derive(Default)]
 pub(super) struct Desired {
     holds: BTreeMap<String, Hold>,
-    /// Oldest first. Only the first is in force.
+    /// The unfinished commands, oldest first. Only the first is in force.
     pub(super) open: Vec<Command>,
-    /// Their values stay until the cluster delivers them as holds, or else until their deadlines.
+    /// The commands that succeeded. Their values stay in force until the cluster delivers them as desired values, or
+    /// until their deadlines.
     done: Vec<Command>,
 }
 

@@ -1,6 +1,6 @@
-//! Writes a release or a feed whose poll does not come. Pure.
+//! Writes a release or a timer feed when the poll that should precede it fails or takes too long. Pure.
 //!
-//! Such an *overdue round* has only the registers from which writes are computed. It writes no new value.
+//! Such an *overdue round* knows only the registers from which writes are computed, so it never writes a new value.
 
 use std::time::Duration;
 
@@ -12,10 +12,10 @@ use super::{Job, Round, Steering};
 use crate::modbus::model::{Held, Model};
 use crate::modbus::register::Registers;
 
-/// A release waits this long for its poll, and then for at most [`RELEASE_GRACE`] for a request that is under way.
+/// A release waits this long for its poll, and then at most [`RELEASE_GRACE`] for a request that is in progress.
 const RELEASE_WAIT: Duration = Duration::from_secs(2);
 const RELEASE_GRACE: Duration = Duration::from_secs(5);
-/// After this many failed rounds in a row, the unit is probably dead, and no longer goes before others.
+/// After this many consecutive failed rounds the unit is probably dead, and loses its priority over other units.
 const URGENT_ATTEMPTS: u32 = 2;
 const BACKOFF: Backoff = Backoff { first: Duration::from_millis(100), max: Duration::from_secs(10) };
 
@@ -23,13 +23,13 @@ const BACKOFF: Backoff = Backoff { first: Duration::from_millis(100), max: Durat
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(in crate::modbus) struct Overdue {
     pub(in crate::modbus) at: Instant,
-    /// For how long a request may keep the line after that.
+    /// How long a request in progress may keep the line after `at`.
     pub(in crate::modbus) grace: Duration,
-    /// Of overdue rounds in a row.
+    /// Number of consecutive overdue rounds that failed.
     pub(in crate::modbus) failures: u32,
 }
 
-/// The overdue rounds since the last poll.
+/// The retry state of the overdue rounds since the last poll.
 #[derive(Default)]
 pub(super) struct Attempts {
     failures: u32,
@@ -58,13 +58,15 @@ impl Steering {
         let is_held = self.setpoints.iter().any(|setpoint| setpoint.held_value().is_some());
         let feed = match (self.timer, self.fed_at) {
             (Some(timer), Some(fed_at)) if is_held => {
-                // The wait and two unanswered requests leave a sixth of the spare time for the write.
+                // Of the time left before the timer expires, a sixth is for waiting, a third each for two unanswered
+                // requests, and the last sixth for the write.
                 let spare = timer.timeout - timer.interval;
                 Some(overdue(fed_at + timer.interval + spare / 6, spare / 3))
             }
             _ => None,
         };
-        // Without the lease, a plant that was out of reach may have a successor's value.
+        // Without the lease, give up after repeated failures: a successor may have written its own value to the plant
+        // in the meantime.
         release.into_iter().chain(feed).min().filter(|first| self.has_lease || first.is_urgent())
     }
 
@@ -93,7 +95,8 @@ impl Steering {
         job
     }
 
-    /// A value that should have changed is fed for one timeout, in case the poll is only slow.
+    /// Returns the job that feeds the timer without a poll. An outdated value is kept alive for one more timeout, in
+    /// case the poll is only slow.
     fn overdue_feed(&mut self, view: View<'_>) -> Option<Job> {
         let timer = self.timer?;
         let is_outdated = self.outdated_at.is_some_and(|at| view.now >= at + timer.timeout);

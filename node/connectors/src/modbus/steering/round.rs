@@ -1,4 +1,4 @@
-//! The writes that follow one poll: first releases, then the timer, then values. Pure.
+//! Chooses the writes that follow one poll: first releases, then the timer feed, then values. Pure.
 
 use tokio::time::Instant;
 
@@ -10,11 +10,11 @@ use crate::modbus::model::{Held, Model};
 use crate::modbus::register::{Registers, Write};
 use crate::observation::Refusal;
 
-/// What the plant is to follow now.
+/// The values that the plant should follow now.
 #[derive(Default)]
 struct Plan {
     held: Held,
-    /// The first of them that has to be written.
+    /// The job for the first of the `held` values that still has to be written.
     job: Option<Job>,
 }
 
@@ -39,7 +39,7 @@ impl Steering {
         self.round = Some(Round { registers, polled_at, is_overdue: false, has_fed: false, job: None });
     }
 
-    /// The next write, whose result goes to [`Steering::finish`]. `None` ends the round.
+    /// Returns the next write, or `None` when the round is over. Pass its result to [`Steering::finish`].
     pub(in crate::modbus) fn next_write(&mut self, model: &dyn Model, now: Instant) -> Option<Write> {
         let mut round = self.round.take()?;
         let view = View { model, registers: &round.registers, now };
@@ -55,13 +55,14 @@ impl Steering {
         write
     }
 
-    /// Call it before [`Steering::finish`] if the plant has refused the write, which wears nothing.
+    /// Returns a write to the budget because the plant refused it, which causes no wear. Call it before
+    /// [`Steering::finish`].
     pub(in crate::modbus) fn refund_write(&mut self) {
         let job = self.round.as_ref().and_then(|round| round.job.as_ref());
         self.budget.writes = self.budget.writes.saturating_sub(u32::from(job.is_some_and(|job| job.is_budgeted)));
     }
 
-    /// An error: it is perhaps written.
+    /// Handles the result of a write. After an error, the write may or may not have been applied.
     pub(in crate::modbus) fn finish(&mut self, mut result: Result<(), Refusal>, now: Instant) {
         self.touch(now);
         let is_releasing = self.is_releasing();
@@ -71,14 +72,15 @@ impl Steering {
         if round.is_overdue && result.is_err() {
             return self.fail_overdue_round(now);
         }
-        // A write that was probably needless must not hold up the rest of a release.
+        // The poll already showed this content, so the failed write was probably unnecessary. It must not hold up the
+        // rest of the release.
         if is_releasing && result.is_err() && round.registers.contains(&write) {
             if !job.setpoint.is_some_and(|index| self.setpoints[index].believes_poll()) {
                 job.failure = result.err();
             }
             result = Ok(());
         }
-        // A watchdog's bit may share its register with the next write.
+        // Remember the written content, because the next write may share its register, for example with a watchdog bit.
         if round.registers.words(write.block()).is_some() {
             round.registers.insert(write.first, &write.words);
         }
@@ -86,7 +88,7 @@ impl Steering {
             (_, Ok(())) if !job.writes.is_empty() => self.round = Some(Round { job: Some(job), ..round }),
             (Some(index), result) => {
                 self.setpoints[index].finish(job.failure.map_or(result, Err), now);
-                // A value starts a revert time.
+                // Writing a value starts the plant's revert timer.
                 if !is_releasing {
                     self.fed_at.get_or_insert(now);
                 }
@@ -102,14 +104,15 @@ impl Steering {
         }
     }
 
-    /// Overdue releases do not count, or the timer would never confirm the release of a dead plant.
+    /// Records that a write may have restarted the plant's timer. Overdue releases do not count. Otherwise the timer
+    /// could never expire and confirm the release of a dead plant.
     fn touch(&mut self, now: Instant) {
         if !self.is_releasing() || self.round.as_ref().is_some_and(|round| !round.is_overdue) {
             self.touched_at = now;
         }
     }
 
-    /// Without a job, it sets the time of the next poll.
+    /// Returns the next job of the round. If there is none, schedules the next poll.
     fn next_job(&mut self, view: View<'_>, has_fed: bool) -> Option<Job> {
         let plan = loop {
             let was_spent = self.is_spent;
@@ -122,7 +125,7 @@ impl Steering {
             return Some(job);
         }
         let timer = self.timer.filter(|_| self.may_feed(&plan.held, view));
-        // A poll that comes shortly before the feed's time saves another one.
+        // Feed slightly early if this poll comes shortly before the feed is due, which saves an extra poll.
         if timer.is_some_and(|timer| !has_fed && view.now + timer.interval / 4 >= self.feed_at) {
             let mut kept = plan.held.clone();
             kept.retain(|attribute, value| self.setpoints.iter().any(|it| it.attribute == *attribute && it.has(value)));
@@ -157,7 +160,8 @@ impl Steering {
         Some(Job::new(None, writes))
     }
 
-    /// Leaves out the holds that must not or cannot be written. They are handed back, so no old value stays.
+    /// Decides which desired values the plant should follow. Values that must not or cannot be written are left out.
+    /// Their attributes are then released, so that no old value stays in force.
     fn plan(&mut self, view: View<'_>) -> Plan {
         let mut plan = Plan::default();
         for (index, setpoint) in self.setpoints.iter_mut().enumerate() {
@@ -191,7 +195,7 @@ impl Steering {
         plan
     }
 
-    /// Returns whether the command in force has ended.
+    /// Completes the current command if it has succeeded or failed, and returns whether it did.
     fn complete_command(&mut self, now: Instant) -> bool {
         let Some(Command { values, .. }) = self.desired.open.first() else { return false };
         let mut set = self.setpoints.iter().filter(|setpoint| values.contains_key(&setpoint.attribute));
@@ -217,8 +221,9 @@ impl Steering {
         })
     }
 
-    /// A plant may refuse remote control while its watchdog has run out, so that is fed before a value is written.
-    /// Not so if only the timer can hand the plant back, since it would go on with an old value if the new one failed.
+    /// Returns whether the timer may be fed. A plant may refuse remote control while its watchdog is expired, so the
+    /// watchdog is normally fed before a value is written. The exception is a plant that only the timer can release:
+    /// feeding it would keep an old value alive if writing the new one failed.
     pub(super) fn may_feed(&self, held: &Held, view: View<'_>) -> bool {
         self.setpoints.iter().any(|setpoint| {
             let Some(value) = held.get(&setpoint.attribute).filter(|value| view.model.is_timed(value)) else {
@@ -229,7 +234,7 @@ impl Steering {
         })
     }
 
-    /// No value is written while the timer does not work.
+    /// Records a failed feed and schedules another poll. No value is written while the timer cannot be fed.
     fn fail_feed(&mut self, cause: &str, now: Instant) {
         let earlier = self.feed_problem.as_ref().map_or(0, |(_, failures)| *failures);
         self.feed_problem = Some((format!("its timer cannot be fed: {cause}"), earlier.saturating_add(1)));

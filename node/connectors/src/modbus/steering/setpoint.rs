@@ -1,4 +1,4 @@
-//! How far one attribute has come in the plant, on its way to a value or back to local control. Pure.
+//! Tracks the progress of one attribute in the plant, towards a desired value or back to local control. Pure.
 
 use std::time::Duration;
 
@@ -11,14 +11,14 @@ use crate::modbus::model::{Held, Model, SharedOrder};
 use crate::modbus::register::{Registers, Write};
 use crate::observation::Refusal;
 
-/// Between two polls while a write has not shown yet.
+/// Pause between polls while waiting for a write to show in the plant's registers.
 pub(super) const CHECK_PAUSE: Duration = Duration::from_secs(1);
-/// A plant shows what was written within this time.
+/// How long a plant may take to show a written value in its registers.
 const SETTLING: Duration = Duration::from_secs(5);
-/// After the second failure. A first one is tried again at once, since it may be a reboot.
+/// Backoff from the second failure on. The first failure is retried at once, because the plant may just have rebooted.
 const BACKOFF: Backoff = Backoff { first: Duration::from_secs(5), max: Duration::from_secs(300) };
-/// After this many failed releases and one more, 75 seconds in all, a poll that shows the release is believed. A plant
-/// under local control may refuse all writes.
+/// After this many failed releases plus one more, 75 seconds in all, a poll that shows the released state is trusted.
+/// This is needed because a plant under local control may refuse all writes.
 const RELEASE_FAILURES: u32 = 5;
 
 /// The plant, as a poll has just shown it.
@@ -31,49 +31,49 @@ pub(super) struct View<'a> {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Stage {
-    /// An earlier run of the connector may have written it.
+    /// The state is unknown: an earlier run of the connector may have written the attribute.
     Unknown,
-    /// The plant perhaps has the value, or only a part of it.
+    /// The value is being written. The plant may have none, some or all of it.
     Writing,
     /// The plant has acknowledged the value, and no poll has shown it yet.
     Written,
     Kept,
-    /// The plant has a value near it, such as its maximum.
+    /// The plant has clamped or rounded the value to a nearby one, such as its maximum.
     Limited,
-    /// The plant has ignored or forgotten the value, or somebody else has changed it.
+    /// The plant has ignored or forgotten the value, or another controller has changed it.
     Lost,
-    /// The release is perhaps written.
+    /// The release is being written, and may or may not have been applied.
     Releasing,
     /// The plant has acknowledged the release, and no poll has shown it yet.
     Released,
-    /// It is left to the plant's timer.
+    /// The connector has stopped writing, and waits for the plant's timer to expire.
     Lapsing,
-    /// Under local control.
+    /// The attribute is under the plant's local control.
     Free,
 }
 
 pub(super) struct Setpoint {
     pub(super) attribute: String,
-    /// In force.
+    /// The desired value that is currently in force, if any.
     pub(super) hold: Option<Hold>,
     pub(super) stage: Stage,
     pub(super) problem: Option<Refusal>,
-    /// The cluster waits for the confirmation of a release.
+    /// Whether the cluster is waiting for a release to be confirmed.
     pub(super) is_unconfirmed: bool,
-    /// The last one that the plant may have got.
+    /// The last value that the plant may have received.
     value: Value,
-    /// The number of writes that the model has given for it.
+    /// The number of writes that the model returned for `value`.
     steps: usize,
-    /// What the last release was to replace.
+    /// The register contents that the last release was meant to overwrite.
     replaced: Vec<Write>,
     written_at: Instant,
-    /// What the plant showed when it last limited a value.
+    /// The register contents that the plant showed when it last clamped a value.
     limit: Vec<Write>,
-    /// What a shared control may show because of this connector.
+    /// The contents that this connector may have caused in a control that other controllers also write.
     own: Vec<Write>,
-    /// Since when its release waits for a register that shows only zeros.
+    /// Since when the release has been waiting for a register that reads as all zeros.
     blank_since: Option<Instant>,
-    /// Its release waits for something other than a poll, such as the end of another hold.
+    /// Whether the release waits for something other than a poll, such as the end of another desired value.
     is_blocked: bool,
     taking: Retry,
     releasing: Retry,
@@ -86,13 +86,13 @@ struct Retry {
 }
 
 impl View<'_> {
-    /// Those that differ from the plant, or cannot be read back.
+    /// Keeps only the writes that differ from the plant's registers, or that cannot be read back.
     fn needed(self, mut writes: Vec<Write>) -> Vec<Write> {
         writes.retain(|write| !self.contains(write));
         writes
     }
 
-    /// The same for the writes of a value.
+    /// Like `needed`, for the writes of a value. Also repeats the last write if the model needs it to apply the others.
     fn needed_to_take(self, writes: Vec<Write>) -> Vec<Write> {
         let last = writes.last().filter(|last| self.model.applies_with_last_write() && self.contains(last)).cloned();
         let mut needed = self.needed(writes);
@@ -106,7 +106,7 @@ impl View<'_> {
         self.registers.contains(write)
     }
 
-    /// What the plant has in place of those that differ.
+    /// Returns the plant's actual contents for those `writes` that differ from them.
     fn differences(self, writes: &[Write]) -> Vec<Write> {
         let shown = |write: &Write| {
             let words = self.registers.words(write.block())?;
@@ -121,7 +121,7 @@ impl View<'_> {
 }
 
 impl Retry {
-    /// Returns whether it has failed before.
+    /// Records a failure and schedules the retry. Returns whether there was another recent failure.
     fn fail(&mut self, now: Instant) -> bool {
         let earlier = if now < self.at + BACKOFF.max { self.failures } else { 0 };
         self.failures = earlier.saturating_add(1);
@@ -163,12 +163,13 @@ impl Setpoint {
         matches!(self.stage, Stage::Written | Stage::Kept | Stage::Limited) && self.value == *value
     }
 
-    /// The value that the plant has for a hold, which may have changed since.
+    /// Returns the value that was written to the plant, if a desired value is in force. The desired value may have
+    /// changed since.
     pub(super) fn held_value(&self) -> Option<&Value> {
         (self.hold.is_some() && self.has(&self.value)).then_some(&self.value)
     }
 
-    /// When its release is due.
+    /// Returns when the attribute should be released, or `None` if no release is pending.
     pub(super) fn release_at(&self) -> Option<Instant> {
         let is_due = match self.stage {
             Stage::Released | Stage::Lapsing | Stage::Free => false,
@@ -178,30 +179,32 @@ impl Setpoint {
         (is_due && !self.is_blocked).then_some(self.releasing.at)
     }
 
-    /// Whether a write of its release may fail if the poll shows its content.
+    /// Returns whether releases have failed so often that a failed write is ignored if the poll already shows its
+    /// content.
     pub(super) fn believes_poll(&self) -> bool {
         self.releasing.failures >= RELEASE_FAILURES
     }
 
-    /// The order in force, if it is another controller's.
+    /// Returns the order in force in a shared control, if another controller wrote it.
     pub(super) fn foreign_order(&self, view: View<'_>) -> Option<SharedOrder> {
         let order = view.model.shared_order(&self.attribute, view.registers)?;
         let is_own = match self.stage {
             Stage::Lapsing | Stage::Free => false,
             _ if self.own.contains(&order.value) => true,
-            // The plant has rounded or limited it.
+            // The order is ours, but the plant has rounded or clamped the value.
             Stage::Written if view.model.has_about(&self.attribute, &self.value, view.registers) => true,
-            // An earlier run has written it, or the control has moved.
+            // A matching order is also ours: an earlier run wrote it, or the control's registers have moved.
             _ => self.writes(view).is_ok_and(|taken| view.differences(&taken).is_empty()),
         };
         (!is_own).then_some(order)
     }
 
-    /// What has to be written now for this value.
+    /// Returns the writes that are needed now for `value`. Fails if another controller restricts the device.
     pub(super) fn needed_for(&self, value: &Value, view: View<'_>) -> Result<Vec<Write>, Refusal> {
         let writes = view.model.take(&self.attribute, value, view.registers)?;
         let may_be_own = match self.stage {
-            // The order of an earlier run has our revert time, which is the first write.
+            // An order from an earlier run of this connector is recognised by our revert time, which is the first
+            // write.
             Stage::Unknown => !view.model.is_timed(value) || writes.first().is_some_and(|it| view.contains(it)),
             _ => false,
         };
@@ -211,12 +214,12 @@ impl Setpoint {
         Ok(view.needed_to_take(writes))
     }
 
-    /// Whether the plant has what this process has given it, and nobody else has changed that.
+    /// Returns whether the plant has what this process wrote, and no other controller has changed it.
     pub(super) fn is_ours(&self) -> bool {
         !matches!(self.stage, Stage::Unknown | Stage::Lost | Stage::Lapsing | Stage::Free)
     }
 
-    /// Whether the plant may follow it, and its release is still to come.
+    /// Returns whether the plant may be following this setpoint, and its release is still to come.
     pub(super) fn needs_control(&self) -> bool {
         matches!(self.stage, Stage::Writing | Stage::Written | Stage::Kept | Stage::Limited)
             || (self.stage == Stage::Unknown && self.hold.is_some())
@@ -226,7 +229,7 @@ impl Setpoint {
         now >= self.taking.at
     }
 
-    /// When it needs a poll.
+    /// Returns when this setpoint next needs a poll.
     pub(super) fn check_at(&self, now: Instant) -> Option<Instant> {
         if matches!(self.stage, Stage::Written | Stage::Released) {
             return Some(now + CHECK_PAUSE);
@@ -234,10 +237,12 @@ impl Setpoint {
         [self.taking.at, self.releasing.at].into_iter().filter(|at| *at > now).min()
     }
 
-    /// Compares the plant with what was written. `may_have_rebooted` puts in doubt what cannot be read back.
+    /// Compares the polled registers with what was written. If the plant `may_have_rebooted`, registers that cannot be
+    /// read back are written again.
     pub(super) fn observe(&mut self, view: View<'_>, may_have_rebooted: bool) {
         let is_settling = view.now < self.written_at + SETTLING;
-        // A plant under local control may put its own setpoint in place of a release.
+        // A release counts as done once the old contents are gone, because a plant under local control may overwrite
+        // the released contents with its own setpoint.
         let is_unchanged = self.replaced.iter().any(|old| view.contains(old));
         let had_value = self.has(&self.value);
         match self.stage {
@@ -259,7 +264,8 @@ impl Setpoint {
             _ => {}
         }
         match self.stage {
-            // The poll may be wrong, and nobody else has a value there. So the release stays our duty.
+            // The poll shows the released state, but it may be wrong, and no other controller has a value there. So
+            // this process remains responsible for the release.
             Stage::Lost if had_value && self.shows_release(view) => self.stage = Stage::Writing,
             Stage::Kept | Stage::Limited => self.own = Vec::from_iter(self.shown_order(view)),
             _ => {}
@@ -299,12 +305,12 @@ impl Setpoint {
         }
     }
 
-    /// `writes` are those that are needed. If there are none, the plant has the value.
+    /// Starts to set `value` with the required `writes`. If there are none, the plant already has the value.
     pub(super) fn take(&mut self, value: &Value, writes: &[Write], view: View<'_>) {
         self.value = value.clone();
         let all = self.writes(view).unwrap_or_default();
         self.steps = all.len();
-        // The plant may show an earlier value late.
+        // Keep the earlier contents while the previous write has not shown yet, because the plant may show them late.
         if self.stage != Stage::Written {
             self.own.clear();
         }
@@ -321,8 +327,9 @@ impl Setpoint {
         }
     }
 
-    /// What has to be written now to hand it back. That includes what the poll shows already, since a plant may show
-    /// a write late, show zeros for a while, or show its inputs at the addresses of its outputs.
+    /// Returns the writes that release the attribute now, if any. They include contents that the poll already shows,
+    /// because a poll can mislead: a plant may show a write late, show zeros for a while, or show its inputs at the
+    /// addresses of its outputs.
     pub(super) fn release(&mut self, held: &Held, view: View<'_>) -> Option<Vec<Write>> {
         if matches!(self.stage, Stage::Released | Stage::Lapsing | Stage::Free) || view.now < self.releasing.at {
             return None;
@@ -332,7 +339,8 @@ impl Setpoint {
         let taken = self.writes(view);
         let is_unknown = self.stage == Stage::Unknown;
         if is_unknown && taken.is_err() && !has_release && view.is_complete() {
-            // No run of the connector can have written it.
+            // The value cannot be written at all, so no earlier run can have written it, and there is nothing to
+            // release.
             self.free();
             return None;
         }
@@ -355,7 +363,8 @@ impl Setpoint {
             return None;
         }
         if self.stage == Stage::Written {
-            // A repeated release must also recognise a rounded value.
+            // Remember the value that the plant shows, which may be rounded, so that a retry of the release still
+            // recognises it as ours.
             let shown = self.shown_order(view);
             self.own.extend(shown);
         }
@@ -364,8 +373,8 @@ impl Setpoint {
         Some(writes)
     }
 
-    /// A release writes back the other bits of its register. If that shows only zeros in place of what was `taken`,
-    /// it gets time to show them.
+    /// Returns whether to delay a release. A release writes back the other bits of its register. If the register reads
+    /// as all zeros instead of what was `taken`, the plant gets time to show its real content.
     fn waits_for_other_bits(&mut self, taken: &[Write], view: View<'_>) -> bool {
         let is_blank = |write: &Write| {
             view.model.basis().contains(&write.block())
@@ -375,7 +384,7 @@ impl Setpoint {
         taken.iter().any(is_blank) && view.now < *self.blank_since.get_or_insert(view.now) + SETTLING
     }
 
-    /// Takes the result of all writes of [`Setpoint::take`] or [`Setpoint::release`].
+    /// Handles the combined result of the writes for [`Setpoint::take`] or [`Setpoint::release`].
     pub(super) fn finish(&mut self, result: Result<(), Refusal>, now: Instant) {
         self.written_at = now;
         match (self.stage, result) {
@@ -388,7 +397,8 @@ impl Setpoint {
 
     pub(super) fn free(&mut self) {
         self.stage = Stage::Free;
-        // Otherwise the problem says why a hold is not in the plant.
+        // While a desired value is in force, keep the problem, because it explains why the plant does not have that
+        // value.
         if self.hold.is_none() {
             self.problem = None;
         }
@@ -405,7 +415,8 @@ impl Setpoint {
         }
     }
 
-    /// Otherwise its faults say nothing about the hold.
+    /// Returns whether the last written value is still the desired one. If not, its failures are irrelevant to the
+    /// current desired value.
     pub(super) fn is_current(&self) -> bool {
         self.hold.as_ref().is_some_and(|hold| hold.value == self.value)
     }

@@ -1,4 +1,4 @@
-//! The steering against a dull pump with awkward habits.
+//! Tests the steering against a simple simulated pump that misbehaves in various ways.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use super::{Answer, Command};
 use crate::modbus::condition::ModbusStatus;
 use crate::modbus::test_harness::{Bench, CONTROL, HEARTBEAT, Habit, REMOTE, SETPOINT, WATCHDOG};
 
-/// One whose pump obeys a service's 80 %.
+/// Returns a bench whose pump follows a service's desired speed of 80 %.
 fn held(down: &str) -> Bench {
     let mut bench = Bench::new(down);
     bench.hold(80);
@@ -48,7 +48,7 @@ fn a_hold_is_written_once_and_the_watchdog_is_fed_until_its_release() {
 
 #[test]
 fn a_setpoint_is_repeated_outside_of_the_budget_until_its_hold_ends() {
-    // The register may still show the value of an order that has run out.
+    // The register may be empty, or may still show the value of an expired order. The behaviour must be the same.
     for shown in [0, 80] {
         let mut bench = Bench::new("revert: {timeout_s: 6}, writes_per_day: 1");
         bench.holding[usize::from(SETPOINT)] = shown;
@@ -82,7 +82,7 @@ fn a_restarted_connector_writes_nothing_that_the_plant_has_and_releases_only_on_
 }
 
 #[test]
-fn a_repeated_release_leaves_the_plant_to_its_new_master() {
+fn a_repeated_release_does_not_disturb_another_controller() {
     let mut bench = held(CONTROL);
     bench.release();
     bench.run(1);
@@ -104,7 +104,7 @@ fn a_plant_that_has_rebooted_gets_its_value_with_the_next_poll() {
 }
 
 #[test]
-fn a_limited_setpoint_is_shown_and_neither_written_again_nor_starved() {
+fn a_clamped_setpoint_is_reported_and_kept_alive_without_being_rewritten() {
     let mut bench = held(WATCHDOG);
     bench.habit = Habit::Clamps(90);
     for speed in [100, 95] {
@@ -117,7 +117,7 @@ fn a_limited_setpoint_is_shown_and_neither_written_again_nor_starved() {
 }
 
 #[test]
-fn a_setpoint_that_stands_at_its_limit_stays_held_after_a_restart_but_not_in_place_of_a_stop() {
+fn a_clamped_setpoint_is_kept_after_a_restart_but_released_if_the_plant_ignores_a_stop() {
     let mut bench = Bench::new(WATCHDOG);
     bench.holding = [1, 90, 0];
     bench.habit = Habit::Clamps(90);
@@ -172,7 +172,7 @@ fn the_release_of_a_dead_plant_is_confirmed_only_by_its_timer_and_written_when_i
 }
 
 #[test]
-fn a_spent_budget_hands_back_until_the_next_day_and_does_not_bind_an_operator() {
+fn a_spent_write_budget_releases_the_plant_until_the_next_day_but_does_not_limit_an_operator() {
     let mut bench = held(&format!("{WATCHDOG}, writes_per_day: 3"));
     for (speed, obeyed) in [(70, Some(70)), (60, None)] {
         bench.hold(speed);
@@ -249,7 +249,7 @@ fn without_the_lease_it_lets_go_of_a_plant_that_a_successor_has_changed() {
 }
 
 #[test]
-fn a_stop_releases_only_holds_with_an_end_on_plants_without_a_timer() {
+fn a_stopping_connector_releases_only_expiring_values_on_plants_without_a_timer() {
     for (down, is_endless, obeyed) in [(CONTROL, false, None), (CONTROL, true, Some(80)), (WATCHDOG, false, Some(80))] {
         let mut bench = held(down);
         bench.hold_as(80, is_endless);
@@ -268,7 +268,7 @@ fn a_device_that_leaves_is_handed_back_and_then_not_called() {
 }
 
 #[test]
-fn a_release_is_written_once_although_polls_show_it_or_get_no_answer() {
+fn a_release_is_written_once_even_if_polls_already_show_it_or_get_no_answer() {
     for habit in [Habit::Blank, Habit::IgnoresReads] {
         for has_lease in [true, false] {
             let mut bench = held(CONTROL);
@@ -295,7 +295,7 @@ fn a_restarted_connector_writes_a_pending_release_that_the_poll_shows() {
 }
 
 #[test]
-fn a_needless_write_that_is_refused_holds_up_neither_the_rest_of_a_release_nor_its_confirmation() {
+fn a_refused_redundant_write_blocks_neither_the_rest_of_a_release_nor_its_confirmation() {
     let speed = "speed: {input: 0, down: {holding: 1, release: 0}}";
     let down = "control: {holding: 0, first: true}";
     let mut bench = Bench::of(&format!("kind: pump\naddress_base: 0\nattributes:\n  {speed}\ndown: {{{down}}}\n"));

@@ -1,7 +1,7 @@
 //! The controls that limit an inverter and set a battery's power. Pure.
 //!
-//! A control is used only if the device implements its revert timeout. That is written first, and the order only
-//! once a poll has shown it: some devices acknowledge a write and ignore it.
+//! A control is used only if the device implements its revert timeout. The timeout is written first. The order is
+//! written only after a poll has shown the timeout, because some devices acknowledge a write and ignore it.
 
 use std::time::Duration;
 
@@ -19,24 +19,26 @@ pub(super) struct Control {
     value: Point,
     enable: Point,
     revert_time: Point,
-    /// Whether it stays enabled, with another value, after the revert time.
+    /// The point that decides whether the control stays enabled, with a fallback value, after the revert time.
     enable_after_revert: Option<Point>,
     value_after_revert: Option<Point>,
 }
 
-/// What the value of a control is.
+/// How the value of a control is expressed.
 #[derive(Clone, Copy, PartialEq)]
 enum Form {
-    /// Of the inverter's highest power.
+    /// A percentage of the inverter's maximum power.
     Percent,
-    /// Of the whole inverter, positive when it gives.
+    /// The power of the whole inverter in watts, positive when it feeds in.
     Watts,
-    /// The highest rates of discharging and, in [`CHARGE_RATE`], of charging, as percentages of [`RATE_MAX`]. A negative
-    /// one demands the other direction, so two opposite rates leave the battery exactly one power.
+    /// A maximum discharge rate and, in [`CHARGE_RATE`], a maximum charge rate, as percentages of [`RATE_MAX`]. A
+    /// negative rate forces the opposite direction, so two rates with opposite signs pin the battery to exactly one
+    /// power.
     Rates,
 }
 
-/// `WMaxLimPct`, `WMaxLimPctEna`, `WMaxLimPctRvrtTms`, `WMaxLimPctEnaRvrt`, `WMaxLimPctRvrt`.
+/// The power limit of SunSpec model 704: `WMaxLimPct`, `WMaxLimPctEna`, `WMaxLimPctRvrtTms`, `WMaxLimPctEnaRvrt`,
+/// `WMaxLimPctRvrt`.
 const LIMIT_704: Control = Control {
     form: Form::Percent,
     value: scaled(704, 13, U16, 52),
@@ -45,7 +47,7 @@ const LIMIT_704: Control = Control {
     enable_after_revert: Some(plain(704, 15, U16)),
     value_after_revert: Some(plain(704, 14, U16)),
 };
-/// `WMaxLimPct`, `WMaxLim_Ena`, `WMaxLimPct_RvrtTms`.
+/// The power limit of SunSpec model 123: `WMaxLimPct`, `WMaxLim_Ena`, `WMaxLimPct_RvrtTms`.
 const LIMIT_123: Control = Control {
     form: Form::Percent,
     value: scaled(123, 3, U16, 21),
@@ -54,7 +56,7 @@ const LIMIT_123: Control = Control {
     enable_after_revert: None,
     value_after_revert: None,
 };
-/// `WSet`, `WSetEna`, `WSetRvrtTms`, `WSetEnaRvrt`, `WSetRvrt`.
+/// The power setpoint of SunSpec model 704: `WSet`, `WSetEna`, `WSetRvrtTms`, `WSetEnaRvrt`, `WSetRvrt`.
 const POWER_704: Control = Control {
     form: Form::Watts,
     value: scaled(704, 22, I32, 53),
@@ -63,7 +65,7 @@ const POWER_704: Control = Control {
     enable_after_revert: Some(plain(704, 28, U16)),
     value_after_revert: Some(plain(704, 24, I32)),
 };
-/// `OutWRte`, `StorCtl_Mod`, `InOutWRte_RvrtTms`.
+/// The battery rates of SunSpec model 124: `OutWRte`, `StorCtl_Mod`, `InOutWRte_RvrtTms`.
 const POWER_124: Control = Control {
     form: Form::Rates,
     value: scaled(124, 10, I16, 23),
@@ -72,20 +74,21 @@ const POWER_124: Control = Control {
     enable_after_revert: None,
     value_after_revert: None,
 };
-/// `InWRte`, which follows `OutWRte`.
+/// The SunSpec point `InWRte`, in the register after `OutWRte`.
 const CHARGE_RATE: Point = scaled(124, 11, I16, 23);
-/// `WSetMod`, and its value for watts.
+/// The SunSpec point `WSetMod`, and its value that selects watts.
 const POWER_MODE: Point = plain(704, 21, U16);
 const IN_WATTS: f64 = 1.0;
-/// In percent.
+/// The power limit, in percent, that does not restrict the inverter.
 pub(super) const NO_LIMIT: f64 = 100.0;
 
-/// The controls of `powerLimit`, the preferred one first.
+/// Returns the controls that can implement `powerLimit`, the preferred one first.
 pub(super) fn limits() -> Vec<Control> {
     vec![LIMIT_704, LIMIT_123]
 }
 
-/// The same for `powerSetpoint`. On a hybrid inverter, model 704 sets the sum of panels and battery.
+/// Returns the controls that can implement `powerSetpoint`, the preferred one first. Model 704 is excluded on a hybrid
+/// inverter, where it sets the sum of panels and battery.
 pub(super) fn setpoints(poll: Poll<'_>) -> Vec<Control> {
     if has_panels(poll) { vec![POWER_124] } else { vec![POWER_704, POWER_124] }
 }
@@ -95,13 +98,15 @@ impl Control {
         poll.number(self.enable).is_some() && poll.write(self.value, 0.0).is_some()
     }
 
-    /// Whether its timer returns the device to its own control, and not to another fixed value.
+    /// Returns whether the control's timer returns the device to its own control, instead of switching to another fixed
+    /// value.
     pub(super) fn reverts(self, poll: Poll<'_>) -> bool {
         let has = |point: Option<Point>| point.is_some_and(|point| poll.number(point).is_some());
         has(Some(self.revert_time)) && (has(self.enable_after_revert) || !has(self.value_after_revert))
     }
 
-    /// In percent or kW. `None`: it is not enabled, or demands no single value.
+    /// Returns the value in force, in percent or kW. Returns `None` if the control is disabled or does not demand one
+    /// particular value.
     pub(super) fn in_force(self, poll: Poll<'_>) -> Option<f64> {
         if poll.number(self.enable)? != self.enabled() {
             return None;
@@ -114,8 +119,9 @@ impl Control {
         }
     }
 
-    /// SMA's inverters show an enabled limit of 0 whatever they generate. For others, the power has to disprove it. A
-    /// limit with a revert time is believed, since the inverter may still be ramping down to it.
+    /// Returns whether the inverter shows a limit that is probably not in force. SMA inverters show an enabled limit of
+    /// 0 whatever they generate. For other makers, the measured power must contradict the limit. A limit with a revert
+    /// time is trusted, because the inverter may still be ramping down to it.
     pub(super) fn shows_false_limit(self, poll: Poll<'_>) -> bool {
         if self.form != Form::Percent || poll.number(self.revert_time).is_some_and(|seconds| seconds > 0.0) {
             return false;
@@ -128,7 +134,7 @@ impl Control {
         self.enable.model
     }
 
-    /// `None`: it is not enabled.
+    /// Returns the order in this control, or `None` if the control is disabled.
     pub(super) fn order(self, poll: Poll<'_>) -> Option<SharedOrder> {
         if poll.number(self.enable)? == 0.0 {
             return None;
@@ -142,7 +148,8 @@ impl Control {
         Some(SharedOrder { value: poll.content(self.value, points)?, restricts })
     }
 
-    /// `number` is in percent or kW. Gives only the settings until the device has them.
+    /// Returns the writes that set the control to `number`, in percent or kW. Until the device shows the settings, such
+    /// as the revert time, only those are returned.
     pub(super) fn take(self, poll: Poll<'_>, number: f64, revert: Duration) -> Result<Vec<Write>, Refusal> {
         if self.form == Form::Percent {
             self.check_no_other_limit(poll, number, revert)?;
@@ -163,7 +170,8 @@ impl Control {
             Form::Watts => write(self.value, number * 1e3)?,
             Form::Rates => {
                 let percent = rate_percent(poll, number)?;
-                // In one request, since devices refuse rates that leave no power between them.
+                // Write both rates in one request, because devices refuse an intermediate state in which the rates
+                // contradict each other.
                 let mut rates = write(self.value, percent)?;
                 rates.words.extend(write(CHARGE_RATE, -percent)?.words);
                 rates
@@ -175,7 +183,8 @@ impl Control {
         Ok(writes)
     }
 
-    /// A limit with neither our value nor our revert time may be a grid operator's, and our timer would end it.
+    /// Fails if a limit is in force that has neither our value nor our revert time. It may be a grid operator's limit,
+    /// which our revert timer would end.
     fn check_no_other_limit(self, poll: Poll<'_>, percent: f64, revert: Duration) -> Result<(), Refusal> {
         let has = |point, number| poll.write(point, number).is_some_and(|write| poll.contains(&write));
         let is_ours = has(self.revert_time, revert.as_secs_f64()) || has(self.value, percent);
@@ -187,13 +196,14 @@ impl Control {
         }
     }
 
-    /// An enabled limit of 100 % would still override the device's own control, such as its limit of exports.
+    /// Disables the control. Setting a limit of 100 % is not enough, because it would still override the device's own
+    /// control, such as its export limit.
     pub(super) fn release(self, poll: Poll<'_>) -> Vec<Write> {
         poll.write(self.enable, 0.0).into_iter().collect()
     }
 
     fn enabled(self) -> f64 {
-        // A bit for each rate.
+        // The enable point of the rates is a bit field, with one bit for each of the two rates.
         if self.form == Form::Rates { 3.0 } else { 1.0 }
     }
 }
@@ -204,7 +214,7 @@ fn rate_max_kw(poll: Poll<'_>) -> Option<f64> {
 
 fn rate_percent(poll: Poll<'_>, power_kw: f64) -> Result<f64, Refusal> {
     let max_kw = rate_max_kw(poll).ok_or("the device has no battery: its `WChaMax` is 0, or not implemented")?;
-    // Services round to whole watts.
+    // Allow an excess of 1 W, because services round to whole watts.
     if power_kw.abs() > max_kw + 0.001 {
         return Err(format!("{power_kw} kW is more than the battery's {max_kw} kW"));
     }

@@ -1,13 +1,13 @@
-//! Tells apart the meters, and the inverters, that share one unit id. Pure.
+//! Separates the meters and the inverters that share one unit id. Pure.
 //!
-//! Each device begins with a common model, but that alone is not enough. A battery may have its own, and SolarEdge puts
-//! further models of the inverter after its meters.
+//! Each device begins with a common model, but that alone is not enough to separate them. A battery may have its own
+//! common model, and SolarEdge puts further models of the inverter after its meters.
 
 use super::COMMON;
 use super::plant::{INVERTER, METER};
 use super::point::{Section, find};
 
-/// The models of each meter. One meter may have both a model of integers and one of floats.
+/// Groups the models by meter. One meter may have both an integer model and a float model.
 pub(super) fn meters(all: &[Section]) -> Vec<Vec<Section>> {
     let mut meters = Vec::new();
     for device in devices(all) {
@@ -23,7 +23,7 @@ pub(super) fn meters(all: &[Section]) -> Vec<Vec<Section>> {
     meters
 }
 
-/// The models of each inverter, with those of the devices that follow it.
+/// Groups the models by inverter. Each group includes the models of the devices that follow the inverter.
 pub(super) fn inverters(all: &[Section]) -> Vec<Vec<Section>> {
     let mut inverters: Vec<Vec<Section>> = Vec::new();
     for device in devices(all) {

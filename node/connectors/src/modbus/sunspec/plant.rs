@@ -15,13 +15,13 @@ use crate::observation::{Field, Refusal};
 pub(super) const INVERTER: &[u16] = &[101, 111, 701];
 const RATINGS: &[u16] = &[120, 121, 702];
 pub(super) const STORAGE: &[u16] = &[124, 713, 802];
-/// They tell the power of a battery from that of panels.
+/// The models of DC inputs, which distinguish the power of a battery from that of panels.
 const DC_INPUTS: &[u16] = &[160, 714];
 pub(super) const METER: &[u16] = &[201, 211];
-/// No reading depends on them.
+/// The models that contain only controls. No reading depends on them.
 const CONTROLS: &[u16] = &[123, 704];
 
-/// Feeds within one revert time, so that one may be lost.
+/// Number of feeds within one revert time, chosen so that one feed may be lost.
 const FEEDS: u32 = 3;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -60,7 +60,7 @@ impl Role {
         needed.iter().any(|model| find(sections, *model).is_some())
     }
 
-    /// The models of each device of a unit that can have this role.
+    /// Returns the models of each device in the unit that can have this role.
     pub(super) fn members(self, all: &[Section]) -> Vec<Vec<Section>> {
         let mut members = if self == Self::Meter { members::meters(all) } else { members::inverters(all) };
         members.retain(|sections| self.is_possible(sections));
@@ -76,7 +76,7 @@ impl Role {
         }
     }
 
-    /// The attribute that can be steered.
+    /// Returns the attribute that can be controlled in this role.
     fn steered(self) -> Option<&'static str> {
         match self {
             Self::Solar => Some(solar::POWER_LIMIT.key.name),
@@ -95,14 +95,15 @@ impl Plant {
         Self { role, maker, settings, sections, blocks }
     }
 
-    /// `None` unless all was read, since the meaning of one model depends on others.
+    /// Returns a view of the polled registers, or `None` unless all blocks were read. The meaning of one model depends
+    /// on the others.
     fn poll<'a>(&'a self, registers: &'a Registers) -> Option<Poll<'a>> {
         self.check(registers).ok()?;
         let is_whole = self.blocks.iter().all(|block| registers.words(*block).is_some());
         is_whole.then_some(Poll { sections: &self.sections, registers, maker: self.maker })
     }
 
-    /// Those that the device implements, the preferred one first.
+    /// Returns the controls that the device implements, the preferred one first.
     fn controls(&self, poll: Poll<'_>) -> Vec<Control> {
         let mut controls = match self.role {
             Role::Solar => control::limits(),
@@ -113,7 +114,8 @@ impl Plant {
         controls
     }
 
-    /// The order in force. Without one, a limit is 100 % and a setpoint 0.
+    /// Returns the limit or setpoint in force as a reading. If there is none, a limit is reported as 100 % and a
+    /// setpoint as 0.
     fn order(&self, registers: &Registers) -> Option<Field> {
         let name = self.role.steered()?;
         let Some(poll) = self.poll(registers) else {
@@ -171,7 +173,7 @@ impl Model for Plant {
         if self.settings.steers { &self.blocks } else { &[] }
     }
 
-    /// The model of its control.
+    /// Returns the blocks of the SunSpec model that contains the control.
     fn volatile_blocks(&self, known: &Registers) -> Vec<Block> {
         let control = self.role.steered().and_then(|attribute| self.control(attribute, known).ok());
         let section = control.and_then(|(control, _)| find(&self.sections, control.model()));
@@ -220,12 +222,13 @@ impl Model for Plant {
         (steers && self.role != Role::Meter).then_some(Timer { interval: revert / FEEDS, timeout: revert })
     }
 
-    /// A limit of 100 % is not enabled.
+    /// A limit of 100 % disables the control, so no timer runs for it.
     fn is_timed(&self, value: &Value) -> bool {
         self.role != Role::Solar || value.number().is_none_or(|percent| percent < control::NO_LIMIT)
     }
 
-    /// Writes all again. Devices differ in the point that restarts their timer, and polling restarts none.
+    /// Rewrites the whole order, because devices differ in which point restarts their timer, and polling does not
+    /// restart it.
     fn feed(&self, held: &Held, _: u16, registers: &Registers) -> Vec<Write> {
         held.iter().filter_map(|(attribute, value)| self.take(attribute, value, registers).ok()).flatten().collect()
     }

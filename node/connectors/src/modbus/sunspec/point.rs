@@ -1,18 +1,18 @@
 //! Finds, reads and encodes the points of SunSpec models. Pure.
 //!
-//! Offsets count from the first register after a model's id and length. They and the types in this module's siblings
-//! are those of the SunSpec Alliance's model definitions, as pysunspec2 1.3.7 has them.
+//! Offsets count from the first register after a model's id and length. The offsets and types in the neighbouring
+//! modules follow the SunSpec Alliance's model definitions, as shipped in pysunspec2 1.3.7.
 
 use kvarter_kit::whole;
 
 use super::{Maker, solaredge};
 use crate::modbus::register::{Block, Register, Registers, Table, Write};
 
-/// The most that one request of Modbus reads.
+/// Maximum number of registers that Modbus can read with one request.
 const REGISTERS_MAX: u16 = 125;
 
-/// For each model that is polled: its id, the registers that hold the points in use, and the length of its repeating
-/// group, if it has one. A reading is in the same request as its scale factor, unless a model has many groups.
+/// For each polled model: its id, the number of leading registers that contain the points in use, and the length of its
+/// repeating group, if any. A value is read in the same request as its scale factor, unless the model has many groups.
 const SHAPES: [(u16, u16, Option<u16>); 15] = [
     (101, 37, None),
     (111, 47, None),
@@ -31,22 +31,22 @@ const SHAPES: [(u16, u16, Option<u16>); 15] = [
     (802, 62, None),
 ];
 
-/// `WMaxLimPct_SF` is read alone. Some of SMA's inverters refuse a read that includes the points of reactive power
-/// before it (victronenergy/dbus-fronius, commit 45acd40).
+/// The scale factor `WMaxLimPct_SF`, which is read with a separate request. Some SMA inverters refuse a read that
+/// includes the reactive power points before it (victronenergy/dbus-fronius, commit 45acd40).
 const LIMIT_SCALE: Point = plain(123, 21, Type::I16);
 
-/// Where a device has a model.
+/// The location of one SunSpec model in a device's registers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Section {
     pub(super) id: u16,
-    /// Of its first point. With `length`, it is still an address.
+    /// Address of the model's first point. Adding `length` to it never overflows.
     pub(super) address: u16,
     pub(super) length: u16,
 }
 
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Type {
-    /// Also enums and bit fields.
+    /// An unsigned 16-bit number. Also used for enums and bit fields.
     U16,
     I16,
     U32,
@@ -59,11 +59,11 @@ pub(super) enum Type {
 
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Point {
-    /// The first of the models that have the same layout.
+    /// The id of the point's model. If several models share a layout, this is the lowest of their ids.
     pub(super) model: u16,
     offset: u16,
     r#type: Type,
-    /// The offset of its scale factor.
+    /// The offset of the point's scale factor, if it has one.
     scale: Option<u16>,
 }
 
@@ -92,14 +92,14 @@ pub(super) fn find(sections: &[Section], model: u16) -> Option<Section> {
     sections.iter().copied().find(|section| section.model() == model)
 }
 
-/// A string of SunSpec, which ends with zeros or spaces.
+/// Decodes a SunSpec string, which is padded with zeros or spaces.
 pub(super) fn text(words: &[u16]) -> String {
     let bytes: Vec<u8> = words.iter().flat_map(|word| word.to_be_bytes()).take_while(|byte| *byte != 0).collect();
     String::from_utf8_lossy(&bytes).replace(char::is_control, " ").trim().to_owned()
 }
 
 impl Section {
-    /// The models for one, two and three phases have the same layout.
+    /// Returns the id that stands for this section's layout. The models for one, two and three phases share a layout.
     pub(super) fn model(self) -> u16 {
         match self.id {
             102 | 103 => 101,
@@ -115,18 +115,19 @@ impl Section {
         known.map_or((0, None), |(_, head, group)| (head, group))
     }
 
-    /// The offsets of its repeating groups.
+    /// Returns the offsets of the model's repeating groups.
     fn groups(self) -> Vec<u16> {
         let (head, Some(group)) = self.shape() else { return Vec::new() };
         (0..self.length.saturating_sub(head) / group).map(|index| head + index * group).collect()
     }
 
-    /// The registers of its id and its length.
+    /// Returns the two registers that hold the model's id and length.
     pub(super) fn header(self) -> Block {
         holding(self.address - 2, 2)
     }
 
-    /// The requests that poll it, with its header. They split no group, since devices refuse a part of a point.
+    /// Returns the blocks that poll this model, including its header. A repeating group is never split, because devices
+    /// refuse to read part of a point.
     pub(super) fn blocks(self) -> Vec<Block> {
         if self.id == solaredge::BATTERY {
             return solaredge::blocks(self.address);
@@ -157,7 +158,7 @@ impl Type {
         }
     }
 
-    /// `None`: the point is not implemented.
+    /// Decodes the registers of a point. Returns `None` if they contain the "not implemented" marker.
     fn decode(self, words: &[u16]) -> Option<f64> {
         let bits = words.iter().fold(0, |bits: u64, word| (bits << 16) | u64::from(*word));
         match (self, bits) {
@@ -177,7 +178,7 @@ impl Type {
         }
     }
 
-    /// `None`: the number does not fit, or no control has this type.
+    /// Encodes `number` as registers. Returns `None` if it does not fit, or for a type that no control uses.
     fn encode(self, number: i64) -> Option<Vec<u16>> {
         let bytes = match self {
             Self::U16 => u16::try_from(number).ok()?.to_be_bytes().to_vec(),
@@ -191,25 +192,27 @@ impl Type {
 }
 
 impl Point {
-    /// This point of the repeating group at `offset`. Scale factors are outside of groups.
+    /// Returns this point within the repeating group at `offset`. The scale factor's offset stays the same, because
+    /// scale factors are outside the groups.
     pub(super) fn in_group(self, offset: u16) -> Self {
         Self { offset: offset + self.offset, ..self }
     }
 }
 
 impl Poll<'_> {
-    /// With its scale factor applied. `None`: the device does not implement it, or it was not read.
+    /// Returns a point's value with its scale factor applied. Returns `None` if the device does not implement the
+    /// point, or it was not read.
     pub(super) fn number(self, point: Point) -> Option<f64> {
         let words = self.registers.words(self.block(point, point.r#type.count())?)?;
         Some(point.r#type.decode(&words)? * self.factor(point)?)
     }
 
-    /// The first of these points that has a number.
+    /// Returns the value of the first of these points that has one.
     pub(super) fn first(self, points: &[Point]) -> Option<f64> {
         points.iter().find_map(|point| self.number(*point))
     }
 
-    /// Those of these ratings that the device states. Devices write 0 for what they lack.
+    /// Returns the values of these ratings, skipping zeros, because devices report 0 for a rating that they lack.
     pub(super) fn ratings(self, points: &[Point]) -> Vec<f64> {
         points.iter().filter_map(|point| self.number(*point)).filter(|rating| *rating > 0.0).collect()
     }
@@ -224,13 +227,14 @@ impl Poll<'_> {
         find(self.sections, model).map(Section::groups).unwrap_or_default()
     }
 
-    /// Rounds to the point's resolution. `None`: the device lacks it or its scale factor, or the number does not fit.
+    /// Builds the write that sets `point` to `number`, rounded to the point's resolution. Returns `None` if the device
+    /// lacks the point or its scale factor, or if the number does not fit.
     pub(super) fn write(self, point: Point, number: f64) -> Option<Write> {
         let words = point.r#type.encode(whole((number / self.factor(point)?).round())?)?;
         Some(Write { first: self.block(point, point.r#type.count())?.first, words })
     }
 
-    /// What the device has in `points` points of this type, from this one on.
+    /// Returns the current contents of `points` consecutive points of the same type, starting at `point`.
     pub(super) fn content(self, point: Point, points: u16) -> Option<Write> {
         let block = self.block(point, points * point.r#type.count())?;
         Some(Write { first: block.first, words: self.registers.words(block)? })
@@ -246,7 +250,8 @@ impl Poll<'_> {
         (exponent.abs() <= 10.0).then(|| 10_f64.powf(exponent))
     }
 
-    /// `None` beyond the end of a model that is shorter than today's definition.
+    /// Returns the registers of a point, or `None` if the device lacks the model or has an older, shorter version of
+    /// it.
     fn block(self, point: Point, count: u16) -> Option<Block> {
         let section = find(self.sections, point.model)?;
         (point.offset + count <= section.length).then(|| holding(section.address + point.offset, count))

@@ -1,6 +1,8 @@
-//! The points of inverters, batteries and meters, as attributes of their kinds with those kinds' units and signs. Pure.
+//! Converts the SunSpec points of inverters, batteries and meters to attributes, in the units and signs of their kinds.
+//! Pure.
 //!
-//! Each list of points has one quantity in the models that have it, the preferred one first.
+//! Each list of points contains one quantity as it appears in different models, the preferred model first. The names in
+//! backticks are SunSpec's names for the points.
 
 use kvarter_records::kinds::{battery, electricity_meter, solar};
 use serde_json::Value as Json;
@@ -12,11 +14,11 @@ use super::{Maker, solaredge};
 use crate::observation::Field;
 use crate::values::rounded;
 
-/// `W` of an inverter, positive when it gives.
+/// The AC power of an inverter (`W`), positive when it feeds in.
 const AC_POWER: [Point; 3] = [scaled(701, 8, I16, 114), scaled(101, 12, I16, 13), plain(111, 20, F32)];
-/// `TotWhInj`, `WH`.
+/// The energy that an inverter has delivered (`TotWhInj` or `WH`).
 const AC_ENERGY: [Point; 3] = [scaled(701, 17, U64, 118), scaled(101, 22, Acc32, 24), plain(111, 30, F32)];
-/// `TmpCab`, then `TmpSnk`.
+/// The cabinet temperature (`TmpCab`), or else the heat sink temperature (`TmpSnk`).
 const TEMPERATURE: [Point; 6] = [
     scaled(701, 34, I16, 120),
     scaled(101, 31, I16, 35),
@@ -25,31 +27,31 @@ const TEMPERATURE: [Point; 6] = [
     scaled(101, 32, I16, 35),
     plain(111, 40, F32),
 ];
-/// `InvSt` and `St`, with their values for off, sleeping and standby.
+/// The operating state (`InvSt` or `St`), with its values for off, sleeping and standby.
 const RESTING: [(Point, [f64; 3]); 3] = [
     (plain(701, 2, U16), [0.0, 1.0, 7.0]),
     (plain(101, 36, U16), [1.0, 2.0, 8.0]),
     (plain(111, 46, U16), [1.0, 2.0, 8.0]),
 ];
-/// `WMax`, of which a limit is a percentage; then `WMaxRtg` and `WRtg`.
+/// The maximum power `WMax`, of which a limit is a percentage, or else the rated power (`WMaxRtg` or `WRtg`).
 const POWER_MAX: [Point; 4] =
     [scaled(702, 24, U16, 43), scaled(121, 0, U16, 20), scaled(702, 0, U16, 43), scaled(120, 1, U16, 2)];
-/// An inverter that follows a limit exceeds it by less than this, in percent of its highest power.
+/// How far an inverter that follows a limit may exceed it, in percent of its maximum power.
 const LIMIT_TOLERANCE: f64 = 10.0;
-/// `DERTyp`, with its values for PV, and for PV with storage.
+/// The plant type (`DERTyp`), followed by its values for PV and for PV with storage.
 const PLANT_TYPE: Point = plain(120, 0, U16);
 const WITH_PANELS: [f64; 2] = [4.0, HYBRID];
 const HYBRID: f64 = 82.0;
 
-/// `SoC`, `ChaState`.
+/// A battery's state of charge (`SoC` or `ChaState`).
 const CHARGE: [Point; 3] = [scaled(713, 2, U16, 6), scaled(802, 9, U16, 54), scaled(124, 6, U16, 20)];
-/// `SoH`.
+/// A battery's state of health (`SoH`).
 const HEALTH: [Point; 2] = [scaled(713, 3, U16, 6), scaled(802, 11, U16, 56)];
-/// `WHRtg`.
+/// A battery's rated capacity (`WHRtg`).
 const CAPACITY: [Point; 3] = [scaled(713, 0, U16, 5), scaled(802, 1, U16, 51), scaled(120, 17, U16, 18)];
-/// `WChaMax`, of which the rates of model 124 are percentages.
+/// The maximum charging power (`WChaMax`), of which the rates of model 124 are percentages.
 pub(super) const RATE_MAX: Point = scaled(124, 0, U16, 16);
-/// The highest powers of charging and of discharging.
+/// The points for a battery's maximum charging and discharging power.
 const STORAGE_RATINGS: [Point; 7] = [
     RATE_MAX,
     scaled(702, 8, U16, 43),
@@ -59,24 +61,25 @@ const STORAGE_RATINGS: [Point; 7] = [
     scaled(120, 21, U16, 22),
     scaled(120, 23, U16, 24),
 ];
-/// `W` of model 802, whose sign SunSpec leaves open, and `ChaSt` with two of its values.
+/// The battery power `W` of model 802, whose sign SunSpec does not define, followed by the charge status `ChaSt` and
+/// two of its values.
 const BANK_POWER: Point = scaled(802, 45, I16, 61);
 const BANK_STATE: Point = plain(802, 14, U16);
 const DISCHARGING: f64 = 3.0;
 const CHARGING: f64 = 4.0;
-/// A battery or an inverter with less power is in standby, W.
+/// A battery or an inverter counts as being in standby below this power, in watts.
 const STANDBY_POWER_MAX: f64 = 50.0;
 
-/// `IDStr`, of eight registers, and `DCW` of an input in model 160.
+/// The name (`IDStr`, eight registers) and the DC power (`DCW`) of an input in model 160.
 const INPUT_NAME: Point = plain(160, 1, U16);
 const INPUT_POWER: Point = scaled(160, 11, U16, 2);
-/// `PrtTyp` with two of its values, and `DCW`, of a port in model 714.
+/// The type (`PrtTyp`, with two of its values) and the DC power (`DCW`) of a port in model 714.
 const PORT_TYPE: Point = plain(714, 0, U16);
 const PANEL_PORT: f64 = 0.0;
 const STORAGE_PORT: f64 = 1.0;
 const PORT_POWER: Point = scaled(714, 12, I16, 15);
 
-/// `W`, `Hz`, `TotWhImp` and `TotWhExp` of a meter.
+/// A meter's power (`W`), frequency (`Hz`), imported energy (`TotWhImp`) and exported energy (`TotWhExp`).
 const METER_POWER: [Point; 2] = [scaled(201, 16, I16, 20), plain(211, 26, F32)];
 const FREQUENCY: [Point; 2] = [scaled(201, 14, I16, 15), plain(211, 24, F32)];
 const IMPORTED: [Point; 2] = [scaled(201, 44, Acc32, 52), plain(211, 66, F32)];
@@ -93,12 +96,12 @@ pub(super) fn of_solar(poll: Poll<'_>) -> Vec<Field> {
     let name = solar::ACTIVE_POWER.key.name;
     let ac_w = ac_power_w(poll).or_else(|| (!is_hybrid && sleeps_without_state(poll)).then_some(0.0));
     let power = match (ac_w, discharge_w) {
-        // At night an inverter draws a few watts, and its losses are no generation either.
+        // Clamp at 0: an inverter draws a few watts at night, and its losses must not appear as negative generation.
         (Some(ac_w), Some(discharge_w)) => kilo(name, Some((ac_w - discharge_w).max(0.0))),
         (_, None) => Some(only_the_sum(poll, name)),
         (None, _) => Some(unknown(name, "the inverter gives no power, and does not say that it sleeps")),
     };
-    // The counter of a hybrid inverter includes what its battery has given.
+    // Skip the energy counter of a hybrid inverter, because it includes what the battery has delivered.
     let energy_wh = if is_hybrid { None } else { poll.first(&AC_ENERGY) };
     let fields = [
         power,
@@ -145,13 +148,14 @@ pub(super) fn of_meter(poll: Poll<'_>) -> Vec<Field> {
     fields.into_iter().flatten().collect()
 }
 
-/// What the battery and its inverter can do in both directions.
+/// Returns the power that both the battery and its inverter support, for charging as well as discharging.
 fn battery_rating_w(poll: Poll<'_>) -> Option<f64> {
     let ratings = [poll.ratings(&STORAGE_RATINGS), poll.ratings(&POWER_MAX), solaredge::ratings_w(poll)];
     ratings.into_iter().flatten().reduce(f64::min)
 }
 
-/// Many inverters have the models of storage also without a battery. Without those models, the nameplate decides.
+/// Returns whether a battery is connected. Many inverters have the storage models even without one, so their values
+/// must show it. Without those models, the plant type on the nameplate decides.
 fn has_battery(poll: Poll<'_>) -> bool {
     let lacks_models = STORAGE.iter().all(|model| find(poll.sections, *model).is_none());
     find(poll.sections, solaredge::BATTERY).is_some()
@@ -166,13 +170,14 @@ pub(super) fn has_panels(poll: Poll<'_>) -> bool {
         || poll.number(PLANT_TYPE).is_some_and(|plant| WITH_PANELS.contains(&plant))
 }
 
-/// Some inverters give no power while they sleep.
+/// Returns the inverter's AC power. Some inverters report no power value while they sleep, which counts as 0.
 fn ac_power_w(poll: Poll<'_>) -> Option<f64> {
     let rests = |(point, states): &(Point, [f64; 3])| poll.number(*point).is_some_and(|state| states.contains(&state));
     poll.first(&AC_POWER).or_else(|| RESTING.iter().any(rests).then_some(0.0))
 }
 
-/// At night, SMA's inverters give no state either (nielsbasjes/modbus-schema has a recording of a Sunny Boy 3.6).
+/// Returns whether this is an SMA inverter that reports no operating state, as they do at night
+/// (nielsbasjes/modbus-schema has a recording of a Sunny Boy 3.6).
 fn sleeps_without_state(poll: Poll<'_>) -> bool {
     poll.maker == Maker::Sma && RESTING.iter().all(|(state, _)| poll.number(*state).is_none())
 }
@@ -186,7 +191,7 @@ pub(super) fn exceeds_limit(poll: Poll<'_>, percent: f64) -> bool {
     poll.first(&AC_POWER).is_some_and(|power_w| power_w > allowed_w)
 }
 
-/// The power of the battery alone, which model 124 lacks.
+/// Returns the discharging power of the battery alone. Model 124 has no such point, so it comes from other models.
 fn dc_discharge_w(poll: Poll<'_>) -> Option<f64> {
     if find(poll.sections, solaredge::BATTERY).is_some() {
         return solaredge::discharge_w(poll);
@@ -209,18 +214,19 @@ fn bank_discharge_w(poll: Poll<'_>) -> Option<f64> {
     })
 }
 
-/// Fronius shows a battery as two inputs of model 160, `StCha` and `StDisCha`. `None`: the input has panels.
+/// Returns the sign with which a DC input counts as battery discharge, or `None` if the input is for panels. Fronius
+/// shows a battery as two inputs of model 160, named `StCha` and `StDisCha`.
 fn storage_sign(poll: Poll<'_>, input: u16) -> Option<f64> {
     let name = poll.text(INPUT_NAME.in_group(input), 8)?.replace(' ', "").to_lowercase();
     [("stcha", -1.0), ("stdischa", 1.0)].into_iter().find(|(start, _)| name.starts_with(start)).map(|(_, sign)| sign)
 }
 
 pub(super) fn field(name: &str, number: Option<f64>) -> Option<Field> {
-    // Three decimals leave out the noise of a float.
+    // Round to three decimals to remove floating-point noise.
     Some(Field::new(name, rounded((number? * 1e3).round() / 1e3)?))
 }
 
-/// From W to kW, or from Wh to kWh.
+/// Builds a field, converting from W to kW or from Wh to kWh.
 fn kilo(name: &str, number: Option<f64>) -> Option<Field> {
     field(name, number.map(|number| number / 1e3))
 }

@@ -1,4 +1,4 @@
-//! When the models of a device are discovered again, and which result counts. Pure.
+//! Decides when the SunSpec models of a device are discovered again, and which result is accepted. Pure.
 //!
 //! A device that is starting or busy ends its list of models early, and looks like one that has no end marker.
 
@@ -11,27 +11,28 @@ use super::plant::Role;
 use super::point::Section;
 use super::{Discovery, HIDDEN_BATTERY};
 
-/// Between two incomplete discoveries. A complete one is repeated after the longest pause, since models can be added.
+/// Backoff between incomplete discoveries. A complete discovery is repeated after the longest pause, because models can
+/// be added.
 const BACKOFF: Backoff = Backoff { first: Duration::from_secs(5), max: Duration::from_mins(5) };
 
 pub(in crate::modbus) struct ModelSearch {
     pub(in crate::modbus) discovery: Discovery,
-    /// `None` while the discovery runs.
+    /// When the next discovery starts, or `None` while one is running.
     due_at: Option<Instant>,
-    /// What the last discovery has found.
+    /// The models that the last discovery found.
     found: Vec<Section>,
-    /// The last result that has counted.
+    /// The models of the last result that was accepted.
     accepted: Vec<Section>,
-    /// Incomplete discoveries in a row.
+    /// Number of consecutive incomplete discoveries.
     failures: u32,
-    /// That of the last discovery.
+    /// Whether the last discovery may have missed a battery.
     may_hide_battery: bool,
 }
 
 pub(in crate::modbus) enum SearchResult {
-    /// Polls go on with the known models.
+    /// Polling continues with the known models.
     Unchanged,
-    /// The discovery is incomplete, and counts only if the next one agrees.
+    /// The discovery is incomplete, and is accepted only if the next one finds the same models.
     Unconfirmed,
     Found(Box<Discovery>),
 }
@@ -48,7 +49,7 @@ impl ModelSearch {
         }
     }
 
-    /// Why the readings of a twin of `kind` may be wrong.
+    /// Returns a warning if the readings of a twin of `kind` may be wrong.
     pub(in crate::modbus) fn doubt(&self, kind: &str) -> Option<&'static str> {
         (self.may_hide_battery && Role::of(kind) == Some(Role::Solar)).then_some(HIDDEN_BATTERY)
     }
@@ -66,7 +67,8 @@ impl ModelSearch {
         self.due_at = None;
     }
 
-    /// Call it when the discovery has ended. `is_in_doubt`: no models are known, or polls no longer find them.
+    /// Evaluates a discovery that has ended. `is_in_doubt` means that no models are known, or that polls no longer find
+    /// them.
     pub(in crate::modbus) fn finish(&mut self, is_in_doubt: bool, now: Instant) -> SearchResult {
         let ended = self.discovery.clone();
         self.restart();

@@ -1,4 +1,4 @@
-//! SolarEdge's batteries, which are in no SunSpec model although the inverter's power includes theirs. Pure.
+//! Reads SolarEdge batteries. They are not in any SunSpec model, although the inverter's power includes theirs. Pure.
 //!
 //! The registers are those that evcc and WillCodeForCats/solaredge-modbus-multi read. They are never written.
 
@@ -10,10 +10,11 @@ pub(super) const BATTERY: u16 = 0;
 /// The first register of each battery that an inverter can have.
 const BASES: [u16; 3] = [0xE100, 0xE200, 0xE400];
 
-/// Offsets of strings.
+/// Register offsets of a battery's strings.
 const MAKER: usize = 0;
 const SERIAL_NUMBER: usize = 0x30;
-/// Offsets of floats, in Wh, W and percent. The power is positive while the battery charges.
+/// Register offsets of a battery's floats, which are in Wh, W or percent. The power is positive while the battery
+/// charges.
 const CAPACITY: u16 = 0x42;
 const CHARGE_MAX: u16 = 0x44;
 const DISCHARGE_MAX: u16 = 0x46;
@@ -21,7 +22,8 @@ const POWER: u16 = 0x74;
 const HEALTH: u16 = 0x82;
 const CHARGE: u16 = 0x84;
 
-/// Finds the batteries of one inverter. It outlasts a discovery, so that a failed read makes no battery disappear.
+/// Finds the batteries of one inverter. It is kept across discoveries, so that a failed read does not make a battery
+/// disappear.
 #[derive(Clone, Debug, Default)]
 pub(super) struct BatterySearch {
     /// The inverter's serial number.
@@ -37,12 +39,12 @@ impl BatterySearch {
         }
     }
 
-    /// `None` after the last battery.
+    /// Returns the block that identifies battery `index`, or `None` after the last possible battery.
     pub(super) fn block(index: usize) -> Option<Block> {
         BASES.get(index).map(|base| holding(*base, CAPACITY + 2))
     }
 
-    /// Takes the words of [`Self::block`].
+    /// Handles the reply to the read of [`Self::block`].
     pub(super) fn take(&mut self, index: usize, words: &[u16]) {
         let string = |offset: usize| words.get(offset..offset + 16).map(text).unwrap_or_default();
         let capacity_wh = words.get(usize::from(CAPACITY)..).and_then(float);
@@ -85,7 +87,7 @@ pub(super) fn health_percent(poll: Poll<'_>) -> Option<f64> {
     mean(poll, HEALTH).filter(|percent| *percent > 0.0)
 }
 
-/// Weighted by capacity.
+/// Returns the mean of a percentage over all batteries, weighted by their capacity.
 fn mean(poll: Poll<'_>, offset: u16) -> Option<f64> {
     let percents = numbers(poll, offset)?;
     if let [only] = percents[..] {
@@ -100,14 +102,14 @@ fn total_rating(poll: Poll<'_>, offset: u16) -> Option<f64> {
     ratings.iter().all(|rating| *rating > 0.0).then(|| ratings.iter().sum())
 }
 
-/// One for each battery. `None`: there is no battery, or one lacks this number.
+/// Returns the float at `offset` for each battery, or `None` if there is no battery or one of them has no value.
 fn numbers(poll: Poll<'_>, offset: u16) -> Option<Vec<f64>> {
     let batteries = poll.sections.iter().filter(|section| section.id == BATTERY);
     let number = |battery: &Section| float(&poll.registers.words(holding(battery.address + offset, 2))?);
     batteries.map(number).collect::<Option<Vec<_>>>().filter(|numbers| !numbers.is_empty())
 }
 
-/// The low word comes first, and the largest floats mean "no value".
+/// Decodes a SolarEdge float. The low word comes first, and the largest magnitudes mean "no value".
 fn float(words: &[u16]) -> Option<f64> {
     let &[low, high] = words else { return None };
     let number = f32::from_bits((u32::from(high) << 16) | u32::from(low));

@@ -1,4 +1,5 @@
-//! Devices as lists of registers. `node/api/python/tests/test_sunspec.py` checks the offsets against pysunspec2.
+//! Tests SunSpec with devices that are simulated as lists of registers. `node/api/python/tests/test_sunspec.py` checks
+//! the offsets against pysunspec2.
 
 mod makers;
 mod polled;
@@ -15,17 +16,17 @@ const STEERS: Settings = Settings { steers: true, revert: Duration::from_secs(90
 /// Offsets of registers with their contents.
 type Points<'a> = &'a [(u16, i32)];
 
-/// Its registers from `base`.
+/// A simulated SunSpec device, whose registers start at the address `base`.
 struct Device {
     base: u16,
     words: Vec<u16>,
-    /// It refuses each read that includes the word with this index.
+    /// The device refuses every read that includes the word with this index.
     hole: Option<usize>,
 }
 
 impl Device {
-    /// With the common model and an end marker. Each model has an id, a length, and registers by offset. The others
-    /// are 0xFFFF, which most points take as not implemented.
+    /// Builds a device with the common model, the given `models` and an end marker. Each model has an id, a length, and
+    /// register contents by offset. All other registers are 0xFFFF, which means "not implemented" for most points.
     fn new(maker: &str, models: &[(u16, u16, Points<'_>)]) -> Self {
         let mut device = Self { base: 40_000, words: MARKER.to_vec(), hole: None };
         for (id, length, _) in [(COMMON, 66, &[][..])].iter().chain(models) {
@@ -91,14 +92,14 @@ impl Device {
         (plant, registers)
     }
 
-    /// By attribute, with the text of a refusal in place of its value.
+    /// Polls the device and returns its readings by attribute. A refused value is replaced by the text of its refusal.
     fn report(&self, kind: &str) -> Json {
         let (plant, registers) = self.poll(kind);
         let fields = plant.fields(&registers).into_iter();
         Json::Object(fields.map(|field| (field.name, field.value.unwrap_or_else(Json::String))).collect())
     }
 
-    /// Returns the offset in `model` and the words of each write.
+    /// Applies `writes` to the device. Returns the offset in `model` and the words of each write.
     fn write(&mut self, model: u16, writes: &[Write]) -> Vec<(usize, Vec<u16>)> {
         let mut written = Vec::new();
         for Write { first, words } in writes {
@@ -114,7 +115,7 @@ impl Device {
         plant.take(attribute, &Value::from(number), &registers)
     }
 
-    /// Writes the settings, and returns all writes of the order.
+    /// Writes the control's settings, such as the revert time, and then returns all writes of the order.
     fn order(&mut self, model: u16, kind: &str, attribute: &str, number: f64) -> Vec<Write> {
         let settings = self.take(kind, attribute, number).unwrap();
         self.write(model, &settings);
@@ -127,11 +128,11 @@ impl Device {
     }
 }
 
-/// 4.321 kW of 10 kW.
+/// An inverter that delivers 4.321 kW, with a nameplate rating of 10 kW.
 const INVERTER: Points<'_> = &[(12, 4_321), (13, 0), (22, 1), (23, 0), (24, 0), (31, 415), (35, -1), (36, 4)];
 const NAMEPLATE: Points<'_> = &[(0, 4), (1, 1_000), (2, 1)];
 const LIMIT: Points<'_> = &[(3, 10_000), (5, 0), (7, 0), (21, -2)];
-/// 55 % full, with 5 kW.
+/// A 5 kW battery that is 55 % full.
 const STORAGE: Points<'_> =
     &[(0, 5_000), (3, 0), (6, 5_500), (10, 10_000), (11, 10_000), (13, 0), (16, 0), (20, -2), (23, -2)];
 
@@ -139,7 +140,8 @@ fn inverter() -> Device {
     Device::new("Acme", &[(103, 50, INVERTER), (120, 26, NAMEPLATE), (123, 24, LIMIT)])
 }
 
-/// With six inputs of panels, so that model 160 needs two requests. Its battery gives 1.5 kW.
+/// Builds a hybrid inverter whose battery delivers 1.5 kW. It has six panel inputs, so that model 160 needs two
+/// requests.
 fn hybrid() -> Device {
     let inputs: Points<'_> = &[(2, -1), (8 + 120 + 11, 0), (8 + 140 + 11, 15_000)];
     let models = [(103, 50, INVERTER), (120, 26, NAMEPLATE), (123, 24, LIMIT), (160, 168, inputs), (124, 24, STORAGE)];
@@ -150,7 +152,8 @@ fn hybrid() -> Device {
     device
 }
 
-/// It gives 3 kW. Each battery has a capacity in Wh, a charging power in W, and a state of charge.
+/// Builds a SolarEdge inverter that delivers 3 kW. Each battery has a capacity in Wh, a charging power in W, and a
+/// state of charge.
 fn solaredge(batteries: &[[f32; 3]]) -> Device {
     let mut device = Device::new("SolarEdge ", &[(103, 50, INVERTER)]);
     device.set(103, &[(12, 3_000)]);
@@ -165,7 +168,7 @@ fn solaredge(batteries: &[[f32; 3]]) -> Device {
     device
 }
 
-/// A battery with its own inverter, in the models of IEEE 1547. It takes 20 kW.
+/// Builds a battery with its own inverter, which uses the IEEE 1547 models and is charging at 20 kW.
 fn container() -> Device {
     let control: Points<'_> = &[(20, 0), (21, 0), (28, 1), (29, 0), (30, 0), (53, 1)];
     let models: [(u16, u16, Points<'_>); 4] = [
@@ -178,7 +181,7 @@ fn container() -> Device {
 }
 
 #[test]
-fn models_are_found_at_each_base_and_with_any_end() {
+fn models_are_found_at_each_base_address_and_with_any_end_marker() {
     for base in BASES {
         for end in [&[END, 0][..], &[0, 0], &[END], &[], &[999, 0xFFFF]] {
             let mut device = Device { base, ..inverter() };
@@ -204,7 +207,7 @@ fn a_base_without_a_reply_is_tried_again_after_the_others() {
 }
 
 #[test]
-fn a_device_that_cannot_be_the_kind_says_what_it_is() {
+fn the_refusal_of_a_wrong_kind_names_the_kinds_that_the_device_can_be() {
     let refusal = |device: Device| device.discover().model("battery", 1, &STEERS).unwrap_err();
     assert_eq!(refusal(inverter()), "it has no SunSpec model of a battery, only 1, 103, 120, 123; it can be solar");
     assert!(refusal(Device { base: 0, words: vec![0; 60_000], hole: None }).starts_with("it has no SunSpec marker"));
@@ -223,7 +226,7 @@ fn an_inverter_is_read_with_the_scale_factors_of_each_poll() {
 }
 
 #[test]
-fn what_is_not_implemented_is_not_reported_and_the_night_has_no_power() {
+fn unimplemented_points_are_not_reported_and_the_power_at_night_is_zero() {
     let power = |points| {
         let mut device = inverter();
         device.set(103, points);
@@ -233,7 +236,7 @@ fn what_is_not_implemented_is_not_reported_and_the_night_has_no_power() {
     assert_eq!(power(&[(13, 0x8000)]), None);
     assert_eq!(power(&[(12, 0x8000), (36, 2)]), Some(0.0));
     assert_eq!(power(&[(12, -12)]), Some(0.0));
-    // 0xFFFF_FFFF is no number.
+    // In a float model, the unset points are 0xFFFF_FFFF, which is NaN and must not be reported.
     assert_eq!(Device::new("Acme", &[(113, 60, &[(20, 0x447A), (21, 0)])]).report("solar"), json!({"activePower": 1}));
 }
 
@@ -275,7 +278,7 @@ fn the_state_of_a_battery_bank_gives_its_power_the_sign() {
 }
 
 #[test]
-fn a_meter_is_positive_when_energy_is_taken_whoever_made_it() {
+fn the_meters_of_all_makers_report_imported_power_as_positive() {
     let meter = |maker, watts, exported_high, exported_low| {
         let energies = [(36, exported_high), (37, exported_low), (44, 0), (45, 3_000), (52, 0)];
         let mut device = Device::new(maker, &[(203, 105, &[(14, 4_998), (15, -2), (16, watts), (20, 0)])]);

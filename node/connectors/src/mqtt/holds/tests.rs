@@ -1,4 +1,4 @@
-//! What a device is sent for a series of deliveries.
+//! Tests which messages a device is sent for a series of deliveries.
 
 use kvarter_conventions::time::HOUR_S;
 
@@ -34,7 +34,8 @@ fn other(hold: Hold) -> Hold {
     Hold { attribute: "valve".to_owned(), ..hold }
 }
 
-/// The messages after a delivery, if the broker takes them all and the device sleeps.
+/// Applies a delivery and returns the resulting messages, assuming that the broker accepts them all and the device is
+/// asleep.
 fn deliver(holds: &mut Holds, delivery: &[Hold], rules: DownRules, now_s: i64) -> Vec<Draft> {
     holds.update(delivery.to_vec(), rules, at(now_s));
     let mut publish = |subject| {
@@ -68,7 +69,7 @@ fn a_value_is_repeated_after_the_time_has_jumped_back() {
 }
 
 #[test]
-fn a_renewal_is_sent_if_messages_have_the_end() {
+fn a_renewal_is_sent_if_messages_include_the_end_time() {
     let rules = DownRules { states_end: true, ..LORAWAN };
     let mut holds = Holds::default();
     let mut ends = |until_s| -> Vec<_> {
@@ -135,7 +136,7 @@ fn a_release_is_followed_by_the_values_that_stay_and_replaces_no_other_release()
 }
 
 #[test]
-fn a_value_that_ends_before_its_turn_is_named() {
+fn a_value_that_ends_before_it_is_sent_is_reported() {
     let mut holds = Holds::default();
     holds.update(vec![of_service(80.0, 10)], LORAWAN, at(0));
     assert_eq!(holds.remove_ended(at(10)), ["speed"]);

@@ -51,7 +51,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 2_000, rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
 
     #[test]
-    fn an_integer_comes_back_or_is_refused(
+    fn an_integer_round_trips_or_is_refused(
         integers in select(INTEGERS.to_vec()),
         orders in any::<[bool; 2]>(),
         sign in select(vec![-1_i128, 1]),
@@ -67,7 +67,7 @@ proptest! {
     }
 
     #[test]
-    fn a_float_comes_back(
+    fn a_float_round_trips(
         of in select(vec![Type::F32, Type::F64]),
         orders in any::<[bool; 2]>(),
         digits in -999_999_i32..999_999,
@@ -96,7 +96,7 @@ proptest! {
     }
 
     #[test]
-    fn blocks_have_each_value_whole_and_no_hole(values in values(), count_max in 4_u16..20) {
+    fn merged_blocks_contain_each_value_completely_and_no_unused_register(values in values(), count_max in 4_u16..20) {
         let blocks = merged(values.clone(), count_max);
         for value in &values {
             prop_assert!(blocks.iter().any(|block| contains(*block, *value)));

@@ -1,4 +1,4 @@
-//! What mappings write to take a device, to feed its timer, and to hand it back.
+//! Tests what a mapping writes to take control of a device, to feed its timer, and to release it.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use crate::modbus::register::{Registers, Table, Write};
 
 const CONTROL: &str = "down: {control: {coil: 9}}";
 
-/// Each word with its table and its address on the wire, in the order of writing.
+/// Flattens writes to triples of table, address on the wire and word, in the order of writing.
 fn words(writes: Vec<Write>) -> Vec<(Table, u16, u16)> {
     let mut words = Vec::new();
     for write in writes {
@@ -36,7 +36,7 @@ fn a_station_gets_its_setpoint_before_it_leaves_local_control() {
 }
 
 #[test]
-fn a_switch_that_comes_first_is_released_last() {
+fn a_control_switch_that_is_written_first_is_released_last() {
     let speed = "speed: {holding: 40001, down: {holding: 40001, release: 0}}";
     let text = file("pump", speed, "down: {control: {coil: 9, first: true}}");
     assert_eq!(taken(&text, "speed", 50.0).unwrap(), [(Coil, 8, 1), (Holding, 0, 50)]);

@@ -7,7 +7,7 @@ fn is_unknown(value: &Json) -> bool {
 }
 
 #[test]
-fn the_batteries_of_solaredge_are_no_solar_power() {
+fn solaredge_batteries_do_not_count_as_solar_power() {
     let powers = |batteries| ["solar", "battery"].map(|kind| solaredge(batteries).report(kind)["activePower"].take());
     assert_eq!(powers(&[[9_200.0, -3_000.0, 50.0]]), [0, 3]);
     assert_eq!(powers(&[[0.0, 2_000.0, 50.0], [f32::MIN; 3]]), [5, -2]);
@@ -61,7 +61,7 @@ fn each_meter_and_inverter_of_a_unit_is_read() {
 }
 
 #[test]
-fn a_battery_that_is_only_on_the_nameplate_is_no_solar_power() {
+fn a_battery_that_is_only_on_the_nameplate_does_not_count_as_solar_power() {
     let mut device = inverter();
     device.set(120, &[(0, 82)]);
     assert!(is_unknown(&device.report("solar")["activePower"]));

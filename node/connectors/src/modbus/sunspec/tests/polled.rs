@@ -1,4 +1,4 @@
-//! An inverter that is polled and steered in simulated time, while it changes or fails to answer.
+//! Tests an inverter that is polled and controlled in simulated time, while it changes or fails to answer.
 
 use tokio::time::Instant;
 use tokio_modbus::ExceptionCode;
@@ -16,12 +16,12 @@ const REFUSED: LineError = LineError::Exception(ExceptionCode::IllegalDataAddres
 struct Roof {
     plant: Device,
     twin: PolledDevice,
-    /// What a read gets that begins at the header of this model.
+    /// A model id, and the error for every read that begins at that model's header.
     fault: Option<(u16, LineError)>,
-    /// With their offsets in model 123.
+    /// The writes that the plant has received, with their offsets in model 123.
     writes: Vec<(usize, Vec<u16>)>,
     powers: Vec<Json>,
-    /// What the plant stores in place of a written limit.
+    /// If set, the plant stores this value instead of the limit that was written.
     rounded_limit: Option<i32>,
     now: Instant,
 }
@@ -152,7 +152,7 @@ fn a_model_that_gets_no_answer_delays_neither_feeds_nor_the_release() {
 }
 
 #[test]
-fn a_release_that_the_poll_shows_is_written() {
+fn a_release_is_written_even_if_the_poll_already_shows_it() {
     let mut roof = Roof::limited();
     roof.plant.set(123, &[(7, 0)]);
     roof.release();
