@@ -1,4 +1,5 @@
-//! The life of a connector, alone or in `kvarter edge`: checks at the start, its twin, and an orderly stop.
+//! The lifecycle of a connector, standalone or in `kvarter edge`: checks at startup, registration of its twin, and an
+//! orderly stop.
 
 use std::cell::Cell;
 use std::path::{Path, PathBuf};
@@ -18,13 +19,13 @@ use crate::dry_run;
 use crate::health::Health;
 use crate::naming::{Naming, is_for_sources};
 
-/// The keys that say where a source is.
+/// The configuration keys that contain the address of a source.
 const ADDRESS_KEYS: [&str; 4] = ["broker", "url", "url_file", "provider"];
 
 pub(crate) struct ConnectorPart<C> {
     connector: C,
     common: CommonArguments,
-    /// Given if the connector runs on other servers at the same time.
+    /// This server's name, if the connector runs on several servers at the same time.
     server: Option<String>,
     pub(crate) keys: TableKeys,
 }
@@ -61,7 +62,7 @@ impl<C: Connector + 'static> Part for ConnectorPart<C> {
     fn run(self: Box<Self>, context: Context) -> LocalBoxFuture<'static, anyhow::Result<()>> {
         Box::pin(async move {
             let has_started = Cell::new(false);
-            // The start may wait for a whole outage, and has nothing to finish.
+            // Startup can be cancelled at once: it may be waiting out a cluster outage, and has nothing to finish.
             let interrupted = async {
                 context.stop.cancelled().await;
                 if has_started.get() {
@@ -77,7 +78,7 @@ impl<C: Connector + 'static> Part for ConnectorPart<C> {
 }
 
 impl<C: Connector> ConnectorPart<C> {
-    /// `server` counts only for a connector that runs everywhere.
+    /// Creates the part. `server` is ignored unless the connector runs on every server.
     pub(crate) fn new(connector: C, common: CommonArguments, server: Option<String>, keys: TableKeys) -> Self {
         let runs_everywhere = connector.describe().placement == Placement::Everywhere;
         Self { connector, common, server: if runs_everywhere { server } else { None }, keys }
@@ -87,7 +88,8 @@ impl<C: Connector> ConnectorPart<C> {
         self.common.twin(&self.connector.describe(), self.server.as_deref())
     }
 
-    /// `--try`. It handles no signal, so one ends it also while it waits for standard input.
+    /// Runs a dry run (`--try`). It installs no signal handler, so a signal ends it even while it waits for standard
+    /// input.
     pub(crate) fn try_recorded(mut self, connection: &ConnectionArguments, file: &Path) -> anyhow::Result<()> {
         Needs::default().runtime()?.block_on(Box::pin(async {
             let client = connection.connect_for_outages(OUTAGE_MAX).await?;
@@ -103,7 +105,8 @@ impl<C: Connector> ConnectorPart<C> {
         Ok(kinds)
     }
 
-    /// Changes nothing. Also returns the connector's twin.
+    /// Checks the settings and loads what the connector needs, without changing anything in the cluster. Returns the
+    /// name of the connector's twin and its naming rules.
     async fn prepare(&mut self, client: &Client) -> anyhow::Result<(DeviceName, Naming)> {
         let kinds = self.check(client).await?;
         let twin = self.twin()?;
@@ -154,7 +157,7 @@ impl<C: Connector> ConnectorPart<C> {
         log(format_args!("{}: {}; see `kvarter twin get {}`", twin.short(), description.source, twin.short()));
         has_started.set(true);
         let ended = Box::pin(serve(connector, &twin, &directory, naming, deliveries, context)).await;
-        // Otherwise the twin may be that of a successor by now.
+        // Report the stop only while holding the lease, because otherwise the twin may already belong to a successor.
         let may_write = *context.lease.borrow();
         if may_write {
             drop(timeout(STOP_TIMEOUT, health.report_stop(&gateway, ended.as_ref().err())).await);

@@ -1,8 +1,8 @@
 //! The connectors that poll a data provider: `prices.rs` and `weather.rs`. Start at the trait [`Provider`].
 //!
-//! Calls and readings are independent. `poller.rs` calls when `schedule.rs` allows it, keeps what the answers say in
-//! `cache.rs`, and reports from that at each step of the clock. Each provider's converter is a pure file of its own.
-//! Times are seconds since 1970.
+//! Calls to the provider and readings for the twin are independent. `poller.rs` calls when `schedule.rs` allows it,
+//! stores the data with `cache.rs`, and reports from the stored data as time advances. Each provider's converter is a
+//! pure file of its own. Times are seconds since 1970.
 
 mod cache;
 mod dmi;
@@ -40,16 +40,17 @@ use crate::observation::{Address, Field, Message, Observation, Refusal};
 
 /// What to ask a provider, and what its answers mean. Pure.
 pub(crate) trait Provider {
-    /// One of the provider's addresses, with a schedule of its own.
+    /// One of the provider's endpoints. Each has its own schedule of calls.
     type Dataset: Copy + Display;
-    /// What the answers so far have said.
+    /// The data that has been collected from the responses so far.
     type Known: Default + Serialize + DeserializeOwned;
 
     const KIND: &'static str;
     /// The default of `--device`.
     const DEVICE: &'static str;
 
-    /// For people: what is read and where, with the credit that the provider asks for. Without secrets.
+    /// Returns a human-readable description of the source, with the attribution that the provider requires. It must not
+    /// contain secrets.
     fn source(&self) -> String;
 
     fn datasets(&self) -> Vec<Self::Dataset>;
@@ -59,19 +60,19 @@ pub(crate) trait Provider {
     /// Adds an answer to `known`, which stays as it is if the answer cannot be used.
     fn read(&self, dataset: Self::Dataset, body: &str, known: &mut Self::Known) -> Result<(), Refusal>;
 
-    /// The earliest time at which another answer is of use, after one has been read.
+    /// Returns the earliest time at which another call is useful, after a response has been read.
     fn next_call_s(&self, dataset: Self::Dataset, known: &Self::Known, now_s: i64) -> i64;
 
-    /// The values that hold at `now_s`. Each has the time at which its step began.
+    /// Returns the values that apply at `now_s`. Each is dated at the start of its interval.
     fn fields(&self, known: &Self::Known, now_s: i64) -> Vec<Field>;
 
-    /// What services need at `now_s` and do not get.
+    /// Describes the data that services need at `now_s` but that is missing.
     fn lacks(&self, known: &Self::Known, now_s: i64) -> Vec<String>;
 
-    /// A line for the log about how far `known` reaches.
+    /// Returns a log line that says which period `known` covers.
     fn summary(&self, known: &Self::Known, now_s: i64) -> Option<String>;
 
-    /// What the saved answers in `recording` say, and their first time.
+    /// Parses the saved responses in `recording`. Returns their data and the first time that they cover.
     fn recorded(&self, recording: &str) -> Result<(Self::Known, i64), Refusal>;
 }
 
@@ -97,23 +98,24 @@ struct PollingArguments {
     poll_every: Option<u16>,
 }
 
-/// A provider as a connector.
+/// A connector that polls a provider.
 pub(crate) struct Polling<P> {
     provider: P,
     arguments: PollingArguments,
     fetcher: Fetcher,
 }
 
-/// The poller's surroundings in a running connector.
+/// Connects the poller to the real clock, provider and cluster.
 struct Running<'a, P> {
     polling: &'a Polling<P>,
     kit: Kit<'a>,
-    /// The last call got no answer. Any other problem would occur on every server.
+    /// Whether the last call got no response. Only that can be specific to this server; any other problem would occur
+    /// on every server.
     is_unreachable: Cell<bool>,
 }
 
 impl PollingArguments {
-    /// `--url`, or else `default`.
+    /// Returns the validated base address: `--url`, or else `default`.
     fn base(&self, default: &str) -> anyhow::Result<Url> {
         let base = self.url.clone().unwrap_or_else(|| default.parse().expect("a provider's address is valid"));
         ensure!(
@@ -179,7 +181,7 @@ impl<P: Provider> Connector for Polling<P> {
         let answer =
             answer.map_err(|failure| suspect(failure.suspected_keys, format!("{dataset}: {}", failure.reason)))?;
         let read = self.provider.read(dataset, &answer.body.unwrap_or_default(), &mut P::Known::default());
-        // The provider's own server may have nothing for the place.
+        // Without `--url`, the likely cause is that the provider has no data for the location.
         read.map_err(|refusal| suspect(&["url", "at"], format!("{dataset}: {refusal}")).into())
     }
 

@@ -1,5 +1,5 @@
-//! Finds the devices that are not named after their senders: by the label `dev_eui` or that of `--id-label`, and by
-//! exchanged sensors.
+//! Finds the devices that are not named after their sender's id. They are identified by the label `dev_eui`, by the
+//! label that `--id-label` names, or by a recorded exchange of their sensor.
 
 use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
@@ -13,36 +13,38 @@ use tokio::time::{Instant, timeout};
 use crate::naming::{list, missed_by, moves};
 use crate::observation::{Refusal, is_same_name, shortened};
 
-/// An unknown sender lets the twins be listed again, but no more often than this.
+/// Minimum pause between two listings of the twins that unknown senders trigger.
 const LISTING_PAUSE: Duration = Duration::from_secs(15);
-/// A label that has moved to another device is noticed after this time.
+/// Maximum age of the listing, after which a label that has moved to another device is noticed.
 const LISTING_AGE_MAX: Duration = Duration::from_secs(300);
-/// During an outage, known senders wait this long for a check, and then go on without it.
+/// Timeout of the check for exchanged sensors. During an outage, messages of known senders wait this long and then
+/// continue without it.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(5);
-/// Checks overlap, since an entry's time is before its commit.
+/// How far each check for exchanged sensors overlaps the previous one, because a log entry's time is earlier than its
+/// commit.
 const CHECK_OVERLAP: Duration = Duration::from_secs(15);
 
 #[derive(Debug, Default, PartialEq)]
 struct SensorIds {
     present: String,
-    /// Empty unless its sensor was exchanged.
+    /// The ids by which the device was found before its sensor was exchanged. Empty if it never was.
     former: Vec<String>,
-    /// That of the name under which connectors serve it.
+    /// The district of the name under which connectors serve the device.
     district: String,
     has_moved: bool,
-    /// It has moved before any gateway attached it.
+    /// Whether the device was moved before any gateway attached it.
     is_unused: bool,
 }
 
 #[derive(Default)]
 pub(crate) struct Senders {
-    /// That of `--id-label`.
+    /// The label that `--id-label` names, if given.
     pub(crate) label: Option<String>,
     devices: BTreeMap<DeviceName, SensorIds>,
-    /// By the keys of their present and former ids.
+    /// The devices, indexed by their current and former sensor ids in normalised form.
     by_key: HashMap<String, Vec<DeviceName>>,
     listed_at: Option<Instant>,
-    /// Exchanges before this time are known.
+    /// The time up to which all exchanges of sensors are known.
     checked_at: Option<Instant>,
     next_check: Option<Instant>,
 }
@@ -52,8 +54,8 @@ impl Senders {
         Self { label, ..Self::default() }
     }
 
-    /// Lists the devices again if that is due, or if one has got a sensor. `has_unknown`: a sender has no twin yet.
-    /// Returns whether it has listed them.
+    /// Lists the devices again if that is due, or if a device's sensor has changed, and returns whether it did.
+    /// `has_unknown` means that a message has come from a sender without a twin.
     pub(crate) async fn refresh(
         &mut self,
         client: &Client,
@@ -77,7 +79,8 @@ impl Senders {
             let sensor_id_within_s = if self.label.is_some() { 0 } else { u32::MAX };
             let filter = TwinFilter { sensor_id_within_s, ..TwinFilter::default() };
             let mut devices = list(client, district, filter, |twin| self.ids_of(twin)).await?;
-            // Their senders would be registered as new devices.
+            // Look up the known devices that the listing missed. Otherwise their senders would be registered as new
+            // devices.
             let missed = missed_by(client, &devices, self.devices.keys()).await?;
             devices.extend(missed.into_iter().filter_map(|(name, twin)| Some((name, self.ids_of(&twin)?))));
             self.replace(devices);
@@ -88,7 +91,8 @@ impl Senders {
         Ok(is_due)
     }
 
-    /// `None`: the cluster does not answer, or is so old that it lists all twins.
+    /// Returns whether any device's sensor has changed since the last check. Returns `None` if the cluster does not
+    /// answer, or is so old that it ignores the filter and lists all twins.
     async fn has_changed(&self, client: &Client, district: Option<&str>) -> Option<bool> {
         let within = self.checked_at?.elapsed() + CHECK_OVERLAP;
         let sensor_id_within_s = u32::try_from(within.as_secs()).unwrap_or(u32::MAX);
@@ -110,7 +114,8 @@ impl Senders {
         let mut former = Vec::new();
         if let Some(sensor) = exchanged {
             former.clone_from(&sensor.former_ids);
-            // The old sensor may have been found by either.
+            // The old sensor may have been identified by the label or by the device's name, so both count as former
+            // ids.
             former.extend(labelled.map(str::to_owned));
             former.push(last_part(name.as_str()).to_owned());
         }
@@ -136,7 +141,8 @@ impl Senders {
         }
     }
 
-    /// The device that has this sensor. Only an exchange or a move leads an EUI out of the sender's `district`.
+    /// Returns the device that has the sensor `id`. An EUI matches a device outside the sender's `district` only if
+    /// that device has moved or its sensor was exchanged.
     pub(crate) fn find(&self, id: &str, district: Option<&str>) -> Result<Option<&DeviceName>, Refusal> {
         if self.devices.is_empty() {
             return Ok(None);
@@ -149,7 +155,8 @@ impl Senders {
         let named = self.by_key.get(&self.key(id)).into_iter().flatten();
         let near = named.filter(|name| is_unique(name) || is_local(name));
         let (mut present, former): (Vec<_>, Vec<_>) = near.partition(|name| self.is_sensor_of(name, id));
-        // Merged districts may have used the same serial number.
+        // Prefer the device that is served in this district, because merged districts may have used the same serial
+        // number.
         let is_served_here = |name: &DeviceName| is_local(name) && !self.devices[name].is_unused;
         if present.iter().any(|name| is_served_here(name)) {
             present.retain(|name| is_served_here(name) || !has_moved(name));
@@ -171,17 +178,17 @@ impl Senders {
         self.devices.get(name).is_some_and(|ids| self.key(&ids.present) == self.key(id))
     }
 
-    /// The devices whose ids an exchange has changed, with these ids.
+    /// Returns the devices whose sensor was exchanged, each with its current id.
     pub(crate) fn exchanged(&self) -> impl Iterator<Item = (&DeviceName, &str)> {
         self.devices.iter().filter(|(_, ids)| !ids.former.is_empty()).map(|(name, ids)| (name, ids.present.as_str()))
     }
 
-    /// `None`: no exchange has changed the device's id.
+    /// Returns the current id of a device whose sensor was exchanged, or `None` if it never was.
     pub(crate) fn exchanged_id(&self, name: &DeviceName) -> Option<&str> {
         self.devices.get(name).filter(|ids| !ids.former.is_empty()).map(|ids| ids.present.as_str())
     }
 
-    /// With `--id-label`, letter case and separators never matter.
+    /// Normalises an id for comparison. With `--id-label`, letter case and separators are always ignored.
     pub(crate) fn key(&self, id: &str) -> String {
         if self.label.is_none() || eui(id).is_some() {
             return sensor_key(id);
@@ -190,7 +197,7 @@ impl Senders {
     }
 }
 
-/// A typed id as topics have it.
+/// Converts an id that a person typed to the spelling that is used in topics.
 pub(crate) fn spelt_for_topics(id: &str) -> String {
     match eui(id) {
         Some(_) if id.starts_with("eui-") => id.to_ascii_lowercase(),
@@ -199,7 +206,8 @@ pub(crate) fn spelt_for_topics(id: &str) -> String {
     }
 }
 
-/// An import makes the label `dev_eui` of the column `DevEUI`, and people write `deveui`.
+/// Looks up a label, tolerating other spellings of its name. An import turns the column `DevEUI` into the label
+/// `dev_eui`, and people write `deveui`.
 pub(crate) fn label_of<'d>(device: &'d Device, label: &str) -> Option<&'d str> {
     let alike = || device.labels.iter().filter(|(name, _)| is_same_name(name, label)).min().map(|(_, value)| value);
     device.labels.get(label).or_else(alike).map(String::as_str)
@@ -237,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn a_sender_leads_to_the_one_device_that_has_it_now() {
+    fn a_sender_maps_to_the_only_device_that_currently_has_its_sensor() {
         let device = |name: &str, present: &str, former: &[&str]| {
             let former = former.iter().map(|id| (*id).to_owned()).collect();
             (

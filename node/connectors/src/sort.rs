@@ -1,4 +1,4 @@
-//! The tables `[connect.NAME]` of `edge.toml`. Their keys are the options of `kvarter connect`, and `source`.
+//! Reads the `[connect.NAME]` tables of `edge.toml`. Their keys are the options of `kvarter connect`, plus `source`.
 
 use kvarter_kit::part::{Fault, Part, Settings, Sort, did_you_mean, parse_options};
 use toml::{Table, Value};
@@ -26,7 +26,8 @@ struct TableOptions<A: clap::Args> {
     source: A,
 }
 
-/// Connectors as parts of `kvarter edge`. Reading one needs the process's cryptography provider.
+/// Returns the description of the `[connect.NAME]` tables for `kvarter edge`. The process must install its TLS
+/// cryptography provider before a table is read.
 pub fn sort() -> Sort {
     Sort { table: "connect", is_named: true, inherited: &[], read: Box::new(read) }
 }
@@ -73,7 +74,7 @@ fn part<A: clap::Args, C: Connector + 'static>(
     Ok(Box::new(part))
 }
 
-/// The keys whose options take a `FILE`, once with each of their paths.
+/// Returns a pair of key and path for each file that the table's `FILE` options refer to.
 fn files<A: clap::Args>(table: &Table) -> Vec<(String, String)> {
     let command = A::augment_args(clap::Command::new("connect"));
     let takes_file = |option: &&clap::Arg| {

@@ -1,11 +1,13 @@
-//! Where the time of an order goes: the span `queue`, and then one span for each request to its device.
+//! Traces where an order spends its time: a `queue` span, followed by one span for each request to the device.
 
 use kvarter_trace::{Span, SpanKind};
 
-/// Requests of one order that get a span. A device may be polled for hours before it follows an order.
+/// Maximum number of requests of one order that get a span. A device may be polled for hours before it follows an
+/// order.
 const TRACED_REQUESTS_MAX: u32 = 100;
 
-/// Dropping it ends the span of desired values. The gateway ends that of a command, and sets its error.
+/// The trace spans of one order. For desired values, dropping this ends the delivery span. For a command, the gateway
+/// ends that span and sets its error.
 #[derive(Default)]
 pub(crate) struct OrderTrace {
     queue: Span,
@@ -22,7 +24,8 @@ impl OrderTrace {
         self.delivery.is_sampled()
     }
 
-    /// The trace follows the latest sampled change of a device's desired values.
+    /// Replaces this trace with `later` if that is sampled, so that the trace follows the latest sampled change of a
+    /// device's desired values.
     pub(crate) fn supersede(&mut self, later: Self) {
         if later.is_sampled() {
             self.delivery.set("kvarter.delivery.skipped", "superseded");
@@ -30,13 +33,13 @@ impl OrderTrace {
         }
     }
 
-    /// Ends the wait, and returns the span of the delivery.
+    /// Ends the `queue` span, and returns the span of the delivery.
     pub(crate) fn dequeue(&mut self) -> Span {
         self.queue = Span::default();
         self.delivery.clone()
     }
 
-    /// Ends the wait. Keep the result until the answer arrives.
+    /// Ends the `queue` span and starts the span of a request. Keep the returned span until the answer arrives.
     pub(crate) fn request(&mut self, name: &'static str, kind: SpanKind) -> Span {
         let span = self.dequeue().child(name, kind);
         self.requests += 1;
@@ -51,14 +54,15 @@ impl OrderTrace {
         *self = Self::default();
     }
 
-    /// Runs `report` within the span, for its log lines, and ends it with an error.
+    /// Runs `report` inside the delivery span, so that its log lines belong to the trace, and then ends the trace with
+    /// an error.
     pub(crate) fn refuse(&mut self, error_type: &'static str, report: impl FnOnce()) {
         let _current = self.delivery.enter();
         report();
         self.fail(error_type);
     }
 
-    /// Ends it with an error.
+    /// Ends the trace with an error.
     pub(crate) fn fail(&mut self, error_type: &'static str) {
         self.queue.fail(error_type);
         self.delivery.fail(error_type);
@@ -71,7 +75,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_trace_outlasts_unsampled_values_but_not_endless_polls() {
+    fn a_trace_survives_unsampled_values_and_ends_at_the_limit_of_requests() {
         let mut trace = OrderTrace::new(Span::remote("00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"));
         trace.supersede(OrderTrace::default());
         let traced = (0..1_000).filter(|_| trace.request("modbus read", SpanKind::Client).is_sampled());

@@ -9,7 +9,7 @@ use crate::observation::{Refusal, is_same_name, listed, quoted};
 
 const TRUE: [&str; 4] = ["true", "on", "yes", "1"];
 const FALSE: [&str; 4] = ["false", "off", "no", "0"];
-/// `Attribute.bytes_max` 0 means this.
+/// The maximum length of a text if its attribute's `bytes_max` is 0.
 const TEXT_BYTES_DEFAULT: usize = 256;
 
 pub(crate) fn from_json(json: &Json, attribute: &Attribute) -> Result<Value, Refusal> {
@@ -33,13 +33,14 @@ pub(crate) fn from_json(json: &Json, attribute: &Attribute) -> Result<Value, Ref
     }
 }
 
-/// A computed number with nine decimals, so that 57 × 0.01 is 0.57; `None` if it is too large.
+/// Rounds a computed number to nine decimals, so that 57 × 0.01 is 0.57. Returns `None` if it is too large.
 pub(crate) fn rounded(number: f64) -> Option<Json> {
     let rounded = (number * 1e9).round() / 1e9;
     rounded.is_finite().then(|| json_number(rounded))
 }
 
-/// A warning if the cluster will store `value` as out of range, which often means another unit.
+/// Returns a warning if the cluster will store `value` as out of range, which often means that the device uses another
+/// unit.
 pub(crate) fn out_of_range(value: &Value, attribute: &Attribute) -> Option<String> {
     let number = value.number()?;
     let bound = match (attribute.minimum, attribute.maximum) {
@@ -54,13 +55,13 @@ pub(crate) fn out_of_range(value: &Value, attribute: &Attribute) -> Option<Strin
     ))
 }
 
-/// Also from a text, with a decimal point or comma.
+/// Reads a finite number from a JSON number, or from a string with a decimal point or comma.
 pub(crate) fn number(json: &Json) -> Option<f64> {
     let number = json.as_f64().or_else(|| json.as_str()?.trim().replacen(',', ".", 1).parse().ok());
     number.filter(|number| number.is_finite())
 }
 
-/// A text, number or boolean as text.
+/// Converts a JSON string, number or boolean to text.
 pub(crate) fn text(json: &Json) -> Option<String> {
     match json {
         Json::String(text) => Some(text.clone()),
@@ -76,13 +77,13 @@ pub(crate) fn shown(json: &Json) -> String {
     quoted(&text(json).unwrap_or_else(|| json.to_string()))
 }
 
-/// A GeoJSON point, or an object with `latitude` and `longitude`.
+/// Parses a GeoJSON point, or an object with `latitude` and `longitude`.
 pub(crate) fn point(json: &Json) -> Option<Point> {
     let part = |names: &[&str]| names.iter().find_map(|name| json.pointer(name));
     place(part(&["/coordinates/1", "/latitude", "/lat"])?, part(&["/coordinates/0", "/longitude", "/lon", "/lng"])?)
 }
 
-/// `None` also for 0, 0, which receivers send before they know their place.
+/// Parses coordinates. Returns `None` if they are invalid or 0, 0, which GPS receivers send before they have a fix.
 pub(crate) fn place(latitude: &Json, longitude: &Json) -> Option<Point> {
     let point = Point { latitude: number(latitude)?, longitude: number(longitude)? };
     let is_on_earth = point.latitude.abs() <= 90.0 && point.longitude.abs() <= 180.0;

@@ -1,31 +1,33 @@
-//! How far a station's clock is off, and which of its times can be believed. Pure.
+//! Estimates how far a station's clock is off, and decides which of its timestamps can be trusted. Pure.
 
 use jiff::civil::DateTime;
 use jiff::tz::Offset;
 use jiff::{SignedDuration, Timestamp};
 use serde_json::Value as Json;
 
-/// The start of 2015. A clock that was never set begins in 1970 or 2000.
+/// The earliest plausible timestamp: the start of 2015. A clock that was never set starts in 1970 or 2000.
 const EARLIEST: Timestamp = Timestamp::constant(1_420_070_400, 0);
-/// No station queues a message for longer. Some begin at the date of their firmware.
+/// Maximum plausible age of a queued message. An older timestamp comes from a wrong clock, such as one that starts at
+/// the date of its firmware.
 const QUEUED_LONGEST: SignedDuration = SignedDuration::from_hours(365 * 24);
-/// A clock that is further off is wrong, as when local time is sent as UTC.
+/// A station's clock counts as wrong if it is off by more than this, for example because it sends local time as UTC.
 pub(super) const TOLERANCE: SignedDuration = SignedDuration::from_mins(5);
-/// A smaller difference may be the message's time on its way.
+/// Time differences up to this size are ignored, because they may just be transmission delay.
 const NOISE: SignedDuration = SignedDuration::from_secs(30);
-/// Messages that arrive this far apart, and whose ages differ by at most [`SAME_AGE`], were not queued.
+/// If two messages arrive at least this far apart, and their apparent ages differ by at most [`SAME_AGE`], they were
+/// not queued: the clock is behind.
 const PAUSE_MIN: SignedDuration = SignedDuration::from_secs(10);
 const SAME_AGE: SignedDuration = SignedDuration::from_secs(3);
 
 #[derive(Default)]
 pub(super) struct StationClock {
-    /// Negative if the clock is behind.
+    /// How far the station's clock is ahead. Negative if it is behind.
     pub(super) lead: SignedDuration,
-    /// A lower lead that a message has suggested, and when that arrived.
+    /// A smaller lead that one message has suggested but no second one has confirmed, and when that message arrived.
     suspected: Option<(SignedDuration, Timestamp)>,
 }
 
-/// When a message has arrived, and how to read its times.
+/// When a message arrived, and how to correct its timestamps.
 #[derive(Clone, Copy)]
 pub(super) struct Arrival {
     now: Timestamp,
@@ -34,7 +36,8 @@ pub(super) struct Arrival {
 }
 
 impl StationClock {
-    /// Learns from a call of the station. The time of a status is no evidence: it may be that of the last change.
+    /// Updates the estimate from a call of the station. Status notifications are not used, because their timestamp may
+    /// be that of the last change.
     pub(super) fn on_call(&mut self, action: &str, payload: &Json, now: Timestamp) -> Arrival {
         match action {
             "BootNotification" => *self = Self::default(),
@@ -50,7 +53,8 @@ impl StationClock {
         Arrival { now, correction, earliest: now - QUEUED_LONGEST }
     }
 
-    /// A message from the future proves a lead at once. An old one may have been queued, so a lag takes two.
+    /// Updates the lead with the offset `seen` in one message. A timestamp in the future proves a lead at once. An old
+    /// one may come from a queued message, so a lag needs a second message.
     fn follow(&mut self, seen: SignedDuration, now: Timestamp) {
         let lead = if (-TOLERANCE..=NOISE).contains(&seen) { SignedDuration::ZERO } else { seen };
         if seen.abs() <= NOISE || lead > self.lead + NOISE {
@@ -66,7 +70,8 @@ impl StationClock {
 }
 
 impl Arrival {
-    /// For recordings and simulators, whose times may be years ago.
+    /// Returns an arrival that corrects no timestamps. This is for recordings and simulators, whose times may be years
+    /// ago.
     pub(super) fn uncorrected(now: Timestamp) -> Self {
         Self { now, correction: SignedDuration::ZERO, earliest: EARLIEST }
     }
@@ -75,14 +80,14 @@ impl Arrival {
         !self.correction.is_zero()
     }
 
-    /// The `timestamp` of `object` by a right clock. `None` if it cannot be believed.
+    /// Returns the corrected `timestamp` of `object`, or `None` if it is implausible.
     pub(super) fn time_of(self, object: &Json) -> Option<Timestamp> {
         let time = timestamp(&object["timestamp"])?.checked_sub(self.correction).ok()?;
         (self.earliest..=self.now + TOLERANCE).contains(&time).then_some(time)
     }
 }
 
-/// A time without an offset is UTC.
+/// Parses a timestamp. One without an offset is taken as UTC.
 pub(super) fn timestamp(json: &Json) -> Option<Timestamp> {
     let text = json.as_str()?.trim();
     text.parse().ok().or_else(|| Offset::UTC.to_timestamp(text.parse::<DateTime>().ok()?).ok())

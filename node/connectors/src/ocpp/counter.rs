@@ -1,8 +1,11 @@
-//! Joins the meter readings of an outlet to one counter that rises by what was used. Pure. Start at [`Counter::count`].
+//! Combines the meter readings of an outlet into one counter that rises by the energy used. Pure. Start at
+//! [`Counter::count`].
 //!
-//! Stations count from their first day, or from zero in each transaction, and some do both. So a reading belongs to one
-//! of a few [`Series`], each with an offset to the counter. It is taken for the one that raises the counter least,
-//! since the final reading can add what is missing, but nothing can take back too much. All constants are assumed.
+//! Some stations report a lifetime total, some count from zero in each transaction, and some do both. So each reading
+//! belongs to one of a few [`Series`], each of which has its own offset from the counter.
+//!
+//! A reading is assigned to the series that raises the counter least. The final reading of a transaction can add any
+//! energy that is missing, but an overcount can never be taken back. All constants are assumptions, not measurements.
 
 use jiff::{SignedDuration, Timestamp};
 use kvarter_conventions::time::as_f64::HOUR_S;
@@ -13,25 +16,26 @@ use serde_json::{Value as Json, json};
 use crate::observation::Refusal;
 use crate::values;
 
-/// A reading may be this far below the one before, since series are rounded differently.
+/// How far a reading may be below the previous one, because different series are rounded differently.
 const ROUNDING_WH: f64 = 100.0;
-/// Some stations count whole kilowatt hours during a transaction.
+/// A larger rounding tolerance, because some stations report whole kilowatt hours during a transaction.
 const COARSE_ROUNDING_WH: f64 = 1_000.0;
-/// A series may rise by this in any time, since clocks are wrong.
+/// How much a series may rise regardless of the elapsed time, which is unreliable because clocks can be wrong.
 const STEP_WH: f64 = 20_000.0;
-/// The same for a first reading that is to count from zero, and for a whole transaction.
+/// Like `STEP_WH`, for the first reading of a series that counts from zero, and (below) for a whole transaction.
 const FIRST_STEP_WH: f64 = 2_000.0;
 const TRANSACTION_WH: f64 = 200_000.0;
-/// Few outlets deliver more than the first, and none more than the second.
+/// Few outlets deliver more than the first of these two powers, and none more than the second.
 const PLAUSIBLE_POWER_W: f64 = 150_000.0;
 const HIGHEST_POWER_W: f64 = 500_000.0;
-/// History takes a fall below this share for a meter that began again at 0.
+/// The history interprets a counter that falls below this fraction of its previous value as a meter that was reset to
+/// 0.
 const RESET_SHARE: f64 = 0.9;
-/// A time that is further behind the reading before comes from a clock that was set back.
+/// If a reading is dated more than this before the previous one, the station's clock was set back.
 const CLOCK_JITTER: SignedDuration = SignedDuration::from_mins(1);
 const SERIES_KEPT: usize = 4;
 
-/// The names of the rows of `meterOffsets`.
+/// The row names in the attribute `meterOffsets`.
 const START: &str = "start";
 const ENDS: &str = "ends";
 const ORIGINS: [(Origin, &str); 3] =
@@ -46,19 +50,19 @@ pub(super) struct Count {
 /// Why a station sends a reading.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Occasion {
-    /// It was taken at the start of the transaction, and may be repeated.
+    /// The reading was taken at the start of the transaction. The station may repeat it later.
     Begin,
     Periodic,
     End,
-    /// It names another transaction than the running one.
+    /// The reading belongs to a transaction other than the running one.
     Foreign,
-    /// It names no transaction, so it may overtake queued messages.
+    /// The reading belongs to no transaction, so it may have overtaken queued transaction messages.
     Unrelated,
 }
 
 #[derive(Debug, Default, PartialEq)]
 pub(super) struct Counted {
-    /// `None`: there is nothing to store.
+    /// The counter value to store, if any.
     pub(super) count: Option<Count>,
     pub(super) refusal: Option<Refusal>,
 }
@@ -66,18 +70,19 @@ pub(super) struct Counted {
 #[derive(Default)]
 pub(super) struct Counter {
     newest: Option<Count>,
-    /// Of the last message of a transaction. Those arrive in order, but perhaps long after newer readings.
+    /// The count from the last transaction message. Those messages arrive in order, but possibly long after newer
+    /// readings from outside the transaction.
     followed: Option<Count>,
-    /// The last used first.
+    /// The known series, most recently used first.
     series: Vec<Series>,
     /// The counter at the start of the last transaction.
     start_wh: Option<f64>,
-    /// The offset of that transaction's start and final readings.
+    /// The offset of the last transaction's start and final readings.
     ends_offset_wh: Option<f64>,
-    /// `None` also after a restart.
+    /// When the last transaction started. `None` after a restart of the connector.
     started: Option<Timestamp>,
     is_running: bool,
-    /// The running transaction has had no reading.
+    /// Whether the running transaction has had no reading yet.
     awaits_reading: bool,
 }
 
@@ -89,15 +94,16 @@ struct Series {
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Origin {
-    /// It goes on from one transaction to the next.
+    /// The series is a lifetime total that continues from one transaction to the next.
     Register,
-    /// It counts from the start of this transaction.
+    /// The series counts from zero at the start of this transaction.
     Zero,
-    /// It first appeared within this transaction. It may count from zero, so that its first reading is missing.
+    /// The series first appeared during this transaction. It may count from zero, in which case the energy up to its
+    /// first reading is still missing.
     Assumed,
 }
 
-/// A reading, and the count that it follows.
+/// A new reading, and the previous count that it continues.
 #[derive(Clone, Copy)]
 struct RegisterStep {
     from: Count,
@@ -110,12 +116,13 @@ impl RegisterStep {
         self.stated_wh + offset_wh - self.from.wh
     }
 
-    /// What can have been used since the count before.
+    /// Returns the most energy that can have been used since the previous count.
     fn possible_wh(self) -> f64 {
         STEP_WH + energy_wh(HIGHEST_POWER_W, self.from.time, self.time)
     }
 
-    /// Of these series, each with the most by which it may rise, the one that changes the counter least.
+    /// Returns the candidate series that changes the counter least. Each candidate comes with the maximum rise that is
+    /// plausible for it.
     fn nearest(self, candidates: impl Iterator<Item = (Series, f64)>, rounding_wh: f64) -> Option<Series> {
         let fitting =
             candidates.filter(|(it, most_wh)| (-rounding_wh..=*most_wh).contains(&self.rise_wh(it.offset_wh)));
@@ -130,7 +137,7 @@ impl RegisterStep {
 }
 
 impl Counter {
-    /// From the twin's `energyActiveImportRegister` and `meterOffsets`.
+    /// Restores the counter from the twin's `energyActiveImportRegister` and `meterOffsets`.
     pub(super) fn restored(newest: Option<Count>, offsets: &str, is_running: bool) -> Self {
         let mut counter = Self { newest, followed: newest, is_running, ..Self::default() };
         let rows: Vec<MeterOffsets> = rows::of_list(&offsets.into(), None);
@@ -151,7 +158,8 @@ impl Counter {
         counter
     }
 
-    /// The value of `meterOffsets`. `None` for a single register before its first transaction, which needs none.
+    /// Returns the value for the attribute `meterOffsets`, or `None` if there is nothing to store: no transaction has
+    /// started, and no series has an offset.
     pub(super) fn offsets(&self) -> Option<Json> {
         if self.start_wh.is_none() && self.series.iter().all(|series| series.offset_wh == 0.0) {
             return None;
@@ -186,19 +194,21 @@ impl Counter {
         self.awaits_reading = false;
     }
 
-    /// Whether the messages of transactions have had no reading of this time or a later one.
+    /// Returns whether transaction messages have brought no reading from `time` or later.
     pub(super) fn lacks(&self, time: Timestamp) -> bool {
         self.followed.is_none_or(|followed| followed.time < time)
     }
 
-    /// The start of the transaction, if that had no reading and this first one of the outlet counts from it.
+    /// Returns the start time of the transaction if it had no start reading, and this first reading of the outlet
+    /// plausibly counts from zero at that time.
     pub(super) fn start_from_zero(&self, stated_wh: f64, time: Timestamp) -> Option<Timestamp> {
         let started = self.started.filter(|started| *started < time)?;
         let is_first = self.awaits_reading && self.newest.is_none();
         (is_first && stated_wh <= first_step_wh(started, time)).then_some(started)
     }
 
-    /// The count has another time if the station's cannot be right. `now` is when the reading has arrived.
+    /// Adds a reading to the counter. The resulting count gets a different time if the station's timestamp cannot be
+    /// right. `now` is when the reading arrived.
     pub(super) fn count(&mut self, stated_wh: f64, occasion: Occasion, time: Timestamp, now: Timestamp) -> Counted {
         if stated_wh < 0.0 {
             return Counted { count: None, refusal: Some(format!("the meter reading {stated_wh} Wh is negative")) };
@@ -230,7 +240,8 @@ impl Counter {
         let wh = offset_wh.map_or(from.wh, |offset_wh| from.wh.max(stated_wh + offset_wh));
         let mut refusal = None;
         if offset_wh.is_none() {
-            // A series that begins with the first periodic reading is usual, and the final reading completes it.
+            // It is normal for a new series to begin with the first periodic reading, so do not refuse that. The final
+            // reading adds the missing energy.
             let is_routine = self.is_running && occasion == Occasion::Periodic && self.start_wh == Some(from.wh);
             refusal = (!is_routine).then(|| step.break_refusal());
             let origin = if !is_start && self.may_count_from_zero(step) { Origin::Assumed } else { Origin::Register };
@@ -247,7 +258,7 @@ impl Counter {
         self.newest.iter_mut().chain(&mut self.followed).map(|count| &mut count.time).chain(&mut self.started)
     }
 
-    /// The count that a reading continues.
+    /// Returns the previous count that a reading at `time` continues.
     fn before(&self, time: Timestamp, occasion: Occasion) -> Option<Count> {
         let newest = self.newest?;
         let may_be_queued = time < newest.time && !matches!(occasion, Occasion::Foreign | Occasion::Unrelated);
@@ -267,7 +278,8 @@ impl Counter {
         Counted { count: Some(count), refusal: None }
     }
 
-    /// A reading from before the last one adds nothing to the total. It is stored if its series is certain.
+    /// Handles a reading that is older than the last one. It adds nothing to the total, and is stored only if its
+    /// series is certain.
     fn count_late(&self, step: RegisterStep, occasion: Occasion) -> Counted {
         let latest = self.series.first().map(|series| (series.origin, step.stated_wh + series.offset_wh));
         if let Some((origin, wh)) = latest {
@@ -287,7 +299,8 @@ impl Counter {
         Counted { count: None, refusal: Some(refusal) }
     }
 
-    /// The start of a queued transaction whose use a newer reading of the register already includes.
+    /// Handles the start of a queued transaction whose energy is already included in a newer reading of the lifetime
+    /// register. Returns `None` in any other case.
     fn overtaken_start(&mut self, step: RegisterStep) -> Option<Count> {
         let register = self.series.first()?;
         let count = Count { wh: step.stated_wh + register.offset_wh, time: step.time };
@@ -304,13 +317,15 @@ impl Counter {
         if step.stated_wh == 0.0 {
             return Some(step.from.wh);
         }
-        // The first transaction of a new meter has looked as if it counted from zero.
+        // Also try a series without an offset, because the first transaction of a new meter looks as if it counted from
+        // zero.
         let new_meter = Series { origin: Origin::Register, offset_wh: 0.0 };
         let candidates = self.series.iter().copied().chain([new_meter]).map(|series| (series, step.possible_wh()));
         step.nearest(candidates, COARSE_ROUNDING_WH).map(|series| self.take(series))
     }
 
-    /// `None` unless it is a periodic reading with a wrong context. Otherwise it may show the offset of those.
+    /// Handles a further reading that is marked as the transaction's start. Returns an offset only if it is really a
+    /// mislabelled periodic reading. Otherwise it may reveal the offset of the periodic readings.
     fn offset_of_repeated_start(&mut self, step: RegisterStep) -> Option<f64> {
         let offset_wh = self.start_wh? - step.stated_wh;
         let is_known = |series: &Series| (series.offset_wh - offset_wh).abs() <= COARSE_ROUNDING_WH;
@@ -325,7 +340,8 @@ impl Counter {
         None
     }
 
-    /// The difference of the final and the start reading counts, unless they are plainly of different series.
+    /// Returns the offset for a final reading. The energy is normally the difference between the final and the start
+    /// reading, unless they clearly belong to different series.
     fn offset_of_end(&mut self, step: RegisterStep) -> Option<f64> {
         let most_wh = TRANSACTION_WH + step.possible_wh();
         if let Some((start_wh, offset_wh)) = self.start_wh.zip(self.ends_offset_wh)
@@ -354,7 +370,7 @@ impl Counter {
         Some(self.take(series))
     }
 
-    /// The series of a periodic reading.
+    /// Returns the series that a periodic reading belongs to, if any fits.
     fn fitting(&self, step: RegisterStep) -> Option<Series> {
         let known = self.series.iter().map(|series| match series.origin {
             Origin::Zero if self.is_running => (*series, STEP_WH),
@@ -380,7 +396,7 @@ impl Counter {
         is_unused.then_some(Series { origin: Origin::Zero, offset_wh })
     }
 
-    /// Makes it the last used series, and returns its offset.
+    /// Marks `series` as the most recently used, and returns its offset.
     fn take(&mut self, series: Series) -> f64 {
         self.series.retain(|other| *other != series);
         self.series.insert(0, series);
@@ -388,7 +404,8 @@ impl Counter {
         series.offset_wh
     }
 
-    /// A higher count cannot be older than a lower one. History would count the use between them twice.
+    /// Records a new count, adjusting its time so that a higher count is never older than a lower one. Otherwise the
+    /// history would count the energy between them twice.
     fn advance(&mut self, wh: f64, step: RegisterStep, occasion: Occasion, now: Timestamp) -> Count {
         let newest = self.newest.unwrap_or(step.from);
         let mut count = Count { wh, time: step.time };

@@ -6,12 +6,12 @@ use serde_json::Value as Json;
 use crate::values;
 
 pub(super) const FAULTED: &str = "Faulted";
-/// Two of them fit the attribute `errorCode`.
+/// Maximum length of one error code, chosen so that two of them fit into the attribute `errorCode`.
 const CODE_BYTES: usize = 180;
 const SEPARATOR: &str = "; ";
-/// Between the errors of several components.
+/// The separator between the errors of several components.
 const AND: &str = " + ";
-/// They end the code of the station as a whole.
+/// Suffixes that mark an error code as belonging to the whole station instead of the outlet.
 const OF_STATION: &str = " (station)";
 const OF_FAULTED_STATION: &str = " (whole station)";
 /// The variables of OCPP 2.0.1 that are true while their component has an error.
@@ -19,16 +19,16 @@ const ERROR_VARIABLES: [&str; 3] = ["Problem", "Tripped", "Overload"];
 
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum ErrorChange {
-    /// Empty: there is no error.
+    /// A new error code. An empty code means that there is no error.
     Code(String),
-    /// The error whose code begins so has ended.
+    /// The error whose code starts with this text has ended.
     Cleared(String),
 }
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct ErrorState {
     pub(super) is_faulted: bool,
-    /// Empty: there is none, or the station names none.
+    /// The error code. Empty if there is no error, or the station gives no code.
     code: String,
 }
 
@@ -39,7 +39,7 @@ pub(super) struct OutletErrors {
 }
 
 impl ErrorChange {
-    /// `None` in OCPP 2.0.1, whose status has no code.
+    /// Extracts the error from a status notification. Returns `None` for OCPP 2.0.1, whose status has no error code.
     pub(super) fn of_status(payload: &Json, status: &str) -> Option<Self> {
         let code = values::text(&payload["errorCode"])?;
         let is_named = !code.is_empty() && !code.eq_ignore_ascii_case("NoError");
@@ -49,7 +49,7 @@ impl ErrorChange {
         Some(Self::Code(with_details(is_named.then_some(code), [&payload["vendorErrorCode"], &payload["info"]])))
     }
 
-    /// `None` if this event of OCPP 2.0.1 is about no error.
+    /// Extracts the error from an OCPP 2.0.1 event. Returns `None` if the event is not about an error.
     pub(super) fn of_event(event: &Json) -> Option<Self> {
         let variable = event["variable"]["name"].as_str()?;
         let name = format!("{} {variable}", event["component"]["name"].as_str()?);
@@ -81,7 +81,7 @@ impl ErrorState {
             self.is_faulted = status == FAULTED;
         }
         match change {
-            // A status names all that is wrong, and an event only one component.
+            // A status notification replaces all errors, while an event changes only the error of one component.
             Some(ErrorChange::Code(code)) if status.is_some() || code.is_empty() => self.code.clone_from(code),
             Some(ErrorChange::Code(code)) => self.replace(code.split(',').next().unwrap_or(code), Some(code.as_str())),
             Some(ErrorChange::Cleared(name)) => self.replace(name, None),
@@ -97,7 +97,7 @@ impl ErrorState {
 }
 
 impl OutletErrors {
-    /// From the twin's `errorCode` and `connectorStatus`.
+    /// Restores the errors from the twin's `errorCode` and `connectorStatus`.
     pub(super) fn restored(code: &str, is_faulted: bool) -> Self {
         let mut errors = Self::default();
         for part in code.split(SEPARATOR) {
@@ -113,7 +113,7 @@ impl OutletErrors {
         errors
     }
 
-    /// The value of `errorCode`.
+    /// Returns the value for the attribute `errorCode`.
     pub(super) fn code(&self) -> String {
         let of_station = match (self.station.code.as_str(), self.station.is_faulted) {
             ("", false) => String::new(),
@@ -136,7 +136,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_end_of_one_components_error_leaves_that_of_another() {
+    fn clearing_the_error_of_one_component_keeps_the_errors_of_others() {
         let mut state = ErrorState::default();
         state.follow(None, Some(&ErrorChange::Code("RCD Tripped, E1".to_owned())));
         state.follow(None, Some(&ErrorChange::Code("TemperatureSensor Problem".to_owned())));

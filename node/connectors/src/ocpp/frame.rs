@@ -20,9 +20,9 @@ pub(super) enum OcppVersion {
 
 #[derive(Debug)]
 pub(super) enum Frame {
-    /// The id is returned as it came, also if it is a number.
+    /// A call from the station. The id is kept as JSON, so that it can be echoed unchanged even if it is a number.
     Call { id: Json, action: String, payload: Json },
-    /// A result, or the code of an error.
+    /// The station's reply to one of our calls: a result, or an error code.
     Reply { id: String, result: Result<Json, String> },
 }
 
@@ -53,7 +53,7 @@ impl OcppVersion {
 }
 
 impl Frame {
-    /// A refusal quotes nothing of the frame, which may have a token.
+    /// Parses a frame. Errors quote nothing from it, because it may contain a driver's token.
     pub(super) fn parse(bytes: &[u8]) -> Result<Self, Refusal> {
         let mut json: Json = serde_json::from_slice(bytes).map_err(|error| format!("it is not JSON: {error}"))?;
         let [sort, id, third, fourth] =
@@ -70,7 +70,7 @@ impl Frame {
 /// What can still be read of a frame that [`Frame::parse`] refuses.
 #[derive(Debug, PartialEq)]
 pub(super) enum BrokenFrame {
-    /// With the id for its error, which is -1 if it has none.
+    /// A broken call, with the id to use in the error response. The id is -1 if it could not be read.
     Call(Json),
     Reply(String),
 }

@@ -1,4 +1,4 @@
-//! The WebSocket of one station. Calls go in both directions at the same time, one after the other in each.
+//! The WebSocket of one station. Calls run in both directions concurrently, but only one at a time in each direction.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,18 +23,20 @@ use super::station::Station;
 use super::steering::Steering;
 
 const OCPP_MESSAGE_BYTES_MAX: usize = 1 << 20;
-/// The library's default of 128 KiB is too much for thousands of stations.
+/// Size of each connection's read buffer. The library's default of 128 KiB is too much for thousands of stations.
 const READ_BUFFER_BYTES: usize = 2_048;
-/// Time for TLS and the HTTP request, and for writing a frame.
+/// Timeout for the TLS and HTTP handshakes, and for writing a frame.
 const NETWORK_TIMEOUT: Duration = Duration::from_secs(30);
-/// A station gets a ping this often, which also keeps its router from forgetting the connection.
+/// Interval between pings to a station. They also keep its router from forgetting the connection.
 const PING_PAUSE: Duration = Duration::from_mins(1);
-/// Frames that wait in each direction. Some stations call again before they have their result.
+/// Maximum number of queued calls, and of queued replies. Some stations send the next call before they have received a
+/// result.
 const FRAMES_QUEUED: usize = 8;
 
 type WebSocket = WebSocketStream<TokioIo<Upgraded>>;
 
-/// The id of a call of the connector, with its result or the code of its error. `None`: the reply is broken.
+/// A station's reply to a call of the connector: the call's id, and the result or error code. The second part is `None`
+/// if the reply is malformed.
 pub(super) type CallReply = (String, Option<Result<Json, String>>);
 
 pub(super) struct StationCall {
@@ -48,12 +50,13 @@ pub(super) struct StationLink {
     pub(super) station: Arc<Station>,
     pub(super) id: String,
     pub(super) version: OcppVersion,
-    /// A call was answered, so the station is not waiting for the result of its boot.
+    /// Notified whenever a call has been answered. After that, the station is no longer waiting for the result of its
+    /// boot notification.
     pub(super) answered: Notify,
     sink: Mutex<SplitSink<WebSocket, Message>>,
 }
 
-/// Serves a connection until it ends. Only its station is affected if it breaks.
+/// Serves a connection until it ends. An error affects only that connection's station.
 pub(super) async fn serve(tcp: TcpStream, central: Arc<Central>) {
     let admission = Box::pin(timeout(NETWORK_TIMEOUT, central.gate.admit(tcp, &central.health)));
     let Some(Ok(Some((Handshake { id, version }, upgraded)))) = central.stop.run_until_cancelled(admission).await
@@ -62,7 +65,7 @@ pub(super) async fn serve(tcp: TcpStream, central: Arc<Central>) {
     };
     let config = WebSocketConfig::default()
         .read_buffer_size(READ_BUFFER_BYTES)
-        // Otherwise pongs pile up for a station that pings and does not read.
+        // Limit the write buffer, so that pongs cannot pile up for a station that pings but never reads.
         .max_write_buffer_size(OCPP_MESSAGE_BYTES_MAX)
         .max_message_size(Some(OCPP_MESSAGE_BYTES_MAX))
         .max_frame_size(Some(OCPP_MESSAGE_BYTES_MAX));
@@ -83,13 +86,13 @@ pub(super) async fn serve(tcp: TcpStream, central: Arc<Central>) {
         Err(error) = Steering::new(&link, replies_rx).run() => Err(error),
         ended = link.read(stream, &calls, &replies) => ended,
     };
-    // A restart of the connector is no outage of its stations.
+    // Do not mark the station as offline when it is the connector that is stopping.
     if !link.central.stop.is_cancelled() {
         connection.cancel();
     }
     let cause = ended.err().map(|error| format!(": {error}")).unwrap_or_default();
     link.central.health.note(format_args!("{} is disconnected{cause}", link.id));
-    // The station may be gone.
+    // Ignore errors when closing, because the station may be gone.
     drop(timeout(NETWORK_TIMEOUT, link.sink.into_inner().close()).await);
 }
 
@@ -119,9 +122,10 @@ impl StationLink {
             match Frame::parse(&bytes) {
                 Ok(Frame::Call { id, action, payload }) => calls.send(StationCall { id, action, payload }).await?,
                 Ok(Frame::Reply { id, result }) => {
-                    // The queue is full only of replies that nobody waits for.
+                    // If the queue is full, drop the reply: that only happens with replies that nothing waits for.
                     drop(replies.try_send((id, Some(result))));
-                    // A station may close at once after it has accepted a reset. Its reply counts first.
+                    // Yield so that the reply is handled before the next read, because a station may disconnect right
+                    // after accepting a reset.
                     tokio::task::yield_now().await;
                 }
                 Err(refusal) => match BrokenFrame::read(&bytes) {

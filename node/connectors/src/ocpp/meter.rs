@@ -1,4 +1,4 @@
-//! Reads the meter values of both versions. Pure.
+//! Parses the meter values of both OCPP versions. Pure.
 
 use std::collections::BTreeMap;
 
@@ -10,12 +10,12 @@ use crate::observation::{Refusal, listed, quoted};
 use crate::values;
 
 pub(super) const POWER: &str = "Power.Active.Import";
-/// The measurand of a value that names none.
+/// The energy register, which is the default measurand for a value that names none.
 const REGISTER: &str = "Energy.Active.Import.Register";
 const CURRENT: &str = "Current.Import";
 const CHARGE: &str = "SoC";
 const SIGNED: &str = "SignedData";
-/// The other measurands of both standards. The kind has no attributes for them.
+/// The remaining measurands of both OCPP versions, for which the kind `ev_charger` has no attributes.
 const UNUSED: [&str; 23] = [
     "Current.Export",
     "Current.Offered",
@@ -51,21 +51,22 @@ pub(super) struct MeterSample {
     pub(super) context: SampleContext,
     pub(super) register_wh: Option<f64>,
     pub(super) power_w: Option<f64>,
-    /// Of the phase with the highest load.
+    /// The current on the phase with the highest load.
     pub(super) current_a: Option<f64>,
     pub(super) charge_percent: Option<f64>,
-    /// Measurands of the standards that it had beside these.
+    /// The standard measurands in the sample that no attribute stores.
     pub(super) unused: Vec<&'static str>,
     pub(super) refusals: Vec<Refusal>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum SampleContext {
-    /// From the start of its transaction, although it may come with any message, and with that message's time.
+    /// The sample was taken at the start of the transaction, although it may be sent with any message and carry that
+    /// message's time.
     Begin,
     #[default]
     Periodic,
-    /// Listed in the end of its transaction. It may have arrived before.
+    /// The sample is listed in the message that ends the transaction, and may already have been received.
     Recapitulated,
     /// The final reading of its transaction.
     End,
@@ -83,7 +84,7 @@ impl MeterSample {
     }
 }
 
-/// Those from the start of the transaction first, and then the oldest.
+/// Parses meter values into samples. Those from the start of the transaction come first, and the rest in order of time.
 pub(super) fn samples(meter_values: &Json, arrival: Arrival) -> Vec<MeterSample> {
     let mut samples = Vec::new();
     for meter_value in elements(meter_values) {
@@ -114,7 +115,8 @@ fn has_context(value: &Json, context: &str) -> bool {
     value["context"].as_str().is_some_and(|stated| stated.eq_ignore_ascii_case(context))
 }
 
-/// The phase is empty for a total. Some stations append it to the measurand.
+/// Returns a value's measurand and phase. The phase is empty for a total. Some stations append the phase to the
+/// measurand's name.
 fn measurand_and_phase(value: &Json) -> (&str, String) {
     if value["format"] == SIGNED {
         return (SIGNED, String::new());
@@ -155,7 +157,8 @@ fn sample(values: &[&Json]) -> MeterSample {
     }
 }
 
-/// The value without a phase, or else those of the phases joined. With one phase, the neutral conductor has its load.
+/// Returns the total for a measurand: the value without a phase, or else the phases combined with `join`. The neutral
+/// conductor is the last resort, because it carries the load of a single-phase outlet.
 fn total(values: &[&Json], measurand: &str, unit: &str, join: fn(f64, f64) -> f64) -> Result<Option<f64>, Refusal> {
     let is_wanted = |value: &&&Json| measurand_and_phase(value).0.eq_ignore_ascii_case(measurand);
     let (inlet, outlet): (Vec<&Json>, _) = values.iter().filter(is_wanted).partition(|it| it["location"] == "Inlet");

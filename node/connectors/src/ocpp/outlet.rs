@@ -1,4 +1,4 @@
-//! Turns what a station says about an outlet into the readings of its twin. Pure.
+//! Converts what a station reports about an outlet into readings for the outlet's twin. Pure.
 
 use std::time::SystemTime;
 
@@ -27,30 +27,31 @@ const WARNING: &str = ev_charger::WARNING.key.name;
 
 /// A state is reported again when it is this old, so that it does not become stale.
 const RESTATE_PAUSE: SignedDuration = SignedDuration::from_mins(3);
-/// It gets a time that is this much earlier, so that a change which is on its way is newer.
+/// A repeated state is backdated by this much, so that a real change that is still in transit counts as newer.
 const RESTATE_LAG: SignedDuration = SignedDuration::from_secs(30);
 const MILLISECOND: SignedDuration = SignedDuration::from_millis(1);
-/// Assumed for a reading with a wrong time. It is longer than the usual intervals of meter values.
+/// The age that is assumed for a reading whose time turned out to be wrong. It is longer than typical intervals between
+/// meter values.
 const UNKNOWN_AGE: SignedDuration = SignedDuration::from_hours(1);
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct OutletReport {
-    /// `None`: it has none that can be believed.
+    /// When the report was made, or `None` if it has no plausible timestamp.
     pub(super) time: Option<Timestamp>,
-    /// `status` and `error` are those of the station as a whole.
+    /// Whether `status` and `error` refer to the whole station instead of this outlet.
     pub(super) is_of_station: bool,
     pub(super) status: Option<&'static str>,
     pub(super) error: Option<ErrorChange>,
     /// The plug that has this status. An EVSE may have several, of which one is used at a time.
     pub(super) plug: Option<u32>,
     pub(super) state: Option<String>,
-    /// The id of the transaction that it is about.
+    /// The id of the transaction that the report is about.
     pub(super) transaction: Option<String>,
     pub(super) begins_transaction: bool,
     pub(super) ends_transaction: bool,
     pub(super) needs: Option<ChargingNeeds>,
     pub(super) limit: Option<AcceptedLimit>,
-    /// Its twin says that the station is offline.
+    /// Whether to report the station as online again.
     pub(super) has_returned: bool,
     pub(super) samples: Vec<MeterSample>,
 }
@@ -65,18 +66,18 @@ pub(super) struct ChargingNeeds {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct AcceptedLimit {
     pub(super) power_w: f64,
-    /// The station ends it without the connector.
+    /// Whether the station ends the limit by itself, without the connector.
     pub(super) expires: bool,
 }
 
 #[derive(Default)]
 pub(super) struct Outlet {
-    /// `None` until a reading was taken.
+    /// The outlet's twin. `None` until a reading has been stored.
     pub(super) twin: Option<DeviceName>,
-    /// It goes on from what its twin had.
+    /// Whether the state has been restored from the twin.
     pub(super) is_restored: bool,
     pub(super) occupied_plug: Option<u32>,
-    /// The id of the running one.
+    /// The id of the running transaction.
     pub(super) transaction: Option<String>,
     pub(super) errors: OutletErrors,
     /// The time of the last reading.
@@ -84,26 +85,28 @@ pub(super) struct Outlet {
     counter: Counter,
     counted_wh: Option<f64>,
     measures_current: bool,
-    /// What the car still needs, if it has said so.
+    /// The energy that the car still needs, if it has reported that.
     needed_wh: Option<f64>,
     last_change: Option<StateChange>,
     standing: StandingState,
     bookkeeping: Bookkeeping,
 }
 
-/// The present status and state. Stations report them only when they change.
+/// The outlet's current status and charging state. They are remembered because stations report them only when they
+/// change.
 #[derive(Default)]
 struct StandingState {
-    /// Without regard to a fault of the whole station.
+    /// The outlet's own status, ignoring any fault of the whole station.
     status: Option<&'static str>,
     state: Option<String>,
     /// When `state` began, by the station's clock.
     since: Option<Timestamp>,
     /// The time of the twin's newest status or state.
     stored: Option<Timestamp>,
-    /// The twin has another state with a newer time.
+    /// Whether the twin has a different state with a newer timestamp, so the current state must be reported again.
     is_overtaken: bool,
-    /// A station that has returned has until then to say what has changed.
+    /// After a reconnect, the old state is not repeated before this time, so that the station can first report what has
+    /// changed.
     unconfirmed_until: Option<Timestamp>,
 }
 
@@ -113,7 +116,8 @@ struct StateChange {
     fields: Vec<Field>,
 }
 
-/// What the twin has of the attributes whose last value has to count, whatever the station's clock says.
+/// The twin's current values of the attributes for which the last change must always win, whatever the station's clock
+/// says.
 #[derive(Default)]
 struct Bookkeeping {
     time: Option<Timestamp>,
@@ -124,7 +128,8 @@ struct Bookkeeping {
 }
 
 impl Outlet {
-    /// Only the first call counts. `has_new_errors`: the station has booted or reported its own status meanwhile.
+    /// Restores the outlet's state from its twin. Later calls do nothing. `has_new_errors` means that the station has
+    /// since booted or reported its own status, so the twin's errors are outdated.
     pub(super) fn restore(&mut self, twin: &Twin, has_new_errors: bool) {
         if std::mem::replace(&mut self.is_restored, true) {
             return;
@@ -159,14 +164,16 @@ impl Outlet {
         self.standing.status.is_some() || self.standing.state.is_some()
     }
 
-    /// For a sign of life: also confirms the present state, if the twin has it only with an old time.
+    /// Like `observe`, for a message from a live station. Also reports the current state again if the twin's copy is
+    /// old.
     pub(super) fn observe_live(
         &mut self,
         address: &Address,
         report: OutletReport,
         now: Timestamp,
     ) -> Vec<Result<Observation, Refusal>> {
-        // Queued meter values may follow the other reports.
+        // Confirm zero power only with a status or a heartbeat, because other reports may be followed by queued meter
+        // values.
         let confirms_power = report.status.is_some() || (report.state.is_none() && report.samples.is_empty());
         let mut observations = self.observe(address, report, now);
         let is_old = self.standing.stored.is_some_and(|stored| stored + RESTATE_PAUSE <= now);
@@ -184,7 +191,8 @@ impl Outlet {
         observations
     }
 
-    /// Readings are dated after the last ones. If those are from before the time was set back, the cluster would refuse all.
+    /// Resets remembered times that lie in the future because the clock was set back. New readings are dated after
+    /// these times, so the cluster would otherwise refuse them all.
     fn forget_future(&mut self, now: Timestamp) {
         let StandingState { since, stored, unconfirmed_until, .. } = &mut self.standing;
         let own = [since, stored, unconfirmed_until, &mut self.bookkeeping.time, &mut self.observed];
@@ -195,7 +203,7 @@ impl Outlet {
         }
     }
 
-    /// What has no time gets `now`.
+    /// Converts a report to observations. Values without a timestamp get `now`.
     pub(super) fn observe(
         &mut self,
         address: &Address,
@@ -244,7 +252,8 @@ impl Outlet {
             self.transaction = None;
             self.counter.end();
         }
-        // If the connector dies between two commits, the repeated message needs the offsets of its readings.
+        // Store the offsets first. If the connector dies between two commits, it needs them to interpret the repeated
+        // message.
         let time = timed.iter().filter(|(_, fields)| !fields.is_empty()).map(|(time, _)| *time).min();
         timed.insert(0, self.keep_books(time.unwrap_or(stated)));
         timed.retain(|(_, fields)| !fields.is_empty());
@@ -253,7 +262,8 @@ impl Outlet {
         observations.chain(refusals.into_iter().map(Err)).collect()
     }
 
-    /// Whether the report counts. While one plug is used, the others are unavailable, but the outlet is not.
+    /// Tracks which plug is in use, and returns whether the report applies to the outlet. While one plug is in use, the
+    /// others report as unavailable, but the outlet itself is not.
     fn follow_plug(&mut self, report: &OutletReport) -> bool {
         match report.status {
             Some("Occupied") => self.occupied_plug = report.plug,
@@ -264,7 +274,7 @@ impl Outlet {
         true
     }
 
-    /// A fault of the whole station is one of each outlet, for as long as it lasts.
+    /// Applies a status of the whole station. While the station is faulted, each of its outlets is reported as faulted.
     fn follow_station(&mut self, report: &OutletReport, stated: Timestamp) -> Option<(Timestamp, Vec<Field>)> {
         let was_faulted = self.errors.station.is_faulted;
         self.errors.station.follow(report.status, report.error.as_ref());
@@ -303,7 +313,8 @@ impl Outlet {
         present([(STATUS, status.map(Json::from)), (STATE, state.map(Json::from))])
     }
 
-    /// Stations send no meter values after a transaction, so the last ones would stay.
+    /// Returns zero power and current for an idle outlet. Stations send no meter values after a transaction, so the
+    /// last ones would otherwise remain.
     fn idle_fields(&self, state: Option<&str>) -> Vec<Field> {
         let is_idle = state == Some(IDLE);
         present([
@@ -312,8 +323,9 @@ impl Outlet {
         ])
     }
 
-    /// The time for a change. Most stations count whole seconds, in which a state can change and change back. A node would
-    /// take the last change for a repeat of the first.
+    /// Returns the time with which a state change is stored, adding a millisecond if needed. Most stations use whole
+    /// seconds, and a state can change and change back within one. A node would discard the last change as a duplicate
+    /// of the first.
     fn order(&mut self, stated: Timestamp, fields: &[Field]) -> Timestamp {
         let stored = match self.last_change.as_ref().filter(|last| last.stated == stated) {
             _ if fields.is_empty() => return stated,
@@ -344,7 +356,7 @@ impl Outlet {
             let counted = self.counter.count(stated_wh, occasion, time, now);
             refusals.extend(counted.refusal);
             if let Some(count) = counted.count {
-                // The counter may have shown that the station's clock is wrong.
+                // Use the counter's time if it is later, because the counter may have detected a wrong station clock.
                 time = time.max(count.time);
                 timed.push((count.time, self.count_fields(count)));
             }
@@ -396,8 +408,8 @@ impl Outlet {
 }
 
 impl StandingState {
-    /// After an outage, a station may send its present status before the transactions that it has queued. These replace
-    /// no newer state.
+    /// Applies a report to the current state, unless it is an older, queued message. After an outage, a station may
+    /// send its current status before the transactions that it has queued.
     fn follow(&mut self, report: &OutletReport, time: Timestamp) {
         let is_queued = report.status.is_none() && self.since > Some(time);
         if is_queued || (report.status.is_none() && report.state.is_none()) {
@@ -417,7 +429,7 @@ impl StandingState {
     }
 }
 
-/// `time`, unless a node would then take the reading for older than the last one.
+/// Returns `time`, or just after `last` if that is later, so that a node treats the reading as the newest.
 fn after(last: Option<Timestamp>, time: Timestamp) -> Timestamp {
     last.map_or(time, |last| time.max(last + MILLISECOND))
 }

@@ -1,6 +1,6 @@
-//! Finds the stations that are gone, and says so in their twins. `steering` withdraws that when a station is back.
+//! Detects disconnected stations and marks their twins as offline. `steering` clears the mark when a station is back.
 //!
-//! The twins' own connectivity cannot say it: that is the connector's stream.
+//! The twins' built-in connectivity cannot show this, because it reflects the connector's stream to the cluster.
 
 use std::convert::Infallible;
 use std::time::{Duration, SystemTime};
@@ -16,14 +16,16 @@ use super::{Central, sharing};
 use crate::directory::Directory;
 
 pub(super) const OFFLINE: &str = ev_charger::STATION_OFFLINE.key.name;
-/// Between two looks at all stations.
+/// Pause between two checks of all stations.
 const SWEEP_PAUSE: Duration = Duration::from_secs(2);
-/// Time for stations to find a connector that has started.
+/// How long stations get to reconnect after the connector has started, before they are reported as offline.
 const RETURN_TIMEOUT: Duration = Duration::from_mins(1);
-/// For a station that never answers pings: more than two heartbeats.
+/// Number of unanswered pings after which a silent station is dropped if it never answers pings. This spans more than
+/// two heartbeats.
 const PINGS_UNANSWERED: u32 = 10;
 
-/// The pings of a connection. A station that loses its power or its network does not close that.
+/// Tracks the pings of a connection. They are needed because a station that loses power or network does not close the
+/// connection.
 #[derive(Default)]
 pub(super) struct Pings {
     since_last_frame: u32,
@@ -67,14 +69,15 @@ pub(super) async fn report_offline(central: &Central, directory: &Directory<'_>)
         for commit in commits {
             commit.await?;
         }
-        // One that has returned meanwhile has read its twins too early.
+        // Wake each station, because one that has reconnected in the meantime read its twins before they were marked
+        // offline.
         for station in gone {
             station.changed.notify_one();
         }
     }
 }
 
-/// Leaves out the twins whose station has connected to another server since it was last heard here.
+/// Filters out the twins whose station has connected to another server since it was last seen here.
 async fn not_served_elsewhere(
     names: Vec<DeviceName>,
     central: &Central,

@@ -1,7 +1,7 @@
-//! Writes an allowance as charging profiles, in each form that a station may take. Pure.
+//! Expresses an allowance as OCPP charging profiles, in each of the forms that a station may accept. Pure.
 //!
-//! The best form has two `TxDefaultProfile`s: the holds, which end, above the safe state, which does not. The station
-//! then does the right thing without the connector, in the running transaction and in the next one.
+//! The best form stacks two `TxDefaultProfile`s: the current limits, which expire, on top of the safe state, which does
+//! not. The station then behaves correctly without the connector, both in the running transaction and in the next one.
 
 use jiff::{SignedDuration, Timestamp};
 use kvarter_kit::json_number;
@@ -12,7 +12,7 @@ use super::call::{CentralCall, time};
 use super::clock;
 use super::frame::OcppVersion;
 
-/// Above the ids of all `TxDefaultProfile`s.
+/// The base for the ids of `TxProfile`s. It is above the ids of all `TxDefaultProfile`s.
 const TRANSACTION_IDS: u32 = 1_000;
 
 #[derive(Clone, Copy, Debug, PartialEq, serde::Serialize)]
@@ -23,23 +23,24 @@ pub(super) enum RateUnit {
     Watts,
 }
 
-/// One way to write profiles.
+/// One way to express an allowance as profiles. Stations differ in which forms they accept.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct ProfileForm {
     pub(super) unit: RateUnit,
     pub(super) stack: Stack,
-    /// A `TxProfile`, which ends with the running transaction.
+    /// Whether the limit is sent as a `TxProfile`, which ends with the running transaction.
     pub(super) is_of_transaction: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Stack {
-    /// The safe state needs no clock, so it holds after a power cut, too.
+    /// The limit is stacked on a relative profile with the safe state. That needs no clock, so it also holds after a
+    /// power cut.
     OnRelative,
     OnAbsolute,
     /// One profile, whose last period is the safe state.
     Flat,
-    /// Two relative profiles. Their periods would begin anew with each transaction, so only `validTo` ends the limit.
+    /// Two relative profiles. Their periods restart with each transaction, so only `validTo` can end the limit.
     Relative,
     /// One relative profile with the limit. Only the connector can end it.
     RelativeFlat,
@@ -53,14 +54,14 @@ pub(super) enum Slot {
     Transaction,
 }
 
-/// Where profiles go, and when.
+/// The outlet that profiles are built for, and its circumstances.
 pub(super) struct Recipient {
     pub(super) version: OcppVersion,
     pub(super) outlet: u32,
-    /// The id of the running one.
+    /// The id of the running transaction.
     pub(super) transaction: Option<String>,
     pub(super) now: Timestamp,
-    /// Of the station's clock.
+    /// How far the station's clock is ahead.
     pub(super) clock_lead: SignedDuration,
 }
 
@@ -70,13 +71,15 @@ pub(super) struct Profiles {
 }
 
 impl ProfileForm {
-    /// Those that a station with these settings may accept, the best first. Watts need no assumed voltage.
+    /// Returns the forms that a station with these settings may accept, best first. Watts are preferred where
+    /// supported, because they need no assumed voltage.
     pub(super) fn candidates(units: Option<&str>, stack_level_max: Option<&str>) -> Vec<Self> {
         let units = match units.unwrap_or_default() {
             "" => vec![RateUnit::Amperes, RateUnit::Watts],
-            // "Power" or "W", as against "Current" or "A".
+            // The setting says "Power" or "W" if watts are supported, and "Current" or "A" otherwise.
             stated if stated.contains(['w', 'W']) => vec![RateUnit::Watts, RateUnit::Amperes],
-            // If it took watts for amperes, it would confirm a limit and have none.
+            // Never try watts here: a station that misread them as amperes would confirm the limit and in effect have
+            // none.
             _ => vec![RateUnit::Amperes],
         };
         let stacks = [Stack::OnRelative, Stack::OnAbsolute, Stack::Flat, Stack::Relative, Stack::RelativeFlat];
@@ -93,7 +96,7 @@ impl ProfileForm {
         !matches!(self.stack, Stack::Flat | Stack::RelativeFlat)
     }
 
-    /// The `TxProfile` that a station with this form is likeliest to accept.
+    /// Returns the form of `TxProfile` that a station which accepts this form is most likely to accept.
     pub(super) fn for_transaction(self) -> Self {
         let is_relative = matches!(self.stack, Stack::Relative | Stack::RelativeFlat);
         Self { stack: if is_relative { Stack::RelativeFlat } else { Stack::Flat }, is_of_transaction: true, ..self }
@@ -101,7 +104,7 @@ impl ProfileForm {
 }
 
 impl RateUnit {
-    /// Rounded down to whole watts, or to tenths of an ampere on each phase.
+    /// Converts a power to this unit, rounded down to whole watts or to tenths of an ampere per phase.
     pub(super) fn rate(self, power_w: f64, phases: u8) -> f64 {
         let current_a = (power_w * 10.0 / (VOLTS * f64::from(phases))).floor() / 10.0;
         match self {
@@ -113,17 +116,18 @@ impl RateUnit {
 }
 
 impl Recipient {
-    /// `None` if the allowance has no hold.
+    /// Builds the profiles for an allowance. Returns `None` if it contains no limit.
     pub(super) fn profiles(&self, allowance: &Allowance, form: ProfileForm) -> Option<Profiles> {
         let allowance = allowance.clone().leased_at(self.now).at(self.now);
         let first = *allowance.holds.first()?;
-        // It also holds at a station whose clock is a little behind, or has just been put right.
+        // Start the schedule in the past, so that it also applies if the station's clock is slightly behind or has just
+        // been corrected.
         let start = self.by_station_clock(self.now).min(self.now) - clock::TOLERANCE;
         let after_start_s = |time: Timestamp| self.by_station_clock(time).as_second() - start.as_second();
         let period = |start_s: i64, power_w| {
             let limit = json_number(form.unit.rate(power_w, allowance.phases));
             let mut period = json!({ "startPeriod": start_s, "limit": limit });
-            // Without it, a station assumes three.
+            // Without `numberPhases`, a station assumes three phases.
             if allowance.phases == 1 {
                 period["numberPhases"] = 1.into();
             }
@@ -177,7 +181,7 @@ impl Recipient {
         time.checked_add(self.clock_lead).unwrap_or(time)
     }
 
-    /// A profile replaces the one with its id.
+    /// Returns the fixed profile id of a slot, so that a new profile replaces the previous one in that slot.
     fn profile_id(&self, slot: Slot) -> u32 {
         match slot {
             Slot::Lower => 2 * self.outlet - 1,

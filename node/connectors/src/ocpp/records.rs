@@ -1,4 +1,5 @@
-//! Reads twins and tokens from the cluster, and writes sessions to it. All calls wait while the cluster is away.
+//! Reads twins and tokens from the cluster, and writes charging sessions to it. All calls wait while the cluster is
+//! unavailable.
 
 use std::collections::{BTreeSet, HashMap};
 use std::convert::Infallible;
@@ -21,13 +22,13 @@ use crate::connector::CITY;
 use crate::health::Health;
 use crate::naming::moves;
 
-/// A token that was blocked or removed is still accepted for this long.
+/// How long the list of tokens is cached. A token that was blocked or removed is still accepted for this long.
 const TOKENS_KEPT: Duration = Duration::from_secs(10);
-/// Reads of twins that share a call.
+/// Maximum number of twin reads that are batched into one call.
 const READS_PER_CALL: usize = 1_000;
-/// Between two counts of the district's records.
+/// Pause between two counts of the district's records.
 const COUNT_PAUSE: Duration = Duration::from_mins(15);
-/// From this share of the district's limit on, the connector reports a failure.
+/// The connector reports a failure once the district has this percentage of its maximum number of records.
 const NEARLY_FULL_PERCENT: usize = 80;
 
 pub(super) type TwinRead = (DeviceName, oneshot::Sender<Option<Twin>>);
@@ -40,7 +41,8 @@ pub(super) struct Records {
     tokens: Mutex<Option<TokenList>>,
 }
 
-/// Named as in OCPP. If several records have one token, the last of these counts.
+/// The status of a token, named as in OCPP. If several records have the same token, the variant that is declared last
+/// wins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize)]
 pub(super) enum TokenStatus {
     Invalid,
@@ -55,7 +57,7 @@ struct TokenList {
 }
 
 impl Records {
-    /// Give the receiver to [`Records::run`].
+    /// Checks the cluster's kinds and creates the handle. Pass the returned receiver to [`Records::run`].
     pub(super) async fn open(
         client: &Client,
         district: &str,
@@ -88,13 +90,14 @@ impl Records {
             let names = Vec::from_iter(round.iter().map(|(name, _)| name.clone()).collect::<BTreeSet<_>>());
             let twins = through_outages(|| self.client.twins_following(&names)).await?;
             for (name, answer) in round.drain(..) {
-                // The station may have gone.
+                // The station may have disconnected and dropped the receiver.
                 drop(answer.send(twins.get(&name).cloned()));
             }
         }
     }
 
-    /// Also ends the failure of a session that could not be stored. Its station's next attempt renews that.
+    /// Periodically checks that the district has capacity for more records. A successful check also clears the failure
+    /// from a session that could not be stored; the station's next attempt sets it again.
     async fn watch_capacity(&self) -> Result<Infallible, ApiError> {
         loop {
             let limit = through_outages(|| self.client.cluster_status()).await?.district_devices_max as usize;
@@ -111,15 +114,16 @@ impl Records {
         }
     }
 
-    /// Linearizable.
+    /// Reads a twin with a linearizable read.
     pub(super) async fn twin(&self, name: &DeviceName) -> anyhow::Result<Option<Twin>> {
         let (answer, answer_rx) = oneshot::channel();
         self.reads.send((name.clone(), answer)).await?;
         Ok(answer_rx.await?)
     }
 
-    /// The twin that an outlet with this id has by its name, which a person may have registered. It has that name
-    /// here also after a move. `None` also if the twin has moved here from another station.
+    /// Reads the twin that is named after the outlet `id`, which a person may have registered. The result keeps that
+    /// name even if the twin has moved. Returns `None` if there is no such twin, or if it has moved here from another
+    /// station.
     pub(super) async fn charger(&self, id: &str) -> anyhow::Result<Option<Twin>> {
         let Ok(name) = DeviceName::new(&self.district, &name_part(id)) else { return Ok(None) };
         let mut twin = self.twin(&name).await?.filter(|twin| moves::attach_refusal(&name, twin).is_none());
@@ -140,7 +144,8 @@ impl Records {
         or_empty(through_outages(|| self.client.twins(selection.clone()).collect()).await)
     }
 
-    /// A token is refused only by a list that is newer than the question, so a new card works at once.
+    /// Returns the status of a token. The cache is used only to accept a token: a refusal needs a list that was read
+    /// after this call began, so a new card works at once.
     pub(super) async fn token_status(&self, token: &str) -> Result<TokenStatus, ApiError> {
         let asked_at = Instant::now();
         let status_in = |list: &TokenList| list.by_token.get(&plain(token)).copied().unwrap_or(TokenStatus::Invalid);
@@ -166,13 +171,14 @@ impl Records {
         Ok(list)
     }
 
-    /// The stored session, or else a new one.
+    /// Returns the stored charging session with this id, or else a new one.
     pub(super) async fn session(&self, station: &str, id: &str) -> anyhow::Result<ChargingSession> {
         let record = self.twin(&DeviceName::new(&self.district, &record_name(station, id))?).await?;
         Ok(record.map_or_else(|| ChargingSession::new(station, id), ChargingSession::from))
     }
 
-    /// The session that a message belongs to. `may_have_own_id`: an end need not have the id that its start was given.
+    /// Returns the charging session that a message belongs to. `may_have_own_id` means that the station may end a
+    /// transaction with an id other than the one it was given at the start.
     pub(super) async fn session_of(
         &self,
         station: &str,
@@ -205,7 +211,8 @@ impl Records {
         }
     }
 
-    /// The session that has this end, or else the only one that can have it.
+    /// Finds the session for an end message: the one that already has this end, or else the only active one that it can
+    /// belong to.
     async fn session_ending_with(&self, station: &str, end: &Transaction) -> Result<Option<ChargingSession>, ApiError> {
         let of_station = AttributeCondition {
             attribute: charging_session::STATION.key.name.to_owned(),
@@ -222,7 +229,8 @@ impl Records {
         Ok(if sessions.len() == 1 { sessions.pop() } else { None })
     }
 
-    /// Returns after the commit. A failure is also that of the connector, and so raises its alarm.
+    /// Stores a charging session and waits for the commit. A failure also marks the connector as failing, which raises
+    /// its alarm.
     pub(super) async fn store(&self, station: &str, session: &ChargingSession) -> anyhow::Result<()> {
         let record = Device {
             name: DeviceName::new(&self.district, &record_name(station, session.id()))?.to_string(),
@@ -244,7 +252,7 @@ impl Records {
     }
 }
 
-/// Lists write the number of a card in either case, and with separators.
+/// Normalises a token, because card numbers are written in either case and with separators.
 fn plain(token: &str) -> String {
     token.replace([' ', ':', '-'], "").to_lowercase()
 }

@@ -1,6 +1,7 @@
-//! Reads the calls of stations into one form for both versions. Pure.
+//! Parses the calls of stations into one representation for both OCPP versions. Pure.
 //!
-//! It does not check them against the schemas, which many stations break: it asks only for the fields that it uses.
+//! Calls are not validated against the schemas, which many stations violate. Only the fields that are used are
+//! required.
 
 use kvarter_kit::printable;
 use serde_json::{Value as Json, json};
@@ -15,10 +16,10 @@ use crate::values;
 
 /// The highest number of a station's outlet.
 pub(super) const OUTLETS_MAX: u32 = 128;
-/// Of a token, a transaction's id or a reason. OCPP allows 36 characters.
+/// Maximum length of a token, a transaction id or a stop reason. OCPP allows 36 characters.
 const TEXT_BYTES: usize = 128;
 
-/// They need an empty result, and say nothing about an outlet. A station would repeat them after an error.
+/// Calls that say nothing about an outlet and get an empty result. If they got an error, the station would repeat them.
 const NOTIFICATIONS: [&str; 9] = [
     "ClearedChargingLimit",
     "DiagnosticsStatusNotification",
@@ -31,7 +32,7 @@ const NOTIFICATIONS: [&str; 9] = [
     "SignedFirmwareStatusNotification",
 ];
 
-/// The other calls that the standards give to stations.
+/// The remaining calls that the OCPP standards define for stations. They are answered with `NotSupported`.
 const UNSUPPORTED: [&str; 9] = [
     "Get15118EVCertificate",
     "GetCertificateStatus",
@@ -44,7 +45,7 @@ const UNSUPPORTED: [&str; 9] = [
     "SignCertificate",
 ];
 
-/// Each status, with the `connectorStatus` and the `chargingState` that it means.
+/// Each OCPP status, with the values of `connectorStatus` and `chargingState` that it maps to.
 const STATUSES: [(&str, &str, Option<&str>); 10] = [
     ("Available", "Available", Some(IDLE)),
     ("Occupied", "Occupied", None),
@@ -66,7 +67,7 @@ pub(super) enum StationRequest {
     Authorize {
         token: String,
     },
-    /// With the numbers of their outlets. Outlet 0 is the station as a whole.
+    /// Reports with the numbers of their outlets, and the result to answer with. Outlet 0 is the station as a whole.
     Reports {
         reports: Vec<(u32, OutletReport)>,
         result: Json,
@@ -93,7 +94,7 @@ impl StationRequest {
             "MeterValues" => about_outlet(report, json!({})),
             "NotifyEVChargingNeeds" => {
                 let needs = Some(needs(&payload["chargingNeeds"]));
-                // `Accepted` would promise a schedule for the whole stay.
+                // Answer `Processing`, because `Accepted` would promise a schedule for the car's whole stay.
                 about_outlet(OutletReport { needs, ..report }, json!({ "status": "Processing" }))
             }
             "NotifyEvent" => {
@@ -111,7 +112,8 @@ impl StationRequest {
         }
     }
 
-    /// Those that name their outlet, with its number. A station's own messages are taken to begin and end transactions.
+    /// Returns the reports that name an outlet, each with the outlet's number. Start and end messages are taken at face
+    /// value, without looking up their session.
     pub(super) fn into_reports(self) -> Vec<(u32, OutletReport)> {
         match self {
             Self::Reports { reports, .. } => reports.into_iter().filter(|(outlet, _)| *outlet > 0).collect(),
@@ -155,7 +157,8 @@ fn status_named(stated: &str) -> Option<(&'static str, Option<String>)> {
     Some((status, state.map(str::to_owned)))
 }
 
-/// The error or the status in an event of OCPP 2.0.1, which has the codes that its `StatusNotification` lacks.
+/// Extracts an error or a status from an OCPP 2.0.1 event. In that version, events carry the error codes that
+/// `StatusNotification` lacks.
 fn component_event(event: &Json, arrival: Arrival) -> Option<(u32, OutletReport)> {
     let component = &event["component"];
     let number = outlet(&component["evse"]["id"]).unwrap_or(0);
@@ -178,13 +181,13 @@ fn needs(needs: &Json) -> ChargingNeeds {
     }
 }
 
-/// What the messages about a transaction have in common.
+/// Parses the fields that all transaction messages have in common.
 fn transaction(stage: Stage, payload: &Json, arrival: Arrival) -> Transaction {
     let parts = ["connectorId", "timestamp", "meterStart", "meterStop"].map(|field| text(&payload[field]));
     Transaction {
         stage,
         fingerprint: parts.map(Option::unwrap_or_default).join(" "),
-        // A correction may differ when the message is repeated.
+        // Do not use a corrected time, because the correction may differ when the station repeats the message.
         time: if arrival.is_corrected() { None } else { arrival.time_of(payload) },
         token: token(payload),
         ..Transaction::default()
@@ -245,7 +248,8 @@ fn register(report: &OutletReport, context: SampleContext, register_wh: Option<f
     MeterSample { time: report.time, context, register_wh, ..MeterSample::default() }
 }
 
-/// Its meter values are readings unless earlier messages had them. From its own time on, the outlet draws nothing.
+/// Builds the request for the end of a transaction. Its meter values become readings unless earlier messages had them.
+/// From the end time on, the outlet draws no power.
 fn end(ended: Transaction, mut report: OutletReport) -> StationRequest {
     for sample in &mut report.samples {
         if sample.context == SampleContext::Periodic {

@@ -1,7 +1,7 @@
 //! The record of a charging session, and how the messages of its transaction change it. Pure.
 //!
-//! Its name follows from the station's own messages, and each of its values is written once. So a repeated message finds
-//! the same record and changes nothing, whatever has crashed in between.
+//! The record's name is derived from the station's own messages, and each value is written only once. So a repeated
+//! message finds the same record and changes nothing, even if the connector or a node crashed in between.
 
 use std::collections::BTreeMap;
 
@@ -26,15 +26,15 @@ pub(super) enum Stage {
 #[derive(Debug, Default)]
 pub(super) struct Transaction {
     pub(super) stage: Stage,
-    /// `None` in OCPP 1.6 before the central system has given it one.
+    /// The transaction's id. In OCPP 1.6, it is `None` until the central system has assigned one.
     pub(super) id: Option<String>,
-    /// The same for a repeat of this message.
+    /// A text that identifies this message, and is the same if the station repeats it.
     pub(super) fingerprint: String,
     pub(super) outlet: Option<u32>,
-    /// `None`: the station's clock is wrong.
+    /// The message's timestamp, or `None` if the station's clock is wrong.
     pub(super) time: Option<Timestamp>,
     pub(super) token: Option<String>,
-    /// The meter at the start of the transaction, and at the time of this message.
+    /// The meter reading at the start of the transaction, and (below) at the time of this message.
     pub(super) start_wh: Option<f64>,
     pub(super) register_wh: Option<f64>,
     pub(super) reason: Option<String>,
@@ -42,30 +42,31 @@ pub(super) struct Transaction {
 
 type SessionAttribute<T> = Attribute<kinds::ChargingSession, T>;
 
-/// By the names of the attributes of `charging_session`.
+/// The values of a charging session, by the attribute names of the kind `charging_session`.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct ChargingSession(pub(super) BTreeMap<String, Value>);
 
 impl Transaction {
-    /// An id for OCPP 1.6: a positive 32-bit integer. If another session of the station has it, take the next `attempt`.
+    /// Derives an OCPP 1.6 transaction id, a positive 32-bit integer, from this message. If another session of the
+    /// station has that id, call again with the next `attempt`.
     pub(super) fn derive_id(&self, station: &str, attempt: u32) -> String {
         let hash = hash(station, &format!("{} {attempt}", self.fingerprint));
         (hash % u64::from(i32::MAX.unsigned_abs()) + 1).to_string()
     }
 }
 
-/// Within its district.
+/// Returns the name of a session's record within its district.
 pub(super) fn record_name(station: &str, id: &str) -> String {
     format!("session-{:016x}", hash(station, id))
 }
 
-/// Stored names depend on it, so it must never change.
+/// Hashes a station's id with a text. The names of stored records depend on this function, so it must never change.
 fn hash(station: &str, text: &str) -> u64 {
     let digest = digest(&SHA256, format!("{}\n{text}", station.to_ascii_lowercase()).as_bytes());
     u64::from_be_bytes(*digest.as_ref().first_chunk().expect("a digest has 32 bytes"))
 }
 
-/// Rounded to milliwatt hours, which removes the noise of binary fractions.
+/// Converts to kWh, rounded to milliwatt hours to remove floating-point noise.
 fn kwh(wh: f64) -> f64 {
     (wh * 1e3).round() / 1e6
 }
@@ -101,7 +102,7 @@ impl ChargingSession {
         self.number(OUTLET)?.to_string().parse().ok()
     }
 
-    /// Such as `CP7-1, 2026-03-01 12:00 UTC`, which suits every language.
+    /// Returns a title such as `CP7-1, 2026-03-01 12:00 UTC`, which needs no translation.
     pub(super) fn title(&self) -> String {
         let outlet = self.outlet().map(|number| format!("-{number}")).unwrap_or_default();
         let time = self.value(STARTED_AT).or(self.value(ENDED_AT)).and_then(Value::time);
@@ -126,7 +127,7 @@ impl ChargingSession {
         self.text(TOKEN).eq_ignore_ascii_case(token) && self.value(AUTHORIZED) == Some(&true.into())
     }
 
-    /// Whether it already has this start or end.
+    /// Returns whether the session already includes this start or end message.
     pub(super) fn contains(&self, message: &Transaction) -> bool {
         let is_at = |attribute| message.time.is_none_or(|time| self.value(attribute) == Some(&time.as_second().into()));
         let has_time = |attribute| self.value(TIME_ESTIMATED).is_some() || is_at(attribute);
@@ -136,13 +137,14 @@ impl ChargingSession {
         self.outlet() == message.outlet && has_time(STARTED_AT) && self.number(METER_START) == message.start_wh.map(kwh)
     }
 
-    /// A station may end several transactions with one id of its own. An end that differs only in its time is a repeat.
+    /// Returns whether the session has already ended with a different message. A station may end several transactions
+    /// with the same id of its own. An end that differs only in its time is a repeat.
     pub(super) fn has_other_end(&self, message: &Transaction) -> bool {
         let has_meter = message.register_wh.is_some_and(|wh| self.number(METER_STOP) == Some(kwh(wh)));
         message.stage == Stage::Ended && self.has_ended() && !has_meter && !self.contains(message)
     }
 
-    /// Whether an end that names no transaction can be its end.
+    /// Returns whether an end message without a known transaction id could belong to this session.
     pub(super) fn can_end_with(&self, end: &Transaction) -> bool {
         let is_later = end.time.is_none_or(|time| self.number(STARTED_AT) <= Some(time.as_second() as f64));
         let has_token = end.token.as_ref().is_none_or(|token| token.eq_ignore_ascii_case(self.text(TOKEN)));
@@ -160,9 +162,10 @@ impl ChargingSession {
         self.0.insert(attribute.to_owned(), value);
     }
 
-    /// `is_accepted` is about the message's token.
+    /// Applies a message to the session. `is_accepted` says whether the message's token was accepted.
     pub(super) fn apply(&mut self, message: &Transaction, is_accepted: Option<bool>, now: Timestamp) {
-        // A transaction that begins with its authorisation has no meter until it has an outlet.
+        // A transaction that starts at authorisation has no meter reading until it gets an outlet, so the first one
+        // then is its start.
         let gets_outlet = self.is_active() && self.outlet().is_none() && message.stage == Stage::Updated;
         self.fill(METER_START, message.start_wh.map(kwh));
         if message.stage == Stage::Started || gets_outlet {
@@ -185,7 +188,8 @@ impl ChargingSession {
         }
     }
 
-    /// A driver may try a second card after one was refused. A token that was erased does not return.
+    /// Records the session's token. A driver may try a second card after the first was refused. A token that was erased
+    /// from the record is not stored again.
     fn note_token(&mut self, message: &Transaction, is_accepted: Option<bool>) {
         let (Some(token), Some(is_accepted)) = (&message.token, is_accepted) else { return };
         let is_second_try = is_accepted && message.stage == Stage::Updated;
@@ -200,7 +204,8 @@ impl ChargingSession {
         self.fill(TIME_ESTIMATED, message.time.is_none().then_some(true));
     }
 
-    /// An end that arrives later can still complete it.
+    /// Marks the session as ended, or as incomplete if its energy is unknown. An end message that arrives later can
+    /// still complete it.
     pub(super) fn close(&mut self) {
         let meters = self.number(METER_START).zip(self.number(METER_STOP));
         let energy = meters.filter(|(start, stop)| start <= stop).map(|(start, stop)| kwh((stop - start) * 1e3));

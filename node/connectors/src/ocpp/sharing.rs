@@ -1,7 +1,8 @@
 //! Lets the connectors of several servers share their stations. A station may connect to any of them.
 //!
-//! Commands go to the gateway that has attached a twin last, and a gateway that resumes its stream attaches all again.
-//! So the connector that hears a station claims its twins whenever their connectivity has changed.
+//! Commands go to the gateway that attached a twin last, and a gateway that resumes its stream attaches all its twins
+//! again. So the connector that a station is connected to claims the station's twins back whenever their connectivity
+//! changes.
 
 use std::convert::Infallible;
 use std::time::SystemTime;
@@ -18,10 +19,10 @@ use super::request::OUTLETS_MAX;
 use super::station;
 use crate::directory::Directory;
 
-/// Claims that wait, and then share a call.
+/// Maximum number of claims that wait and are then sent in one call.
 pub(super) const CLAIMS_QUEUED: usize = 1_000;
 
-/// The sender is dropped when the twin is attached.
+/// A request to attach a twin to this connector. The sender is dropped once that is done.
 pub(super) type Claim = (DeviceName, oneshot::Sender<Infallible>);
 
 pub(super) async fn claim_all(
@@ -32,7 +33,7 @@ pub(super) async fn claim_all(
     loop {
         claims.recv_many(&mut round, CLAIMS_QUEUED).await;
         let mut names: Vec<DeviceName> = round.iter().map(|(name, _)| name.clone()).collect();
-        // The directory has refused the others.
+        // Skip the twins that the directory has refused to attach.
         names.retain(|name| directory.contact(name).is_some());
         through_outages(|| directory.gateway.reclaim(&names)).await?;
         round.clear();
@@ -40,7 +41,8 @@ pub(super) async fn claim_all(
 }
 
 impl StationLink {
-    /// Finds the twins that other servers have registered. A station that merely reconnects does not name its outlets.
+    /// Finds the station's twins that other servers have registered. A station that merely reconnects does not list its
+    /// outlets.
     pub(super) async fn find_outlets(&self) -> anyhow::Result<()> {
         for number in 1..=OUTLETS_MAX {
             let twin = self.central.records.charger(&station::address(&self.id, number).id).await?;
@@ -57,7 +59,8 @@ impl StationLink {
         has_changed && state.last_seen_at.is_some_and(|last_seen_at| is_unchanged_since(twin, last_seen_at))
     }
 
-    /// Pings the station once for each attachment by another gateway. Its answer prompts a look, which claims the twin.
+    /// Pings the station once each time another gateway attaches its twin. If the station answers, that triggers a
+    /// check of its twins, which claims them back.
     pub(super) async fn ask_if_here(&self, outlet: u32, twin: &Twin) -> anyhow::Result<()> {
         let Some(connectivity) = twin.connectivity else { return Ok(()) };
         let is_due = self.station.state().note_attachment(outlet, connectivity);
@@ -76,8 +79,8 @@ impl StationLink {
     }
 }
 
-/// Whether no gateway has attached the twin after `time`. A connection that a station has left may stay open for
-/// minutes, and must not take the twin from its new one.
+/// Returns whether no gateway has attached the twin after `time`. A connection that a station has abandoned may stay
+/// open for minutes, and must not take the twin from the station's new connection.
 fn is_unchanged_since(twin: &Twin, time: Timestamp) -> bool {
     twin.connectivity.is_some_and(|connectivity| {
         let changed = connectivity.change_time.and_then(|changed| SystemTime::try_from(changed).ok());
@@ -85,7 +88,7 @@ fn is_unchanged_since(twin: &Twin, time: Timestamp) -> bool {
     })
 }
 
-/// Whether a connector has reported after `time` that it has the twin's station.
+/// Returns whether any connector has reported the twin's station as online after `time`.
 pub(super) fn has_returned_since(twin: &Twin, time: Timestamp) -> bool {
     let Some(reported) = twin.reported.iter().find(|reported| reported.attribute == OFFLINE) else { return false };
     let observed = reported.observe_time.and_then(|observed| SystemTime::try_from(observed).ok());
@@ -103,7 +106,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_connection_that_was_heard_after_the_last_attachment_takes_the_twin() {
+    fn only_a_connection_that_was_active_after_the_last_attachment_claims_the_twin() {
         let change_time = Some(SystemTime::from(at(10)).into());
         let twin =
             Twin { connectivity: Some(Connectivity { change_time, ..Connectivity::default() }), ..Twin::default() };
@@ -112,7 +115,7 @@ mod tests {
     }
 
     #[test]
-    fn a_station_is_asked_once_for_each_attachment_by_another_gateway() {
+    fn a_station_is_pinged_once_for_each_attachment_by_another_gateway() {
         let attached =
             |second| Connectivity { change_time: Some(SystemTime::from(at(second)).into()), ..Connectivity::default() };
         let mut state = station::StationState::default();
@@ -122,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn a_station_is_elsewhere_if_it_has_returned_after_it_was_last_heard_here() {
+    fn a_station_is_on_another_server_if_it_came_online_after_it_was_last_seen_here() {
         let twin = |is_offline: bool| {
             let reported = ReportedAttribute {
                 attribute: OFFLINE.to_owned(),

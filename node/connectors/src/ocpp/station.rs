@@ -20,50 +20,54 @@ use crate::connector::Order;
 use crate::observation::Address;
 use crate::trace::OrderTrace;
 
-/// Time for plugging in after the command `start_charging`.
+/// How long a driver has to plug in after the command `start_charging`.
 const START_TIMEOUT: Duration = Duration::from_mins(15);
-/// A station that was silent for longer may have got other limits from another server. It gets a ping each minute.
+/// A station that was silent for longer than this may have received other limits from another server. A connected
+/// station is pinged every minute.
 const SILENCE_MAX: SignedDuration = SignedDuration::from_mins(2);
 
-/// By their ids in lower case.
+/// All known stations, by lower-case id.
 #[derive(Default)]
 pub(super) struct Stations(Mutex<HashMap<String, Arc<Station>>>);
 
 #[derive(Default)]
 pub(super) struct Station {
     state: Mutex<StationState>,
-    /// There may be something to send.
+    /// Notified when there may be something to send to the station.
     pub(super) changed: Notify,
 }
 
 #[derive(Default)]
 pub(super) struct StationState {
     pub(super) outlets: BTreeMap<u32, Outlet>,
-    /// It has booted, and was not configured since.
+    /// Whether the station has booted and has not been configured since.
     pub(super) has_booted: bool,
-    /// It has booted or reported its own status, so the errors in its twins are outdated.
+    /// Whether the station has booted or reported its own status, which makes the errors in its twins outdated.
     pub(super) has_new_errors: bool,
     pub(super) clock: StationClock,
     /// What each outlet may draw while the cluster is out of reach.
     pub(super) allowances: BTreeMap<u32, Allowance>,
-    /// Those of limits that wait for their confirmation, by outlet.
+    /// The releases of charging limits that are not confirmed yet, by outlet.
     pub(super) releases: BTreeMap<u32, DesiredSetting>,
-    /// Those of desired values that wait for the next look at the twins, by outlet.
+    /// The traces of desired values that wait for the next check of the twins, by outlet.
     pub(super) traces: BTreeMap<u32, OrderTrace>,
-    /// With the numbers of their outlets. The cluster limits the open commands of a device.
+    /// The commands that wait to be sent, with their outlet numbers. The queue is bounded because the cluster limits
+    /// the open commands of a device.
     commands: VecDeque<(u32, DeviceCommand, OrderTrace)>,
     /// For each outlet, the token of its last remote start, and when that was made.
     start_tokens: BTreeMap<u32, (String, Instant)>,
-    /// The last one since the connector's start. It is cancelled once it has ended.
+    /// The token of the station's latest connection since the connector started. It is cancelled when that connection
+    /// ends.
     connection: Option<CancellationToken>,
     is_reported_offline: bool,
-    /// When it last connected here, or sent a frame.
+    /// When the station last connected to this server or sent a frame.
     pub(super) last_seen_at: Option<Timestamp>,
-    /// That of each outlet's twin after this connector's last claim.
+    /// The connectivity of each outlet's twin after this connector last claimed it.
     pub(super) claimed: BTreeMap<u32, Connectivity>,
-    /// That for which it was last asked whether it is still here.
+    /// The connectivity of each outlet's twin for which the station was last pinged, to check that it is still
+    /// connected here.
     asked: BTreeMap<u32, Connectivity>,
-    /// Its next frame answers that, and prompts a look at its twins.
+    /// Whether such a ping is outstanding. The station's next frame then triggers a check of its twins.
     is_asked: bool,
 }
 
@@ -72,7 +76,8 @@ pub(super) fn address(station: &str, outlet: u32) -> Address {
 }
 
 impl Stations {
-    /// With the twins of earlier runs: a station that merely reconnects does not say which outlets it has.
+    /// Creates the stations from the twins of earlier runs, because a station that merely reconnects does not list its
+    /// outlets.
     pub(super) fn with_outlets(twins: Vec<(DeviceName, Address)>) -> Self {
         let stations = Self::default();
         for (twin, address) in twins {
@@ -87,7 +92,8 @@ impl Stations {
         Arc::clone(self.0.lock().unwrap_or_else(PoisonError::into_inner).entry(id.to_ascii_lowercase()).or_default())
     }
 
-    /// Those without a connection, each once for an outage. `includes_unseen`: also those known only from earlier runs.
+    /// Returns the disconnected stations, each only once per outage. With `includes_unseen`, also returns those that
+    /// have not connected since the connector started.
     pub(super) fn take_gone(&self, includes_unseen: bool) -> Vec<Arc<Station>> {
         let mut gone = Vec::new();
         #[expect(clippy::iter_over_hash_type, reason = "each station is reported by itself")]
@@ -107,11 +113,12 @@ impl Stations {
         Some((self.named(id), outlet.parse().ok()?))
     }
 
-    /// A command waits for its station until its deadline. Desired values only prompt a look at the twin.
-    /// A release waits until the station has followed it.
+    /// Passes an order to its station. A command waits for the station until its deadline. Desired values only trigger
+    /// a check of the twin. A release waits until the station has applied it.
     pub(super) fn deliver(&self, mut order: Order, now: Timestamp) {
         let Some((station, outlet)) = self.at(&order.address) else { return };
-        // The order waits for the station, but its spans would not be exported until then.
+        // If the station is offline, end the trace now. The order still waits, but its spans would not be exported
+        // until the station is back.
         if station.state().connection.as_ref().is_none_or(CancellationToken::is_cancelled) {
             order.trace.fail("offline");
         }
@@ -138,7 +145,8 @@ impl Station {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Ends the connection before, which a mobile network often leaves open. The result is cancelled by the next one.
+    /// Registers a new connection and ends the previous one, which a mobile network often leaves open. The next
+    /// connection cancels the returned token.
     pub(super) fn connect(&self, now: Timestamp) -> CancellationToken {
         let mut state = self.state();
         for outlet in state.outlets.values_mut() {
@@ -168,7 +176,8 @@ impl Station {
         self.state().open_commands(now).pop_front()
     }
 
-    /// A command's arguments stay in history, so a remote start has no driver's token. OCPP 1.6 allows 20 characters.
+    /// Generates a one-off token for a remote start, of the 20 characters that OCPP 1.6 allows. A driver's token is not
+    /// used, because the arguments of commands are kept in the history.
     pub(super) fn make_start_token(&self, outlet: u32) -> String {
         let token = format!("REMOTE{:014X}", random() >> 8);
         self.state().start_tokens.insert(outlet, (token.clone(), Instant::now()));
@@ -182,7 +191,8 @@ impl Station {
 }
 
 impl StationState {
-    /// A new one shares the errors of the station as a whole.
+    /// Returns the outlet with this number, creating it if needed. A new outlet inherits the errors of the whole
+    /// station.
     pub(super) fn outlet(&mut self, number: u32) -> &mut Outlet {
         let of_station = self.outlets.values().next().map(|other| other.errors.station.clone());
         self.outlets.entry(number).or_insert_with(|| {
@@ -197,7 +207,8 @@ impl StationState {
         self.outlet(number).restore(twin, has_new_errors);
     }
 
-    /// Lets its outlets go on from their twins, since it may have been connected to another server.
+    /// Discards the state of the outlets so that it is restored from their twins, because the station may have been
+    /// connected to another server.
     pub(super) fn forget_progress(&mut self, now: Timestamp) {
         for outlet in self.outlets.values_mut() {
             let twin = outlet.twin.take();
@@ -210,7 +221,7 @@ impl StationState {
         }
     }
 
-    /// Returns whether the station has to be asked: another gateway has attached the outlet's twin, and that is new.
+    /// Returns whether the station must be pinged, because another gateway has newly attached the outlet's twin.
     pub(super) fn note_attachment(&mut self, outlet: u32, connectivity: Connectivity) -> bool {
         if self.claimed.get(&outlet) == Some(&connectivity) {
             return false;
@@ -220,7 +231,7 @@ impl StationState {
         is_new
     }
 
-    /// After its boot, a station reports the errors that it still has.
+    /// Clears the known errors, because after a boot the station reports those that it still has.
     pub(super) fn on_boot(&mut self) {
         self.has_booted = true;
         self.has_new_errors = true;

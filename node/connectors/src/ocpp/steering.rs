@@ -1,6 +1,7 @@
-//! Calls a station: configures its meter, passes on commands, and has `limits` keep its profiles.
+//! Makes the calls to a station: configures its meter, forwards commands, and uses `limits` to keep its charging
+//! profiles up to date.
 //!
-//! Limits are read from the twins, since deliveries do not have the safe state.
+//! Limits are read from the twins, because deliveries do not include the safe state.
 
 mod limits;
 
@@ -24,35 +25,36 @@ use super::link::{CallReply, StationLink};
 use super::{Completion, frame, meter};
 use crate::observation::Refusal;
 
-/// A station that has sent nothing for this long has reconnected without a boot.
+/// If a station sends no call within this time after connecting, it is assumed to have reconnected without a boot.
 const BOOT_TIMEOUT: Duration = Duration::from_secs(3);
 const CALL_TIMEOUT: Duration = Duration::from_secs(30);
 /// After this time without an answer, the cluster counts as out of reach.
 const CLUSTER_TIMEOUT: Duration = Duration::from_secs(3);
-/// A command outlasts a change of the leader.
+/// Timeout for reading the twin for a command. It is long enough to survive a leader election.
 const COMMAND_READ_TIMEOUT: Duration = Duration::from_secs(15);
-/// The service `charging` expects the power this often.
+/// The sampling interval that is configured in stations. The `charging` service expects a power reading this often.
 const SAMPLE_INTERVAL_S: u32 = 60;
 
 pub(super) struct Steering<'a> {
     link: &'a StationLink,
     replies: mpsc::Receiver<CallReply>,
     profiles: StationProfiles,
-    /// It has left a question about a setting unanswered. Each further one would hold up its commands.
+    /// Whether the station has left a request for a setting unanswered. No more are sent, because each would delay its
+    /// commands.
     ignores_reads: bool,
-    /// The outlets whose twins were followed on this connection.
+    /// The outlets whose twins have been checked on this connection.
     followed: BTreeSet<u32>,
 }
 
 #[derive(Debug, thiserror::Error)]
 enum SteeringError {
-    /// Certainly not done.
+    /// The station has certainly not carried out the request.
     #[error("{0}")]
     Refused(Refusal),
-    /// Perhaps done.
+    /// The request timed out, and may or may not have been carried out.
     #[error("the station does not answer")]
     Unanswered,
-    /// Perhaps done.
+    /// The reply was malformed, so the request may or may not have been carried out.
     #[error("the station's answer cannot be read")]
     Unreadable,
     /// The connection or the connector is ending.
@@ -61,7 +63,7 @@ enum SteeringError {
 }
 
 impl SteeringError {
-    /// For spans.
+    /// Returns the error code that is recorded in trace spans.
     fn code(&self) -> &'static str {
         match self {
             Self::Refused(_) => "refused",
@@ -98,7 +100,7 @@ impl<'a> Steering<'a> {
                 let configured = self.configure_meter().await;
                 self.settle("the meter's settings", configured)?;
             }
-            // Commands wait for the cluster, since they need the twin.
+            // If the cluster did not answer, commands wait, because they need the twin.
             let Some(pause) = pause else { continue };
             while let Some((outlet, command, mut trace)) = station.next_command(self.link.central.intake.now()) {
                 trace.end();
@@ -106,7 +108,7 @@ impl<'a> Steering<'a> {
                 let result = match span.around(self.execute(outlet, &command)).await {
                     Ok(()) => Ok(()),
                     Err(SteeringError::Refused(refusal)) => Err(refusal),
-                    // It expires, since its result is not known.
+                    // The result is unknown, so report none and let the command expire.
                     unknown => {
                         let _current = span.enter();
                         self.settle("a command", unknown)?;
@@ -119,7 +121,7 @@ impl<'a> Steering<'a> {
         }
     }
 
-    /// Lists a refusal in the connector's twin.
+    /// Lists a failed call in the connector's twin. Returns an error only if the connection or the connector is ending.
     fn settle(&self, what: &str, result: Result<(), SteeringError>) -> anyhow::Result<()> {
         match result {
             Err(SteeringError::Ended(error)) => return Err(error),
@@ -159,7 +161,7 @@ impl<'a> Steering<'a> {
         accepted.inspect_err(|error| span.fail(error.code()))
     }
 
-    /// `None`: the station does not say.
+    /// Reads a setting from the station. Returns `None` if the station does not provide it.
     async fn read(&mut self, setting: &StationSetting) -> anyhow::Result<Option<String>> {
         if self.ignores_reads {
             return Ok(None);
@@ -175,7 +177,8 @@ impl<'a> Steering<'a> {
         }
     }
 
-    /// A station that merely reconnects does not repeat its status, which a new connector needs.
+    /// Asks the station for its status. A restarted connector needs it, but a station that merely reconnects does not
+    /// send it again.
     async fn ask_for_status(&mut self) -> Result<(), SteeringError> {
         let station = &self.link.station;
         if station.twins().is_empty() {
@@ -189,7 +192,8 @@ impl<'a> Steering<'a> {
         Ok(())
     }
 
-    /// As delivered, many stations send only their energy, or nothing.
+    /// Configures the station to send its power regularly. With factory settings, many stations send only their energy,
+    /// or nothing.
     async fn configure_meter(&mut self) -> Result<(), SteeringError> {
         let version = self.link.version;
         let interval_s = self.read(&call::SAMPLE_INTERVAL).await?.and_then(|text| text.parse().ok());

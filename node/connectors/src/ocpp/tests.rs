@@ -1,4 +1,5 @@
-//! The pure parts, mostly with what real stations send against the standard. `test_ocpp.py` has whole stations.
+//! Tests the pure parts of the OCPP connector, mostly with the non-standard messages that real stations send.
+//! `test_ocpp.py` tests whole stations.
 
 mod meters;
 mod profiles;
@@ -83,7 +84,7 @@ fn changes_within_a_second_keep_their_order_and_a_repeat_keeps_its_time() {
 }
 
 #[test]
-fn the_other_plug_of_an_occupied_outlet_does_not_count() {
+fn the_status_of_the_other_plug_of_an_occupied_outlet_is_ignored() {
     let mut outlet = Outlet::default();
     let counts = [(2, "Occupied"), (1, "Unavailable"), (2, "Available"), (1, "Faulted")].map(|(plug, status)| {
         let payload = json!({ "evseId": 1, "connectorId": plug, "connectorStatus": status });
@@ -93,7 +94,7 @@ fn the_other_plug_of_an_occupied_outlet_does_not_count() {
 }
 
 #[test]
-fn a_clock_is_behind_only_if_its_messages_keep_their_age() {
+fn a_clock_counts_as_behind_only_if_separate_messages_show_the_same_lag() {
     let lead_min = |messages: [(i64, i64); 2]| {
         let mut clock = StationClock::default();
         for (stated, arrived) in messages {
@@ -155,7 +156,7 @@ fn a_station_is_gone_once_for_each_outage_but_not_when_it_replaces_its_connectio
 }
 
 #[test]
-fn an_outlet_that_may_have_been_at_another_server_goes_on_from_its_twin() {
+fn an_outlet_that_may_have_been_at_another_server_is_restored_from_its_twin() {
     let name = kvarter_api::DeviceName::new("garage", "cp-1").unwrap();
     let mut state = station::StationState::default();
     state.restore(1, &kvarter_api::v1::Twin::default());
@@ -166,7 +167,7 @@ fn an_outlet_that_may_have_been_at_another_server_goes_on_from_its_twin() {
 }
 
 #[test]
-fn readings_have_the_present_time_again_after_it_was_set_back() {
+fn readings_get_the_current_time_after_the_clock_was_set_back() {
     let mut outlet = Outlet::default();
     let register = |wh: u32| json!({ "evseId": 1, "meterValue": [{ "sampledValue": [{ "value": wh }] }] });
     let (number, report) =
@@ -177,7 +178,7 @@ fn readings_have_the_present_time_again_after_it_was_set_back() {
 }
 
 #[test]
-fn a_need_falls_as_the_meter_rises() {
+fn the_energy_needed_falls_as_the_meter_rises() {
     let mut outlet = Outlet::default();
     let register = |wh: u32| json!({ "evseId": 1, "meterValue": [{ "sampledValue": [{ "value": wh }] }] });
     observe(&mut outlet, "MeterValues", &register(1_000));
@@ -196,7 +197,7 @@ fn ids_and_names_of_sessions_are_the_same_in_every_release() {
 }
 
 #[test]
-fn a_session_with_a_wrong_clock_and_a_meter_that_ran_backwards_says_so() {
+fn a_session_with_a_wrong_clock_and_a_falling_meter_is_marked_as_estimated_and_incomplete() {
     let start = transaction("StartTransaction", &json!({ "connectorId": 1, "meterStart": 971, "timestamp": "1970" }));
     let stop = transaction("StopTransaction", &json!({ "transactionId": 7, "meterStop": 0, "timestamp": TIME }));
     let mut session = ChargingSession::new("CP", "7");
@@ -210,7 +211,7 @@ fn a_session_with_a_wrong_clock_and_a_meter_that_ran_backwards_says_so() {
 }
 
 #[test]
-fn an_end_finds_its_session_with_a_token_in_another_case_and_again_with_another_time() {
+fn an_end_matches_its_session_despite_a_different_token_case_or_timestamp() {
     let start = json!({ "connectorId": 1, "idTag": "AB", "meterStart": 0, "timestamp": TIME });
     let stop = |wh: u32, time: &str| {
         transaction("StopTransaction", &json!({ "idTag": "ab", "meterStop": wh, "timestamp": time }))
@@ -223,7 +224,7 @@ fn an_end_finds_its_session_with_a_token_in_another_case_and_again_with_another_
 }
 
 #[test]
-fn a_password_counts_only_for_its_station_as_text_or_as_bytes() {
+fn a_password_is_accepted_as_text_or_as_bytes_and_only_for_its_station() {
     let passwords = Passwords::parse("# Quay\r\nA:1\t4142434445464748\r\nB 0123456789abcdef\r\n").unwrap();
     let admits = |id, sent: &str| passwords.admit(id, &format!("Basic {}", BASE64_STANDARD.encode(sent)));
     assert!(admits("A:1", "A:1:4142434445464748") && admits("A:1", "A:1:ABCDEFGH"));

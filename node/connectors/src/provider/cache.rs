@@ -1,4 +1,4 @@
-//! The file in which a connector keeps a provider's data and its schedules over a restart. It may be deleted.
+//! The file in which a connector keeps a provider's data and its schedules across restarts. It is safe to delete.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -17,10 +17,10 @@ pub(super) struct Cache {
 
 #[derive(Default, Serialize, Deserialize)]
 pub(super) struct Memory<K> {
-    /// Tells the files of other areas, places, tariffs and addresses apart.
+    /// The description of the source, so that a file for another area, location, tariff or address is not used.
     source: String,
     pub(super) known: K,
-    /// By dataset.
+    /// The schedule of each dataset, by its name.
     pub(super) schedules: BTreeMap<String, Schedule>,
 }
 
@@ -29,7 +29,7 @@ impl Cache {
         Self { file: directory.join(format!("{}.json", twin.replace('/', "."))), source }
     }
 
-    /// Empty if the file is missing, damaged, or from another source.
+    /// Loads the cache. The result is empty if the file is missing, damaged, or from another source.
     pub(super) fn load<K: Default + DeserializeOwned>(&self) -> Memory<K> {
         let saved = std::fs::read(&self.file).ok().and_then(|bytes| serde_json::from_slice::<Memory<K>>(&bytes).ok());
         let own = saved.filter(|memory| memory.source == self.source);

@@ -14,7 +14,8 @@ use crate::observation::Refusal;
 pub(super) const ADDRESS: &str = "https://opendataapi.dmi.dk";
 pub(super) const CREDIT: &str = "Based on data from DMI (www.dmi.dk), CC BY 4.0";
 
-/// The provider's name, the attribute, and the factor and offset to its unit.
+/// For each instantaneous value: DMI's name for it, the attribute, and the factor and offset that convert it to the
+/// attribute's unit.
 const INSTANTS: [(&str, &str, f64, f64); 6] = [
     ("temperature-2m", weather::TEMPERATURE.key.name, 1.0, -273.15),
     ("relative-humidity-2m", weather::RELATIVE_HUMIDITY.key.name, 0.01, 0.0),
@@ -23,16 +24,17 @@ const INSTANTS: [(&str, &str, f64, f64); 6] = [
     ("wind-dir-10m", weather::WIND_DIRECTION.key.name, 1.0, 0.0),
     ("gust-wind-speed-10m", weather::GUST_SPEED.key.name, 1.0, 0.0),
 ];
-/// Millimetres since the model's run began.
+/// The parameter for precipitation, accumulated in millimetres since the start of the model run.
 const PRECIPITATION: &str = "total-precipitation";
-/// J/m² since the model's run began.
+/// The parameter for solar radiation, accumulated in J/m² since the start of the model run.
 const RADIATION: &str = "global-radiation-flux";
-/// The model's cells are 2 km wide. For a place outside of its area, DMI answers with the closest one.
+/// Maximum distance between the location and the cell that DMI returns. Cells are 2 km wide, but for a location outside
+/// the model's area, DMI returns the closest one.
 const CELL_DISTANCE_KM: f64 = 10.0;
-/// Of latitude.
+/// Length of one degree of latitude.
 const DEGREE_KM: f64 = 111.2;
 
-/// Asks for the whole latest run, so that its first time tells its age.
+/// Builds the request for the whole latest model run, so that the first time in the response shows the run's age.
 pub(super) fn request(base: &Url, place: Point) -> Request {
     let point = format!("POINT({} {})", place.longitude, place.latitude);
     let names: Vec<_> = INSTANTS.iter().map(|(name, ..)| *name).chain([PRECIPITATION, RADIATION]).collect();
@@ -41,7 +43,7 @@ pub(super) fn request(base: &Url, place: Point) -> Request {
     Request::new(base, "v1/forecastedr/collections/harmonie_dini_sf/position", &query)
 }
 
-/// Refuses an answer that is not for `place`.
+/// Parses a response. Fails if it is for a cell that is far from `place`.
 pub(super) fn forecast(body: &str, place: Option<Point>) -> Result<Forecast, Refusal> {
     let unreadable = |cause: String| format!("the answer is not one of DMI: {cause}");
     let answer: Json = serde_json::from_str(body).map_err(|error| unreadable(error.to_string()))?;
@@ -80,7 +82,8 @@ fn check_cell(coordinates: &Json, place: Point) -> Result<(), Refusal> {
     ))
 }
 
-/// What each hour adds to a sum, times `factor`. The model's rounding can let a sum fall slightly.
+/// Converts a running sum to hourly amounts, multiplied by `factor`. Amounts are clamped at 0, because rounding in the
+/// model can make a sum fall slightly.
 fn hourly(sums: &Series, factor: f64) -> Series {
     let added = |(time_s, sum): (&i64, &f64)| {
         let amount = sums.get(&(time_s + HOUR_S))? - sum;

@@ -26,10 +26,11 @@ struct Records<R> {
     records: Vec<R>,
 }
 
-/// A price in EUR/MWh for a quarter hour, or grams of CO2 in a kWh for five minutes.
+/// One record of a response: a price in EUR/MWh for a quarter hour, or grams of CO2 per kWh for five minutes.
 #[derive(Deserialize)]
 struct Record {
-    /// In UTC, without `Z`. The Danish time beside it is ambiguous on the day with 25 hours.
+    /// The time in UTC, without `Z`. The record's Danish time is not used, because it is ambiguous on the day with 25
+    /// hours.
     #[serde(rename = "TimeUTC", alias = "Minutes5UTC")]
     time: String,
     #[serde(rename = "PriceArea")]
@@ -56,7 +57,7 @@ fn request(base: &Url, dataset: &str, sort: &str, area: &str, days_s: Range<i64>
     Request::new(base, &format!("dataset/{dataset}"), &query)
 }
 
-/// EUR/MWh by quarter hour; not empty.
+/// Parses the prices in EUR/MWh for each quarter hour. Fails if there are none.
 pub(super) fn prices(body: &str, area: &str) -> Result<Series, Refusal> {
     let prices = values(body, area)?;
     match prices.keys().find(|time_s| *time_s % QUARTER_S != 0) {
@@ -65,7 +66,7 @@ pub(super) fn prices(body: &str, area: &str) -> Result<Series, Refusal> {
     }
 }
 
-/// g/kWh as the means of quarter hours; not empty.
+/// Parses the CO2 intensity in g/kWh, averaged over each quarter hour. Fails if there are no values.
 pub(super) fn co2(body: &str, area: &str) -> Result<Series, Refusal> {
     let mut quarters = BTreeMap::<i64, Vec<f64>>::new();
     for (time_s, grams) in values(body, area)? {
@@ -90,7 +91,7 @@ pub(super) fn records<R: DeserializeOwned>(body: &str) -> Result<Vec<R>, Refusal
     serde_json::from_str::<Records<R>>(body).map(|answer| answer.records).map_err(|error| unreadable(&error))
 }
 
-/// The answers that follow each other in a file, each with its dataset.
+/// Splits a file of consecutive saved responses, and identifies the dataset of each.
 pub(super) fn saved_answers(recording: &str) -> Result<Vec<(Dataset, String)>, Refusal> {
     let columns = [("TimeUTC", Dataset::DayAhead), ("Minutes5UTC", Dataset::Co2), ("ValidFrom", Dataset::Tariffs)];
     let recognise = |answer: serde_json::Result<Json>| {

@@ -17,15 +17,16 @@ pub(super) const ADDRESS: &str = "https://web-api.tp.entsoe.eu";
 pub(super) const CREDIT: &str = "Source: ENTSO-E Transparency Platform (transparency.entsoe.eu)";
 
 const EIC_LETTERS: usize = 16;
-/// The contract type; intraday auctions have the same document type.
+/// The contract type of day-ahead prices. It is needed because intraday auctions have the same document type.
 const DAY_AHEAD: &str = "A01";
 /// The curve type in which a position that is left out repeats the price before it.
 const REPEATING_CURVE: &str = "A03";
-/// A period is a day. This bounds what a small answer can expand to.
+/// Maximum length of a period, which is normally one day. The limit bounds how much data a small response can expand
+/// to.
 const PERIOD_LONGEST_S: i64 = 7 * DAY_S;
 const REASON_BYTES: usize = 200;
 
-/// A publication, or an acknowledgement with the reason why there is none.
+/// A response: either published prices, or an acknowledgement with the reason why there are none.
 #[derive(Deserialize)]
 struct Document {
     #[serde(rename = "TimeSeries", default)]
@@ -75,7 +76,7 @@ struct Interval {
 
 #[derive(Deserialize)]
 struct PricePoint {
-    /// From 1.
+    /// The number of the interval within its period, starting at 1.
     position: i64,
     #[serde(rename = "price.amount")]
     price: f64,
@@ -107,7 +108,8 @@ pub(super) fn request(base: &Url, zone: &str, token: &str, days_s: Range<i64>) -
     Request { token: Some(token.to_owned()), ..Request::new(base, "api", &query) }
 }
 
-/// EUR/MWh by quarter hour; not empty. Where resolutions overlap, the finest counts.
+/// Parses the prices in EUR/MWh for each quarter hour. Where resolutions overlap, the finest wins. Fails if there are
+/// no prices.
 pub(super) fn prices(body: &str, zone: &str) -> Result<Series, Refusal> {
     let document: Document =
         quick_xml::de::from_str(body).map_err(|error| format!("the answer is not one of ENTSO-E: {error}"))?;
@@ -201,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn a_position_that_is_left_out_repeats_only_in_the_curve_type_that_says_so() {
+    fn an_omitted_position_repeats_the_previous_price_only_in_the_repeating_curve_type() {
         let day = |curve| series(curve, "2026-10-25T23:00Z", "PT15M", &[(1, 10.0), (3, -2.5)]);
         let repeated = read(&day("<curveType>A03</curveType>")).unwrap();
         assert_eq!(repeated[..3], [(0, 10.0), (1, 10.0), (2, -2.5)]);
@@ -210,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn the_finest_resolution_of_the_coupled_day_ahead_auction_counts() {
+    fn the_finest_resolution_of_the_coupled_day_ahead_auction_is_used() {
         let hour = |extra, resolution, price| series(extra, "2026-10-24T23:00Z", resolution, &[(1, price)]);
         let name = "classificationSequence_AttributeInstanceComponent.position";
         let second = format!("<{name}>2</{name}>");
@@ -221,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_without_usable_prices_says_why() {
+    fn an_answer_without_usable_prices_is_refused_with_a_reason() {
         let hour = series("", "2026-10-24T23:00Z", "PT60M", &[(1, 5.0)]);
         for (series, expected) in [
             ("<Reason><code>999</code><text>No matching data found</text></Reason>".to_owned(), "(No matching data"),

@@ -1,4 +1,5 @@
-//! One HTTP call to a provider, bounded in size and time. No text that leaves this file has the request's token.
+//! Makes one HTTP call to a provider, with limits on size and time. The request's token is removed from every text that
+//! this file returns.
 
 use std::io::Read as _;
 use std::time::Duration;
@@ -16,7 +17,7 @@ use url::{Host, Url};
 use crate::key_error::suspect;
 
 const CALL_TIMEOUT: Duration = Duration::from_secs(30);
-/// Before and after decompression.
+/// Maximum size of a response, both before and after decompression.
 const ANSWER_BYTES_MAX: usize = 4 << 20;
 const REDIRECTS_MAX: usize = 3;
 /// How much of the text of an error answer is quoted.
@@ -26,10 +27,10 @@ pub(crate) struct Fetcher {
     client: reqwest::Client,
 }
 
-/// Not `Debug`, since it may have a token.
+/// A request to a provider. It does not implement `Debug`, because it may contain a token.
 pub(crate) struct Request {
     pub(super) url: Url,
-    /// A secret in the query.
+    /// The secret in the URL's query, if any.
     pub(super) token: Option<String>,
     /// Whether the address is always the same, so that `If-Modified-Since` applies.
     pub(super) is_conditional: bool,
@@ -37,11 +38,11 @@ pub(crate) struct Request {
 
 #[derive(Debug, Default)]
 pub(super) struct Answer {
-    /// `None`: not modified.
+    /// The response body, or `None` if the server answered "Not Modified".
     pub(super) body: Option<String>,
     pub(super) expires_s: Option<i64>,
     pub(super) last_modified: Option<String>,
-    /// Status 203, with which MET Norway announces the end of a product.
+    /// Whether the status was 203, with which MET Norway announces that a product will be withdrawn.
     pub(super) is_deprecated: bool,
 }
 
@@ -49,7 +50,7 @@ pub(super) struct Answer {
 pub(crate) struct Failure {
     pub(crate) reason: String,
     pub(crate) retry_at_s: Option<i64>,
-    /// The server has sent a status, so this machine reaches it.
+    /// Whether the server sent an HTTP status, which shows that this machine can reach it.
     pub(super) is_answered: bool,
     /// The settings that may be wrong, besides the address.
     pub(crate) suspected_keys: &'static [&'static str],
@@ -94,13 +95,13 @@ impl Fetcher {
             client = client.no_proxy();
         }
         if base.scheme() == "http" {
-            // The machine then needs no certificate authorities.
+            // Plain HTTP needs no certificate authorities, so do not require the machine to have any.
             client = client.tls_certs_only([]);
         }
         Ok(Self { client: client.build().context("HTTPS cannot be set up")? })
     }
 
-    /// The bytes at `url`. A failure quotes nothing of the request or the answer, since either may have a key.
+    /// Downloads `url`. An error quotes nothing from the request or the response, because either may contain a key.
     pub(crate) async fn download(&self, url: &Url, headers: &HeaderMap, bytes_max: usize) -> Result<Vec<u8>, Failure> {
         let call = self.client.get(url.clone()).header(ACCEPT_ENCODING, "gzip").headers(headers.clone());
         let response = call.send().await.map_err(cause)?;
@@ -214,7 +215,7 @@ fn explain(status: StatusCode, body: &str) -> String {
         _ if status.is_redirection() => ": only redirects within the server are followed, so set --url",
         _ => "",
     };
-    // ENTSO-E has the reason deep in a document.
+    // ENTSO-E gives the reason in a `text` element deep inside an XML document.
     let text = body.split_once("<text>").and_then(|(_, rest)| rest.split('<').next()).unwrap_or(body).trim();
     let is_readable = !text.is_empty() && !text.starts_with('<');
     let excerpt = if is_readable { format!(" ({})", printable(text, EXCERPT_BYTES)) } else { String::new() };
@@ -248,7 +249,8 @@ mod tests {
 
     const MODIFIED: &str = "Thu, 01 Jan 1970 00:01:00 GMT";
 
-    /// Calls a local server that gives this answer. Also returns the head of the request.
+    /// Calls a local server that sends this response. Returns the result and the head of the request that the server
+    /// received.
     async fn exchange(head: &str, body: &[u8]) -> (Result<Answer, Failure>, String) {
         kvarter_testing::use_ring();
         let _frozen = FrozenTime::begin();
@@ -261,7 +263,7 @@ mod tests {
             let mut asked = String::new();
             while socket.read_line(&mut asked).await.unwrap() > 2 {}
             let head = format!("HTTP/1.1 {head}\r\ncontent-length: {}\r\n\r\n", body.len());
-            // The client leaves if the answer is too large.
+            // Ignore a write error: the client disconnects if the response is too large.
             drop(socket.write_all(&[head.as_bytes(), body].concat()).await);
             asked
         };

@@ -13,7 +13,8 @@ use crate::observation::Refusal;
 pub(super) const ADDRESS: &str = "https://api.met.no";
 pub(super) const CREDIT: &str = "Based on data from MET Norway (api.met.no), CC BY 4.0";
 
-/// The provider's name, the attribute, and the factor to its unit.
+/// For each instantaneous value: MET Norway's name for it, the attribute, and the factor that converts it to the
+/// attribute's unit.
 const INSTANTS: [(&str, &str, f64); 6] = [
     ("air_temperature", weather::TEMPERATURE.key.name, 1.0),
     ("relative_humidity", weather::RELATIVE_HUMIDITY.key.name, 0.01),
@@ -26,7 +27,7 @@ const INSTANTS: [(&str, &str, f64); 6] = [
 pub(super) fn request(base: &Url, place: Point) -> Request {
     let latitude = place.latitude.to_string();
     let longitude = place.longitude.to_string();
-    // `compact` has no gusts.
+    // Use the `complete` product, because `compact` has no wind gusts.
     let path = "weatherapi/locationforecast/2.0/complete";
     Request { is_conditional: true, ..Request::new(base, path, &[("lat", &latitude), ("lon", &longitude)]) }
 }

@@ -1,4 +1,5 @@
-//! The loop of a connector that polls: calls what is due, reports what holds now, and says what is wrong.
+//! The main loop of a polling connector: makes the calls that are due, reports the current values, and reports
+//! problems.
 
 use std::time::Duration;
 
@@ -13,7 +14,7 @@ use super::schedule::{Moment, Schedule};
 use super::series::{floor, timestamp};
 use crate::observation::{Field, Refusal};
 
-/// The clock, randomness, the provider's server, the cluster and the log.
+/// The poller's interface to the outside: the clock, randomness, the provider's server, the cluster and the log.
 pub(super) trait Outside {
     fn now_s(&self) -> i64;
 
@@ -21,10 +22,10 @@ pub(super) trait Outside {
 
     async fn call(&self, request: &Request, last_modified: Option<&str>) -> Result<Answer, Failure>;
 
-    /// Waits for the commit, and returns the refusals.
+    /// Reports `fields` to the cluster, waits for the commit, and returns the refusals.
     async fn report(&self, fields: Vec<Field>) -> anyhow::Result<Vec<Refusal>>;
 
-    /// Empty: the source works.
+    /// Sets the connector's current problems. An empty list means that the source works.
     fn set_problems(&self, problems: &[String]);
 
     fn log(&self, line: &str);
@@ -40,9 +41,9 @@ pub(super) struct Poller<'a, P: Provider, O> {
     test_pause_s: Option<i64>,
     /// The current values that the cluster has.
     reported: Vec<Field>,
-    /// Why it refused the last report.
+    /// Why the cluster refused values of the last report.
     refusals: Vec<Refusal>,
-    /// The lines that have been logged and still hold.
+    /// The log lines that still apply, so that they are not logged again.
     notes: Vec<String>,
 }
 
@@ -74,7 +75,7 @@ impl<'a, P: Provider, O: Outside> Poller<'a, P, O> {
     /// Runs until `stop` is cancelled. A report that has begun is finished.
     pub(super) async fn run(mut self, stop: &CancellationToken) -> anyhow::Result<()> {
         while !stop.is_cancelled() {
-            // A slow provider does not hold up what is known already.
+            // Report before calling, so that a slow provider does not delay the values that are already known.
             self.report().await?;
             if stop.run_until_cancelled(self.call_due()).await.is_none() {
                 break;
@@ -124,7 +125,7 @@ impl<'a, P: Provider, O: Outside> Poller<'a, P, O> {
         self.save();
     }
 
-    /// Returns when the answer expires.
+    /// Adds a response to the known data, and returns when the response expires.
     fn read(&mut self, dataset: P::Dataset, answer: Answer) -> Result<Option<i64>, Failure> {
         if answer.is_deprecated {
             let warning = format!("{dataset} is deprecated and will be withdrawn (status 203): upgrade Kvarter");
@@ -160,13 +161,14 @@ impl<'a, P: Provider, O: Outside> Poller<'a, P, O> {
         self.notes = notes;
         if !self.refusals.is_empty() {
             problems.push(format!("the last readings were refused: {}", self.refusals.join("; ")));
-            // They are sent again after the pause.
+            // Forget what was reported, so that the values are sent again after the pause.
             self.reported.clear();
         }
         self.outside.set_problems(&problems);
     }
 
-    /// Until the next call or the next full minute, so that each step is met also if the machine's clock is set.
+    /// Returns the time until the next call or the next full minute. Waking every minute ensures that no interval is
+    /// missed, even if the machine's clock is changed.
     fn pause(&self) -> Duration {
         let now_s = self.outside.now_s();
         let calls_s = self.memory.schedules.values().map(|schedule| schedule.due_s);
@@ -174,7 +176,7 @@ impl<'a, P: Provider, O: Outside> Poller<'a, P, O> {
         Duration::from_secs(u64::try_from(wake_s - now_s).unwrap_or(0))
     }
 
-    /// Returns whether the cache was written.
+    /// Writes the cache file, and returns whether that succeeded.
     fn save(&self) -> bool {
         let Err(error) = self.cache.save(&self.memory) else { return true };
         let warning = format!(

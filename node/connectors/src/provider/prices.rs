@@ -1,4 +1,5 @@
-//! `kvarter connect prices`: day-ahead prices, tariffs and CO2 as the values of an `electricity_price`.
+//! `kvarter connect prices`: reports day-ahead prices, tariffs and CO2 intensity to a twin of the kind
+//! `electricity_price`.
 
 use std::fmt;
 use std::path::PathBuf;
@@ -21,15 +22,15 @@ use crate::observation::{Field, Refusal};
 
 /// The hour of the market's day from which the next day's prices are published.
 const PUBLICATION_HOUR: i8 = 13;
-/// The hour from which their absence is a failure.
+/// The hour of the market's day from which missing prices for the next day count as a failure.
 const LATE_HOUR: i8 = 16;
-/// Between calls while prices or CO2 are missing.
+/// Pause between calls while prices or CO2 values are missing.
 const MISSING_PAUSE_S: i64 = 10 * MINUTE_S;
-/// So many prices fit into `comingPrices`. The market publishes at most 35 hours ahead.
+/// Maximum number of hourly prices in `comingPrices`. The market publishes at most 35 hours ahead.
 const COMING_HOURS: i64 = 48;
-/// `quarterPrices` covers the hour of its reading and a day.
+/// The period that `quarterPrices` covers: the current hour and one more day.
 const QUARTERS_S: i64 = HOUR_S + DAY_S;
-/// What is kept before the first time of a new answer.
+/// How much old data is kept before the first time of a new response.
 const PAST_S: i64 = DAY_S;
 
 const EXAMPLES: &str = "\
@@ -75,10 +76,10 @@ pub(super) enum Publisher {
 pub(crate) struct Prices {
     pub(super) publisher: Publisher,
     pub(super) base: Url,
-    /// As the publisher writes it.
+    /// The price area, as the publisher writes it.
     pub(super) area: String,
     pub(super) tariffs: Vec<Tariff>,
-    /// Empty unless ENTSO-E is called.
+    /// The security token for ENTSO-E. Empty for other publishers.
     pub(super) token: String,
 }
 
@@ -92,9 +93,9 @@ pub(crate) enum Dataset {
 
 #[derive(Default, Serialize, Deserialize)]
 pub(crate) struct KnownPrices {
-    /// EUR/MWh by quarter hour.
+    /// The day-ahead price in EUR/MWh for each quarter hour.
     day_ahead: Series,
-    /// g/kWh by quarter hour.
+    /// The CO2 intensity in g/kWh for each quarter hour.
     co2: Series,
     tariffs: Vec<TariffPeriod>,
 }
@@ -137,7 +138,8 @@ impl PricesArguments {
                     None if is_dry_run => String::new(),
                     None => bail!("ENTSO-E needs a security token: put it into a file, and set --token-file FILE"),
                 };
-                // Other characters would be encoded in the address, and not be found in a text that repeats it.
+                // Allow only characters that need no URL encoding. An encoded token could not be found and removed from
+                // error messages.
                 let is_plain = token.chars().all(|letter| letter.is_ascii_alphanumeric() || "-_.".contains(letter));
                 ensure!(
                     is_plain && (is_dry_run || !token.is_empty()),
@@ -152,13 +154,15 @@ impl PricesArguments {
 }
 
 impl Prices {
-    /// EUR/MWh in the quarter hour that begins at `time_s`. `None` also if a tariff is not known.
+    /// Returns the price including tariffs, in EUR/MWh, for the quarter hour that begins at `time_s`. Returns `None` if
+    /// the day-ahead price or a tariff is unknown.
     fn price(&self, known: &KnownPrices, time_s: i64) -> Option<f64> {
         let tariffs = self.tariffs.iter().map(|tariff| tariff.price(&known.tariffs, time_s));
         Some(known.day_ahead.get(&time_s)? + tariffs.sum::<Option<f64>>()?)
     }
 
-    /// The means of the hours after the one that begins at `hour_s`, up to the first that lacks a quarter.
+    /// Returns the mean price of each hour after the one that begins at `hour_s`, up to the first hour with a missing
+    /// price.
     fn coming_prices(&self, known: &KnownPrices, hour_s: i64) -> Vec<f64> {
         let hourly = |hour_s: i64| {
             let quarters = steps(hour_s, hour_s + HOUR_S, QUARTER_S).map(|time_s| self.price(known, time_s));
@@ -177,7 +181,7 @@ impl Prices {
         steps(hour_s, hour_s + QUARTERS_S, QUARTER_S).filter_map(row).flatten().collect()
     }
 
-    /// The first tariff that is missing in the time for which there are day-ahead prices.
+    /// Describes the first tariff that is missing within the period for which day-ahead prices are known.
     fn missing_tariff(&self, known: &KnownPrices, now_s: i64) -> Option<String> {
         let first_s = floor(now_s, QUARTER_S);
         steps(first_s, known.end_s(now_s).max(first_s + QUARTER_S), QUARTER_S).find_map(|time_s| {
@@ -249,7 +253,7 @@ impl Provider for Prices {
                 now_s + if quarters.all(is_known) { DAY_S / 2 } else { HOUR_S }
             }
             Dataset::DayAhead | Dataset::Entsoe => {
-                // The day before the first one with a gap; after its publication hour, the gap should be filled.
+                // The first missing price is published on the day before it applies, at the publication hour.
                 let published_s = market_time_s(known.end_s(now_s), -1, PUBLICATION_HOUR);
                 if published_s > now_s { published_s.min(now_s + DAY_S) } else { now_s + MISSING_PAUSE_S }
             }
@@ -324,13 +328,14 @@ impl fmt::Display for Dataset {
     }
 }
 
-/// `hour` o'clock on the market's day that is `days` after the one of `time_s`. A day has 23, 24 or 25 hours.
+/// Returns `hour` o'clock in the market's time zone, `days` days after the day of `time_s`. A day can have 23, 24 or 25
+/// hours.
 fn market_time_s(time_s: i64, days: i32, hour: i8) -> i64 {
     let date = timestamp(time_s).to_zoned(market_zone()).date().saturating_add(days.days());
     date.at(hour, 0, 0, 0).to_zoned(market_zone()).map_or(time_s, |time| time.timestamp().as_second())
 }
 
-/// A partial answer takes nothing away.
+/// Adds a response to the `known` series and drops old values. A partial response removes no current ones.
 fn merge(known: &mut Series, answer: Series) {
     let first_s = answer.keys().next().copied().unwrap_or(0);
     known.retain(|time_s, _| *time_s >= first_s - PAST_S);

@@ -1,4 +1,4 @@
-//! When a dataset is called next: the providers' rules on limits and caching. Pure.
+//! Decides when a dataset is called next, following the providers' rules on rate limits and caching. Pure.
 
 use std::time::Duration;
 
@@ -6,11 +6,11 @@ use kvarter_conventions::Backoff;
 use kvarter_conventions::time::{DAY_S, HOUR_S, MINUTE_S};
 use serde::{Deserialize, Serialize};
 
-/// The strictest limit that Energi Data Service has had is one call a minute.
+/// Minimum pause between calls. The strictest limit that Energi Data Service has had is one call per minute.
 const PAUSE_MIN_S: i64 = MINUTE_S;
-/// A later `Retry-After` or `Expires` is taken for a mistake.
+/// Maximum wait that a server can request. A later `Retry-After` or `Expires` is assumed to be a mistake.
 const WAIT_MAX_S: i64 = DAY_S;
-/// Installations spread their calls over this time.
+/// Maximum random delay of a call, so that installations do not all call at the same time.
 const JITTER_S: i64 = 3 * MINUTE_S;
 /// No call is planned this close to a full hour, when most other clients call.
 const FULL_HOUR_MARGIN_S: i64 = MINUTE_S;
@@ -22,27 +22,27 @@ const BACKOFF: Backoff = Backoff { first: Duration::from_secs(120), max: Duratio
 pub(super) struct Schedule {
     /// When the next call is planned.
     pub(super) due_s: i64,
-    /// Before this, the provider's rules allow no call. 0: there has been none.
+    /// The earliest time at which the provider's rules allow another call. 0 if there has been no call yet.
     allowed_s: i64,
-    /// When these times were set.
+    /// When `due_s` and `allowed_s` were set.
     #[serde(default)]
     planned_s: i64,
     /// Consecutive calls without a usable answer.
     failures: u32,
-    /// When the first of them ended.
+    /// When the first of the consecutive failed calls ended.
     failing_since_s: Option<i64>,
     /// Why the last call failed.
     pub(super) error: Option<String>,
-    /// Of the last answer that was used.
+    /// The `Last-Modified` header of the last response that was used.
     pub(super) last_modified: Option<String>,
 }
 
-/// The circumstances of a change of a schedule.
+/// The inputs for updating a schedule: the time, a random number, and any pause that a test has set.
 #[derive(Clone, Copy)]
 pub(super) struct Moment {
     pub(super) now_s: i64,
     pub(super) random: u64,
-    /// `--poll-every`: replaces each pause that the server has not asked for.
+    /// The value of `--poll-every`. It replaces every pause except those that the server requests.
     pub(super) test_pause_s: Option<i64>,
 }
 
@@ -64,12 +64,14 @@ impl Schedule {
         }
     }
 
-    /// A plan from a clock that was ahead no longer counts.
+    /// Returns whether a call is due. It also is if the schedule was made in the future, by a clock that has since been
+    /// set back.
     pub(super) fn is_due(&self, now_s: i64) -> bool {
         self.due_s <= now_s || self.planned_s > now_s + MINUTE_S
     }
 
-    /// For a start that cannot know when the last call was.
+    /// Delays the first call by the minimum pause. This is for a connector without a cache, which cannot know when it
+    /// last called.
     pub(super) fn delay_first_call(&mut self, moment: Moment) {
         self.due_s = self.due_s.max(moment.now_s + moment.test_pause_s.unwrap_or(PAUSE_MIN_S));
     }
@@ -87,7 +89,7 @@ impl Schedule {
         self.plan(wanted_s, expires_s, moment);
     }
 
-    /// `asked_s` is from `Retry-After` or `Expires`.
+    /// Records a failed call and plans a retry. `asked_s` is the time from `Retry-After` or `Expires`.
     pub(super) fn fail(&mut self, error: String, asked_s: Option<i64>, moment: Moment) {
         self.failures = self.failures.saturating_add(1);
         self.failing_since_s.get_or_insert(moment.now_s);
@@ -104,7 +106,7 @@ impl Schedule {
             self.due_s = self.allowed_s;
             return;
         }
-        // A first retry comes soon: data that is lacking for two minutes is an alarm.
+        // Use less jitter for the first retry, because data that is missing for two minutes raises an alarm.
         let spread_s = if self.failures == 1 { MINUTE_S / 2 } else { JITTER_S };
         let jitter_s = (moment.random % spread_s.cast_unsigned()).cast_signed();
         self.due_s = wanted_s.max(self.allowed_s) + jitter_s;

@@ -1,4 +1,4 @@
-//! Values by time, and the steps of the clock. Pure.
+//! Time series, and helpers for fixed intervals such as quarter hours. Pure.
 
 use std::collections::BTreeMap;
 
@@ -11,17 +11,17 @@ use crate::observation::{Field, Refusal, quoted};
 
 pub(super) const QUARTER_S: i64 = 15 * MINUTE_S;
 
-/// The years 2000 to 2200. Within them, no calculation with days fails.
+/// The accepted range of times: the years 2000 to 2200. Within it, date arithmetic cannot fail.
 const PLAUSIBLE_TIMES_S: std::ops::Range<i64> = 946_684_800..7_258_118_400;
 
 pub(super) type Series = BTreeMap<i64, f64>;
 
-/// The beginning of the step that contains `time_s`.
+/// Rounds `time_s` down to a multiple of `step_s`.
 pub(super) fn floor(time_s: i64, step_s: i64) -> i64 {
     time_s - time_s.rem_euclid(step_s)
 }
 
-/// The beginnings of the steps from `first_s` to before `end_s`.
+/// Returns the times from `first_s` up to but excluding `end_s`, at intervals of `step_s`.
 pub(super) fn steps(first_s: i64, end_s: i64, step_s: i64) -> impl Iterator<Item = i64> {
     std::iter::successors(Some(first_s), move |time_s| Some(time_s + step_s)).take_while(move |time_s| *time_s < end_s)
 }
@@ -30,12 +30,12 @@ pub(super) fn timestamp(time_s: i64) -> Timestamp {
     Timestamp::from_second(time_s).unwrap_or(Timestamp::MAX)
 }
 
-/// The zone of Danish tariffs, and of the days of the European day-ahead market.
+/// Returns the time zone of Danish tariffs and of the European day-ahead market.
 pub(super) fn market_zone() -> TimeZone {
     TimeZone::get("Europe/Copenhagen").expect("the time zones are bundled")
 }
 
-/// Reads a time with `Z`, or one in UTC without it.
+/// Parses a time in UTC, with or without a trailing `Z`.
 pub(super) fn parse_time(text: &str) -> Result<i64, Refusal> {
     let time = text.parse::<Timestamp>().or_else(|_| format!("{text}Z").parse());
     let time_s = time.ok().map(Timestamp::as_second).filter(|time_s| PLAUSIBLE_TIMES_S.contains(time_s));

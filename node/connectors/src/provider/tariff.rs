@@ -1,4 +1,4 @@
-//! Danish tariffs for each kWh, from the dataset `DatahubPricelist` of Energi Data Service. Pure.
+//! Danish per-kWh tariffs, from the dataset `DatahubPricelist` of Energi Data Service. Pure.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -16,12 +16,12 @@ use kvarter_conventions::DKK_PER_EUR;
 
 const KWH_PER_MWH: f64 = 1_000.0;
 const GLN_DIGITS: usize = 13;
-/// The charge type of tariffs. Subscriptions and fees are not for a kWh, and may have the same codes.
+/// The charge type of tariffs. Subscriptions and fees are not charged per kWh, but may have the same codes.
 const PER_KWH: &str = "D03";
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) struct Tariff {
-    /// The Global Location Number of its owner.
+    /// The Global Location Number of the company that charges the tariff.
     gln: String,
     code: String,
 }
@@ -30,9 +30,9 @@ pub(super) struct Tariff {
 pub(super) struct TariffPeriod {
     tariff: Tariff,
     from_s: i64,
-    /// Excluded.
+    /// The end of the period (exclusive), or `None` if it has no end.
     until_s: Option<i64>,
-    /// DKK/kWh by the hour of the Danish clock.
+    /// The tariff in DKK/kWh for each hour of the day, in Danish time.
     hourly: [f64; 24],
 }
 
@@ -43,15 +43,15 @@ struct Record {
     gln: String,
     charge_type: Option<String>,
     charge_type_code: String,
-    /// In Danish time.
+    /// The start of the period, in Danish time.
     valid_from: String,
     valid_to: Option<String>,
-    /// Has `Price1` to `Price24`. One that is null means `Price1`.
+    /// The remaining columns, including the hourly `Price1` to `Price24`. A null price means the same as `Price1`.
     #[serde(flatten)]
     columns: BTreeMap<String, Json>,
 }
 
-/// Reads `GLN:CODE,CODE`.
+/// Parses a `--tariff` option of the form `GLN:CODE,CODE`.
 pub(super) fn parse(text: &str) -> Result<Vec<Tariff>, String> {
     let (gln, codes) = text.split_once(':').unwrap_or((text, ""));
     let tariffs: Vec<_> =
@@ -63,7 +63,8 @@ pub(super) fn parse(text: &str) -> Result<Vec<Tariff>, String> {
     Ok(tariffs)
 }
 
-/// Asks for all periods: `start` would leave out the current one, which began earlier.
+/// Builds the request for all periods of these tariffs. A `start` filter would omit the current period, which began
+/// earlier.
 pub(super) fn request(base: &Url, tariffs: &[Tariff]) -> Request {
     let glns: BTreeSet<_> = tariffs.iter().map(|tariff| &tariff.gln).collect();
     let codes: BTreeSet<_> = tariffs.iter().map(|tariff| &tariff.code).collect();
@@ -100,7 +101,7 @@ fn danish_time_s(text: &str) -> Result<i64, Refusal> {
 }
 
 impl Tariff {
-    /// EUR/MWh at `time_s`. Of periods that overlap, the one that began last counts.
+    /// Returns the tariff at `time_s` in EUR/MWh. If periods overlap, the one that began last wins.
     pub(super) fn price(&self, periods: &[TariffPeriod], time_s: i64) -> Option<f64> {
         let holds = |period: &&TariffPeriod| {
             period.tariff == *self && (period.from_s..period.until_s.unwrap_or(i64::MAX)).contains(&time_s)

@@ -1,4 +1,4 @@
-//! `kvarter connect weather`: an hourly forecast for one place as the values of a `weather`.
+//! `kvarter connect weather`: reports an hourly forecast for one location to a twin of the kind `weather`.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -16,13 +16,14 @@ use super::{Polling, PollingArguments, Provider, dmi, met};
 use crate::key_error::suspect;
 use crate::observation::{Field, Refusal};
 
-/// The interval of the kind's attributes.
+/// Interval between readings, which matches the reporting interval of the kind's attributes.
 const STEP_S: i64 = 10 * MINUTE_S;
 /// The time that `precipitationForecast` covers.
 const RAIN_AHEAD_S: i64 = 6 * HOUR_S;
-/// A forecast is used for this long after its first time. DMI's is up to six hours old when the next one comes.
+/// A forecast is used for this long after the first time that it covers. DMI's forecast is up to six hours old when the
+/// next one arrives.
 const FORECAST_AGE_MAX_S: i64 = 12 * HOUR_S;
-/// MET Norway refuses coordinates with more.
+/// Maximum number of decimals in coordinates. MET Norway refuses more.
 const COORDINATE_DECIMALS: i32 = 4;
 
 const EXAMPLES: &str = "\
@@ -59,10 +60,10 @@ pub(crate) struct Weather {
     pub(super) place: Point,
 }
 
-/// In the units of the kind.
+/// A weather forecast, in the units of the kind `weather`.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Forecast {
-    /// The first time of the latest answer.
+    /// The first time that the latest response covers.
     pub(super) first_s: i64,
     /// Values at full hours, by attribute.
     pub(super) instants: BTreeMap<String, Series>,
@@ -94,7 +95,7 @@ impl WeatherArguments {
 
 impl Forecast {
     pub(super) fn insert(&mut self, attribute: &str, time_s: i64, value: f64) {
-        // Short numbers are the same after they have been in the cache.
+        // Round the value, so that it is unchanged after being written to the cache and read back.
         self.instants.entry(attribute.to_owned()).or_default().insert(time_s, rounded(value, 4));
     }
 
@@ -108,7 +109,8 @@ impl Forecast {
         Ok(forecast)
     }
 
-    /// Takes a forecast unless it is of use for less long. It may begin with the next hour, so the hour before it is kept.
+    /// Replaces this forecast with `newer`, unless that has fewer usable hours. The new one may begin only with the
+    /// next hour, so the old values for the hour before it are kept.
     fn replace(&mut self, mut newer: Self) -> Result<(), Refusal> {
         let from_s = self.first_s.max(newer.first_s);
         if newer.usable_hours(from_s) < self.usable_hours(from_s) {
@@ -149,7 +151,7 @@ impl Forecast {
     }
 }
 
-/// The value between those of the two full hours around `time_s`.
+/// Interpolates the value at `time_s` between the two surrounding full hours.
 fn interpolated(attribute: &str, series: &Series, time_s: i64) -> Option<f64> {
     let hour_s = floor(time_s, HOUR_S);
     let before = *series.get(&hour_s)?;
@@ -226,7 +228,7 @@ impl Provider for Weather {
     }
 
     fn recorded(&self, recording: &str) -> Result<(Forecast, i64), Refusal> {
-        // `--try` needs no `--at`.
+        // A dry run (`--try`) needs no `--at`, so check the location only if one was given.
         let place = (self.place != Point::default()).then_some(self.place);
         let known = Forecast::parse(self.institute, recording, place);
         let known = known.map_err(|refusal| format!("{refusal}; check --provider"))?;

@@ -1,4 +1,4 @@
-//! What the tables of connectors need, and which key a fault names.
+//! Tests which roles, files and placement a connector's table requires, and which key an error is attributed to.
 
 use kvarter_kit::part::{Needs, Placement};
 use kvarter_testing::FrozenTime;
@@ -6,7 +6,7 @@ use tokio::net::TcpListener;
 
 use super::*;
 
-/// Of keys that are separated by `; `.
+/// Reads a connector's table from TOML lines that are separated by `; `.
 fn read_table(keys: &str) -> Read {
     kvarter_testing::use_ring();
     let table = keys.replace("; ", "\n").parse().unwrap();
@@ -21,7 +21,7 @@ fn fault(keys: &str) -> Fault {
     read_table(keys).err().unwrap().remove(0)
 }
 
-/// Each as its role, its districts and its kinds.
+/// Returns the grants that a table needs, each as one line with its role, districts and kinds.
 fn grants(keys: &str) -> Vec<String> {
     let grants = needs(keys).grants.into_iter();
     let words = grants.map(|grant| [vec![grant.role.to_owned()], grant.scope.districts, grant.scope.kinds].concat());
@@ -29,7 +29,7 @@ fn grants(keys: &str) -> Vec<String> {
 }
 
 #[test]
-fn a_mapping_gets_its_district_and_its_kind_unless_it_may_serve_others() {
+fn the_role_of_a_mapping_is_limited_to_its_district_and_kind_unless_it_may_serve_others() {
     let of = |keys: &str| grants(&format!("source = 'mqtt'; broker = 'broker'; {keys}"));
     assert_eq!(of("district = 'Indre By'; kind = 'Waste-Container'"), ["gateway indre-by connector waste_container"]);
     assert_eq!(of("district = 'street'"), ["gateway street"]);
@@ -40,7 +40,7 @@ fn a_mapping_gets_its_district_and_its_kind_unless_it_may_serve_others() {
 }
 
 #[test]
-fn the_other_sources_get_what_they_read_and_write() {
+fn the_other_sources_get_roles_for_what_they_read_and_write() {
     assert_eq!(
         grants("source = 'ocpp'; district = 'garage'"),
         ["gateway garage connector ev_charger", "ocpp garage", "ocpp city charging_token"]
@@ -56,7 +56,7 @@ fn the_other_sources_get_what_they_read_and_write() {
 }
 
 #[test]
-fn a_source_that_listens_runs_everywhere_and_one_that_steers_hands_back() {
+fn a_listening_source_runs_on_every_server_and_a_controlling_one_runs_once_with_hand_back() {
     let http = needs("source = 'http'; district = 'street'; listen = '127.0.0.1:81'");
     assert_eq!(http.placement, Placement::Everywhere);
     assert_eq!(http.listens, [("listen", std::net::SocketAddr::from(([127, 0, 0, 1], 81)))]);
@@ -66,7 +66,7 @@ fn a_source_that_listens_runs_everywhere_and_one_that_steers_hands_back() {
 }
 
 #[test]
-fn modbus_has_several_files_and_gets_the_kinds_of_all() {
+fn modbus_accepts_several_mappings_and_gets_a_role_for_all_their_kinds() {
     let dir = tempfile::tempdir().unwrap();
     let files = ["pump", "flood_level"].map(|kind| dir.path().join(kind));
     std::fs::write(&files[0], "{kind: pump, address_base: 0, attributes: {flow: {input: 1}}}").unwrap();
@@ -103,7 +103,7 @@ fn a_fault_has_the_key_that_causes_it() {
 }
 
 #[test]
-fn a_mapping_is_a_file_of_its_part_and_its_fault_has_its_line() {
+fn a_mapping_is_listed_as_a_required_file_and_its_errors_name_the_line() {
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("bins.yaml");
     let keys = format!("source = 'http'; district = 'street'; mapping = '{}'", file.display());

@@ -1,6 +1,7 @@
-//! Keeps the profiles of a station as its twins say: at each connection and boot, at each change, and periodically.
+//! Keeps a station's charging profiles in line with its twins: on each connection and boot, on each change, and
+//! periodically.
 //!
-//! While the cluster is out of reach, it goes on with what it has last read.
+//! While the cluster is unreachable, the limits that were last read are used.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -17,19 +18,20 @@ use crate::ocpp::presence::OFFLINE;
 use crate::ocpp::profile::{ProfileForm, Recipient, Slot, Stack};
 use crate::ocpp::{Completion, call};
 
-/// Between two looks at a station's twins, unless something is delivered for it.
+/// Pause between two checks of a station's twins, unless a delivery triggers one earlier.
 const POLL_PAUSE: Duration = Duration::from_secs(30);
-/// Time for the cluster to say what follows a hold.
+/// How long to wait after a limit has ended, so that the cluster can provide the next one.
 const END_GRACE: SignedDuration = SignedDuration::from_secs(3);
-/// After this many, an unanswered removal is repeated only with the next limit or renewal, since it holds up commands.
+/// Maximum number of unanswered attempts to remove a profile. After that, the removal is only retried with the next
+/// limit or renewal, because each attempt delays commands.
 const REMOVAL_ATTEMPTS: u32 = 3;
 
-/// What a station has said about profiles on this connection, and since its boot.
+/// What is known about the station's profiles. It is reset on each connection and boot.
 #[derive(Default)]
 pub(super) struct StationProfiles {
-    /// The forms that it may accept. Empty before it was asked.
+    /// The forms of profile that the station may accept. Empty until its settings have been read.
     candidates: Vec<ProfileForm>,
-    /// The last one that it has accepted.
+    /// The form that the station accepted last.
     form: Option<ProfileForm>,
     accepted: BTreeMap<u32, Accepted>,
 }
@@ -38,16 +40,17 @@ struct Accepted {
     allowance: Allowance,
     form: ProfileForm,
     recipient: Recipient,
-    /// Attempts in a row to remove a profile that would override it, without an answer.
+    /// Number of consecutive unanswered attempts to remove a profile that would override this limit.
     unanswered_removals: u32,
 }
 
 impl Steering<'_> {
-    /// Returns the pause until the next look. `None`: the cluster has not answered.
+    /// Reads the station's twins and applies their limits. Returns the pause until the next check, or `None` if the
+    /// cluster did not answer.
     pub(super) async fn follow_twins(&mut self) -> anyhow::Result<Option<Duration>> {
         let link = self.link;
         let outlets: Vec<_> = link.station.twins().into_keys().collect();
-        // Twins that are read afterwards are at least as new as these.
+        // Copy the releases before reading the twins, so that the twins are at least as new as the releases.
         let mut releases = link.station.state().releases.clone();
         let mut traces = std::mem::take(&mut link.station.state().traces);
         let reads = try_join_all(outlets.iter().map(|outlet| link.twin(*outlet)));
@@ -77,19 +80,20 @@ impl Steering<'_> {
         Ok(Some(until_end.map_or(POLL_PAUSE, |pause| pause.unsigned_abs().min(POLL_PAUSE))))
     }
 
-    /// Only a release hands an outlet back. A twin that is missing or has no limit changes nothing.
+    /// Applies one twin's limit to its outlet. Only a release returns an outlet to its safe state or its own control; a
+    /// twin that is missing or has no limit changes nothing.
     async fn follow_twin(&mut self, outlet: u32, twin: &Twin, is_released: bool) -> Result<(), SteeringError> {
         let link = self.link;
         link.station.state().restore(outlet, twin);
         let is_newly_followed = self.followed.insert(outlet);
         let must_claim = link.central.is_shared && link.must_claim(outlet, twin);
-        // That keeps other servers from reporting it as offline.
+        // Report that the station is connected here, which keeps other servers from reporting it as offline.
         let has_come_here = must_claim || (link.central.is_shared && is_newly_followed);
         if has_come_here || twin.value(OFFLINE) == Some(&true.into()) {
             self.report(outlet, OutletReport { has_returned: true, ..OutletReport::default() }).await?;
         }
         if must_claim {
-            // After a timeout, the next look claims it.
+            // A timeout is harmless, because the next check claims the twin again.
             timeout(CLUSTER_TIMEOUT, link.claim(outlet)).await.unwrap_or(Ok(()))?;
         } else if link.central.is_shared {
             link.ask_if_here(outlet, twin).await?;
@@ -105,7 +109,7 @@ impl Steering<'_> {
         }
     }
 
-    /// For the command `set_charging_limit`, whose hold the twin may not have yet.
+    /// Executes the command `set_charging_limit`. The twin may not have the corresponding desired value yet.
     pub(super) async fn set_limit(&mut self, outlet: u32, limit_w: f64, twin: &Twin) -> Result<(), SteeringError> {
         let kind_safe_w = self.link.central.kind_safe_w;
         let desired = Allowance::desired_by(twin, kind_safe_w).filter(|it| it.limit_w() == Some(limit_w));
@@ -116,7 +120,7 @@ impl Steering<'_> {
         self.allow(allowance, self.recipient(outlet)).await
     }
 
-    /// Sends an allowance unless the station has it.
+    /// Sends an allowance to the station, unless the station already has it.
     async fn keep(&mut self, outlet: u32, wanted: Allowance) -> Result<(), SteeringError> {
         let recipient = self.recipient(outlet);
         let wanted = wanted.at(recipient.now);
@@ -167,14 +171,14 @@ impl Steering<'_> {
         let mut is_cleared = true;
         if form_before != Some(form) && !form.is_stacked() && self.profiles.candidates.iter().any(|it| it.is_stacked())
         {
-            // An earlier limit would be above it.
+            // Remove any earlier stacked limit, because it would override the new profile.
             is_cleared &= self.clear(&recipient, Slot::Upper).await?;
         }
         if !form.is_of_transaction && recipient.transaction.is_some() {
             if self.link.central.arguments.tx_profile {
                 is_cleared &= self.add_transaction_profile(&allowance, form, &recipient).await?;
             } else if form_before.is_none_or(|before| before.is_of_transaction) {
-                // It would override the new limit, also if an earlier connection has set it.
+                // Remove any `TxProfile`, even one from an earlier connection, because it would override the new limit.
                 is_cleared &= self.clear(&recipient, Slot::Transaction).await?;
             }
         }
@@ -189,7 +193,7 @@ impl Steering<'_> {
         Ok(self.report(outlet, OutletReport { limit: Some(limit), ..OutletReport::default() }).await?)
     }
 
-    /// The last accepted one first.
+    /// Returns the forms of profile to try, starting with the one that was accepted last.
     async fn forms_for(&mut self, recipient: &Recipient) -> anyhow::Result<Vec<ProfileForm>> {
         if self.profiles.candidates.is_empty() {
             let units = self.read(&call::RATE_UNITS).await?;
@@ -216,7 +220,7 @@ impl Steering<'_> {
         self.request(profiles.limit).await
     }
 
-    /// Returns whether an earlier one is gone.
+    /// Also sends the limit as a `TxProfile`. Returns whether any earlier `TxProfile` has been replaced or removed.
     async fn add_transaction_profile(
         &mut self,
         allowance: &Allowance,
@@ -232,7 +236,7 @@ impl Steering<'_> {
         }
     }
 
-    /// For an outlet without a safe state, whose profiles are all limits.
+    /// Removes all profiles of an outlet. This is for an outlet without a safe state, whose profiles are all limits.
     async fn hand_back(&mut self, recipient: &Recipient) -> Result<(), SteeringError> {
         for slot in [Slot::Transaction, Slot::Upper, Slot::Lower] {
             self.call(recipient.clear(slot)).await?;
@@ -241,7 +245,8 @@ impl Steering<'_> {
         Ok(())
     }
 
-    /// Returns whether the station has answered. One that cannot clear it has probably never had it.
+    /// Removes a profile, and returns whether the station answered. A refusal counts too, because the station then
+    /// probably never had the profile.
     async fn clear(&mut self, recipient: &Recipient, slot: Slot) -> Result<bool, SteeringError> {
         let cleared = self.call(recipient.clear(slot)).await.map(drop);
         let has_answered = !matches!(cleared, Err(SteeringError::Unanswered));
@@ -249,7 +254,7 @@ impl Steering<'_> {
         Ok(has_answered)
     }
 
-    /// Does not wait through an outage, in which the reading stays queued.
+    /// Submits a report, but does not wait for the end of a cluster outage. The reading stays queued in that case.
     async fn report(&self, outlet: u32, report: OutletReport) -> anyhow::Result<()> {
         timeout(CLUSTER_TIMEOUT, self.link.report(outlet, report)).await.unwrap_or(Ok(()))
     }

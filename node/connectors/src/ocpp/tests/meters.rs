@@ -1,4 +1,4 @@
-//! Stations that count their energy in different ways. Each test sums the readings as history does.
+//! Tests stations that count their energy in different ways. Each test sums the readings as the history does.
 
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::v1::{ReportedAttribute, Twin, Value};
@@ -13,14 +13,14 @@ use crate::ocpp::station;
 const REGISTER: &str = "energyActiveImportRegister";
 const LIFETIME_WH: u32 = 70_000;
 
-/// A connector with one outlet, and what the cluster has of it.
+/// A simulated connector with one outlet, and the readings that the cluster has stored for it.
 #[derive(Default)]
 pub(super) struct Site {
     outlet: Outlet,
     clock: StationClock,
-    /// Of the present, after `now()`.
+    /// The current simulated time, in minutes after `now()`.
     pub(super) minute: i64,
-    /// The station's clock is ahead by this.
+    /// How many minutes the station's clock is ahead.
     lead_min: i64,
     readings: Vec<(String, Timestamp, Json)>,
     pub(super) refusals: Vec<String>,
@@ -34,7 +34,7 @@ enum Base {
     Lifetime,
     Zero,
     OtherMeter,
-    /// There is no such reading.
+    /// The station sends no such readings.
     Absent,
 }
 
@@ -159,7 +159,8 @@ impl Site {
         self.call("TransactionEvent", &event);
     }
 
-    /// 1 kWh a minute, and half a kWh after the last periodic reading. The present follows unless it is later.
+    /// Simulates a transaction that uses 1 kWh per minute, plus half a kWh after the last periodic reading. The
+    /// simulated time advances with it, unless it is already later.
     fn charge(
         &mut self,
         first: i64,
@@ -244,7 +245,7 @@ fn queued_charges_keep_their_times_after_a_newer_reading_of_the_register() {
 }
 
 #[test]
-fn a_reading_of_zero_a_spike_and_a_new_meter_count_as_no_use_and_are_named() {
+fn a_zero_reading_a_spike_and_a_new_meter_add_no_energy_and_are_reported() {
     let mut site = Site { minute: 100, ..Site::default() };
     for (minute, wh) in (0..).zip([70_000, 71_000, 0, 72_000, u32::MAX, 73_000, 40, 1_040]) {
         site.measure_idle(minute, wh);
@@ -255,7 +256,7 @@ fn a_reading_of_zero_a_spike_and_a_new_meter_count_as_no_use_and_are_named() {
 }
 
 #[test]
-fn a_start_of_zero_beside_a_lifetime_register_does_not_count_the_lifetime() {
+fn a_start_reading_of_zero_does_not_add_the_lifetime_total_to_the_energy() {
     for (is_register_known, used_kwh) in [(true, 8.0), (false, 7.0)] {
         let mut site = Site { minute: 1_000, ..Site::default() };
         if is_register_known {
@@ -269,7 +270,7 @@ fn a_start_of_zero_beside_a_lifetime_register_does_not_count_the_lifetime() {
 }
 
 #[test]
-fn the_final_reading_adds_a_large_first_one_that_counted_from_zero() {
+fn the_final_reading_adds_the_energy_of_a_large_first_reading_that_counted_from_zero() {
     let mut site = Site { minute: 1_000, ..Site::default() };
     site.start(0, 0);
     site.measure(30, &json!([{ "value": 45_000 }]));
@@ -278,7 +279,7 @@ fn the_final_reading_adds_a_large_first_one_that_counted_from_zero() {
 }
 
 #[test]
-fn readings_that_only_the_end_lists_are_stored_once() {
+fn readings_that_are_listed_in_the_end_message_are_stored_once() {
     let mut site = Site { minute: 100, ..Site::default() };
     site.start(0, 70_000);
     site.measure(1, &json!([{ "value": 71_000 }]));
@@ -308,7 +309,7 @@ fn a_wrong_clock_loses_no_reading() {
 }
 
 #[test]
-fn a_phase_may_be_the_neutral_conductor_or_part_of_the_measurand_and_others_are_named() {
+fn unusual_phase_notations_are_read_and_unknown_measurands_are_reported() {
     let values = [
         json!([{ "measurand": "Current.Import", "phase": "N", "value": "9.5" }]),
         json!([{ "measurand": "Current.Import.L1", "value": "9.5" }, { "measurand": "Current.Import.N", "value": "11" }]),

@@ -1,4 +1,4 @@
-//! From the desired values of a twin to the profiles of its station.
+//! Tests how the desired values of a twin become the charging profiles of its station.
 
 use jiff::SignedDuration;
 use kvarter_api::v1::{DesiredValue, Device, Priority, Twin};
@@ -10,7 +10,8 @@ use crate::ocpp::allowance::{Allowance, LIMIT, RENEWAL};
 use crate::ocpp::frame::OcppVersion;
 use crate::ocpp::profile::{ProfileForm, RateUnit, Recipient, Stack};
 
-/// Each value has its priority, its watts and the minute of its end. The one in force is first.
+/// Builds an allowance from desired values, each given as its priority, its watts and the minute at which it ends. The
+/// first is in force.
 fn allowance(values: &[(Priority, f64, Option<i64>)]) -> Allowance {
     let mut values = values.iter().map(|(priority, limit_w, minute)| DesiredValue {
         attribute: LIMIT.to_owned(),
@@ -33,7 +34,8 @@ fn limit_profile(recipient: &Recipient, allowance: &Allowance, stack: Stack, is_
     recipient.profiles(allowance, form).unwrap().limit.1["csChargingProfiles"].take()
 }
 
-/// The start and the watts of each period, and the duration. Schedules start five minutes ago.
+/// Returns the start and the watts of each period of a profile, followed by its duration. Schedules start five minutes
+/// in the past.
 fn schedule(profile: &Json) -> Json {
     let schedule = &profile["chargingSchedule"];
     let periods = schedule["chargingSchedulePeriod"].as_array().unwrap().iter();
@@ -56,7 +58,7 @@ fn only_the_limit_of_a_service_ends_without_the_cluster() {
 }
 
 #[test]
-fn what_was_last_read_goes_on_to_the_safe_state() {
+fn a_cached_allowance_falls_back_to_the_safe_state_when_its_limit_ends() {
     let values =
         [(Priority::Operator, 0.0, Some(5)), (Priority::Service, 9_000.0, None), (Priority::Default, 5e3, None)];
     let known = allowance(&values).leased_at(now());
@@ -90,7 +92,7 @@ fn a_hold_ends_by_the_clock_of_its_station() {
 }
 
 #[test]
-fn a_station_that_takes_only_amperes_gets_no_watts_and_is_told_of_a_single_phase() {
+fn a_station_that_accepts_only_amperes_gets_a_current_and_the_number_of_phases() {
     let allowance = Allowance { phases: 1, ..allowance(&[(Priority::Service, 3_680.0, None)]) };
     for form in ProfileForm::candidates(Some("Current"), None) {
         let (_, call) = recipient().profiles(&allowance, form).unwrap().limit;

@@ -1,4 +1,4 @@
-//! The status, state and errors of an outlet, by the times at which its twin gets them.
+//! Tests the status, state and errors of an outlet, and the timestamps with which its twin receives them.
 
 use jiff::SignedDuration;
 use serde_json::{Value as Json, json};
@@ -42,7 +42,7 @@ fn a_queued_transaction_does_not_replace_the_present_state() {
 }
 
 #[test]
-fn a_fault_of_the_whole_station_is_one_of_its_outlet_until_it_ends_also_across_a_restart() {
+fn a_station_fault_marks_its_outlet_as_faulted_until_it_ends_even_across_a_restart() {
     let mut site = Site::default();
     status(&mut site, 1, 0, "Available", "NoError");
     status(&mut site, 0, 0, "Faulted", "GroundFailure");

@@ -11,7 +11,7 @@ use crate::provider::prices::tests::{at, co2, day_ahead, energinet};
 use crate::provider::weather::Institute;
 use crate::provider::weather::tests::{met_answer, weather};
 
-/// Answers by the path of a request, the time, and `If-Modified-Since`.
+/// A fake provider. It computes its response from the request's path, the time, and `If-Modified-Since`.
 type Server = fn(&str, i64, Option<&str>) -> Result<Answer, Failure>;
 
 struct TestHarness {
@@ -21,7 +21,7 @@ struct TestHarness {
     calls: RefCell<Vec<(String, i64)>>,
     readings: RefCell<Vec<Field>>,
     lines: RefCell<Vec<String>>,
-    /// The problems at each check.
+    /// The time of each health check, and the problems that the poller reported then.
     checks: RefCell<Vec<(i64, String)>>,
 }
 
@@ -90,7 +90,7 @@ impl Outside for TestHarness {
     fn warn_once(&self, _subject: &str, _warning: &str) {}
 }
 
-/// Publishes the prices of 2 June at `published`, in summer time.
+/// Simulates the market, which publishes the prices for 2 June (a day in summer time) at the time `published`.
 fn market(path: &str, now_s: i64, published: &str) -> Answer {
     let end = if now_s < at(published) { "2026-06-01T22:00" } else { "2026-06-02T22:00" };
     let is_co2 = path.ends_with("CO2EmisProg");

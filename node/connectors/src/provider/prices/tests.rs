@@ -24,7 +24,7 @@ fn written(time_s: i64) -> String {
     timestamp(time_s).strftime("%Y-%m-%dT%H:%M:%S").to_string()
 }
 
-/// An answer in which `price` gives the price of each quarter hour from its number. DK2 costs 999.
+/// Builds a response in which `price` gives DK1's price for each quarter hour from its index. DK2 always costs 999.
 pub(in crate::provider) fn day_ahead(first: &str, end: &str, price: impl Fn(u32) -> Option<f64>) -> String {
     let records = steps(at(first), at(end), QUARTER_S).zip(0..).flat_map(|(time_s, number)| {
         let record = |area, price| json!({ "TimeUTC": written(time_s), "PriceArea": area, "DayAheadPriceEUR": price });
@@ -33,7 +33,7 @@ pub(in crate::provider) fn day_ahead(first: &str, end: &str, price: impl Fn(u32)
     json!({ "dataset": "DayAheadPrices", "records": records.collect::<Vec<_>>() }).to_string()
 }
 
-/// An answer that begins with 100 g/kWh and rises by 1 every five minutes.
+/// Builds a CO2 response that starts at 100 g/kWh and rises by 1 every five minutes.
 pub(in crate::provider) fn co2(first: &str, end: &str) -> String {
     let record = |(time_s, grams)| json!({ "Minutes5UTC": written(time_s), "PriceArea": "DK1", "CO2Emission": grams });
     json!({ "records": steps(at(first), at(end), 300).zip(100..).map(record).collect::<Vec<_>>() }).to_string()
@@ -119,7 +119,7 @@ fn tariffs_add_up_by_the_danish_clock_and_one_that_has_ended_leaves_no_price() {
     ]});
     let day_ahead = day_ahead("2026-10-24T22:00", "2026-10-25T23:00", |_| Some(100.0));
     let (known, now_s) = prices.recorded(&format!("{day_ahead}\n{tariffs}")).unwrap();
-    // The hour from 2 to 3 o'clock occurs twice.
+    // Summer time ends on this day, so the hour from 2 to 3 o'clock and its higher tariff occur twice.
     let first = values(&prices, &known, "2026-10-24T22:00");
     assert_eq!(first["price"], 111.0);
     assert_eq!(first["comingPrices"], json!([111.0, 131.0, 131.0, 111.0, 111.0]));
