@@ -49,7 +49,7 @@ struct Entries {
     members: HashMap<DeviceName, Member>,
     /// The id of the cluster in which the members are registered.
     cluster: String,
-    /// Devices that could not be attached, with the cluster's reason unless they are merely not registered.
+    /// The devices that could not be attached, each with the reason, or `None` if it is simply not registered.
     absent: HashMap<DeviceName, Option<Refusal>>,
     absent_since: Instant,
     districts_registered_in: HashSet<String>,

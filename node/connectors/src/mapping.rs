@@ -100,7 +100,7 @@ pub(crate) struct Mapping {
     /// The attributes that the user's file has rules for. The built-in format also has rules for kinds that may not be
     /// in use.
     own_attributes: Vec<String>,
-    /// See [`File::changed_keys`].
+    /// The keys that the user's file sets differently from the format; see [`File::changed_keys`].
     changed_keys: Vec<&'static str>,
     /// The keys of the user's file that command-line options override.
     overridden_keys: Vec<&'static str>,

@@ -89,7 +89,8 @@ pub(crate) struct Field {
     pub(crate) name: String,
     /// The value, or why it was refused. `Null` means that the field has no value.
     pub(crate) value: Result<Json, Refusal>,
-    /// A symbol or a UN/CEFACT code, if the source states one. The value is converted to the unit of its attribute.
+    /// The value's unit as a symbol or a UN/CEFACT code, if the source states one. The value is converted to the unit
+    /// of its attribute.
     pub(crate) unit: Option<String>,
     /// How far a number may lie outside its attribute's range and still be clamped to the nearest bound.
     pub(crate) tolerance: f64,

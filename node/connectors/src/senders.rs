@@ -169,7 +169,8 @@ impl Senders {
         }
     }
 
-    /// Whether one device has or had this id, so that its messages are no reason to list the devices again.
+    /// Returns whether exactly one device has or had this id. Messages from such a sender do not trigger a new listing
+    /// of the devices.
     pub(crate) fn is_settled(&self, id: &str) -> bool {
         self.by_key.get(&self.key(id)).is_some_and(|names| names.len() == 1)
     }

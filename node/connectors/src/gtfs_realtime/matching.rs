@@ -62,7 +62,7 @@ pub(super) struct Match {
 
 /// The projection of a position onto the straight line between two stops.
 struct Projection {
-    /// 0 at the first stop, 1 at the second.
+    /// The position along the line: 0 at the first stop, 1 at the second.
     fraction: f64,
     off_m: f64,
     /// Direction of the line, in degrees clockwise from north.

@@ -143,7 +143,7 @@ impl<'a> Stations<'a> {
             }
             member.leave();
         }
-        // Nothing else would end the alarm of a device whose address is removed.
+        // Clear the fault of a device whose address was removed, because nothing else would end its alarm.
         if uplink.lease.is_held() {
             let ok = ModbusStatus::Ok.because("");
             self.faulty.retain(|name, kind| refused.contains(name) || !uplink.report(name, ok.fields(None, kind)));

@@ -47,7 +47,7 @@ pub(super) struct Count {
     pub(super) time: Timestamp,
 }
 
-/// Why a station sends a reading.
+/// The occasion on which a station sent a meter reading.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Occasion {
     /// The reading was taken at the start of the transaction. The station may repeat it later.

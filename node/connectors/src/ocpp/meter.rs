@@ -68,7 +68,7 @@ pub(super) enum SampleContext {
     Periodic,
     /// The sample is listed in the message that ends the transaction, and may already have been received.
     Recapitulated,
-    /// The final reading of its transaction.
+    /// The sample is the final reading of the transaction.
     End,
 }
 

@@ -67,7 +67,7 @@ impl Request {
         let mut url = base.clone();
         url.set_path(&format!("{}/{path}", base.path().trim_end_matches('/')));
         url.query_pairs_mut().extend_pairs(query);
-        // Not every server reads `+` as a space.
+        // Encode spaces as `%20`, because not every server reads `+` as a space.
         let query = url.query().map(|query| query.replace('+', "%20"));
         url.set_query(query.as_deref());
         Self { url, token: None, is_conditional: false }

@@ -67,9 +67,9 @@ pub(crate) struct Forecast {
     pub(super) first_s: i64,
     /// Values at full hours, by attribute.
     pub(super) instants: BTreeMap<String, Series>,
-    /// Millimetres in the hour that begins at each time.
+    /// The precipitation in millimetres, for the hour that begins at each time.
     pub(super) precipitation: Series,
-    /// Mean W/m² in the hour that begins at each time.
+    /// The mean solar radiation in W/m², for the hour that begins at each time.
     pub(super) radiation: Series,
 }
 
@@ -142,7 +142,7 @@ impl Forecast {
         now_s >= self.first_s + FORECAST_AGE_MAX_S
     }
 
-    /// Millimetres in the six hours from `time_s`, if all of them are known.
+    /// Returns the precipitation in millimetres for the six hours from `time_s`, if all of them are known.
     fn precipitation_ahead(&self, time_s: i64) -> Option<f64> {
         let end_s = time_s + RAIN_AHEAD_S;
         let share = |hour_s: i64| (end_s.min(hour_s + HOUR_S) - time_s.max(hour_s)) as f64 / HOUR_S as f64;

@@ -21,7 +21,7 @@ pub(super) type Values = BTreeMap<u64, Json>;
 #[derive(Clone, Debug)]
 pub(super) struct Rule {
     pub(super) slot: Slot,
-    /// The contents that mean no value.
+    /// The register contents that the device uses to mean "no value".
     missing: Vec<u64>,
     /// The contents that mean no value when compared with the whole registers, even if the slot covers only some of
     /// their bits.

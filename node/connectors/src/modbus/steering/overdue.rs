@@ -19,7 +19,7 @@ const RELEASE_GRACE: Duration = Duration::from_secs(5);
 const URGENT_ATTEMPTS: u32 = 2;
 const BACKOFF: Backoff = Backoff { first: Duration::from_millis(100), max: Duration::from_secs(10) };
 
-/// When a write stops waiting for its poll.
+/// The time at which a release or a timer feed stops waiting for its poll and is written anyway.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(in crate::modbus) struct Overdue {
     pub(in crate::modbus) at: Instant,

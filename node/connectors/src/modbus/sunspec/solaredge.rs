@@ -48,7 +48,8 @@ impl BatterySearch {
     pub(super) fn take(&mut self, index: usize, words: &[u16]) {
         let string = |offset: usize| words.get(offset..offset + 16).map(text).unwrap_or_default();
         let capacity_wh = words.get(usize::from(CAPACITY)..).and_then(float);
-        // A battery may state a capacity of 0 (WillCodeForCats/solaredge-modbus-multi#961).
+        // Check the maker's name too, because a battery may report a capacity of 0
+        // (WillCodeForCats/solaredge-modbus-multi#961).
         let is_present = capacity_wh.is_some_and(|capacity_wh| capacity_wh > 0.0 || !string(MAKER).is_empty());
         let serial_number = string(SERIAL_NUMBER);
         let is_copy = !serial_number.is_empty() && self.found[..index].iter().flatten().any(|it| *it == serial_number);

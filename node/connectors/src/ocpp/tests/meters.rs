@@ -28,7 +28,7 @@ pub(super) struct Site {
     restarts_after_each_call: bool,
 }
 
-/// What a reading counts from.
+/// The starting point from which a simulated station counts its meter readings.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Base {
     Lifetime,
