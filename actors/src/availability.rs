@@ -4,7 +4,7 @@ use kvarter_control::Exclusion;
 use kvarter_conventions::{HolderKind, last_part};
 
 use crate::message::{Availability, Failure, FailureCause, FailureReason, OutOfService, RepeatRepair};
-use crate::{Priority, TwinRef, DesiredValue};
+use crate::{DesiredValue, Priority, TwinRef};
 
 impl Availability {
     /// Whether the device is exempt from `service`, which is the name of the service's twin or of its kind.
@@ -46,7 +46,12 @@ impl<'a> TwinRef<'a> {
             kind: self.kind().to_owned(),
             out_of_service: Some(out.clone()),
             former_names: self.former_names().iter().map(|former| former.name.clone()).collect(),
-            kept: self.desired_values().iter().filter(|desired| desired.is_kept()).map(DesiredValue::to_message).collect(),
+            kept: self
+                .desired_values()
+                .iter()
+                .filter(|desired| desired.is_kept())
+                .map(DesiredValue::to_message)
+                .collect(),
         })
     }
 

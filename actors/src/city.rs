@@ -33,12 +33,12 @@ mod call;
 mod feed;
 mod forecast;
 mod forwarding;
-mod shard_supervisor;
 mod kinds;
 mod mailbox;
 mod moves;
 mod orphans;
 mod peer_service;
+mod shard_supervisor;
 mod upgrade;
 
 pub use feed::{CityFeed, FeedBounds, FeedEntry};
@@ -47,8 +47,8 @@ pub(crate) use mailbox::{Mailboxes, OLD_EPOCH, PAST_DEADLINE, WRITTEN};
 pub use mailbox::{StreamDelivery, StreamMailbox};
 pub use peer_service::PeerService;
 
-use shard_supervisor::LedShards;
 pub(crate) use kinds::failure_of;
+use shard_supervisor::LedShards;
 
 /// Properties of a call.
 #[derive(Clone, Debug, Default)]

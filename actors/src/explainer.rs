@@ -112,7 +112,8 @@ fn holdings<'a>(twin: &message::Twin, kind: &'a Kind, service: &str, catalog: &C
         let may_be_renamed = !catalog.runs_inside(service) && !catalog.runs_inside(&holder);
         desired.priority == Priority::Service && (holder == service || may_be_renamed)
     };
-    let desired_values = twin.desired.iter().filter_map(DesiredValue::from_message).filter(|desired| desired.bound == Bound::Exact);
+    let desired_values =
+        twin.desired.iter().filter_map(DesiredValue::from_message).filter(|desired| desired.bound == Bound::Exact);
     let desired_values: Vec<DesiredValue> = desired_values.collect();
     let mut holdings = Vec::new();
     for array in desired_values.chunk_by(|one, other| one.attribute == other.attribute) {

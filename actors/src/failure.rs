@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use kvarter_conventions::{HolderKind};
+use kvarter_conventions::HolderKind;
 
 use crate::DesiredValue;
 use crate::message::{self, FailureCause, FailureReason};
@@ -52,8 +52,10 @@ impl message::Failure {
     /// Creates a `HELD` failure: the given desired value is in force for an attribute of a device, and the caller's
     /// priority is lower.
     pub(crate) fn held(device: &str, attribute: &str, desired: &DesiredValue) -> Self {
-        let holder = if desired.holder.kind() == HolderKind::Unknown { "an unknown holder" } else { desired.holder.as_str() };
-        let text = format!("`{attribute}` of device `{device}` is held by {holder}, with priority {:?}", desired.priority);
+        let holder =
+            if desired.holder.kind() == HolderKind::Unknown { "an unknown holder" } else { desired.holder.as_str() };
+        let text =
+            format!("`{attribute}` of device `{device}` is held by {holder}, with priority {:?}", desired.priority);
         Self { held: Some(Box::new(desired.to_message())), ..Self::new(FailureReason::Held, text) }
     }
 

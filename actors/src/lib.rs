@@ -76,8 +76,8 @@ pub use scheduler::sensor_of;
 pub use service::{failed_step, replay};
 pub use shard::{CommandEnd, ProposalEnd, ProposalOutcome};
 pub use state::{
-    CommandState, ReportedValue, SERVICE_STATE_BYTES_MAX, ServiceRecord, ShardCounters, ShardState, Stream, TwinRef,
-    TwinValue, DesiredValue,
+    CommandState, DesiredValue, ReportedValue, SERVICE_STATE_BYTES_MAX, ServiceRecord, ShardCounters, ShardState,
+    Stream, TwinRef, TwinValue,
 };
 pub use station::STATION_DISTANCE_MAX_M;
 pub use supervision::{ActorState, ActorStatus};

@@ -19,7 +19,7 @@ use crate::authorization::Authorization;
 use crate::conditions::Scan;
 use crate::decide::SERVICE_GONE_US;
 use crate::message::{self, Failure, shard_reply::Reply, shard_request::Request};
-use crate::state::{ShardState, TwinRef, DesiredValue};
+use crate::state::{DesiredValue, ShardState, TwinRef};
 use crate::{AttributeNumber, Catalog, Class, DeviceNumber, StreamId, external_inputs, scheduler};
 
 /// Maximum number of twins on one page of a list.

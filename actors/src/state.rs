@@ -15,6 +15,7 @@ use crate::{DeviceNumber, Epoch, StreamId, message};
 pub(crate) mod changes;
 pub(crate) mod commands;
 mod desired_traces;
+pub(crate) mod desired_values;
 mod expectation;
 pub(crate) mod header;
 pub(crate) mod identity;
@@ -32,15 +33,14 @@ pub(crate) mod services;
 pub(crate) mod streams;
 mod twin_ref;
 pub(crate) mod twins;
-pub(crate) mod desired_values;
 
 pub use commands::CommandState;
+pub use desired_values::DesiredValue;
 pub use header::ShardCounters;
 pub use reported::{ReportedValue, TwinValue};
 pub use services::{SERVICE_STATE_BYTES_MAX, ServiceRecord};
 pub use streams::Stream;
 pub use twin_ref::TwinRef;
-pub use desired_values::DesiredValue;
 
 use header::{Header, KindIndex};
 

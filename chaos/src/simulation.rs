@@ -16,8 +16,8 @@ mod context;
 mod desk;
 mod gateway;
 mod history;
+mod history_files;
 mod hosts;
-mod verification;
 mod movers;
 mod nemesis;
 mod network;
@@ -25,8 +25,8 @@ mod node;
 mod past;
 mod ports;
 mod process;
-mod history_files;
 mod tls;
+mod verification;
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -41,8 +41,8 @@ use xxhash_rust::xxh3::xxh3_128;
 use crate::check::{ReplicaHash, Violation, Violations};
 use context::{Context, Disk, NODES, Phase, SHARDS, StoreCounts};
 use hosts::Hosts;
-use verification::{Evidence, Replicas, check_clocks, is_time_right, pages, verify};
 use nemesis::Nemesis;
+use verification::{Evidence, Replicas, check_clocks, is_time_right, pages, verify};
 
 const FORMING_MAX: Duration = Duration::from_secs(60);
 /// Duration of the phase with faults.

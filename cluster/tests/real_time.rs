@@ -2,11 +2,11 @@
 //! clock. The network is in memory; `node/tests` has clusters on sockets.
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+#[path = "replicas/outages.rs"]
+mod outages;
 #[expect(dead_code, reason = "the tests in simulated time use the rest")]
 #[path = "replicas/test_harness.rs"]
 mod test_harness;
-#[path = "replicas/outages.rs"]
-mod outages;
 
 use std::os::unix::process::ExitStatusExt as _;
 use std::path::Path;
@@ -18,8 +18,8 @@ use kvarter_cluster::{Cluster, MemoryStorage, NodeId, ShardId, Storage, StorageO
 use kvarter_testing::eventually;
 use parking_lot::{Condvar, Mutex};
 
-use test_harness::TestCluster;
 use outages::{is_log_sync, must_end, others, settled};
+use test_harness::TestCluster;
 
 const SHARD: ShardId = ShardId(1);
 

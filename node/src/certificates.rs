@@ -273,7 +273,9 @@ mod tests {
     fn a_new_authority_is_trusted_beside_the_old_one_and_takes_its_certificates_over() {
         let first = Authority::new(NOW).unwrap();
         let held = first.issue(&node(&[]), NOW).unwrap();
-        assert!(!first.is_due(NOW + 2_400 * DAY.as_secs()).unwrap() && first.is_due(NOW + 2_500 * DAY.as_secs()).unwrap());
+        assert!(
+            !first.is_due(NOW + 2_400 * DAY.as_secs()).unwrap() && first.is_due(NOW + 2_500 * DAY.as_secs()).unwrap()
+        );
         let second = first.followed(NOW + 1).unwrap();
         assert!(
             first.is_known(NOW).unwrap() && !second.is_known(NOW + 600).unwrap() && second.is_known(NOW + 601).unwrap()

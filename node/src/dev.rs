@@ -5,10 +5,10 @@
 //! other code in this crate uses the simulator. What other programs share to find and stop such a cluster is in
 //! `kvarter-local`.
 mod console;
-mod metrics;
 mod home;
 mod ideas;
 mod interrupt;
+mod metrics;
 mod play;
 mod portal;
 mod session;

@@ -13,9 +13,9 @@ use crate::kinds::alarm::text;
 use crate::twin::{View, resolve};
 use crate::weekly::local_us;
 use crate::{
-    Attribute, BASELINE, Change, Class, Context, Decisions, DesiredChange, Explained, Forecast, GAIN_METRICS,
-    Gain, Gains, Identity, Kind, Mode, NewRecord, Numeric, POSSIBLE_GAIN_METRICS, REASON, Reach, Reason,
-    Service, StoredReason, Text, Time, Twin, TwinId, Type, Typical, Value, ValueRef,
+    Attribute, BASELINE, Change, Class, Context, Decisions, DesiredChange, Explained, Forecast, GAIN_METRICS, Gain,
+    Gains, Identity, Kind, Mode, NewRecord, Numeric, POSSIBLE_GAIN_METRICS, REASON, Reach, Reason, Service,
+    StoredReason, Text, Time, Twin, TwinId, Type, Typical, Value, ValueRef,
 };
 
 /// The values of a city's service end after this time unless it renews them, since other shards do not see whether it
@@ -142,7 +142,12 @@ impl<'a, S: Service> Scope<'a, S> {
     }
 
     /// The typical value at `at` of an attribute in [`Service::READS`]. Its kind must declare a weekly profile.
-    pub fn typical<K: Kind, T: Numeric>(&self, twin: Twin<'_, K>, attribute: Attribute<K, T>, at: Time) -> Option<Typical> {
+    pub fn typical<K: Kind, T: Numeric>(
+        &self,
+        twin: Twin<'_, K>,
+        attribute: Attribute<K, T>,
+        at: Time,
+    ) -> Option<Typical> {
         let profiles = &self.items.get(&twin.id)?.profiles;
         profiles.iter().find(|profile| profile.is_of(attribute.key.number))?.at(at)
     }

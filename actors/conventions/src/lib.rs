@@ -25,7 +25,9 @@ pub mod upgrade;
 
 pub use backoff::{Backoff, jittered};
 pub use daylight::{Crossing, Horizon, SolarDay};
-pub use drill::{DRILL_LABEL, InDistrict, drill_district_warning, is_drill_district, is_in_drill_district, without_drills};
+pub use drill::{
+    DRILL_LABEL, InDistrict, drill_district_warning, is_drill_district, is_in_drill_district, without_drills,
+};
 pub use duration::{duration_text, parse_duration};
 pub use foreign_id::{
     DEV_EUI_LABEL, ID_LABEL, KNOWN_AS_LABEL, NAME_PART_BYTES_MAX, SENSOR_CHECK_PERIOD, ascii_letters, eui, name_part,

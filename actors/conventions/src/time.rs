@@ -63,7 +63,10 @@ mod tests {
 
     #[test]
     fn all_forms_of_a_unit_agree() {
-        assert_eq!([SECOND, MINUTE, HOUR, DAY, 7 * DAY].map(to_micros), [SECOND_US, MINUTE_US, HOUR_US, DAY_US, WEEK_US]);
+        assert_eq!(
+            [SECOND, MINUTE, HOUR, DAY, 7 * DAY].map(to_micros),
+            [SECOND_US, MINUTE_US, HOUR_US, DAY_US, WEEK_US]
+        );
         assert_eq!(Duration::from_millis(HOUR_MS), HOUR);
         assert_eq!([as_u32::HOUR_S, as_u32::DAY_S, as_u32::DAY_MINUTES].map(i64::from), [HOUR_S, DAY_S, DAY_MINUTES]);
     }

@@ -15,7 +15,7 @@ pub use geometry::{Area, line_from_geojson};
 pub use logbook::{Logbook, UNDO_S, vehicle_record};
 pub use pattern::{Pattern, TripRow, repeated_trip};
 pub use planning::Planning;
-pub use problem::{Arrival, Body, Problem, TourStep, Task, Tour, Vehicle, Visit};
+pub use problem::{Arrival, Body, Problem, Task, Tour, TourStep, Vehicle, Visit};
 pub use stop::{Action, Stop, StopId};
 pub use streets::{DETOUR, Street, Streets};
 

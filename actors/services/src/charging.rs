@@ -28,8 +28,7 @@ use kvarter_control::kinds::ev_charger::{
 };
 use kvarter_control::kinds::{self, EvCharger, charging};
 use kvarter_control::{
-    AttributeKey, Correction, Gain, Gains, Kind as _, Reading, Scope, Service, TrialDesign, Twin, mean,
-    stored_times,
+    AttributeKey, Correction, Gain, Gains, Kind as _, Reading, Scope, Service, TrialDesign, Twin, mean, stored_times,
 };
 use kvarter_conventions::time::as_f64::HOUR_S;
 use prost::Message;

@@ -233,7 +233,8 @@ impl Signals {
     /// While it advises, the detectors show the wait under the signals' own plans, and not under its control.
     fn count_gain(&mut self, scope: &mut Scope<'_, Self>) {
         let is_automatic = scope.mode() == Mode::Automatic;
-        let saved_s = if is_automatic { self.fixed_plan_wait_s - self.waited_s } else { EXPECTED_SAVING * self.waited_s };
+        let saved_s =
+            if is_automatic { self.fixed_plan_wait_s - self.waited_s } else { EXPECTED_SAVING * self.waited_s };
         self.fixed_plan_wait_s = 0.0;
         self.waited_s = 0.0;
         let hours = saved_s / HOUR_S;

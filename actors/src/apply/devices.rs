@@ -5,10 +5,10 @@ use kvarter_conventions::district_of_short;
 
 use crate::kind::Class;
 use crate::state::commands::{self, Moment};
+use crate::state::desired_values::{DesiredValue, DesiredValues, Place};
 use crate::state::identity::Identity;
 use crate::state::releases::Releases;
 use crate::state::twins::{self, Twin};
-use crate::state::desired_values::{Place, DesiredValue, DesiredValues};
 use crate::state::{items, names, page, recent};
 use crate::{AttributeNumber, Description, DeviceNumber, Priority, ShardState, message};
 
@@ -125,7 +125,10 @@ impl ShardState {
                 }
                 desired_values.put(desired);
             }
-            let steered = desired_values.in_force().filter(|desired| !desired.is_property).map(|desired| desired.attribute.to_message());
+            let steered = desired_values
+                .in_force()
+                .filter(|desired| !desired.is_property)
+                .map(|desired| desired.attribute.to_message());
             steered.chain(fact.confirmed.iter().copied()).for_each(|attribute| releases.remove(attribute));
             fact.released.iter().for_each(|release| releases.put(release));
         });

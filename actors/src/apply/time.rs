@@ -39,7 +39,7 @@ use crate::reading::Reading;
 use crate::state::commands::Moment;
 use crate::state::twins::{self, Twin};
 use crate::state::{page, recent};
-use crate::{Class, DeviceNumber, ShardState, DesiredValue};
+use crate::{Class, DesiredValue, DeviceNumber, ShardState};
 
 #[derive(Clone, Copy)]
 struct Correction {
@@ -135,7 +135,9 @@ impl Correction {
         }
         let of_release = |release: &Release| Release { end_us: self.past(release.end_us), ..release.clone() };
         corrected.releases = twin.releases.all().iter().map(of_release).collect();
-        for desired in twin.desired_values.all().iter().filter(|desired| desired.until_us.is_some() || desired.earlier.is_some()) {
+        for desired in
+            twin.desired_values.all().iter().filter(|desired| desired.until_us.is_some() || desired.earlier.is_some())
+        {
             if let Some(unswept) = desired.expired(self.wrong_us) {
                 corrected.expired_holds.put(&unswept);
             }

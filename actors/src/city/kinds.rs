@@ -18,7 +18,7 @@ use crate::catalog::Renewal;
 use crate::city::{CallContext, FeedEntry, Inner};
 use crate::kind_changes::KindChanges;
 use crate::message::{self, Failure, FailureReason, shard_reply::Reply, shard_request::Request};
-use crate::version::{ACCESS_VERSION, GUARDS_VERSION, RETIREMENT_VERSION, PRIORITY_ARRAYS_VERSION};
+use crate::version::{ACCESS_VERSION, GUARDS_VERSION, PRIORITY_ARRAYS_VERSION, RETIREMENT_VERSION};
 use crate::{Catalog, DocumentError, Kind, KindError, SUMMARY_POLICY, recovery};
 
 const RETRY_BACKOFF: Backoff = Backoff { first: Duration::from_millis(100), max: Duration::from_secs(5) };

@@ -5,15 +5,15 @@ use crate::DeviceNumber;
 use crate::decide::poison;
 use crate::message::FailureReason;
 use crate::request::samples;
-use test_harness::{TestCity, call};
 use gateway::{Gateway, set_level};
+use test_harness::{TestCity, call};
 
-#[expect(dead_code, reason = "the other tests use the rest")]
-#[path = "../../tests/city/test_harness.rs"]
-mod test_harness;
 #[expect(dead_code, reason = "the other tests use the rest")]
 #[path = "../../tests/city/gateway.rs"]
 mod gateway;
+#[expect(dead_code, reason = "the other tests use the rest")]
+#[path = "../../tests/city/test_harness.rs"]
+mod test_harness;
 
 const LAMP: (&str, &str) = ("a/lamp", "luminaire");
 const NEIGHBOUR: (&str, &str) = ("a/neighbour", "luminaire");

@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 use kvarter_cluster::Timestamp;
 use kvarter_control::kinds::{self, alarm, receiver};
 use kvarter_control::{AttributeKey, Kind as _, Mode, Value};
-use kvarter_conventions::alarm::is_shelved;
 use kvarter_conventions::InDistrict as _;
+use kvarter_conventions::alarm::is_shelved;
 use kvarter_conventions::time::to_seconds;
 use kvarter_model::part::RECORD_PREFIX;
 

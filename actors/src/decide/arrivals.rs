@@ -10,7 +10,7 @@ use crate::decide::properties::Changes;
 use crate::decide::{Decider, Effect};
 use crate::message::{self, Arrival, Departure, Failure, FailureReason, MoveOutcome, fact::Fact, shard_reply::Reply};
 use crate::state::recent::RecentPage;
-use crate::{AttributeNumber, DeviceNumber, Kind, StreamId, DesiredValue};
+use crate::{AttributeNumber, DesiredValue, DeviceNumber, Kind, StreamId};
 
 /// A moving device that has passed the destination's checks.
 pub(super) struct AdmittedDevice<'a> {

@@ -14,7 +14,7 @@ use crate::conditions::KindRules;
 use crate::decide::Decider;
 use crate::message::{self, Availability, Failure, FailureReason, HoldChoice, fact, shard_reply::Reply};
 use crate::state::CommandState;
-use crate::state::desired_values::{Bound, Place, DesiredValue};
+use crate::state::desired_values::{Bound, DesiredValue, Place};
 use crate::{Class, DeviceNumber, Kind, Priority, TwinRef, station};
 
 /// Maximum size of a repair's note. It is limited because twins are stored in pages of bounded size.
@@ -159,10 +159,15 @@ impl Decider<'_> {
     fn reset_safe_states(&mut self, device: DeviceNumber, service: &str) {
         let Some(service) = self.catalog.kind(&service.replace('-', "_")) else { return };
         let Some((twin, kind)) = self.device_with_kind(device) else { return };
-        let is_set =
-            |desired: &DesiredValue| kind.attribute(desired.attribute).is_some_and(|it| service.sets_attribute(&kind.name, &it.name));
-        let stored = twin.desired_values().iter().filter(|desired| desired.holder.kind() == HolderKind::SafeState && is_set(desired));
-        let of_kind: Vec<DesiredValue> = stored.filter_map(|desired| desired.safe_value(kind).filter(|safe| safe != desired)).collect();
+        let is_set = |desired: &DesiredValue| {
+            kind.attribute(desired.attribute).is_some_and(|it| service.sets_attribute(&kind.name, &it.name))
+        };
+        let stored = twin
+            .desired_values()
+            .iter()
+            .filter(|desired| desired.holder.kind() == HolderKind::SafeState && is_set(desired));
+        let of_kind: Vec<DesiredValue> =
+            stored.filter_map(|desired| desired.safe_value(kind).filter(|safe| safe != desired)).collect();
         if !of_kind.is_empty() {
             self.change_desired(device, &of_kind, &[]);
         }
@@ -228,7 +233,8 @@ impl Decider<'_> {
             if choices[..index].iter().any(|other| other.device == *device && other.attribute == *attribute) {
                 return Err(invalid("is named twice"));
             }
-            let held = holds(twin).find(|desired| desired.attribute == number).map(|desired| desired.value.to_message());
+            let held =
+                holds(twin).find(|desired| desired.attribute == number).map(|desired| desired.value.to_message());
             if kept.is_some() && *kept != held {
                 let text = format!("`{attribute}` of `{device}` is not held at that value now: choose again");
                 return Err(Failure::new(FailureReason::Conflict, text));
@@ -372,7 +378,8 @@ fn restored_holds(twin: TwinRef<'_>, kind: &Kind, kept: &[message::DesiredAttrib
 
 fn kept(twin: TwinRef<'_>, held: &DesiredValue) -> DesiredValue {
     let replaced = twin.twin.desired_values.at(&Place::exact(held.attribute, Priority::Emergency));
-    let earlier = replaced.map(|desired| message::Earlier { replaced: Some(Box::new(desired.to_message())), reported: None });
+    let earlier =
+        replaced.map(|desired| message::Earlier { replaced: Some(Box::new(desired.to_message())), reported: None });
     DesiredValue {
         holder: Holder::repair(),
         tolerance: held.tolerance,

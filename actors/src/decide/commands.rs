@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use kvarter_access::Rights;
 use kvarter_cluster::Timestamp;
-use kvarter_conventions::{Holder, CommandId};
 use kvarter_conventions::time::as_u32::HOUR_S;
+use kvarter_conventions::{CommandId, Holder};
 
 use crate::decide::services::STEP_PARTS_MAX;
 use crate::decide::{Decider, Effect};
@@ -205,13 +205,15 @@ impl Decider<'_> {
             return self.release_unanswered(number, command);
         }
         let Some(priority) = Priority::from_message(command.priority) else { return };
-        let holder = if command.service.is_empty() { Holder::command(&command.id) } else { command.service.as_str().into() };
+        let holder =
+            if command.service.is_empty() { Holder::command(&command.id) } else { command.service.as_str().into() };
         let caller: Option<Arc<str>> = (!command.caller.is_empty()).then(|| command.caller.as_str().into());
         let hold_us = i64::try_from(command.hold_ms.saturating_mul(1_000)).unwrap_or(i64::MAX);
         let until_us = (hold_us > 0).then(|| self.now.0.saturating_add(hold_us));
         let desired_values = sets(kind, &command.action).filter_map(|(argument, attribute)| {
             let (holder, caller) = (holder.clone(), caller.clone());
-            let desired = DesiredValue { holder, caller, until_us, ..commanded(command, argument, attribute, priority)? };
+            let desired =
+                DesiredValue { holder, caller, until_us, ..commanded(command, argument, attribute, priority)? };
             let earlier = command.undoable.as_ref().map(|undoable| Arc::new(self.earlier(number, &desired, undoable)));
             Some(DesiredValue { earlier, ..desired })
         });

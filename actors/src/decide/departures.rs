@@ -4,13 +4,13 @@
 //! [`super::arrivals`] creates the new twin from that copy.
 
 use kvarter_access::{Permission, Rights};
-use kvarter_conventions::{HolderKind, FORMER_NAMES_MAX};
+use kvarter_conventions::{FORMER_NAMES_MAX, HolderKind};
 
 use crate::decide::Decider;
 use crate::message::{self, Arrival, Departure, DeviceMove, Failure, FailureReason, MoveOutcome};
 use crate::message::{fact::Fact, shard_reply::Reply};
 use crate::state::CommandState;
-use crate::{DeviceNumber, Priority, StreamId, TwinRef, DesiredValue};
+use crate::{DesiredValue, DeviceNumber, Priority, StreamId, TwinRef};
 
 impl Decider<'_> {
     pub(super) fn depart_devices(&mut self, request: &message::DepartDevices, rights: &Rights) -> Reply {
@@ -43,14 +43,20 @@ impl Decider<'_> {
         }
         Ok(MoveOutcome {
             holds: holds(twin).map(DesiredValue::to_message).collect(),
-            handed_back: twin.desired_values().iter().filter(|desired| desired.is_of_service()).map(DesiredValue::to_message).collect(),
+            handed_back: twin
+                .desired_values()
+                .iter()
+                .filter(|desired| desired.is_of_service())
+                .map(DesiredValue::to_message)
+                .collect(),
             departure: Some(self.departure_of(twin, asked)),
             ..MoveOutcome::default()
         })
     }
 
     fn check_holds_are_confirmed(&self, twin: TwinRef<'_>, asked: &DeviceMove) -> Result<(), Failure> {
-        let confirmed: Vec<DesiredValue> = asked.confirmed_holds.iter().filter_map(DesiredValue::from_message).collect();
+        let confirmed: Vec<DesiredValue> =
+            asked.confirmed_holds.iter().filter_map(DesiredValue::from_message).collect();
         let is_confirmed =
             |hold: &DesiredValue| confirmed.iter().any(|it| it.place() == hold.place() && it.value == hold.value);
         let Some(hold) = holds(twin).find(|hold| !is_confirmed(hold)) else { return Ok(()) };

@@ -1,6 +1,6 @@
 //! Changes the desired values of devices.
 
-use kvarter_conventions::{HolderKind};
+use kvarter_conventions::HolderKind;
 
 use crate::decide::commands::priority_of;
 use crate::decide::record_change::RecordChange;
@@ -8,7 +8,7 @@ use crate::decide::{Decider, Effect, links};
 use crate::kind::{Attribute, Class, Kind, Mode, ValueType};
 use crate::message::{self, Failure, FailureReason, fact, shard_reply::Reply};
 use crate::operations::RecordWrite;
-use crate::state::desired_values::{Bound, Place, DesiredValue};
+use crate::state::desired_values::{Bound, DesiredValue, Place};
 use crate::version::HAND_BACK_VERSION;
 use crate::{DeviceNumber, Priority, TwinRef, setting};
 use kvarter_control::{Time, Value, playbook};
@@ -59,7 +59,8 @@ impl Decider<'_> {
                 tolerance: attribute.tolerance,
                 ..DesiredValue::new(attribute.number, priority, value)
             };
-            let above = device.desired().find(|other| other.attribute == desired.attribute && other.priority < priority);
+            let above =
+                device.desired().find(|other| other.attribute == desired.attribute && other.priority < priority);
             outranked_by.extend(above.cloned());
             let replaced = device.twin.desired_values.at(&desired.place());
             if let Some(held) = replaced.filter(|held| stands_against(held, &desired, kind)) {
@@ -70,7 +71,8 @@ impl Decider<'_> {
                 let text = format!("`{}` would lose its property: hold the value with a higher priority", named.name);
                 return Err(Failure::invalid("set", text));
             }
-            if replaced.is_none_or(|replaced| *replaced != desired && *self.without_lifetime(kind, replaced) != desired) {
+            if replaced.is_none_or(|replaced| *replaced != desired && *self.without_lifetime(kind, replaced) != desired)
+            {
                 set.push(desired);
             }
         }
@@ -80,8 +82,13 @@ impl Decider<'_> {
                 return Err(Failure::invalid("clear", format!("`{name}` is both set and cleared")));
             }
             if let Some(attribute) = self.plain_property(kind, name, priority) {
-                ended
-                    .extend(device.twin.desired_values.at(&Place::exact(attribute.number, Priority::Default)).map(DesiredValue::place));
+                ended.extend(
+                    device
+                        .twin
+                        .desired_values
+                        .at(&Place::exact(attribute.number, Priority::Default))
+                        .map(DesiredValue::place),
+                );
                 continue;
             }
             let attribute = writable(kind, name).map_err(|text| Failure::invalid("clear", text))?;
@@ -102,7 +109,8 @@ impl Decider<'_> {
                 ended.push(desired.place());
                 // Clearing the default priority normally leaves no desired value. The exception is a vendor's hold,
                 // which may have replaced the safe state and is therefore followed by it.
-                let has_successor = priority != Priority::Default || desired.until_us.is_some() && desired.holder.kind() != HolderKind::Unknown;
+                let has_successor = priority != Priority::Default
+                    || desired.until_us.is_some() && desired.holder.kind() != HolderKind::Unknown;
                 set.extend(has_successor.then(|| self.successor(number, kind, desired)).flatten());
             }
         }
@@ -128,8 +136,9 @@ impl Decider<'_> {
     /// The device's current values in the priority array slots that the `earlier` values occupied.
     fn current_values(&self, device: DeviceNumber, earlier: &[DesiredValue]) -> Vec<message::DesiredAttribute> {
         let remaining = self.scratch.device(device).map(TwinRef::desired_values).unwrap_or_default();
-        let current =
-            |earlier: &DesiredValue| Some(remaining.iter().find(|desired| desired.place() == earlier.place())?.to_message());
+        let current = |earlier: &DesiredValue| {
+            Some(remaining.iter().find(|desired| desired.place() == earlier.place())?.to_message())
+        };
         earlier.iter().filter_map(current).collect()
     }
 
@@ -174,7 +183,8 @@ impl Decider<'_> {
     /// not count.
     pub(super) fn is_last(&self, device: DeviceNumber, desired: &DesiredValue) -> bool {
         let desired_values = self.scratch.device(device).map_or(&[][..], |twin| twin.desired_values());
-        let mut exact = desired_values.iter().filter(|it| it.attribute == desired.attribute && it.bound == Bound::Exact);
+        let mut exact =
+            desired_values.iter().filter(|it| it.attribute == desired.attribute && it.bound == Bound::Exact);
         desired.bound == Bound::Exact && exact.all(|it| it.priority == Priority::Limit || it.place() == desired.place())
     }
 
@@ -195,7 +205,12 @@ impl Decider<'_> {
 
     /// Writes a change of desired values with the limits and releases that follow from it, even for a device that is
     /// out of service.
-    pub(super) fn write_desired(&mut self, device: DeviceNumber, set: &[DesiredValue], ended: &[Place]) -> message::LogPosition {
+    pub(super) fn write_desired(
+        &mut self,
+        device: DeviceNumber,
+        set: &[DesiredValue],
+        ended: &[Place],
+    ) -> message::LogPosition {
         let was_automatic = self.is_automatic(device);
         let (limits, over) = self.limits_of(device, set, ended);
         let set: Vec<&DesiredValue> = set.iter().chain(&limits).collect();

@@ -12,7 +12,7 @@ use crate::decide::services::{Metrics, metric};
 use crate::decide::{Decider, accept_desired};
 use crate::kind::{Attribute, Kind, Mode, ValueType};
 use crate::message::{PatchDesired, RefusedPart, ServiceProgram, StepService};
-use crate::{TwinRef, DesiredValue};
+use crate::{DesiredValue, TwinRef};
 
 /// Amounts of gains, keyed by the metric names in [`GAIN_METRICS`].
 type Amounts = BTreeMap<String, f64>;

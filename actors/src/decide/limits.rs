@@ -12,13 +12,11 @@ use kvarter_conventions::{Holder, HolderKind};
 
 use crate::decide::Decider;
 use crate::kind::{Attribute, Interlock, Kind};
-use crate::state::desired_values::{Bound, Place, DesiredValue, DesiredValues};
+use crate::state::desired_values::{Bound, DesiredValue, DesiredValues, Place};
 use crate::version::LIMITS_VERSION;
 use crate::{AttributeNumber, DeviceNumber, Priority, TwinRef};
 use kvarter_control::{Value, ValueRef};
 use kvarter_conventions::time::{DAY_US, MINUTE_US, SECOND_US};
-
-
 
 /// A device whose last reading is older than this counts as replayed from a recording or simulated. Its rate limits use
 /// the time of that reading instead of the shard's time.
@@ -27,7 +25,12 @@ const PRESENT_US: i64 = DAY_US;
 impl Decider<'_> {
     /// Computes the effect of `set` and `ended` on a device's limits. Returns the limited values to set, and the slots
     /// of the limited values that end.
-    pub(super) fn limits_of(&self, number: DeviceNumber, set: &[DesiredValue], ended: &[Place]) -> (Vec<DesiredValue>, Vec<Place>) {
+    pub(super) fn limits_of(
+        &self,
+        number: DeviceNumber,
+        set: &[DesiredValue],
+        ended: &[Place],
+    ) -> (Vec<DesiredValue>, Vec<Place>) {
         let device = self.device_with_kind(number).filter(|_| self.catalog.knows(LIMITS_VERSION));
         let Some((twin, kind)) = device else { return (Vec::new(), Vec::new()) };
         let is_plain = |desired: &DesiredValue| desired.bound == Bound::Exact && desired.priority != Priority::Limit;
@@ -100,7 +103,8 @@ fn limit(
 ) -> Option<DesiredValue> {
     let attribute = kind.attribute(number)?;
     let reported = twin.reported_attribute(number).map(|reported| reported.value.to_value());
-    let before = twin.desired().find(|desired| desired.attribute == number).map(|desired| &desired.value).or(reported.as_ref());
+    let before =
+        twin.desired().find(|desired| desired.attribute == number).map(|desired| &desired.value).or(reported.as_ref());
     let wanted = desired_values.in_force().find(|desired| desired.attribute == number);
     // Without a requested value the device is under local control, and only a bound that its reported value violates
     // matters.
@@ -145,7 +149,8 @@ pub(crate) fn bounded(
     priority: Priority,
 ) -> Option<(Value, Holder)> {
     let is_bound = |desired: &&DesiredValue| desired.attribute == attribute.number && desired.bound != Bound::Exact;
-    let mut bounds: Vec<_> = desired_values.all().iter().filter(is_bound).filter(|desired| desired.priority <= priority).collect();
+    let mut bounds: Vec<_> =
+        desired_values.all().iter().filter(is_bound).filter(|desired| desired.priority <= priority).collect();
     // Apply the highest priority last, so that it wins where bounds contradict each other.
     bounds.sort_by_key(|desired| (Reverse(desired.priority), Reverse(desired.bound)));
     let (mut number, mut holder) = (value.as_ref().number()?, None);

@@ -6,8 +6,8 @@
 
 use std::sync::Arc;
 
-use kvarter_conventions::{Holder};
 use kvarter_access::ORDER_KIND;
+use kvarter_conventions::Holder;
 use kvarter_conventions::time::{MINUTE_US, SECOND_US};
 
 use crate::authorization::forbidden;
@@ -49,7 +49,12 @@ impl Decider<'_> {
     }
 
     /// The desired and reported values that a command's new value is about to replace, for a later undo.
-    pub(super) fn earlier(&self, number: DeviceNumber, desired: &DesiredValue, undoable: &message::Undoable) -> message::Earlier {
+    pub(super) fn earlier(
+        &self,
+        number: DeviceNumber,
+        desired: &DesiredValue,
+        undoable: &message::Undoable,
+    ) -> message::Earlier {
         let replaced = self.scratch.device(number).and_then(|twin| twin.twin.desired_values.at(&desired.place()));
         let mut earlier = message::Earlier {
             replaced: replaced.map(|replaced| Box::new(replaced.to_message())),
@@ -64,7 +69,8 @@ impl Decider<'_> {
         let twin = self.scratch.required(&request.name)?;
         let number = twin.number();
         let holder = Holder::command(&request.id);
-        let held: Vec<DesiredValue> = twin.desired_values().iter().filter(|desired| desired.holder == holder).cloned().collect();
+        let held: Vec<DesiredValue> =
+            twin.desired_values().iter().filter(|desired| desired.holder == holder).cloned().collect();
         let mut replaced = twin.desired_values().iter().filter_map(DesiredValue::replaced_by_kept);
         if !held.is_empty() || replaced.any(|desired| desired.holder == holder) {
             twin.check_in_service()?;

@@ -49,7 +49,8 @@ impl Decider<'_> {
 
     fn check_owner(&self, change: &RecordChange<'_>) -> Result<(), String> {
         // A value from a service's step has the service's twin as its holder, and not the caller.
-        let is_of_service = |desired: &DesiredValue| desired.priority == Priority::Service && !desired.holder.is_named(&self.caller);
+        let is_of_service =
+            |desired: &DesiredValue| desired.priority == Priority::Service && !desired.holder.is_named(&self.caller);
         let has_service = change.known.is_some_and(|known| known.desired_values().iter().any(is_of_service));
         if self.caller.is_empty() || HAND_MADE.contains(&change.kind.name.as_str()) && !has_service {
             return Ok(());

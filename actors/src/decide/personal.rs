@@ -87,7 +87,8 @@ pub(super) fn personal_values<'a>(
     let kinds = catalog.kinds().filter(|kind| kind.has_personal());
     kinds.flat_map(move |kind| {
         state.records_of_kind(&kind.name).flat_map(move |twin| {
-            let personal = twin.desired_values().iter().filter(move |desired| kind.is_personal(desired.attribute.to_message()));
+            let personal =
+                twin.desired_values().iter().filter(move |desired| kind.is_personal(desired.attribute.to_message()));
             personal.map(move |desired| (twin, &**kind, desired))
         })
     })

@@ -3,7 +3,7 @@
 use crate::decide::Decider;
 use crate::kind::{Attribute, Class, Kind};
 use crate::message;
-use crate::state::desired_values::{Place, DesiredValue};
+use crate::state::desired_values::{DesiredValue, Place};
 use crate::version::PROPERTIES_VERSION;
 use crate::{Priority, TwinRef};
 use kvarter_control::Value;
@@ -49,7 +49,8 @@ impl Decider<'_> {
             let at = |priority| known?.twin.desired_values.at(&Place::exact(attribute.number, priority));
             // End an operator's earlier value, which would hide the new one. A value with an end time stays until then,
             // except for a personal value, since all of those have an end time.
-            let by_operator = at(Priority::Operator).filter(|desired| desired.until_us.is_none() || attribute.is_personal());
+            let by_operator =
+                at(Priority::Operator).filter(|desired| desired.until_us.is_none() || attribute.is_personal());
             let stated = by_operator.into_iter().chain(at(Priority::Default));
             let Some(value) = value else {
                 changes.ended.extend(stated.map(DesiredValue::place));
@@ -61,7 +62,9 @@ impl Decider<'_> {
             }
             if kind.class == Class::Record {
                 let holder = self.caller.as_str().into();
-                changes.set.push(DesiredValue { holder, ..DesiredValue::new(attribute.number, Priority::Operator, value) });
+                changes
+                    .set
+                    .push(DesiredValue { holder, ..DesiredValue::new(attribute.number, Priority::Operator, value) });
             } else {
                 changes.ended.extend(by_operator.map(DesiredValue::place));
                 changes.set.push(DesiredValue::property(attribute, value));

@@ -271,7 +271,10 @@ impl Decider<'_> {
     /// Checks a reading that its gateway has marked as uncertain, isolating panics. A value that a plausibility rule
     /// had doubted stays doubted instead of counting as withdrawn.
     #[cold]
-    fn evaluate_uncertain<'r>(&mut self, reading: &Reading<'r>) -> Result<(ReadingOutcome, Valid<'r>, ReadingMark), Rejection> {
+    fn evaluate_uncertain<'r>(
+        &mut self,
+        reading: &Reading<'r>,
+    ) -> Result<(ReadingOutcome, Valid<'r>, ReadingMark), Rejection> {
         let reading = Reading { attribute: reading.attribute - UNCERTAIN_OFFSET, ..*reading };
         let attribute = AttributeNumber::from_message(reading.attribute);
         let attribute = attribute.filter(|_| self.catalog.knows(WITHDRAWALS_VERSION));
@@ -299,7 +302,10 @@ impl Decider<'_> {
     }
 
     /// Checks a reading. If the check panics, the reading is rejected without side effects.
-    fn evaluate_guarded<'r>(&mut self, reading: &Reading<'r>) -> Result<(ReadingOutcome, Valid<'r>, ReadingMark), Rejection> {
+    fn evaluate_guarded<'r>(
+        &mut self,
+        reading: &Reading<'r>,
+    ) -> Result<(ReadingOutcome, Valid<'r>, ReadingMark), Rejection> {
         let (kinds, touched) = (self.kinds.len(), self.touched.get(&reading.device).cloned());
         PanicIsolation::EachReading.guarded(|| self.evaluate(reading)).unwrap_or_else(|_panic| {
             self.kinds.truncate(kinds);

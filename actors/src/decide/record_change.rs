@@ -4,7 +4,7 @@
 
 use kvarter_control::AttributeKey;
 
-use crate::state::desired_values::{Place, DesiredValue};
+use crate::state::desired_values::{DesiredValue, Place};
 use crate::{Attribute, Kind, TwinRef, TwinValue};
 
 pub(super) struct RecordChange<'a> {

@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 
 use kvarter_cluster::LogIndex;
-use kvarter_conventions::{Holder, HolderKind, district_of_short};
 use kvarter_conventions::time::SECOND_US;
+use kvarter_conventions::{Holder, HolderKind, district_of_short};
 
 use crate::decide::desired::accept_desired;
 use crate::decide::programs::failed_programs;
@@ -15,7 +15,7 @@ use crate::kind::Class;
 use crate::message::{self, Failure, FailureReason};
 use crate::state::ServiceRecord;
 use crate::state::changes::devices_on;
-use crate::state::desired_values::{Bound, Place, DesiredValue};
+use crate::state::desired_values::{Bound, DesiredValue, Place};
 use crate::{CITY, DeviceNumber, Priority, TwinRef};
 
 /// Maximum number of desired values that can end at once when their service is retired or stops controlling devices.
@@ -25,14 +25,20 @@ const RELEASED_MAX: usize = 100_000;
 impl Decider<'_> {
     /// Returns a release for each attribute whose last value is among `ended`. A device that never had a gateway needs
     /// none, because it never received a value.
-    pub(super) fn releases_of(&self, device: DeviceNumber, set: &[&DesiredValue], ended: &[&Place]) -> Vec<message::Release> {
+    pub(super) fn releases_of(
+        &self,
+        device: DeviceNumber,
+        set: &[&DesiredValue],
+        ended: &[&Place],
+    ) -> Vec<message::Release> {
         let is_reached = |twin: &TwinRef<'_>| twin.twin.identity.class == Class::Device && twin.twin.session_us != 0;
         let Some(twin) = self.scratch.device(device).filter(is_reached) else { return Vec::new() };
         if ended.is_empty() {
             return Vec::new();
         }
         let kept = twin.desired_values().iter().filter(|desired| !ended.contains(&&desired.place()));
-        let after = kept.chain(set.iter().copied()).filter(|desired| desired.bound == Bound::Exact && !desired.is_property);
+        let after =
+            kept.chain(set.iter().copied()).filter(|desired| desired.bound == Bound::Exact && !desired.is_property);
         let steered: Vec<_> = after.map(|desired| desired.attribute).collect();
         let release = |desired: &DesiredValue| message::Release {
             attribute: desired.attribute.to_message(),
@@ -75,8 +81,10 @@ impl Decider<'_> {
         let Some(twin) = self.scratch.device_named(&patch.name) else { return };
         let Some(kind) = self.catalog.kind(twin.kind()) else { return };
         let attributes = patch.clear.iter().filter_map(|name| kind.attribute_named(name));
-        let desired_values = attributes.filter_map(|it| twin.twin.desired_values.at(&Place::exact(it.number, Priority::Service)));
-        let own: Vec<DesiredValue> = desired_values.filter(|desired| desired.holder.is_named(service)).cloned().collect();
+        let desired_values =
+            attributes.filter_map(|it| twin.twin.desired_values.at(&Place::exact(it.number, Priority::Service)));
+        let own: Vec<DesiredValue> =
+            desired_values.filter(|desired| desired.holder.is_named(service)).cloned().collect();
         let device = twin.number();
         for desired in own {
             self.release_now(device, &desired);
@@ -101,7 +109,8 @@ impl Decider<'_> {
                 tolerance: attribute.tolerance,
                 ..DesiredValue::new(attribute.number, Priority::Default, value)
             };
-            if twin.twin.desired_values.at(&desired.place()).is_none_or(|known| !known.is_stated() && *known != desired) {
+            if twin.twin.desired_values.at(&desired.place()).is_none_or(|known| !known.is_stated() && *known != desired)
+            {
                 desired_values.push(desired);
             }
         }
@@ -237,15 +246,18 @@ fn abandoned<'a>(
     let devices = state.devices(DeviceNumber(0)).take_while(move |_| is_any_gone);
     devices.flat_map(move |twin: TwinRef<'a>| {
         let values = abandonable(twin, catalog);
-        let left =
-            values.filter(move |(desired, allowed_s)| is_inactive(state, &desired.holder, *allowed_s, now_us, since_us));
+        let left = values
+            .filter(move |(desired, allowed_s)| is_inactive(state, &desired.holder, *allowed_s, now_us, since_us));
         left.map(move |(desired, _)| (twin.number(), desired))
     })
 }
 
 /// The desired values of a twin that end when their service is inactive, each with the allowed inactivity in seconds.
 fn abandonable<'a>(twin: TwinRef<'a>, catalog: &'a crate::Catalog) -> impl Iterator<Item = (&'a DesiredValue, u32)> {
-    let desired_values = twin.desired_values().iter().filter(|desired| desired.priority >= Priority::Service && desired.holder.kind() != HolderKind::Unknown);
+    let desired_values = twin
+        .desired_values()
+        .iter()
+        .filter(|desired| desired.priority >= Priority::Service && desired.holder.kind() != HolderKind::Unknown);
     desired_values.filter_map(move |desired| Some((desired, desired.abandoned_after_s(catalog.kind(twin.kind())?)?)))
 }
 

@@ -13,7 +13,7 @@ use crate::authorization::forbidden;
 use crate::decide::Decider;
 use crate::decide::record_change::{RecordChange, stored};
 use crate::message::{self, Failure};
-use crate::state::desired_values::{Bound, Place, DesiredValue};
+use crate::state::desired_values::{Bound, DesiredValue, Place};
 use crate::version::HAND_BACK_VERSION;
 use crate::{Kind, Priority, TwinRef, TwinValue};
 
@@ -118,7 +118,10 @@ impl Decider<'_> {
             ("cancelled", "closed") if self.can_be_counted(name) => {
                 let cancelled_at = change.kind.attribute_named(CANCELLED_AT.name).map(|attribute| attribute.number);
                 let desired_values = change.known.map(TwinRef::desired_values).unwrap_or_default().iter();
-                return Ok(desired_values.filter(|desired| Some(desired.attribute) == cancelled_at).map(DesiredValue::place).collect());
+                return Ok(desired_values
+                    .filter(|desired| Some(desired.attribute) == cancelled_at)
+                    .map(DesiredValue::place)
+                    .collect());
             }
             ("cancelled", "closed") => "was cancelled more than 30 days ago, and cannot be counted".to_owned(),
             ("cancelled", _) => "is cancelled: set `status=closed` to count its ballots, or create another".to_owned(),

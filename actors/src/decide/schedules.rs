@@ -7,7 +7,7 @@
 use crate::decide::Decider;
 use crate::decide::services::values_of;
 use crate::message::{self, shard_reply::Reply};
-use crate::state::desired_values::{Place, DesiredValue};
+use crate::state::desired_values::{DesiredValue, Place};
 use crate::{AttributeNumber, Class, DeviceNumber, Priority, TwinRef};
 
 impl Decider<'_> {

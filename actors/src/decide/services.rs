@@ -14,9 +14,9 @@ use crate::decide::{Decider, links, programs, trials};
 use crate::external_inputs::Guard;
 use crate::kind::{ADVICE_NUMBER, Attribute, Class, Kind, Mode};
 use crate::message::{self, Failure, FailureReason, fact, shard_reply::Reply};
+use crate::state::desired_values::DesiredValue;
 use crate::state::items::SERVICE_ITEM_BYTES_MAX;
 use crate::state::services::OLD_MODE_ACTIVE;
-use crate::state::desired_values::DesiredValue;
 use crate::state::{SERVICE_STATE_BYTES_MAX, ServiceRecord};
 use crate::version::{GUARDS_VERSION, PROBLEMS_VERSION, PROGRAMS_VERSION, SERVICE_TIMES_VERSION};
 use crate::{AttributeNumber, DeviceNumber, Priority, setting};
@@ -382,8 +382,7 @@ fn advice(step: &message::StepService, is_personal: impl Fn(&str, &str) -> bool)
     let here = step.wishes.iter().flat_map(|patch| patch.set.iter().map(|set| (&*patch.name, set)));
     let here = here.map(|(twin, set)| change(twin, set, is_personal(twin, &set.name)));
     // Only built-in services change devices in other shards, and they handle no personal data.
-    let elsewhere =
-        step.elsewhere.iter().flat_map(|patch| patch.set.iter().map(|set| change(&patch.name, set, false)));
+    let elsewhere = step.elsewhere.iter().flat_map(|patch| patch.set.iter().map(|set| change(&patch.name, set, false)));
     let values = here.chain(elsewhere);
     let commands = step.commands.iter().map(|command| format!("{} {}", command.name, command.action));
     let count = step.wishes.iter().chain(&step.elsewhere).map(|patch| patch.set.len()).sum::<usize>();

@@ -27,7 +27,8 @@ impl Decider<'_> {
             }
         }
         let due = self.scratch.desired_values_due(self.now);
-        let ended = due.filter(|(device, desired)| desired.is_over(self.confirmed.0) || !self.is_personal(*device, desired));
+        let ended =
+            due.filter(|(device, desired)| desired.is_over(self.confirmed.0) || !self.is_personal(*device, desired));
         let ended: Vec<_> = ended.take(facts_max).map(|(device, desired)| (device, desired.clone())).collect();
         for (device, desired) in ended {
             self.end_desired(device, &desired);

@@ -6,8 +6,8 @@ use kvarter_conventions::time::MINUTE_US;
 
 use crate::decide::Decider;
 use crate::message::{self, ExpiredHold, fact};
+use crate::state::desired_values::{DesiredValue, Place};
 use crate::state::twins::Twin;
-use crate::state::desired_values::{Place, DesiredValue};
 use crate::version::TURN_BACK_VERSION;
 use crate::{Class, DeviceNumber};
 
@@ -30,7 +30,11 @@ impl Decider<'_> {
     /// undo restores keeps its original time.
     pub(super) fn set_us(&self, device: DeviceNumber, desired: &DesiredValue) -> i64 {
         let is_hold = desired.is_order() && desired.until_us.is_some() && !self.is_personal(device, desired);
-        if is_hold && desired.set_us == 0 && self.catalog.knows(TURN_BACK_VERSION) { self.now.0 } else { desired.set_us }
+        if is_hold && desired.set_us == 0 && self.catalog.knows(TURN_BACK_VERSION) {
+            self.now.0
+        } else {
+            desired.set_us
+        }
     }
 
     /// The records of people's holds among `ended` that have expired. An attribute whose last hold ended early gets no

@@ -8,7 +8,7 @@ use crate::decide::plausibility::Checked;
 use crate::message::ReadingOutcome;
 use crate::reading::Reading;
 use crate::state::recent::{Observation, RecentPage, Ring};
-use crate::{AttributeNumber, DeviceNumber, DesiredValue};
+use crate::{AttributeNumber, DesiredValue, DeviceNumber};
 
 /// The devices for which a batch has readings.
 #[derive(Default)]

@@ -37,7 +37,8 @@ impl Decider<'_> {
             if kind.is_trial()
                 && let Some(status) = kind.attribute_named(STATUS.key.name)
             {
-                let finished = DesiredValue::new(status.number, Priority::Operator, Value::from(Status::Finished.name()));
+                let finished =
+                    DesiredValue::new(status.number, Priority::Operator, Value::from(Status::Finished.name()));
                 self.change_desired(*number, &[finished], &[]);
             }
         }

@@ -15,7 +15,7 @@ use crate::decide::{Decider, check_hold};
 use crate::kind::{Attribute, Kind};
 use crate::message::{self, Failure, FailureReason, shard_request::Request};
 use crate::state::CommandState;
-use crate::state::desired_values::{Place, DesiredValue};
+use crate::state::desired_values::{DesiredValue, Place};
 use crate::version::VENDORS_VERSION;
 use crate::{DeviceNumber, Priority, TwinRef};
 
@@ -65,7 +65,12 @@ impl Decider<'_> {
 
     /// Whether a successful command may store its value as a hold. Since the command was issued, a schedule may have
     /// taken the slot, or, for a vendor's command, any other holder.
-    pub(super) fn may_hold(&self, number: DeviceNumber, command: &message::CommandRecord, desired: &DesiredValue) -> bool {
+    pub(super) fn may_hold(
+        &self,
+        number: DeviceNumber,
+        command: &message::CommandRecord,
+        desired: &DesiredValue,
+    ) -> bool {
         let replaced = self.scratch.device(number).and_then(|twin| twin.twin.desired_values.at(&desired.place()));
         let Some(replaced) = replaced else { return true };
         !replaced.is_of_schedule() && (!command.is_of_vendor || may_replace(&command.caller, replaced))
@@ -124,7 +129,8 @@ impl Steering<'_> {
 
     fn check_undo(&self, id: &str) -> Result<(), Failure> {
         let holder = Holder::command(id);
-        let foreign = self.twin.desired_values().iter().find(|desired| desired.holder == holder && !is_own(self.caller, desired));
+        let foreign =
+            self.twin.desired_values().iter().find(|desired| desired.holder == holder && !is_own(self.caller, desired));
         self.refuse_if_any(foreign)
     }
 
@@ -192,6 +198,8 @@ fn is_own(caller: &str, desired: &DesiredValue) -> bool {
 /// Whether a vendor may replace a value. Besides its own values, it may replace the safe state and the value that leads
 /// up to it, because no caller has set those. Both return when the vendor's value ends.
 fn may_replace(caller: &str, desired: &DesiredValue) -> bool {
-    let precedes_safe_state = desired.priority == Priority::Default && desired.holder.kind() == HolderKind::Unknown && desired.until_us.is_some();
+    let precedes_safe_state = desired.priority == Priority::Default
+        && desired.holder.kind() == HolderKind::Unknown
+        && desired.until_us.is_some();
     is_own(caller, desired) || desired.holder.kind() == HolderKind::SafeState || precedes_safe_state
 }

@@ -5,7 +5,7 @@ use crate::device::Session;
 use crate::kind::Kind;
 use crate::message::{self, DeliveredValue};
 use crate::state::desired_values::Place;
-use crate::{Priority, TwinRef, DesiredValue};
+use crate::{DesiredValue, Priority, TwinRef};
 
 /// The pending deliveries of a device according to its twin.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -36,7 +36,8 @@ impl PendingDeliveries {
         // command.
         let commanded = kind.into_iter().flat_map(|kind| open.iter().flat_map(move |it| sets(kind, &it.action)));
         let commanded: Vec<u32> = commanded.map(|(_, attribute)| attribute.number.to_message()).collect();
-        let is_due = |desired: &&DesiredValue| !commanded.contains(&desired.attribute.to_message()) || !twin.reports(desired);
+        let is_due =
+            |desired: &&DesiredValue| !commanded.contains(&desired.attribute.to_message()) || !twin.reports(desired);
         let values = twin.desired().filter(is_due).map(|desired| delivered(twin, kind, desired));
         let releases = twin.releases().iter().filter(|release| !commanded.contains(&release.attribute));
         Self {
@@ -91,7 +92,8 @@ fn following(twin: TwinRef<'_>, kind: &Kind, wanted: &DesiredValue) -> Vec<Desir
 /// Converts a desired value of any priority for delivery, limited to the bounds that apply to it.
 fn held(twin: TwinRef<'_>, kind: &Kind, desired: &DesiredValue) -> DeliveredValue {
     let attribute = kind.attribute(desired.attribute);
-    let bounded = attribute.and_then(|attribute| bounded(attribute, &desired.value, &twin.twin.desired_values, desired.priority));
+    let bounded =
+        attribute.and_then(|attribute| bounded(attribute, &desired.value, &twin.twin.desired_values, desired.priority));
     let is_endless_of_service = desired.until_us.is_none() && twin.state.service(desired.holder.as_str()).is_some();
     let outage_max_s = if is_endless_of_service { desired.abandoned_after_s(kind) } else { None };
     DeliveredValue {

@@ -6,7 +6,7 @@ use kvarter_schedule::schedule_name;
 
 use crate::Priority;
 use crate::kind::Attribute;
-use crate::state::desired_values::{DesiredValue};
+use crate::state::desired_values::DesiredValue;
 
 pub struct Holding<'a> {
     pub attribute: &'a Attribute,
@@ -59,9 +59,7 @@ impl Origin {
                 Some(name) if desired.is_of_schedule() => Self::NamedSchedule(name),
                 _ => Self::Schedule,
             },
-            Priority::Service if holder.is_twin() => {
-                Self::Service(last_part(holder.as_str()).replace('-', "_"))
-            }
+            Priority::Service if holder.is_twin() => Self::Service(last_part(holder.as_str()).replace('-', "_")),
             Priority::Default if holder.kind() == HolderKind::SafeState => Self::SafeState,
             Priority::Default if holder.kind() == HolderKind::Unknown && desired.until_us.is_some() => Self::Leftover,
             Priority::Service | Priority::Default => Self::Client,

@@ -53,9 +53,9 @@ impl<'f> Filter<'f> {
         let was_there = |former: &message::FormerName| district_of_short(&former.name) == former_district;
         area.as_ref().is_none_or(|area| twin.location().is_some_and(|place| is_in(place, area)))
             && labels.iter().all(|(name, value)| twin.labels().get(name) == Some(value))
-            && held
-                .as_ref()
-                .is_none_or(|held| twin.desired_values().iter().any(|desired| is_so(desired, held) && is_visible(desired.attribute)))
+            && held.as_ref().is_none_or(|held| {
+                twin.desired_values().iter().any(|desired| is_so(desired, held) && is_visible(desired.attribute))
+            })
             && r#where.iter().all(meets)
             && (former_district.is_empty() || twin.former_names().iter().any(was_there))
             && (refers_to.is_empty() || kind.is_some_and(refers))

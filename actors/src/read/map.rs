@@ -11,7 +11,7 @@ use kvarter_model::modbus;
 use prost::Message as _;
 
 use self::memo::{Gateways, hash_with};
-use super::{SCANNED_MAX, Reader};
+use super::{Reader, SCANNED_MAX};
 use crate::conditions::KindRules;
 use crate::kind::{Kind, ValueType};
 use crate::message::{DeviceIdentity, MapGateway, MapMemo, MapRead, ReadMap};

@@ -20,7 +20,7 @@ use super::copies::Copies;
 use super::records::{KIND, has_schedules, stored};
 use super::selection::{Selection, SelectorIndex};
 use super::tracker::{Directive, Tracker};
-use crate::{CITY, DeviceNumber, Kind, Priority, TwinRef, DesiredValue, message};
+use crate::{CITY, DesiredValue, DeviceNumber, Kind, Priority, TwinRef, message};
 
 /// Maximum number of devices and reports in one step, and its approximate maximum size in bytes. Steps are kept small
 /// because the shard's other requests wait while one is decided.
@@ -328,7 +328,8 @@ impl Planner {
         let Some(tracker) = self.trackers.get(holder) else {
             return district_of_short(holder) == CITY && !ctx.has_city && !self.copies.has_records();
         };
-        tracker.directive == Directive::Undecided && self.selection.schedules_of(device.number()).iter().any(|name| **name == *holder)
+        tracker.directive == Directive::Undecided
+            && self.selection.schedules_of(device.number()).iter().any(|name| **name == *holder)
     }
 
     fn step(&mut self, ctx: &PlanContext<'_>) -> message::StepSchedules {
@@ -373,6 +374,10 @@ impl Planner {
         if set.is_empty() && released.is_empty() {
             return None;
         }
-        Some(message::ScheduledChange { device: number.0, set: set.iter().map(DesiredValue::to_message).collect(), released })
+        Some(message::ScheduledChange {
+            device: number.0,
+            set: set.iter().map(DesiredValue::to_message).collect(),
+            released,
+        })
     }
 }

@@ -199,7 +199,8 @@ impl Running {
     /// Returns the hash of the service's settings. `twins` must include the service's own twin.
     fn hash_settings(&self, twins: &[message::Twin]) -> u64 {
         let own = twins.iter().rfind(|twin| twin.name == self.name);
-        let desired_values: Vec<DesiredValue> = own.iter().flat_map(|own| &own.desired).filter_map(DesiredValue::from_message).collect();
+        let desired_values: Vec<DesiredValue> =
+            own.iter().flat_map(|own| &own.desired).filter_map(DesiredValue::from_message).collect();
         settings_hash(desired_values.iter())
     }
 

@@ -78,13 +78,15 @@ impl Twins for DistrictTwins<'_> {
         let twin = self.twin(id);
         let mut desired = Desired::default();
         let Some(attribute) = self.attribute(twin.kind(), attribute) else { return desired };
-        let desired_values = twin.desired_values().iter().filter(|it| it.attribute == attribute.number && it.bound == Bound::Exact);
+        let desired_values =
+            twin.desired_values().iter().filter(|it| it.attribute == attribute.number && it.bound == Bound::Exact);
         // Desired values are sorted by priority, so the first one is in force.
         for exact in desired_values {
             if desired.in_force.is_none() {
                 let reported = twin.reported_attribute(attribute.number);
                 desired.in_force = Some(exact.value.as_ref());
-                desired.is_met = reported.is_some_and(|reported| exact.is_met_by(reported.value.as_ref().fingerprint()));
+                desired.is_met =
+                    reported.is_some_and(|reported| exact.is_met_by(reported.value.as_ref().fingerprint()));
             }
             desired.is_overridden |= matches!(exact.priority, Priority::Emergency | Priority::Operator);
             if self.is_own(exact) {

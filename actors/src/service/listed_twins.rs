@@ -102,14 +102,16 @@ impl<'a> ListedTwin<'a> {
             Self::InPlace(twin) => (twin.desired_values(), &[][..]),
             Self::Copied(twin) => (&[][..], &twin.desired[..]),
         };
-        let in_place = in_place.iter().filter(move |desired| desired.attribute == number && desired.bound == Bound::Exact);
+        let in_place =
+            in_place.iter().filter(move |desired| desired.attribute == number && desired.bound == Bound::Exact);
         let in_place = in_place.map(|desired| ExactValue {
             value: Some(desired.value.as_ref()),
             priority: Some(desired.priority),
             holder: desired.holder.as_str(),
             until: desired.until_us.map(Time),
         });
-        let copied = copied.iter().filter(move |desired| desired.attribute == number.to_message() && desired.bound == 0);
+        let copied =
+            copied.iter().filter(move |desired| desired.attribute == number.to_message() && desired.bound == 0);
         in_place.chain(copied.map(|desired| ExactValue {
             value: desired.value.as_ref().and_then(ValueRef::from_message),
             priority: Priority::from_message(desired.priority),

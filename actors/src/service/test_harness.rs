@@ -192,7 +192,10 @@ impl TestShard {
     pub(super) fn ordered(&self, name: &str, attribute: &str) -> Option<f64> {
         let twin = self.state.device_named(&format!("a/{name}"))?;
         let number = self.catalog.kind(twin.kind())?.attribute_named(attribute)?.number;
-        let desired = twin.desired_values().iter().find(|desired| desired.attribute == number && desired.holder.is_named(SERVICE))?;
+        let desired = twin
+            .desired_values()
+            .iter()
+            .find(|desired| desired.attribute == number && desired.holder.is_named(SERVICE))?;
         desired.value.as_ref().number()
     }
 

@@ -37,7 +37,8 @@ impl Recurrences {
     /// Counts one occurrence. Returns the number of occurrences to report now, or `None` if no report is due.
     pub(crate) fn count(&mut self, now: Instant) -> Option<u64> {
         self.unreported += 1;
-        if self.reported_at.is_some_and(|reported_at| now.saturating_duration_since(reported_at) < RECURRENCES_INTERVAL) {
+        if self.reported_at.is_some_and(|reported_at| now.saturating_duration_since(reported_at) < RECURRENCES_INTERVAL)
+        {
             return None;
         }
         self.reported_at = Some(now);

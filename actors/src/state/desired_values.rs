@@ -173,8 +173,8 @@ impl DesiredValue {
 
     /// Whether the value stays until a person changes it. Values of services and the safe state do not.
     pub fn is_stated(&self) -> bool {
-        let is_of_person =
-            matches!(self.priority, Priority::Operator | Priority::Default) && self.holder.kind() != HolderKind::SafeState;
+        let is_of_person = matches!(self.priority, Priority::Operator | Priority::Default)
+            && self.holder.kind() != HolderKind::SafeState;
         is_of_person && self.bound == Bound::Exact && self.until_us.is_none()
     }
 
@@ -267,7 +267,8 @@ impl DesiredValues {
     /// The requested values of an attribute, highest priority first: its exact values without limited values and
     /// properties.
     pub(crate) fn wanted(&self, attribute: AttributeNumber) -> impl Iterator<Item = &DesiredValue> {
-        let exact = self.all().iter().filter(move |desired| desired.attribute == attribute && desired.bound == Bound::Exact);
+        let exact =
+            self.all().iter().filter(move |desired| desired.attribute == attribute && desired.bound == Bound::Exact);
         exact.filter(|desired| desired.priority != Priority::Limit && !desired.is_property)
     }
 

@@ -7,7 +7,7 @@ use kvarter_conventions::time::SECOND_US;
 use crate::Priority;
 use crate::decide::SERVICE_GONE_US;
 use crate::kind::{Class, Kind};
-use crate::state::desired_values::{DesiredValue};
+use crate::state::desired_values::DesiredValue;
 
 /// How long a service's value without an end time stays after the service's last step, if the kind has no
 /// `safe_after_s`.

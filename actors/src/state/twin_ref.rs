@@ -270,6 +270,8 @@ impl<'a> TwinRef<'a> {
     pub(crate) fn has_work_if(self, is_met: impl Fn(&DesiredValue) -> bool) -> bool {
         self.open_commands().next().is_some()
             || self.awaits_confirmation()
-            || self.desired().any(|desired| self.wanted(desired).is_some_and(DesiredValue::must_be_known) || !is_met(desired))
+            || self
+                .desired()
+                .any(|desired| self.wanted(desired).is_some_and(DesiredValue::must_be_known) || !is_met(desired))
     }
 }

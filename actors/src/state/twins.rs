@@ -9,11 +9,11 @@ use std::sync::Arc;
 use kvarter_cluster::{DamagedBytes, PageContent};
 
 use crate::kind::Class;
+use crate::state::desired_values::{DesiredValue, DesiredValues};
 use crate::state::header::KindIndex;
 use crate::state::identity::{Identity, PackedName};
 use crate::state::page;
 use crate::state::releases::{ExpiredHolds, Releases};
-use crate::state::desired_values::{DesiredValue, DesiredValues};
 use crate::{Description, StreamId, message};
 
 pub(crate) const PER_PAGE: u32 = 64;

@@ -8,8 +8,8 @@ use kvarter_conventions::time::HOUR_US;
 use kvarter_testing::eventually;
 use tokio::time::{Instant, sleep};
 
-use super::test_harness::{TestCity, call_until_known};
 use super::samples;
+use super::test_harness::{TestCity, call_until_known};
 
 const SHARD: ShardId = ShardId(1);
 const YEAR_US: i64 = 365 * 24 * HOUR_US;
@@ -89,7 +89,10 @@ async fn a_person_confirms_a_jump_in_either_direction() {
 
     set_clocks(&cluster, 0);
     sleep(SETTLED).await;
-    assert_eq!((cluster.city(1).cluster().calendar().jump(), hours_ahead(&cluster, begin)), (Some(Jump::Back), 365 * 24));
+    assert_eq!(
+        (cluster.city(1).cluster().calendar().jump(), hours_ahead(&cluster, begin)),
+        (Some(Jump::Back), 365 * 24)
+    );
     cluster.city(1).cluster().confirm_time(begin).await.unwrap();
     eventually("the shard has the right time", async || hours_ahead(&cluster, begin) == 0).await;
     cluster.stop_all().await;

@@ -8,8 +8,8 @@ use kvarter_actors::{City, Value};
 use kvarter_cluster::{LogIndex, ShardId};
 use kvarter_testing::eventually;
 
-use crate::test_harness::TestCity;
 use crate::gateway::Gateway;
+use crate::test_harness::TestCity;
 use crate::{LAMP, LEVEL, MIDNIGHT_US, SENSOR, SERVICE, flow_of, let_loose, reported, twin};
 
 const READINGS_HEARD: u16 = 3;

@@ -264,7 +264,8 @@ fn held_devices_and_their_services_have_the_bytes_that_they_always_had() {
     ];
     let state = check_entry(&entry(facts), "holds");
     let lamp = state.device_named("old-town/lamp-1").unwrap();
-    let levels: Vec<_> = lamp.desired_values().iter().map(|desired| (desired.attribute.0, desired.value.as_ref().number())).collect();
+    let levels: Vec<_> =
+        lamp.desired_values().iter().map(|desired| (desired.attribute.0, desired.value.as_ref().number())).collect();
     assert_eq!(levels, [(1, Some(93.0)), (1, Some(50.0))]);
 }
 
@@ -358,7 +359,8 @@ fn timed_steps_of_services_have_the_bytes_that_they_always_had() {
 fn bounds_and_limits_have_the_bytes_that_they_always_had() {
     let attribute_of =
         |priority, level, holder, bound| message::DesiredAttribute { bound, ..desired(1, priority, level, holder) };
-    let of_command = message::DesiredAttribute { caller: "client:anna".into(), ..attribute_of(2, 93.0, "command c-1", 0) };
+    let of_command =
+        message::DesiredAttribute { caller: "client:anna".into(), ..attribute_of(2, 93.0, "command c-1", 0) };
     let set = vec![of_command, attribute_of(3, 60.0, "old-town/grid", 1), attribute_of(3, 20.0, "old-town/light", 2)];
     let limited = vec![attribute_of(6, 60.0, "old-town/grid", 0)];
     let changed = |set, ended| Fact::DesiredChanged(message::DesiredChanged { set, ended, ..Default::default() });
@@ -369,7 +371,8 @@ fn bounds_and_limits_have_the_bytes_that_they_always_had() {
     ];
     let state = check_entry(&entry(facts), "bounds");
     let desired_values = state.device_named("old-town/lamp-1").unwrap().desired_values().to_vec();
-    let holders: Vec<_> = desired_values.iter().map(|desired| (desired.holder.as_str(), desired.caller.as_deref())).collect();
+    let holders: Vec<_> =
+        desired_values.iter().map(|desired| (desired.holder.as_str(), desired.caller.as_deref())).collect();
     assert_eq!(holders, [("old-town/grid", None), ("command c-1", Some("client:anna")), ("old-town/grid", None)]);
 }
 

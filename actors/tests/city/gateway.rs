@@ -4,8 +4,8 @@ use kvarter_actors::message::{self, FailureReason, shard_reply::Reply, shard_req
 use kvarter_actors::{AttributeNumber, City, DeviceNumber, StreamDelivery, StreamId, StreamMailbox, ValueRef};
 use kvarter_cluster::ShardId;
 
-use super::test_harness::call_until_known;
 use super::samples;
+use super::test_harness::call_until_known;
 
 pub(crate) struct Gateway {
     pub(crate) city: City,

@@ -8,8 +8,8 @@ use kvarter_actors::{CallContext, City, Kind, ValueRef};
 use kvarter_cluster::ShardId;
 use kvarter_testing::eventually;
 
-use crate::test_harness::{TestCity, call};
 use crate::samples;
+use crate::test_harness::{TestCity, call};
 
 #[tokio::test(start_paused = true)]
 async fn a_kind_can_be_corrected_until_a_device_is_of_it_and_then_only_extended() {

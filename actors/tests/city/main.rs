@@ -3,7 +3,6 @@
 
 mod clocks;
 mod feeds;
-mod test_harness;
 mod format;
 mod gateway;
 mod kinds;
@@ -15,6 +14,7 @@ mod retention;
 #[path = "../../src/request/samples.rs"]
 mod samples;
 mod schedules;
+mod test_harness;
 mod upgrade;
 mod whole_city;
 
@@ -28,8 +28,8 @@ use kvarter_cluster::{LogIndex, NodeId, ShardId};
 use kvarter_conventions::time::MINUTE_US;
 use kvarter_testing::eventually;
 
-use test_harness::{TestCity, call, call_as, call_until_known, call_within};
 use gateway::{Gateway, set_level};
+use test_harness::{TestCity, call, call_as, call_until_known, call_within};
 
 const LAMP: (&str, &str) = ("a/lamp", "luminaire");
 const SENSOR: (&str, &str) = ("a/sensor", "traffic_flow_sensor");

@@ -8,8 +8,8 @@ use kvarter_actors::message::{
 use kvarter_actors::{CallContext, recovery};
 use tokio::time::timeout;
 
-use crate::test_harness::{TestCity, call};
 use crate::gateway::Gateway;
+use crate::test_harness::{TestCity, call};
 use crate::{HOUSE, samples, twin};
 
 fn to_b(device: &str) -> DeviceMove {

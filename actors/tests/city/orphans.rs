@@ -5,8 +5,8 @@ use std::time::Duration;
 use kvarter_actors::StreamId;
 use tokio::time::timeout;
 
-use crate::test_harness::TestCity;
 use crate::gateway::Gateway;
+use crate::test_harness::TestCity;
 use crate::{HOUSE, LAMP};
 
 #[tokio::test(start_paused = true)]

@@ -9,8 +9,8 @@ use kvarter_schedule::test_harness::ExpectedYear;
 use kvarter_testing::eventually;
 use tokio::time::Instant;
 
-use super::test_harness::{TestCity, call, call_until_known};
 use super::samples;
+use super::test_harness::{TestCity, call, call_until_known};
 
 /// The cluster starts this long before each switching.
 const LEAD_US: i64 = 3_000_000;

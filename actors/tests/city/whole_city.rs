@@ -32,7 +32,8 @@ async fn a_service_of_the_city_steers_services_of_its_districts() {
         for (shard, service) in &services {
             let desired_values = twin(&city, *shard, service).await.desired;
             let half = Some(Value::Number(25.0).to_message());
-            let is_half = |desired: &message::DesiredAttribute| desired.attribute == u32::from(BUDGET) && desired.value == half;
+            let is_half =
+                |desired: &message::DesiredAttribute| desired.attribute == u32::from(BUDGET) && desired.value == half;
             halves += usize::from(desired_values.iter().any(is_half));
         }
         halves == 2

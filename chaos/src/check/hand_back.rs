@@ -183,7 +183,10 @@ mod tests {
     #[test]
     fn a_gateway_that_runs_must_not_wait_for_the_cluster_to_end_an_expired_hold() {
         let late = [(1, HELD), (21, RELEASE)];
-        assert!(matches!(violations(EXPIRED, &late, true)[..], [Violation::NotHandedBack { ending: Ending::Expiry, .. }]));
+        assert!(matches!(
+            violations(EXPIRED, &late, true)[..],
+            [Violation::NotHandedBack { ending: Ending::Expiry, .. }]
+        ));
         assert_eq!(violations(EXPIRED, &late, false), []);
     }
 
@@ -199,7 +202,10 @@ mod tests {
     fn a_device_must_get_the_held_value_and_no_other() {
         assert!(matches!(violations(ENDLESS, &[], true)[..], [Violation::NeverTaken { .. }]));
         assert!(matches!(violations(RELEASED, &[(12, RELEASE)], true)[..], [Violation::NeverTaken { .. }]));
-        assert!(matches!(violations(ENDLESS, &[(1, HELD), (5, Some(0.0))], true)[..], [Violation::WrongValueDelivered { .. }]));
+        assert!(matches!(
+            violations(ENDLESS, &[(1, HELD), (5, Some(0.0))], true)[..],
+            [Violation::WrongValueDelivered { .. }]
+        ));
     }
 
     #[test]

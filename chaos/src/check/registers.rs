@@ -231,14 +231,20 @@ mod tests {
         // One unknown write overwrites the other, whose value then returns.
         lost.writes.insert(2, write(4, 110, WriteOutcome::Unknown));
         lost.reads = vec![read(120, 6, 2), read(140, 7, 4), read(160, 8, 2), read(220, 9, 3)];
-        assert!(matches!(violations(lost)[..], [Violation::RegisterShowsWrongValue { shown: Some(2), written: 4, .. }]));
+        assert!(matches!(
+            violations(lost)[..],
+            [Violation::RegisterShowsWrongValue { shown: Some(2), written: 4, .. }]
+        ));
     }
 
     #[test]
     fn two_values_at_one_position_are_reported() {
         let mut torn = history();
         torn.reads = vec![read(120, 6, 1), read(140, 6, 2), read(220, 9, 3)];
-        assert!(matches!(violations(torn)[..], [Violation::RegisterShowsWrongValue { shown: Some(2), written: 1, .. }]));
+        assert!(matches!(
+            violations(torn)[..],
+            [Violation::RegisterShowsWrongValue { shown: Some(2), written: 1, .. }]
+        ));
     }
 
     #[test]

@@ -95,7 +95,9 @@ impl DrillArgs {
             } else {
                 let target = match &mut target {
                     Some(target) => target,
-                    none => none.insert(Target::local(LocalCluster::open(cluster_file)?, &Profile::load(&self.load.profile)?).await?),
+                    none => none.insert(
+                        Target::local(LocalCluster::open(cluster_file)?, &Profile::load(&self.load.profile)?).await?,
+                    ),
                 };
                 self.run_timeline(&script, target, interrupt, &mut report).await
             };

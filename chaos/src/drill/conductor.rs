@@ -10,7 +10,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
 
-use super::fault_injection::{FaultOutcome, Effect, FaultInjection, Reach};
+use super::fault_injection::{Effect, FaultInjection, FaultOutcome, Reach};
 use super::health::until;
 use super::trial::CALM;
 use super::{Context, Drill, Findings, RECOVERY_MAX};

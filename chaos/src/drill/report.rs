@@ -83,7 +83,13 @@ impl Checked {
     /// Number of operations that a checker compared.
     pub(crate) fn operations(&self) -> u64 {
         let Self { readings, commands, registers, service_readings, history_values, .. } = self;
-        readings + service_readings + history_values + commands.issued + commands.deliveries + registers.writes + registers.reads
+        readings
+            + service_readings
+            + history_values
+            + commands.issued
+            + commands.deliveries
+            + registers.writes
+            + registers.reads
     }
 }
 
@@ -150,7 +156,8 @@ impl fmt::Display for DrillReport {
             "load: {sent} readings sent, {stored} stored, {late} late, {duplicate} duplicate, {rejected} rejected, \
              {unanswered} unanswered"
         )?;
-        let Checked { readings, facts, twins, shards, commands, registers, service_readings, history_values } = self.checked;
+        let Checked { readings, facts, twins, shards, commands, registers, service_readings, history_values } =
+            self.checked;
         let CommandCounts { issued, accepted, unknown, executed, deliveries, succeeded, expired } = commands;
         writeln!(
             f,

@@ -177,7 +177,8 @@ impl TrialResult {
     }
 
     fn promises(&self) -> Vec<PromiseResult> {
-        let Checked { readings, facts, twins, shards, commands, registers, service_readings, history_values } = self.checked;
+        let Checked { readings, facts, twins, shards, commands, registers, service_readings, history_values } =
+            self.checked;
         let faults = self.findings.steps.len() as u64;
         let all = [
             ("feed", "No acknowledged reading is lost or repeated", readings, "reading"),

@@ -21,10 +21,10 @@ use tokio::sync::Notify;
 
 use super::gateway::{self, Gateway};
 use super::history::History;
+use super::history_files;
 use super::network::Network;
 use super::past::{BACKUP_DIR, Backup};
 use super::ports::{SeededRandom, SkewedClock, Time};
-use super::history_files;
 use super::tls::Authority;
 
 pub(super) const NODES: u64 = 3;
@@ -235,7 +235,8 @@ impl Context {
     /// and some node has in its files of history. Other nodes may then have to copy those files.
     pub(super) fn compact(&self, node: u64, shard: ShardId) {
         let given = self.history.lock().cursor(shard.0);
-        let filed = (1..=NODES).map(|node| history_files::complete_until(&self.history_dir(node, shard))).max().unwrap_or(0);
+        let filed =
+            (1..=NODES).map(|node| history_files::complete_until(&self.history_dir(node, shard))).max().unwrap_or(0);
         let upto = if shard == ShardId::META { LogIndex(u64::MAX) } else { LogIndex(given.min(filed)) };
         self.compactions.lock().entry(node).or_default().push_back((shard, upto));
     }

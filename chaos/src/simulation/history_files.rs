@@ -8,7 +8,7 @@ use std::path::Path;
 
 use anyhow::Context as _;
 use kvarter_actors::{AttributeNumber, Catalog};
-use kvarter_history::{Search, Series, SegmentStore, Value, range};
+use kvarter_history::{Search, SegmentStore, Series, Value, range};
 
 use super::gateway::KIND;
 use super::history::{FoundReading, Observation, SentReading};

@@ -129,7 +129,9 @@ impl Network {
         for packet in std::mem::take(&mut wires.packets) {
             match wires.link(packet.from.host, packet.to.host) {
                 LinkCondition::Cut => packet.to.inbox.lock().has_lost_packet = true,
-                LinkCondition::Healthy | LinkCondition::Slow(_) if packet.due <= wires.elapsed => wires.deliver(&packet),
+                LinkCondition::Healthy | LinkCondition::Slow(_) if packet.due <= wires.elapsed => {
+                    wires.deliver(&packet)
+                }
                 LinkCondition::Healthy | LinkCondition::Slow(_) | LinkCondition::Held => wires.packets.push(packet),
             }
         }

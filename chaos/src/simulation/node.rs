@@ -14,7 +14,7 @@ use rand::RngExt as _;
 use rand::rngs::StdRng;
 
 use super::context::{Context, DISTRICTS, GATEWAYS, Life, Phase, SHARDS, lamp_name};
-use super::{desk, gateway, movers, past, history_files};
+use super::{desk, gateway, history_files, movers, past};
 
 /// Number of concurrent desks at a node.
 const DESKS: u64 = 2;

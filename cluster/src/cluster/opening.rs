@@ -15,7 +15,7 @@ use crate::checkpoint::CheckpointStore;
 use crate::log::{GroupLog, LogStore};
 use crate::peer::Peers;
 use crate::peer::acked_index::Promises;
-use crate::peer::freshness::{Stamper, FreshnessReporter};
+use crate::peer::freshness::{FreshnessReporter, Stamper};
 use crate::peer::network::Network;
 use crate::peer::server::{Groups, PeerServer};
 use crate::peer::snapshot;

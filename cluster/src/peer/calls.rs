@@ -184,7 +184,8 @@ mod tests {
     async fn answers_are_sent_as_they_become_ready_and_end_after_the_last_call() {
         // An older program sends one call, and expects the end after its answer.
         for calls in [&["hurry"][..], &["wait", "hurry"]] {
-            let asked = (0..).zip(calls).map(|(call, payload)| Ok(wire::CallRequest { request: (*payload).into(), call }));
+            let asked =
+                (0..).zip(calls).map(|(call, payload)| Ok(wire::CallRequest { request: (*payload).into(), call }));
             let asked = stream::iter(asked.collect::<Vec<_>>());
             let answers: Vec<_> =
                 answer(asked, NodeId(1), Arc::new(WaitingEcho(Notify::new())), Handle::current()).collect().await;

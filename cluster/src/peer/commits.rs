@@ -78,7 +78,11 @@ mod tests {
         let mut sent = Box::pin(riding(requests));
         let begun = Instant::now();
         leader.try_send(append(&[], 4)).unwrap();
-        assert_eq!(entries_and_commit(&sent.next().await.unwrap()), (0, Some(4)), "the first may ask where the follower is");
+        assert_eq!(
+            entries_and_commit(&sent.next().await.unwrap()),
+            (0, Some(4)),
+            "the first may ask where the follower is"
+        );
         for request in [append(&[5], 4), append(&[], 5), append(&[6], 5), append(&[], 6)] {
             leader.try_send(request).unwrap();
         }

@@ -131,7 +131,11 @@ impl Way {
     }
 
     /// Handles the other replica's answer to an append of the leader of `term`.
-    fn on_append_response(&self, term: u64, response: wire::AppendResponse) -> Result<AppendResult<Types>, RPCError<Types>> {
+    fn on_append_response(
+        &self,
+        term: u64,
+        response: wire::AppendResponse,
+    ) -> Result<AppendResult<Types>, RPCError<Types>> {
         self.peers.mark_seen(self.target);
         self.reporter.keep(self.target, response.stamp);
         let answer = append_result(response).map_err(|error| damaged(&error))?;

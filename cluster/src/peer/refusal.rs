@@ -134,8 +134,8 @@ impl Standing {
         let nodes = answers.len() + 1;
         if strange.len() * 2 > nodes {
             let message = refusals(Refusal::Stranger).next().map(|(_, status)| status.message().to_owned());
-            let reason =
-                message.unwrap_or_else(|| format!("{} nodes do not recognise this one's cluster or disk", strange.len()));
+            let reason = message
+                .unwrap_or_else(|| format!("{} nodes do not recognise this one's cluster or disk", strange.len()));
             self.expel(Expulsion::Refused { reason });
         }
         let mut since = self.doubled_since.lock();

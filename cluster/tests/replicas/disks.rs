@@ -8,8 +8,8 @@ use kvarter_cluster::{LogIndex, NodeId, ShardId, StartError, Storage, StorageOpe
 use kvarter_testing::{WAIT_MAX, eventually};
 
 use crate::SHARD;
-use crate::test_harness::TestCluster;
 use crate::outages::{self, must_end, others, settled};
+use crate::test_harness::TestCluster;
 
 const CAPACITY: u64 = 256 << 20;
 

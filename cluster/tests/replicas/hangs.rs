@@ -7,8 +7,8 @@ use kvarter_testing::eventually;
 use tokio::time::sleep;
 
 use crate::SHARD;
-use crate::test_harness::TestCluster;
 use crate::outages::{others, settled};
+use crate::test_harness::TestCluster;
 
 #[tokio::test(start_paused = true)]
 async fn a_node_that_stalls_leads_nothing_until_it_has_recovered() {

@@ -5,20 +5,20 @@
 
 mod backups;
 mod disks;
-mod test_harness;
 mod hangs;
 mod members;
 mod names;
 mod outages;
 mod partitions;
+mod test_harness;
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use test_harness::{Notebook, PANIC, SILENCE, TestCluster};
 use kvarter_cluster::{CallError, LogIndex, NodeId, ProposeError, ShardId, Term};
 use kvarter_testing::{WAIT_MAX, eventually};
+use test_harness::{Notebook, PANIC, SILENCE, TestCluster};
 use tokio::task::JoinSet;
 
 const SHARD: ShardId = ShardId(1);
@@ -60,7 +60,8 @@ async fn writes_go_on_without_one_node_and_it_catches_up() {
     cluster.stop(leader).await;
     cluster.propose(SHARD, "without it").await;
     cluster.start(leader).await;
-    eventually("the node that was away has all", async || cluster.notes(leader, SHARD) == ["before", "without it"]).await;
+    eventually("the node that was away has all", async || cluster.notes(leader, SHARD) == ["before", "without it"])
+        .await;
     cluster.stop_all().await;
 }
 

@@ -134,7 +134,8 @@ async fn the_last_replica_with_the_recent_entries_stays_for_their_readers() {
     cluster.add(2);
     cluster.start(2).await;
     cluster.node(2).remove_node(NodeId(1)).await.unwrap();
-    eventually("the new replica leads", async || cluster.node(2).shard(shard).is_some() && cluster.leads(2, shard)).await;
+    eventually("the new replica leads", async || cluster.node(2).shard(shard).is_some() && cluster.leads(2, shard))
+        .await;
     assert!(cluster.shard(2, shard).first_index() > unread, "it came by snapshot");
 
     tokio::time::sleep(Duration::from_secs(45)).await;

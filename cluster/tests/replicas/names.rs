@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use kvarter_cluster::{MetaError, NodeId, Phase, StartError};
 use kvarter_testing::{WAIT_MAX, eventually};
 
-use crate::test_harness::TestCluster;
 use crate::members::{SHARDS, shards, with_notes};
+use crate::test_harness::TestCluster;
 
 /// Waits until every shard has three replicas, all of them on `nodes`, according to the node `seen_by`.
 async fn is_on(cluster: &TestCluster, seen_by: u64, nodes: &[u64]) {

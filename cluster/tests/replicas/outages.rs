@@ -23,7 +23,8 @@ pub(crate) fn is_log_sync(operation: &StorageOperation) -> bool {
 }
 
 pub(crate) async fn must_end(cluster: &TestCluster, node: u64, cause: &str) {
-    eventually("the process must end", async || cluster.disk(node).failure().is_some_and(|it| it.contains(cause))).await;
+    eventually("the process must end", async || cluster.disk(node).failure().is_some_and(|it| it.contains(cause)))
+        .await;
 }
 
 pub(crate) fn others(node: u64) -> Vec<u64> {

@@ -9,8 +9,8 @@ use kvarter_testing::{WAIT_MAX, eventually};
 use tokio::time::Instant;
 
 use crate::SHARD;
-use crate::test_harness::TestCluster;
 use crate::outages::{others, settled};
+use crate::test_harness::TestCluster;
 
 /// Three nodes with one shard, its leader, and the two others.
 async fn three() -> (TestCluster, MemoryNetwork, u64, Vec<u64>) {
@@ -125,7 +125,10 @@ async fn await_reported_age(cluster: &TestCluster, node: u64, has: &[String], ag
         let since_committed = committed.elapsed();
         let staleness = cluster.shard(node, SHARD).staleness().unwrap();
         assert_eq!(cluster.notes(node, SHARD), has, "nothing reaches it");
-        assert!(staleness >= since_committed, "{staleness:?} is told {since_committed:?} after a write that node {node} lacks");
+        assert!(
+            staleness >= since_committed,
+            "{staleness:?} is told {since_committed:?} after a write that node {node} lacks"
+        );
         staleness > age
     })
     .await;

@@ -182,7 +182,8 @@ async fn watch(client: &Client, output: Output, selection: &Selection) -> anyhow
             let stands = (alarm.state, alarm.raised_s);
             let before = known.insert(alarm.name.clone(), stands);
             // Who watches wants to know that an alarm is over, but not those that were over before.
-            let has_changed = before.is_some_and(|before| before != stands) || before.is_none() && selection.has(&alarm);
+            let has_changed =
+                before.is_some_and(|before| before != stands) || before.is_none() && selection.has(&alarm);
             if has_changed && alarm.severity >= selection.severity {
                 let since = raised(&alarm, &zone);
                 let severity = word(&alarm.severity);

@@ -266,7 +266,8 @@ fn hold_text(desired: &DesiredValue, value: &str, zone: &TimeZone) -> String {
         Bound::AtLeast => format!("at least {value}"),
     };
     let holder = holder(desired);
-    let until = desired.until_time.map(|until| format!(" until {}", time::show_message(until, zone))).unwrap_or_default();
+    let until =
+        desired.until_time.map(|until| format!(" until {}", time::show_message(until, zone))).unwrap_or_default();
     format!("{value} by {holder} ({priority}){until}")
 }
 

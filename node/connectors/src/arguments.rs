@@ -9,9 +9,9 @@ use kvarter_api::v1::{AccessScope, Point};
 use kvarter_conventions::{NAME_PART_BYTES_MAX, name_part};
 use kvarter_kit::part::Grant;
 
-use crate::key_error::suspect;
 use crate::connector::{CITY, Description, Kinds, plain_kind};
 use crate::health;
+use crate::key_error::suspect;
 use crate::naming::{CONNECTOR_LABEL, Naming, Template};
 
 #[derive(Debug, clap::Args)]

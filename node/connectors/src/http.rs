@@ -22,8 +22,8 @@ use tokio_util::sync::CancellationToken;
 
 use self::ngsi::Entities;
 use self::request::Endpoint;
-use crate::key_error::require;
 use crate::connector::{Connector, Description, Kinds, Kit};
+use crate::key_error::require;
 use crate::mapping::{Mapping, MappingArguments, Transport};
 use crate::observation::Message;
 

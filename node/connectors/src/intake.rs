@@ -160,7 +160,8 @@ async fn report_all(
         let named: Vec<_> = round.iter_mut().map(|it| name_all(&mut it.message, &naming, directory)).collect();
         let seen = named.iter().flatten().flatten().map(|(name, observation)| (name, observation));
         directory.prepare(&seen.collect::<Vec<_>>(), &naming).await?;
-        for (Submission { message, arrived, receipt, permit, traceparent }, observations) in round.drain(..).zip(named) {
+        for (Submission { message, arrived, receipt, permit, traceparent }, observations) in round.drain(..).zip(named)
+        {
             number += 1;
             let span = Span::remote(&traceparent);
             let mut message = Reported {
@@ -385,7 +386,8 @@ async fn settle_all(
     settled: watch::Sender<u64>,
     directory: &Directory<'_>,
 ) -> Result<(), ApiError> {
-    while let Some(Reported { number, origin, counts, commits, mut outcome, receipt, _permit }) = reported.recv().await {
+    while let Some(Reported { number, origin, counts, commits, mut outcome, receipt, _permit }) = reported.recv().await
+    {
         for (name, kind, commit) in commits {
             for reading in commit.await? {
                 let Some(reason) = reading.rejection else { continue };

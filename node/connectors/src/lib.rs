@@ -14,7 +14,6 @@
 //! This crate uses only the cluster's public API. Code that other clients also need is in `node/kit`.
 
 mod arguments;
-mod key_error;
 mod clock;
 mod connector;
 mod directory;
@@ -23,6 +22,7 @@ mod gtfs_realtime;
 mod health;
 mod http;
 mod intake;
+mod key_error;
 mod last_readings;
 mod lease;
 mod mapping;
@@ -48,8 +48,8 @@ use kvarter_kit::ConnectionArguments;
 use kvarter_kit::part::run_alone;
 
 use self::arguments::CommonArguments;
-use self::key_error::TableKeys;
 use self::connector::Connector;
+use self::key_error::TableKeys;
 pub use self::mqtt::{MqttClient, MqttMessage};
 use self::part::ConnectorPart;
 pub use self::sort::sort;

@@ -34,8 +34,8 @@ use self::time::TimeReader;
 pub(crate) use self::time::read_time;
 use self::topic::TopicPattern;
 pub(crate) use self::up::{Converted, MESSAGE_ELEMENTS_MAX};
-use crate::key_error::{at_key, require};
 use crate::connector::Description;
+use crate::key_error::{at_key, require};
 use crate::observation::Message;
 
 /// Name of the address part and label that keep the `{device}` level of the topic, when the key `device` takes the id

@@ -48,8 +48,8 @@ use self::mapping::Mapping;
 use self::stations::Stations;
 use self::uplink::Uplink;
 use crate::arguments::CommonArguments;
-use crate::key_error::{at_key, require};
 use crate::connector::{Connector, Description, Kinds, Kit, ORDERS_MAX, kind_named};
+use crate::key_error::{at_key, require};
 use crate::observation::{Message, is_same_name};
 
 const EXAMPLES: &str = "\

@@ -59,10 +59,10 @@ use self::request::StationRequest;
 use self::sharing::{CLAIMS_QUEUED, Claim};
 use self::station::Stations;
 use crate::arguments::grant;
-use crate::key_error::require;
 use crate::connector::{CITY, Connector, Description, Kinds, Kit, Order, kind_named};
 use crate::health::Health;
 use crate::intake::Intake;
+use crate::key_error::require;
 use crate::observation::{Message, Refusal};
 
 const CHARGER_KIND: &str = "ev_charger";

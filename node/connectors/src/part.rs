@@ -12,11 +12,11 @@ use kvarter_kit::{ConnectionArguments, OUTAGE_MAX, log, town, warn_of_admin};
 use tokio::time::timeout;
 
 use crate::arguments::CommonArguments;
-use crate::key_error::TableKeys;
 use crate::connector::{Connector, Kinds, STOP_TIMEOUT, serve};
 use crate::directory::Directory;
 use crate::dry_run;
 use crate::health::Health;
+use crate::key_error::TableKeys;
 use crate::naming::{Naming, is_for_sources};
 
 /// The configuration keys that contain the address of a source.

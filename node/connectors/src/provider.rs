@@ -34,8 +34,8 @@ use self::poller::{Outside, Poller};
 pub(crate) use self::prices::PricesArguments;
 use self::series::timestamp;
 pub(crate) use self::weather::WeatherArguments;
-use crate::key_error::suspect;
 use crate::connector::{Connector, Description, Kinds, Kit, kind_named};
+use crate::key_error::suspect;
 use crate::observation::{Address, Field, Message, Observation, Refusal};
 
 /// What to ask a provider, and what its answers mean. Pure.

@@ -4,10 +4,10 @@ use kvarter_kit::part::{Fault, Part, Settings, Sort, did_you_mean, parse_options
 use toml::{Table, Value};
 
 use crate::arguments::CommonArguments;
-use crate::key_error::TableKeys;
 use crate::connector::Connector;
 use crate::gtfs_realtime::GtfsRealtimeArguments;
 use crate::http::HttpArguments;
+use crate::key_error::TableKeys;
 use crate::modbus::ModbusArguments;
 use crate::mqtt::MqttArguments;
 use crate::ocpp::OcppArguments;

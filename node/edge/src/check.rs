@@ -64,7 +64,8 @@ pub async fn check(source: &PlanSource, is_offline: bool) -> CheckOutcome {
         found.of_access.iter().for_each(|fault| faults.add(&table.path, fault));
         faults.add_of_part(&table.path, &found.of_probe);
         if found.unreachable.is_none() && faults.iter().all(|fault| fault.part != *name) {
-            valid_parts.push(ValidPart { name: name.clone(), runs: where_it_runs(part.needs.placement, &part.servers) });
+            valid_parts
+                .push(ValidPart { name: name.clone(), runs: where_it_runs(part.needs.placement, &part.servers) });
         }
         notes.extend(found.excess.iter().map(|right| format!("warning: {name} has `{right}`, more than it needs")));
     }

@@ -19,7 +19,7 @@ use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
-use crate::part_supervisor::{PartSupervisorActor, PartMessage, Slot, is_everywhere};
+use crate::part_supervisor::{PartMessage, PartSupervisorActor, Slot, is_everywhere};
 use crate::plan::PlannedPart;
 
 /// Before a part's supervisor starts again. It fails only by a defect.

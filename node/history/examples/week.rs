@@ -7,7 +7,7 @@
 use std::time::{Duration, Instant};
 
 use kvarter_conventions::time::{DAY_MINUTES, MINUTE_US};
-use kvarter_history::{Aggregation, Draft, Query, Search, Series, SegmentStore, Value};
+use kvarter_history::{Aggregation, Draft, Query, Search, SegmentStore, Series, Value};
 
 const MINUTES: i64 = 7 * DAY_MINUTES;
 const ROWS_MAX: usize = 500_000;

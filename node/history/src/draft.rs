@@ -7,8 +7,8 @@ use std::borrow::Cow;
 use std::num::NonZeroU32;
 
 use fnv::FnvHashMap;
-pub(crate) use texts::TextId;
 use kvarter_conventions::time::HOUR_US;
+pub(crate) use texts::TextId;
 use texts::Texts;
 
 use crate::row::{AFTER_GAP, Event, IMPORT_PREFIX, Row, Series, UNCERTAIN, Value};

@@ -55,7 +55,12 @@ enum Rows<'a> {
 impl<'a> Search<'a> {
     /// Creates a search of `series`. `recent` are its rows from [`Draft::find`](crate::Draft::find). `is_cancelled` is
     /// called before each file is read.
-    pub fn new(store: &'a SegmentStore, recent: Vec<Row>, series: Series<'a>, is_cancelled: &'a dyn Fn() -> bool) -> Self {
+    pub fn new(
+        store: &'a SegmentStore,
+        recent: Vec<Row>,
+        series: Series<'a>,
+        is_cancelled: &'a dyn Fn() -> bool,
+    ) -> Self {
         Self::of(Rows::Stored(StoredRows { store, recent, series, undone_imports: UndoneImports::NONE, is_cancelled }))
     }
 

@@ -109,7 +109,9 @@ impl FileOptions {
             let mut cells = header.iter().map(AsRef::as_ref);
             let index = match self.columns.iter().find(|(given, _)| given == field) {
                 Some((_, heading)) => cells.position(|cell| cell.to_lowercase() == heading.to_lowercase()),
-                None => known_headings.iter().find_map(|heading| cells.clone().position(|cell| name_part(cell) == *heading)),
+                None => {
+                    known_headings.iter().find_map(|heading| cells.clone().position(|cell| name_part(cell) == *heading))
+                }
             };
             Some((field, index?))
         };

@@ -94,7 +94,8 @@ impl LocalCluster {
     /// All nodes, in the order of their ids.
     pub fn nodes(&self) -> Result<Vec<NodeProcess>, LocalClusterError> {
         let file = || self.file.clone();
-        let text = std::fs::read(&self.file).map_err(|source| LocalClusterError::Unreadable { file: file(), source })?;
+        let text =
+            std::fs::read(&self.file).map_err(|source| LocalClusterError::Unreadable { file: file(), source })?;
         let mut nodes: Vec<NodeProcess> =
             serde_json::from_slice(&text).map_err(|source| LocalClusterError::Malformed { file: file(), source })?;
         nodes.sort_by_key(|node| node.id);

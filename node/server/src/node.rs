@@ -28,10 +28,10 @@ use crate::admin::{self, Readiness};
 use crate::api::{self, Lifetime, Parts, Reporter};
 use crate::audit::{Audit, AuditLog};
 use crate::config::Config;
-use crate::peer_router::PeerRouter;
 use crate::history::History;
 use crate::liveness::Liveness;
 use crate::page::{PagePort, PageTls};
+use crate::peer_router::PeerRouter;
 use crate::telemetry::{Telemetry, TelemetryError};
 use crate::tls::TlsError;
 use crate::{backup, complaints, metrics, tls, town_records};
@@ -127,8 +127,12 @@ impl Node {
         let audit = Arc::new(audit.map_err(|reason| NodeError::Audit { reason })?);
         let peer_service = PeerService::default();
         let settings = config.for_cluster(identity.clone(), restored.clone());
-        let peer_router =
-            PeerRouter { city: peer_service.clone(), history: history.clone(), uses: uses.clone(), audit: Arc::clone(&audit) };
+        let peer_router = PeerRouter {
+            city: peer_service.clone(),
+            history: history.clone(),
+            uses: uses.clone(),
+            audit: Arc::clone(&audit),
+        };
         let cluster = Cluster::start::<ShardState>(settings, Ports::system(), Arc::new(peer_router)).await?;
         if restored.is_some() {
             backup::staging::finish(&config.data_dir, &cluster).map_err(|reason| NodeError::Restore { reason })?;

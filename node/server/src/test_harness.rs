@@ -19,9 +19,9 @@ use crate::access::{Access, Uses};
 use crate::admin::Readiness;
 use crate::api::{self, Lifetime, Parts, Reporter};
 use crate::audit::{Audit, AuditLog};
-use crate::peer_router::PeerRouter;
 use crate::history::{self, History};
 use crate::metrics::{self, LeaderChanges};
+use crate::peer_router::PeerRouter;
 use crate::telemetry::Telemetry;
 use crate::{Config, NodeError};
 

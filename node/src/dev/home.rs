@@ -185,7 +185,8 @@ fn lock(dir: &Path) -> anyhow::Result<File> {
 fn clean(dir: &Path) -> io::Result<()> {
     let of_nodes = (1..=NODES_MAX).flat_map(|id| ["", ".toml", ".log"].map(|end| format!("node{id}{end}")));
     let of_cluster =
-        ["tls", ADDRESSES, MAP, PORTAL, PORTAL_URL, GRANT, "client.toml", LocalCluster::FILE, "clock.json"].map(str::to_owned);
+        ["tls", ADDRESSES, MAP, PORTAL, PORTAL_URL, GRANT, "client.toml", LocalCluster::FILE, "clock.json"]
+            .map(str::to_owned);
     of_nodes.chain(of_cluster).try_for_each(|name| remove(&dir.join(name)))
 }
 

@@ -121,7 +121,8 @@ impl Citizens {
         let now_s = SystemTime::UNIX_EPOCH.elapsed()?.as_secs();
         for (index, number) in (0..).zip(winners.split_whitespace()) {
             let idea = format!("idea-{number}");
-            let steps = serde_json::json!([now_s, "The work is ordered", now_s + index * 30 * DAY.as_secs(), "Ready for use"]);
+            let steps =
+                serde_json::json!([now_s, "The work is ordered", now_s + index * 30 * DAY.as_secs(), "Ready for use"]);
             self.set(&idea, "steps", &steps.to_string()).await?;
             if index == 0 {
                 self.set(&idea, "status", "done").await?;

@@ -5,8 +5,8 @@ use std::time::Duration;
 use anyhow::Context;
 use kvarter_api::Client;
 use kvarter_simulator::{
-    CityOptions, FaultProfile, LoadedStreets, Past, PlayOptions, PlayReport, PlayStatus, Player, ReplaySpan, Speed, World,
-    WorldClock, town_start, wall_clock,
+    CityOptions, FaultProfile, LoadedStreets, Past, PlayOptions, PlayReport, PlayStatus, Player, ReplaySpan, Speed,
+    World, WorldClock, town_start, wall_clock,
 };
 use tokio::sync::watch;
 use tokio::time::interval;

@@ -18,10 +18,10 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, Interval, MissedTickBehavior, interval, sleep};
 
 use super::console::Console;
-use super::metrics::{ClusterMetrics, POLL_INTERVAL, Observer};
 use super::home::Home;
 use super::ideas::Citizens;
 use super::interrupt::Interrupts;
+use super::metrics::{ClusterMetrics, Observer, POLL_INTERVAL};
 use super::play::{Play, PreparedPlay};
 use super::portal;
 use super::status::{Rate, Status};
@@ -146,7 +146,8 @@ impl Session {
         };
         let languages = languages.load();
         let (scene, devices) = (play.scene().to_owned(), play.device_count());
-        self.console.print(&format_args!("the cluster has formed; registering the {devices} devices of the {scene}"))?;
+        self.console
+            .print(&format_args!("the cluster has formed; registering the {devices} devices of the {scene}"))?;
         let client = with_long_deadlines(&client).await?;
         let Some(prepared) = self.drive_until_stop(Box::pin(play.prepare(&client))).await? else { return Ok(None) };
         let mut prepared = prepared.context("the devices cannot be registered")?;

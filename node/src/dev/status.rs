@@ -150,7 +150,10 @@ mod tests {
     fn a_rate_is_that_of_the_last_interval() {
         let mut rate = Rate::default();
         let after = Duration::from_secs;
-        assert_eq!([rate.update(after(2), 20), rate.update(after(2), 20), rate.update(after(4), 120)], [10.0, 10.0, 50.0]);
+        assert_eq!(
+            [rate.update(after(2), 20), rate.update(after(2), 20), rate.update(after(4), 120)],
+            [10.0, 10.0, 50.0]
+        );
     }
 
     #[test]

@@ -7,8 +7,8 @@ use tokio::net::TcpListener;
 use tokio::process::ChildStdin;
 use tokio::task::JoinSet;
 
-use crate::test_harness::ProcessCluster;
 use crate::notifications::{answer, notifier};
+use crate::test_harness::ProcessCluster;
 
 const BOILER: &str = "name: boiler
 description: Heats water.
@@ -25,8 +25,8 @@ async fn receive(listener: TcpListener, received: Arc<Mutex<Vec<String>>>) {
     let take = |_head: &str, body: &[u8]| {
         let notice: Json = serde_json::from_slice(body).unwrap();
         let changes = notice["news"].as_array().unwrap().iter();
-        let words =
-            changes.map(|one| format!("{} {}", one["event"].as_str().unwrap(), one["alarm"]["source"].as_str().unwrap()));
+        let words = changes
+            .map(|one| format!("{} {}", one["event"].as_str().unwrap(), one["alarm"]["source"].as_str().unwrap()));
         // The machine of the test may have a full disk, which is reported, too.
         received.lock().unwrap().extend(words.filter(|words| words.ends_with("yard/boiler")));
         Ok("200 OK")

@@ -9,8 +9,8 @@ use serde_json::Value as Json;
 use tokio::time::timeout;
 
 use crate::access::run;
-use crate::test_harness::{ProcessCluster, TIMEOUT, kvarter, set};
 use crate::sensors::Sensors;
+use crate::test_harness::{ProcessCluster, TIMEOUT, kvarter, set};
 
 /// The readings of the first sensor, and the warnings about gaps.
 async fn history(cluster: &ProcessCluster, sensors: &Sensors) -> (Json, Json) {

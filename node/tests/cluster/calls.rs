@@ -6,7 +6,7 @@ use kvarter_api::v1::ErrorReason;
 use kvarter_api::{ApiError, Client, ClientConfig, DeviceName};
 use kvarter_simulator::setting;
 
-use crate::test_harness::{ProcessCluster, NODES, TIMEOUT};
+use crate::test_harness::{NODES, ProcessCluster, TIMEOUT};
 
 /// The maximum that a node accepts on one connection.
 const CALLS: u32 = 1_024;

@@ -34,7 +34,7 @@ use self::provider::Provider;
 use self::pumps::Pumps;
 use self::stations::Stations;
 use self::vehicles::Vehicles;
-use crate::test_harness::{ProcessCluster, NODES};
+use crate::test_harness::{NODES, ProcessCluster};
 
 /// For how long the cluster is seen not to answer. A connector that acknowledges too early needs milliseconds.
 const OUTAGE: Duration = Duration::from_secs(1);

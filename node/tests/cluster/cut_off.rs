@@ -8,8 +8,8 @@ use tokio::task::JoinSet;
 use tokio::time::timeout;
 
 use crate::feed::first_error;
-use crate::test_harness::{ProcessCluster, NODES, TIMEOUT};
 use crate::lamps::{level, set_level};
+use crate::test_harness::{NODES, ProcessCluster, TIMEOUT};
 
 const KIND: &str = "luminaire";
 /// Longer than any wait in this test.

@@ -5,8 +5,8 @@ use std::time::Duration;
 use kvarter_api::v1::ClusterStatus;
 use tokio::time::Instant;
 
-use crate::test_harness::{ProcessCluster, NODES};
 use crate::sensors::Sensors;
+use crate::test_harness::{NODES, ProcessCluster};
 
 fn leaders(status: &ClusterStatus) -> BTreeSet<Option<u64>> {
     status.shards.iter().map(|shard| shard.leader).collect()

@@ -4,9 +4,9 @@ use kvarter_api::v1::{ErrorReason, Fact, Position, SubscribeRequest, fact};
 use tokio::time::timeout;
 
 use crate::feed;
-use crate::test_harness::{ProcessCluster, TIMEOUT};
 use crate::members::is_at_rest;
 use crate::sensors::Sensors;
+use crate::test_harness::{ProcessCluster, TIMEOUT};
 
 /// The facts after `cursors` until `devices` devices were retired, sorted by position. Facts about connections are left
 /// out, because they list the devices that a stream has when they are read.

@@ -5,8 +5,8 @@ use kvarter_api::Client;
 use kvarter_api::v1::{Fact, Position, SubscribeRequest, fact};
 use tokio::time::timeout;
 
-use crate::test_harness::TIMEOUT;
 use crate::sensors::{ALARM_SERVICE, Observation};
+use crate::test_harness::TIMEOUT;
 
 /// The current end of every shard's feed.
 pub(crate) async fn cursors(client: &Client) -> Vec<Position> {

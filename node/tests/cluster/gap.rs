@@ -5,7 +5,7 @@ use kvarter_simulator::setting;
 use tokio::time::timeout;
 
 use crate::feed::cursors;
-use crate::test_harness::{ProcessCluster, NODES, TIMEOUT, SHARDS, set};
+use crate::test_harness::{NODES, ProcessCluster, SHARDS, TIMEOUT, set};
 
 const ATTRIBUTE: &str = "temperatureSetpoint";
 /// The minimum setting of a node; its shards share it with the meta group.

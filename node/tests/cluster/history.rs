@@ -12,8 +12,8 @@ use prost_types::Timestamp;
 use serde_json::Value;
 use tokio::process::Child;
 
-use crate::test_harness::{ProcessCluster, NODES, SHARDS, kvarter, set, terminate};
 use crate::sensors::{ALARM_SERVICE, Observation, Sensors};
+use crate::test_harness::{NODES, ProcessCluster, SHARDS, kvarter, set, terminate};
 
 /// So small that files are sealed continuously.
 const SEGMENT_BYTES: &str = "8000";
@@ -243,7 +243,12 @@ async fn a_damaged_file_is_replaced_and_a_node_without_history_forwards_queries(
 }
 
 /// Reports values of one attribute: minutes before `now_us`, and the value.
-async fn upload(cluster: &ProcessCluster, [device, kind, attribute]: [&str; 3], now_us: i64, values: Vec<(i64, reading::Value)>) {
+async fn upload(
+    cluster: &ProcessCluster,
+    [device, kind, attribute]: [&str; 3],
+    now_us: i64,
+    values: Vec<(i64, reading::Value)>,
+) {
     cluster.command(&["twin", "register", device, "--kind", kind]).await;
     let kind = cluster.client().kind(kind).await.unwrap();
     let attribute = kind.attributes.iter().find(|known| known.name == attribute).unwrap().number;

@@ -6,7 +6,7 @@ use kvarter_api::{ApiError, Client, ClientConfig, TlsIdentity};
 use kvarter_cluster::NodeId;
 use kvarter_node::dev::Authority;
 
-use crate::test_harness::{ProcessCluster, NODES};
+use crate::test_harness::{NODES, ProcessCluster};
 
 /// Requests the status with this identity.
 async fn status(config: ClientConfig) -> Result<ClusterStatus, ApiError> {

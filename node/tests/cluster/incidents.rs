@@ -5,8 +5,8 @@ use std::time::SystemTime;
 use kvarter_api::{DeviceName, Gateway};
 use tokio::task::JoinSet;
 
-use crate::test_harness::ProcessCluster;
 use crate::notifications::{Webhooks, notifier};
+use crate::test_harness::ProcessCluster;
 
 const PLAYBOOK: &str = "name: fires
 title: Fires

@@ -2,7 +2,7 @@
 use kvarter_api::v1::{Device, ErrorReason, Kind};
 use kvarter_api::{ApiError, DeviceName};
 
-use crate::test_harness::{ProcessCluster, NODES};
+use crate::test_harness::{NODES, ProcessCluster};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_kind_can_be_removed_once_it_has_no_devices() {

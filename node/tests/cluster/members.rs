@@ -2,9 +2,9 @@
 use kvarter_api::v1::ClusterStatus;
 
 use crate::feed;
-use crate::test_harness::ProcessCluster;
 use crate::replicas;
 use crate::sensors::Sensors;
+use crate::test_harness::ProcessCluster;
 
 /// Exit code of a node that was removed.
 const REMOVED: i32 = 3;

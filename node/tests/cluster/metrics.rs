@@ -7,8 +7,8 @@ use std::net::SocketAddr;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-use crate::test_harness::{ProcessCluster, NODES};
 use crate::sensors::Sensors;
+use crate::test_harness::{NODES, ProcessCluster};
 
 pub(crate) async fn page(address: SocketAddr) -> String {
     let mut stream = TcpStream::connect(address).await.unwrap();

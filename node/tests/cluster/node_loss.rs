@@ -1,8 +1,8 @@
 //! A node is killed while devices report.
 use crate::feed;
-use crate::test_harness::{ProcessCluster, NODES};
 use crate::replicas;
 use crate::sensors::Sensors;
+use crate::test_harness::{NODES, ProcessCluster};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_city_goes_on_when_a_node_is_killed_and_when_it_returns() {

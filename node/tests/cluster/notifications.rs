@@ -11,7 +11,7 @@ use tokio::net::TcpListener;
 use tokio::process::Child;
 use tokio::task::JoinSet;
 
-use crate::test_harness::{ProcessCluster, NODES, kvarter, terminate};
+use crate::test_harness::{NODES, ProcessCluster, kvarter, terminate};
 
 /// The receivers `room` and `moved`. The second one redirects until it is repaired.
 #[derive(Default)]
@@ -87,7 +87,11 @@ pub(crate) async fn answer(
 
 pub(crate) fn notifier(cluster: &ProcessCluster, dir: &Path, name: &str) -> Child {
     let mut command = kvarter();
-    command.args(["alarm", "notify", "--profile"]).arg(cluster.profile()).arg("--config").arg(dir.join("receivers.toml"));
+    command
+        .args(["alarm", "notify", "--profile"])
+        .arg(cluster.profile())
+        .arg("--config")
+        .arg(dir.join("receivers.toml"));
     let log = std::fs::File::create(dir.join(name).with_extension("log")).unwrap();
     command.arg("--dir").arg(dir.join(name)).stdout(log).spawn().unwrap()
 }

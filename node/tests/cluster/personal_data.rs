@@ -8,7 +8,7 @@ use kvarter_api::{Client, TlsIdentity};
 use kvarter_local::connected;
 use ring::digest::{SHA256, digest};
 
-use crate::test_harness::{ProcessCluster, NODES, TIMEOUT, set};
+use crate::test_harness::{NODES, ProcessCluster, TIMEOUT, set};
 
 const ANNA: &str = "anna.holm@example.org";
 const RETENTION_S: i64 = 5;
@@ -36,7 +36,8 @@ async fn an_erased_name_leaves_every_file_of_every_node() {
     for (order, name) in [("park/order-1", ANNA), ("quay/order-2", ANNA), ("quay/order-3", "Bo Lund")] {
         assign(&cluster, order, name).await;
     }
-    let has_everywhere = |store: &str| NODES.iter().all(|node| files_with_name(&cluster.data_dir(*node)).contains(store));
+    let has_everywhere =
+        |store: &str| NODES.iter().all(|node| files_with_name(&cluster.data_dir(*node)).contains(store));
     cluster.eventually("the name in the checkpoints", async || has_everywhere("./state").then_some(())).await;
     let is_in_logs = async || {
         assign(&cluster, "park/order-1", ANNA).await;
@@ -50,7 +51,8 @@ async fn an_erased_name_leaves_every_file_of_every_node() {
     let erased_at = tokio::time::Instant::now();
     assert_eq!([&erasure["value_count"], &erasure["binding_count"]], [2, 1], "{erasure}");
     assert!(cluster.command(&["erase", ANNA]).await.contains("nothing to erase"));
-    let is_clean = |cluster: &ProcessCluster| NODES.iter().all(|node| files_with_name(&cluster.data_dir(*node)).is_empty());
+    let is_clean =
+        |cluster: &ProcessCluster| NODES.iter().all(|node| files_with_name(&cluster.data_dir(*node)).is_empty());
     cluster.eventually("files without the name", async || is_clean(&cluster).then_some(())).await;
     println!("no file had the name after {:?}; the stated time is {} s", erased_at.elapsed(), 4 * RETENTION_S);
 

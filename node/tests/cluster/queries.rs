@@ -16,8 +16,8 @@ use kvarter_cluster::Ports;
 use kvarter_simulator::open_attached;
 use tokio::time::timeout;
 
-use crate::test_harness::{ProcessCluster, TIMEOUT};
 use crate::lamps::{level, set_level};
+use crate::test_harness::{ProcessCluster, TIMEOUT};
 
 const LAMPS: u32 = 30;
 const KIND: &str = "luminaire";
@@ -249,12 +249,17 @@ async fn devices_are_found_and_retired_by_their_labels() {
     let cluster = ProcessCluster::start().await;
     for (device, street) in [("yard/lamp-1", "Algade"), ("yard/lamp-2", "Havnegade"), ("quay/lamp-3", "Algade")] {
         let label = format!("street={street}");
-        cluster.command(&["twin", "register", device, "--kind", KIND, "--label", &label, "--label", "owner=city"]).await;
+        cluster
+            .command(&["twin", "register", device, "--kind", KIND, "--label", &label, "--label", "owner=city"])
+            .await;
     }
     let algade = ["--label", "street=Algade", "--label", "owner=city"];
     let listed = async || cluster.command(&[&["twin", "list"], &algade[..]].concat()).await;
     let listing = listed().await;
-    assert!(listing.contains("yard/lamp-1") && listing.contains("quay/lamp-3") && !listing.contains("yard/lamp-2"), "{listing}");
+    assert!(
+        listing.contains("yard/lamp-1") && listing.contains("quay/lamp-3") && !listing.contains("yard/lamp-2"),
+        "{listing}"
+    );
 
     let refused = cluster.program(&["twin", "retire"]).args(algade).output();
     let refused = timeout(TIMEOUT, refused).await.expect("it ends").unwrap();

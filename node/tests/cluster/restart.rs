@@ -1,8 +1,8 @@
 //! All nodes stop at once.
 use crate::feed;
-use crate::test_harness::{ProcessCluster, NODES};
 use crate::replicas;
 use crate::sensors::Sensors;
+use crate::test_harness::{NODES, ProcessCluster};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn acknowledged_readings_survive_the_death_of_all_nodes() {

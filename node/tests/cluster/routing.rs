@@ -5,8 +5,8 @@ use kvarter_api::v1::Attachment;
 use kvarter_api::{Client, ClientConfig, DeviceName, GatewayEvent, GatewayOptions, GatewayStream};
 use tokio::time::timeout;
 
-use crate::test_harness::{ProcessCluster, NODES, TIMEOUT, set};
 use crate::metrics::{page, samples};
+use crate::test_harness::{NODES, ProcessCluster, TIMEOUT, set};
 
 const CALLS: usize = 20;
 
@@ -56,7 +56,8 @@ async fn a_client_calls_the_hinted_leader_and_follows_it() {
 
     // It knows only the follower, which names the leader.
     let endpoint = cluster.config().endpoints[usize::try_from(follower - 1).unwrap()].clone();
-    let client = Client::connect(ClientConfig { endpoints: vec![endpoint], ..cluster.config() }).await.expect("a client");
+    let client =
+        Client::connect(ClientConfig { endpoints: vec![endpoint], ..cluster.config() }).await.expect("a client");
     let before = forwarded(&cluster, &[follower]).await;
     client.twin(&device, Duration::ZERO).await.expect("a twin");
     // A node also forwards requests of its own.

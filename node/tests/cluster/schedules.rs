@@ -54,7 +54,9 @@ async fn a_pump_follows_its_gauge_across_a_killed_leader_and_is_handed_back_when
     run(&cluster, "role grant operator client:anna --district quay").await;
 
     // The node that she calls may not know her role yet.
-    cluster.eventually("the schedule", async || put(&cluster, "quay/drain", DRAIN).await.is_empty().then_some(())).await;
+    cluster
+        .eventually("the schedule", async || put(&cluster, "quay/drain", DRAIN).await.is_empty().then_some(()))
+        .await;
     report(&gateway, &gauge, 1.0, TRUSTED + Duration::from_mins(1)).await;
     let is_stale = async || {
         let record = cluster.read("quay/schedule-drain").await?;

@@ -7,7 +7,7 @@ use serde_json::{Value as Json, json};
 use tokio::io::AsyncWriteExt;
 use tokio::time::timeout;
 
-use crate::test_harness::{ProcessCluster, TIMEOUT, SHARDS};
+use crate::test_harness::{ProcessCluster, SHARDS, TIMEOUT};
 use crate::trace::channel;
 
 const SERVICE: &str = "works/water-supply";

@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use kvarter_conventions::district_of_short;
-use kvarter_simulator::{CityOptions, FaultProfile, PlayOptions, Player, SimulatedKind, Speed, Steps, WatchedPart, World};
+use kvarter_simulator::{
+    CityOptions, FaultProfile, PlayOptions, Player, SimulatedKind, Speed, Steps, WatchedPart, World,
+};
 
 use crate::test_harness::{ProcessCluster, TIMEOUT};
 
@@ -37,7 +39,8 @@ async fn no_stop_is_lost_or_served_twice_when_the_leader_is_killed() {
     let start = at("06:00");
     let part =
         WatchedPart { name: "a".to_owned(), kinds: &KINDS, districts: 4, watched_from: start, watched_to: start };
-    let town = World::part(&CityOptions { fault_profile: FaultProfile::default(), ..CityOptions::default() }, &part, start);
+    let town =
+        World::part(&CityOptions { fault_profile: FaultProfile::default(), ..CityOptions::default() }, &part, start);
     // The service would take a bin off its tour that a fixed round has emptied.
     let town = town.without_fixed_rounds();
     let options = PlayOptions { speed: Speed::Max, gateways: 1, drain_timeout: TIMEOUT };

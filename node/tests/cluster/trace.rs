@@ -8,8 +8,8 @@ use kvarter_testing::{Collector, ReceivedSpan};
 use tonic::Request;
 use tonic::transport::{Certificate, Channel, ClientTlsConfig, Endpoint, Identity};
 
-use crate::test_harness::{ProcessCluster, TIMEOUT, set};
 use crate::lamps::set_level;
+use crate::test_harness::{ProcessCluster, TIMEOUT, set};
 
 const LAMP: &str = "harbour/lamp-1";
 /// The ids of the callers' traces, and of their own spans.
@@ -94,7 +94,9 @@ async fn traces_lead_from_the_caller_to_the_device_across_a_change_of_leader() {
     assert!(dim.env("TRACEPARENT", traceparent(DESIRED)).output().await.unwrap().status.success());
 
     cluster.command(&["cluster", "drain", &leader.to_string()]).await;
-    cluster.eventually("another node leads", async || (cluster.leader_of("harbour").await != leader).then_some(())).await;
+    cluster
+        .eventually("another node leads", async || (cluster.leader_of("harbour").await != leader).then_some(()))
+        .await;
     let _devices = [lamp, other].map(|name| {
         let mut device = cluster.program(&["device", name.as_str(), "--obey"]);
         device.env("OTEL_EXPORTER_OTLP_ENDPOINT", collector.endpoint());

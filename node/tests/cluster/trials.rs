@@ -99,7 +99,9 @@ async fn start(cluster: &ProcessCluster) {
     let start = "trial start quay/lighting --weeks 2 --measure";
     assert!(run_failing(cluster, &format!("{start} cabinet-1")).await.contains("is not automatic"));
     assert!(run_failing(cluster, &format!("{start} lamp-1")).await.contains("these meters: cabinet-1"));
-    assert!(run_failing(cluster, "trial start --weeks 60 --measure cabinet quay/lighting").await.contains("at most 52"));
+    assert!(
+        run_failing(cluster, "trial start --weeks 60 --measure cabinet quay/lighting").await.contains("at most 52")
+    );
     cluster.automate(SERVICE).await;
 
     let stranger = Program::add(cluster, "bo", &["engineer --district park", "reader"]).await;
@@ -121,7 +123,12 @@ async fn start(cluster: &ProcessCluster) {
 
 /// Makes a backup when the running block has ended. The cluster counts one more block with a dark night, and is lost.
 /// The restored one continues with the hour after the backup.
-async fn pass_day_with_restore(cluster: ProcessCluster, street: &mut Street, level_percent: f64, place: &str) -> ProcessCluster {
+async fn pass_day_with_restore(
+    cluster: ProcessCluster,
+    street: &mut Street,
+    level_percent: f64,
+    place: &str,
+) -> ProcessCluster {
     let ended = cluster.client().trial(SERVICE).await.unwrap().block_count + 1;
     street.pass_part_of_day(0..NOON_HOURS, level_percent).await;
     let saved = trial_when(&cluster, "the end of the block", |trial| trial.block_count == ended).await;
@@ -174,7 +181,8 @@ async fn a_trial_switches_the_lamp_across_a_restore_and_a_killed_leader_and_meas
         };
         cluster.eventually("the level of the block's control", is_obeyed).await;
         if block == 3 {
-            cluster = Box::pin(pass_day_with_restore(cluster, &mut street, level, place.path().to_str().unwrap())).await;
+            cluster =
+                Box::pin(pass_day_with_restore(cluster, &mut street, level, place.path().to_str().unwrap())).await;
         } else {
             street.pass_day(level).await;
         }

@@ -3,10 +3,10 @@
 //! Start at [`all_fits`]. `measured` reads the files, `simulated` runs a city with the same devices at the same
 //! season and without faults, `statistics` computes the statistics of both, `page` draws them. Curves that were derived
 //! from a file match it by design. The comparison shows that the devices' reports still match.
-mod statistics;
 mod measured;
 mod page;
 mod simulated;
+mod statistics;
 
 use std::path::Path;
 

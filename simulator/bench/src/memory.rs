@@ -127,7 +127,11 @@ async fn await_desired_values(events: &mut GatewayEvents, devices: usize) -> any
         Ok(())
     };
     let Ok(outcome) = timeout(DELIVERY_MAX, listening).await else {
-        bail!("only {} of {devices} devices received their desired value within {} s", delivered.len(), DELIVERY_MAX.as_secs());
+        bail!(
+            "only {} of {devices} devices received their desired value within {} s",
+            delivered.len(),
+            DELIVERY_MAX.as_secs()
+        );
     };
     outcome
 }

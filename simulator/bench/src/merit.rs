@@ -34,7 +34,9 @@ use jiff::civil::Date;
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::{Client, DistrictName, v1};
 use kvarter_kit::or_empty;
-use kvarter_simulator::{CityOptions, FaultProfile, PlayOptions, PlayReport, Player, Preset, Speed, Steps, World, setting};
+use kvarter_simulator::{
+    CityOptions, FaultProfile, PlayOptions, PlayReport, Player, Preset, Speed, Steps, World, setting,
+};
 use serde_json::{Map, Value, json};
 use tokio::time::{Instant, sleep};
 

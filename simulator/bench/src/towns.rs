@@ -1,5 +1,5 @@
 //! Towns side by side: a map of each, and metrics of their streets.
-use kvarter_simulator::{CityOptions, RoadClass, SimulatedKind, StreetMetrics, StreetMap};
+use kvarter_simulator::{CityOptions, RoadClass, SimulatedKind, StreetMap, StreetMetrics};
 
 use crate::page::{Page, StreetPlan};
 

@@ -33,7 +33,7 @@ use crate::causes::Sky;
 use crate::device::DeviceIndex;
 use crate::draw::{Draw, Subject};
 use crate::measure::Site;
-use crate::order::{Order, OrderRefused, Instruction};
+use crate::order::{Instruction, Order, OrderRefused};
 use crate::replay::bins::RecordedBins;
 use crate::signal::{Signal, SimulatedKind, TimedReading, Value};
 use beat::{Beat, beats};
@@ -385,7 +385,8 @@ impl SimulatedCity {
         let firmware = self.course.fault_profile(measured, remoteness).firmware(self.plan.seed, device, measured);
         let shown = firmware.stuck_at.unwrap_or(measured);
         let sky = self.sky(shown);
-        let (site, fault_profile) = (Site::new(self, device, shown, &sky), self.course.fault_profile(measured, remoteness));
+        let (site, fault_profile) =
+            (Site::new(self, device, shown, &sky), self.course.fault_profile(measured, remoteness));
         let mut draw = Draw::new(self.plan.seed, Subject::Transport, device.0, -measured.as_millisecond());
         let observed = self.setpoints.after_orders(device, observed);
         for signal in signals {

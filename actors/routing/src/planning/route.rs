@@ -1,7 +1,7 @@
 //! The nodes that one vehicle passes: what they cost, and where another task fits best.
 
 use super::model::Model;
-use crate::problem::{Arrival, TourStep, Tour};
+use crate::problem::{Arrival, Tour, TourStep};
 
 /// A late visit counts as this detour, and each second of it as more. Assumed.
 const LATE_M: f64 = 5_000.0;

@@ -3,7 +3,7 @@
 use kvarter_conventions::Point;
 
 use super::*;
-use crate::{Area, Body, TourStep, Street, Streets, Task, Vehicle, Visit, at};
+use crate::{Area, Body, Street, Streets, Task, TourStep, Vehicle, Visit, at};
 
 fn van() -> Vehicle {
     Vehicle {
@@ -42,7 +42,10 @@ fn tours(vehicles: &[Vehicle], tasks: &[Task]) -> Vec<Tour> {
 }
 
 fn tasks_of(tour: &Tour) -> Vec<usize> {
-    tour.steps.iter().filter_map(|step| if let TourStep::Visit { task, .. } = step { Some(*task) } else { None }).collect()
+    tour.steps
+        .iter()
+        .filter_map(|step| if let TourStep::Visit { task, .. } = step { Some(*task) } else { None })
+        .collect()
 }
 
 #[test]

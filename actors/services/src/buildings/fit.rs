@@ -7,7 +7,7 @@ use kvarter_conventions::counter::{Counter, Mark, Source};
 use kvarter_conventions::time::as_f64::{DAY_S, HOUR_S};
 use prost::Message;
 
-use super::balance::{AIR, HeatBalance, BalanceStep, TERMS, Temperatures, efficiency};
+use super::balance::{AIR, BalanceStep, HeatBalance, TERMS, Temperatures, efficiency};
 use super::heating::ABOVE_OUTDOOR_MIN_K;
 use super::size;
 use super::ventilation::fans_kw;

@@ -85,7 +85,8 @@ impl Schedule {
             scope.fall_back(building, text::NO_HOURS);
         }
         let days = days(scope, building, calendar);
-        let parts = if openings.is_empty() { typical_hours(scope, building, &days) } else { entered(scope, &openings, &days) };
+        let parts =
+            if openings.is_empty() { typical_hours(scope, building, &days) } else { entered(scope, &openings, &days) };
         Self { periods: join(parts), people, margin_h: if is_learnt { LEARNT_MARGIN_H } else { 0.0 } }
     }
 

@@ -12,7 +12,7 @@ use kvarter_control::{Gain, Mode, Scope, Time, Twin};
 use kvarter_conventions::time::as_f64::HOUR_S;
 use prost::Message;
 
-use super::balance::{HeatBalance, BalanceStep, Temperatures};
+use super::balance::{BalanceStep, HeatBalance, Temperatures};
 use super::fit::Fit;
 use super::heating::{ABOVE_OUTDOOR_MIN_K, Conditions, ThermalModel};
 use super::ventilation::{OUTDOOR_PPM, fans_kw, settled_percent};

@@ -1,9 +1,9 @@
 //! One building, from a Monday at midnight on.
 
+use kvarter_control::Time;
 use kvarter_control::kinds::building::{self, AIR_FLOW, CO2, OPENING_HOURS, OnHolidays, PLAN, TEMPERATURE};
 use kvarter_control::kinds::{ElectricityPrice, electricity_price};
 use kvarter_control::test_harness::{Harness, START};
-use kvarter_control::Time;
 use kvarter_conventions::time::HOUR;
 use kvarter_conventions::time::as_f64::HOUR_S;
 

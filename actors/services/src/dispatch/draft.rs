@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use kvarter_control::kinds::fleet_vehicle::ServiceProvided;
 use kvarter_conventions::Point;
-use kvarter_routing::{Action, Arrival, TourStep, Stop, StopId, Task, Vehicle};
+use kvarter_routing::{Action, Arrival, Stop, StopId, Task, TourStep, Vehicle};
 
 use super::roster::Estimate;
 use super::{Conditions, Crew, Errand, Errands, Roster, SHIFT_S, STOPS_MAX, Search};

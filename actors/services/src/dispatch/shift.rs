@@ -1,7 +1,7 @@
 //! The daily shifts of vehicles, in the city's time zone.
 
-use kvarter_control::kinds::{FleetVehicle, fleet_vehicle};
 use kvarter_control::Twin;
+use kvarter_control::kinds::{FleetVehicle, fleet_vehicle};
 use kvarter_conventions::time::as_f64::HOUR_S;
 
 use crate::calendar::Calendar;

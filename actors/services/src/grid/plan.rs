@@ -3,8 +3,8 @@
 //! Each later step has a low and a high load, and the battery is assumed to react once it knows which. So a plan keeps
 //! free capacity for unexpected sun, and energy for unexpected load.
 
-use kvarter_control::kinds::battery::PLAN;
 use kvarter_control::Scope;
+use kvarter_control::kinds::battery::PLAN;
 use kvarter_conventions::time::as_f64::HOUR_S;
 
 use super::area::Area;

@@ -94,7 +94,8 @@ mod tests {
     #[test]
     fn the_reference_follows_a_lasting_change_but_not_a_small_one() {
         let is_leak = |baseline_m3_h: f64| {
-            let recent_m3_h = (42..84).map(|day| (day, baseline_m3_h + if day % 2 == 0 { -1.0 } else { 1.0 })).collect();
+            let recent_m3_h =
+                (42..84).map(|day| (day, baseline_m3_h + if day % 2 == 0 { -1.0 } else { 1.0 })).collect();
             learnt().evaluate(84, 13.4, &recent_m3_h).is_some()
         };
         assert_eq!([10.05, 12.5].map(is_leak), [true, false]);

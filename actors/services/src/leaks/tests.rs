@@ -1,11 +1,11 @@
 //! A main from a tank to node 1, with branches to the nodes 2 and 3. A pump may draw from node 3.
 
 use jiff::Timestamp;
+use kvarter_control::Attribute;
 use kvarter_control::kinds::water_gauge::{INFLOW, PRESSURE};
 use kvarter_control::kinds::water_pipe::{self, Valve};
 use kvarter_control::kinds::{WaterPump, WaterTank, work_order};
 use kvarter_control::test_harness::Harness;
-use kvarter_control::Attribute;
 use kvarter_conventions::time::as_f64::HOUR_S;
 use kvarter_conventions::time::{DAY_H, HOUR};
 

@@ -89,7 +89,8 @@ impl<'a> Case<'_, 'a> {
         let closed_s = is_closed(status).then(|| known_closed_s.map_or(self.now_s(), whole));
         let answer = updates.new_answer(report.answer().or_else(|| original?.answer()).unwrap_or_default());
         let is_new_duplicate = original.is_some() && !updates.has(Event::Duplicate);
-        let event = self.status_event(status, is_new_duplicate).or_else(|| other_event(announced_s, expected_s, &answer));
+        let event =
+            self.status_event(status, is_new_duplicate).or_else(|| other_event(announced_s, expected_s, &answer));
         if let Some(event) = event {
             let time_s = if is_new(report) { closed_s.unwrap_or(self.now_s()) } else { self.now_s() };
             updates.add(time_s, event, if is_closed(status) { None } else { expected_s }, &answer);

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use kvarter_control::test_harness::{Harness, START};
 use kvarter_control::Definition;
+use kvarter_control::test_harness::{Harness, START};
 use kvarter_conventions::time::as_f64::DAY_S;
 use prost::encoding::decode_varint;
 

@@ -1,8 +1,8 @@
 //! How full a bin is by its sensor, its forecast and its last emptying, and how urgent it is to empty it.
 
+use kvarter_control::Twin;
 use kvarter_control::kinds::WasteContainer;
 use kvarter_control::kinds::waste_container::{FILLING_LEVEL, STATUS, Status, StoredWasteKind};
-use kvarter_control::Twin;
 use kvarter_conventions::time::as_f64::{DAY_S, HOUR_S};
 use kvarter_routing::{Task, Visit};
 use xxhash_rust::xxh3::xxh3_64;

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use kvarter_control::Unstored;
-use kvarter_routing::{TourStep, Task, Vehicle};
+use kvarter_routing::{Task, TourStep, Vehicle};
 use prost::Message;
 
 use super::bin::{Bin, Horizon, PRIZE_MAX_M};

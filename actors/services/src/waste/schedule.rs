@@ -11,7 +11,7 @@ use kvarter_control::kinds::{fleet_vehicle, waste_container};
 use kvarter_control::{Scope, Unstored, stored_times};
 use kvarter_conventions::time::SECOND_US;
 use kvarter_conventions::time::as_f64::{DAY_S, HOUR_S};
-use kvarter_routing::{TourStep, StopId, Tour};
+use kvarter_routing::{StopId, Tour, TourStep};
 use prost::Message;
 use serde_json::{Value, json};
 

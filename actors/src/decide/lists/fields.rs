@@ -32,7 +32,9 @@ impl Fields {
             fields.put(&format!("{LABEL}{key}"), Some(Content::Text(text.clone())));
         }
         for attribute in kind.attributes.iter().filter(|attribute| attribute.property) {
-            if let Some(stated) = twin.twin.desired_values.of(attribute.number).iter().find(|desired| desired.is_stated()) {
+            if let Some(stated) =
+                twin.twin.desired_values.of(attribute.number).iter().find(|desired| desired.is_stated())
+            {
                 fields.put(&format!("{PROPERTY}{}", attribute.name), stated.value.to_message().kind);
             }
         }

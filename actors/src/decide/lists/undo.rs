@@ -9,7 +9,7 @@ use super::fields::{Fields, restoring};
 use crate::decide::Decider;
 use crate::message::{self, Failure, FieldChange, KeptReason, KeptTwin, ListChange, RebasedField, fact};
 use crate::state::imports::ImportPage;
-use crate::{Class, DeviceNumber, Kind, Priority, TwinRef, DesiredValue};
+use crate::{Class, DesiredValue, DeviceNumber, Kind, Priority, TwinRef};
 
 /// One request ends after this many changes or bytes, so that a long list does not hold up its shard.
 const PART_CHANGES: usize = 500;
@@ -247,7 +247,8 @@ impl Decider<'_> {
     /// every new device gets them.
     fn is_in_use(&self, twin: TwinRef<'_>, kind: &Kind) -> bool {
         let is_hold = |desired: &DesiredValue| {
-            !desired.is_property && (matches!(desired.priority, Priority::Emergency | Priority::Operator) || desired.is_stated())
+            !desired.is_property
+                && (matches!(desired.priority, Priority::Emergency | Priority::Operator) || desired.is_stated())
         };
         let imports = self.scratch.imports.iter().map(|(_, page)| page);
         let mut old_readings = imports.filter(|page| !page.import.is_list() && !page.import.is_undone());

@@ -225,7 +225,10 @@ fn only_an_exemption_from_the_service_that_sets_its_limit_restores_the_safe_stat
     for (service, limit_w) in [("grid", 0.0), ("charging", 4_140.0)] {
         let exemption = message::SetExemption { name: CHARGER.into(), service: service.into(), exempt: true };
         shard.ask(Request::SetExemption(exemption));
-        assert_eq!(shard.state.device_named(CHARGER).unwrap().desired_values()[0].value.as_ref().number(), Some(limit_w));
+        assert_eq!(
+            shard.state.device_named(CHARGER).unwrap().desired_values()[0].value.as_ref().number(),
+            Some(limit_w)
+        );
     }
 }
 

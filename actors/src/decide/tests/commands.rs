@@ -203,7 +203,11 @@ fn commands_and_desired_values_of_a_service_end_with_the_service() {
     shard.ask(retire("a/lighting"));
     assert_eq!(state(&shard, "lighting-8"), CommandState::Cancelled.to_message());
     let lamp = shard.state.device_named("a/lamp-1").unwrap();
-    assert!(lamp.desired_values().iter().all(|desired| !desired.holder.is_named("a/lighting")), "{:?}", lamp.desired_values());
+    assert!(
+        lamp.desired_values().iter().all(|desired| !desired.holder.is_named("a/lighting")),
+        "{:?}",
+        lamp.desired_values()
+    );
 }
 
 #[test]

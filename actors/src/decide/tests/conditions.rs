@@ -301,8 +301,12 @@ fn the_condition_of_overdue_reports_counts_them() {
     let mut shard = Shard::new();
     let metrics =
         vec![named_value("overdueReports", ValueRef::Integer(2)), named_value("brokenPromises", ValueRef::Integer(7))];
-    let step =
-        message::StepService { name: "city/reports".into(), kind: "reports".into(), figures: metrics, ..Default::default() };
+    let step = message::StepService {
+        name: "city/reports".into(),
+        kind: "reports".into(),
+        figures: metrics,
+        ..Default::default()
+    };
     super::commands::taken(&mut shard, step);
     assert_eq!(conditions(&shard)[0].case_counts, [2, 7]);
 }

@@ -40,14 +40,22 @@ fn report(shard: &mut Shard, device: u32, number: f64) {
 
 /// Takes a step that sets the pump's speed. Returns whether each refusal is transient.
 fn take_step(shard: &mut Shard, rest: message::StepService) -> Vec<bool> {
-    let Request::PatchDesired(speed_patch) = patch("a/pump", "speed", ValueRef::Number(80.0), 0) else { panic!("no patch") };
+    let Request::PatchDesired(speed_patch) = patch("a/pump", "speed", ValueRef::Number(80.0), 0) else {
+        panic!("no patch")
+    };
     let (name, kind) = ("a/draining".to_owned(), "draining".to_owned());
     let step = message::StepService { name, kind, wishes: vec![speed_patch], observed_us: shard.now.0, ..rest };
     taken(shard, step).refused.iter().map(|part| part.transient).collect()
 }
 
 fn is_steered(shard: &Shard) -> bool {
-    shard.state.device_named("a/pump").unwrap().desired_values().iter().any(|desired| desired.holder.is_named("a/draining"))
+    shard
+        .state
+        .device_named("a/pump")
+        .unwrap()
+        .desired_values()
+        .iter()
+        .any(|desired| desired.holder.is_named("a/draining"))
 }
 
 fn text<'a>(shard: &'a Shard, attribute: &str) -> &'a str {
@@ -73,7 +81,10 @@ fn a_stale_input_releases_the_devices_of_an_external_service_until_it_returns() 
     assert_eq!(inputs(&shard), [("a/gauge".into(), 0, true), ("a/pump".into(), 0, true)]);
     let commands = vec![set_speed("c", 5.0)];
     let metrics = vec![named_value("problem", ValueRef::Text("no tide table"))];
-    assert_eq!(take_step(&mut shard, message::StepService { commands, figures: metrics, ..Default::default() }), [true, true]);
+    assert_eq!(
+        take_step(&mut shard, message::StepService { commands, figures: metrics, ..Default::default() }),
+        [true, true]
+    );
     assert!(!is_steered(&shard));
     assert_eq!(text(&shard, "fallback"), "gauge: `currentLevel` is older than 10 min");
     assert_eq!(text(&shard, "problem"), "no tide table; gauge: `currentLevel` is older than 10 min (Pumps stop)");

@@ -31,7 +31,10 @@ pub(super) fn connect(shard: &mut Shard, stream: u128, hand_back: HandBack) -> V
 fn steer(shard: &mut Shard, parts: message::StepService) {
     let cursor = shard.state.service("a/lighting").map_or(0, |service| service.cursor.index);
     let message::StepService { wishes: patches, releases, .. } = parts;
-    taken(shard, message::StepService { commands: Vec::new(), wishes: patches, releases, ..step(cursor, cursor + 1, 0) });
+    taken(
+        shard,
+        message::StepService { commands: Vec::new(), wishes: patches, releases, ..step(cursor, cursor + 1, 0) },
+    );
 }
 
 fn attribute_of(name: &str) -> &'static str {

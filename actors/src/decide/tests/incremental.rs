@@ -193,10 +193,15 @@ impl Watched {
         let stepped = message::ServiceStepped { service: SERVICE.into(), steers: true, ..Default::default() };
         self.push(fact::Fact::ServiceStepped(stepped));
         let Some(device) = device else { return };
-        let desired =
-            DesiredValue { holder: SERVICE.into(), ..DesiredValue::new(AttributeNumber(1), Priority::Service, Value::Number(1.0)) };
-        let changed =
-            message::DesiredChanged { device: self.number(device), set: vec![desired.to_message()], ..Default::default() };
+        let desired = DesiredValue {
+            holder: SERVICE.into(),
+            ..DesiredValue::new(AttributeNumber(1), Priority::Service, Value::Number(1.0))
+        };
+        let changed = message::DesiredChanged {
+            device: self.number(device),
+            set: vec![desired.to_message()],
+            ..Default::default()
+        };
         self.push(fact::Fact::DesiredChanged(changed));
     }
 

@@ -229,7 +229,10 @@ fn a_pending_copy_is_corrected_with_the_time_of_its_shard() {
     let mut destination = Shard::new();
     arrive(&mut destination, source.state.departure(PUMP).unwrap());
     let twin = destination.state.device_named(NEW).unwrap();
-    assert_eq!(twin.desired_values().iter().find(|desired| desired.is_order()).unwrap().until_us, Some(NOW_US + HOUR_US));
+    assert_eq!(
+        twin.desired_values().iter().find(|desired| desired.is_order()).unwrap().until_us,
+        Some(NOW_US + HOUR_US)
+    );
     assert_eq!(twin.reported().next().unwrap().observed_us, NOW_US);
 }
 

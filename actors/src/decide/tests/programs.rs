@@ -57,7 +57,12 @@ fn patch_of(device: &str, attribute: &str, for_ms: u64) -> message::PatchDesired
 /// The number of values that the service holds after a sweep by a leader that took office at `led_since_us`.
 fn held_after_sweep(shard: &mut Shard, led_since_us: i64) -> usize {
     shard.commit(|decider| decider.end_abandoned(led_since_us, 100));
-    shard.state.devices(DeviceNumber(0)).flat_map(TwinRef::desired_values).filter(|desired| desired.holder.is_named(NAME)).count()
+    shard
+        .state
+        .devices(DeviceNumber(0))
+        .flat_map(TwinRef::desired_values)
+        .filter(|desired| desired.holder.is_named(NAME))
+        .count()
 }
 
 fn alarm(shard: &Shard) -> Option<(String, String)> {

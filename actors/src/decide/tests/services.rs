@@ -81,7 +81,9 @@ fn refusals_for_a_held_or_recently_retired_device_are_transient() {
     shard.ask(retire("a/lamp-2"));
     let ask = |shard: &mut Shard, cursor| {
         let asked = message::StepService {
-            wishes: ["a/lamp-1", "a/lamp-2"].map(|lamp| patch_of(lamp, &[("dimmingLevel", ValueRef::Number(9.0))])).into(),
+            wishes: ["a/lamp-1", "a/lamp-2"]
+                .map(|lamp| patch_of(lamp, &[("dimmingLevel", ValueRef::Number(9.0))]))
+                .into(),
             ..step(cursor - 1, cursor, 1)
         };
         let parts = taken(shard, asked).refused;

@@ -58,7 +58,9 @@ pub(crate) fn has_new_settings(twin: TwinRef<'_>, state: &ShardState, catalog: &
         return false;
     }
     let stored = state.service(twin.name()).and_then(|record| StoredSettings::decode(&*record.state).ok());
-    stored.and_then(|stored| stored.settings_hash).is_some_and(|known| known != settings_hash(twin.desired_values().iter()))
+    stored
+        .and_then(|stored| stored.settings_hash)
+        .is_some_and(|known| known != settings_hash(twin.desired_values().iter()))
 }
 
 impl Instance {

@@ -86,9 +86,11 @@ impl PageRings {
     /// The observations that the ring of `slot` would still have after `pushes` further ones, oldest first. `pushes`
     /// must not exceed [`LENGTH`].
     pub(super) fn remaining(&self, slot: usize, pushes: usize) -> impl Iterator<Item = Kept> {
-        self.links[slot][pushes..].iter().filter(|link| **link != RingLink::NONE).map(|link| match link.earlier_index() {
-            Some(index) => Kept::Earlier(self.earlier[index]),
-            None => Kept::Reported(AttributeNumber(link.0)),
+        self.links[slot][pushes..].iter().filter(|link| **link != RingLink::NONE).map(|link| {
+            match link.earlier_index() {
+                Some(index) => Kept::Earlier(self.earlier[index]),
+                None => Kept::Reported(AttributeNumber(link.0)),
+            }
         })
     }
 

@@ -1,8 +1,8 @@
 //! What the ledger makes of readings and periods, also of late, lost and wrong ones.
 
 use jiff::Timestamp;
-use kvarter_control::kinds::trial::BLOCKS;
 use kvarter_control::kinds;
+use kvarter_control::kinds::trial::BLOCKS;
 use kvarter_conventions::time::as_f64::HOUR_S;
 
 use super::*;

@@ -17,7 +17,7 @@ use std::time::Duration;
 use kvarter_bench::{LoadPlan, Usage};
 use kvarter_local::NodeProcess;
 
-use super::{FaultOutcome, Context};
+use super::{Context, FaultOutcome};
 use crate::check::Violations;
 use crate::drill::health::Leaderships;
 

@@ -7,7 +7,7 @@ use anyhow::{Context, anyhow, bail};
 use async_trait::async_trait;
 use tokio::time::sleep;
 
-use super::{FaultOutcome, Fault, FaultInjection};
+use super::{Fault, FaultInjection, FaultOutcome};
 use crate::drill::console::node_name;
 use crate::journal::Undo;
 use crate::script::Words;

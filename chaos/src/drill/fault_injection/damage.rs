@@ -7,7 +7,7 @@ use async_trait::async_trait;
 use kvarter_local::NodeProcess;
 use tokio::time::{Instant, sleep};
 
-use super::{FaultOutcome, Fault, FaultInjection};
+use super::{Fault, FaultInjection, FaultOutcome};
 use crate::damage::Damage;
 use crate::drill::RECOVERY_MAX;
 use crate::drill::health::{POLL_INTERVAL, until};

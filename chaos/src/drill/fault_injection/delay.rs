@@ -2,7 +2,7 @@
 
 use async_trait::async_trait;
 
-use super::{FaultOutcome, Fault, FaultInjection};
+use super::{Fault, FaultInjection, FaultOutcome};
 use crate::target::Impairment;
 
 #[derive(Debug)]

@@ -8,7 +8,7 @@ use kvarter_local::NodeProcess;
 use tokio::time::timeout;
 
 use super::damage::last_line;
-use super::{FaultOutcome, Fault, FaultInjection};
+use super::{Fault, FaultInjection, FaultOutcome};
 use crate::stage::{LAUNCHER, copy_running};
 
 /// The second process must exit within this time.

@@ -10,7 +10,7 @@ use kvarter_local::NodeProcess;
 use kvarter_simulator::wall_clock;
 use tokio::time::{Instant, sleep_until};
 
-use super::{FaultOutcome, Fault, FaultInjection};
+use super::{Fault, FaultInjection, FaultOutcome};
 use crate::drill::{RECOVERY_MAX, device};
 use crate::journal::Undo;
 use crate::stage::{Filler, FreeSpace};

@@ -24,7 +24,7 @@ use self::modbus::{ModbusPlants, WATCHDOG};
 use self::plants::Plants;
 use super::partition::Partition;
 use super::pause::Pause;
-use super::{FaultOutcome, Fault, FaultInjection};
+use super::{Fault, FaultInjection, FaultOutcome};
 use crate::check::{Ending, HoldEnd, PlantHistory, PlantOrder, check_hand_back, check_watchdogs};
 use crate::drill::RECOVERY_MAX;
 use crate::drill::health::until;

@@ -7,7 +7,7 @@ use async_trait::async_trait;
 use kvarter_local::NodeProcess;
 use tokio::time::{Instant, sleep_until};
 
-use super::{FaultOutcome, Fault, FaultInjection};
+use super::{Fault, FaultInjection, FaultOutcome};
 use crate::journal::Undo;
 
 /// The system itself releases a disk that hangs this much longer than it should.

@@ -4,7 +4,7 @@ use anyhow::{Context, ensure};
 use async_trait::async_trait;
 use futures::future::try_join_all;
 
-use super::{FaultOutcome, Fault, FaultInjection};
+use super::{Fault, FaultInjection, FaultOutcome};
 use crate::drill::{RECOVERY_MAX, until};
 use crate::remote::{Action, Node};
 

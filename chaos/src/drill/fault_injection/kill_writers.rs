@@ -8,7 +8,7 @@ use kvarter_local::NodeProcess;
 use kvarter_simulator::register;
 use tokio::time::timeout;
 
-use super::{FaultOutcome, Context, Fault, FaultInjection};
+use super::{Context, Fault, FaultInjection, FaultOutcome};
 use crate::drill::{RECOVERY_MAX, device};
 
 /// Clients for each node, one after the other.

@@ -6,7 +6,7 @@ use async_trait::async_trait;
 use futures::future::join_all;
 use tokio::time::sleep;
 
-use super::{FaultOutcome, EFFECT_MAX, Fault, FaultInjection};
+use super::{EFFECT_MAX, Fault, FaultInjection, FaultOutcome};
 use crate::drill::until;
 use crate::remote::Action;
 

@@ -3,7 +3,7 @@
 use async_trait::async_trait;
 use kvarter_local::NodeProcess;
 
-use super::{FaultOutcome, Fault, FaultInjection};
+use super::{Fault, FaultInjection, FaultOutcome};
 use crate::journal::Undo;
 
 #[derive(Debug)]

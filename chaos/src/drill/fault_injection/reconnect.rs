@@ -5,7 +5,7 @@ use async_trait::async_trait;
 use kvarter_kit::counted;
 use tokio::time::sleep;
 
-use super::{FaultOutcome, Fault, FaultInjection};
+use super::{Fault, FaultInjection, FaultOutcome};
 use crate::drill::until;
 use crate::target::Impairment;
 

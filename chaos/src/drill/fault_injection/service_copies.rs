@@ -12,7 +12,7 @@ use tokio::process::{Child, Command};
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
-use super::{FaultOutcome, Fault, FaultInjection};
+use super::{Fault, FaultInjection, FaultOutcome};
 use crate::check::Violation;
 use crate::children::ProcessGroup;
 use crate::drill::{RECOVERY_MAX, device, street, until};
@@ -100,7 +100,9 @@ impl<'a> Copies<'a> {
     /// Kills the copy `holder`, and freezes its successor until the third has taken over.
     async fn strike(&self, injection: &FaultInjection<'_>, mut holder: String) -> anyhow::Result<FaultOutcome> {
         let mut outcome = FaultOutcome::default();
-        for (strike, metric_name) in [(Signal::KILL, "takeover_after_kill_s"), (Signal::STOP, "takeover_after_freeze_s")] {
+        for (strike, metric_name) in
+            [(Signal::KILL, "takeover_after_kill_s"), (Signal::STOP, "takeover_after_freeze_s")]
+        {
             sleep(TURN).await;
             let pid = self.by_holder.get(&holder).and_then(|(child, _)| child.id()).context("the copy is unknown")?;
             signal(pid, strike)?;

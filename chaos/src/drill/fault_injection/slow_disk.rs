@@ -3,7 +3,7 @@
 use async_trait::async_trait;
 use tokio::time::{Instant, sleep_until};
 
-use super::{FaultOutcome, Fault, FaultInjection};
+use super::{Fault, FaultInjection, FaultOutcome};
 use crate::journal::Undo;
 use crate::stage::Throttle;
 

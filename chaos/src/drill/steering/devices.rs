@@ -159,7 +159,8 @@ impl Devices {
             }
             _ => None,
         };
-        let readings: Vec<Reading> = attributes.into_iter().filter(|attribute| !attribute.released).filter_map(report).collect();
+        let readings: Vec<Reading> =
+            attributes.into_iter().filter(|attribute| !attribute.released).filter_map(report).collect();
         if readings.is_empty() { Ok(()) } else { self.stream.send(readings).await.map(drop) }
     }
 }

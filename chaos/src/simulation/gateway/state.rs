@@ -16,7 +16,7 @@ use rand::rngs::StdRng;
 
 use crate::drill::micros;
 use crate::simulation::context::{Context, Phase};
-use crate::simulation::history::{Arrival, ArrivedCommand, Observation, SentReading, AcknowledgedTotals, command_name};
+use crate::simulation::history::{AcknowledgedTotals, Arrival, ArrivedCommand, Observation, SentReading, command_name};
 
 /// `temperature` of a luminaire.
 const TEMPERATURE: u32 = 8;

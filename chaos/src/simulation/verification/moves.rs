@@ -109,7 +109,10 @@ fn twins_of<'a>(shards: &'a BTreeMap<u32, ShardSurvey>, lamp: &'a str) -> impl I
 fn lamp_twin(twin: TwinRef<'_>) -> (String, LampTwin) {
     let first_name = twin.former_names().first().map_or(twin.name(), |former| &former.name);
     let reported = twin.reported_attribute(REPORTED).map(|reported| reported.value.to_message());
-    let held = twin.desired().find(|desired| u32::from(desired.attribute.0) == LEVEL).map(|desired| desired.value.to_message());
+    let held = twin
+        .desired()
+        .find(|desired| u32::from(desired.attribute.0) == LEVEL)
+        .map(|desired| desired.value.to_message());
     let seen = LampTwin {
         name: twin.name().to_owned(),
         reported: thousandths(reported.as_ref()),

@@ -8,7 +8,7 @@ use kvarter_actors::{Class, ValueRef};
 use kvarter_api::v1::ReadingTotals;
 
 use crate::check::{Violation, Violations};
-use crate::simulation::history::{Feed, FoundReading, History, Observation, AcknowledgedTotals};
+use crate::simulation::history::{AcknowledgedTotals, Feed, FoundReading, History, Observation};
 
 /// `reason` of a luminaire, which the service lighting derives.
 const REASON: u32 = 200;
@@ -19,7 +19,11 @@ pub(super) fn check_readings(history: &History, shard: u32, feed: &Feed, nodes: 
     let in_feed = readings_of(feed);
     check_order(&in_feed, found);
     compare(history, shard, &in_feed, "the feed", found);
-    history.totals.iter().filter(|acknowledged| acknowledged.shard == shard).for_each(|acknowledged| check_totals(history, acknowledged, found));
+    history
+        .totals
+        .iter()
+        .filter(|acknowledged| acknowledged.shard == shard)
+        .for_each(|acknowledged| check_totals(history, acknowledged, found));
     for node in 1..=nodes {
         let recorded = history.recorded.get(&(node, shard)).map_or(&[][..], Vec::as_slice);
         compare(history, shard, recorded, &format!("the history of node {node}"), found);

@@ -6,7 +6,7 @@ use kvarter_actors::message::{self, DesiredAttribute, Facts, fact, value};
 use kvarter_actors::{AttributeNumber, DeviceNumber, ValueRef};
 use kvarter_api::v1::ReadingTotals;
 
-use super::super::history::{ArrivedCommand, FoundReading, Observation, SentReading, AcknowledgedTotals};
+use super::super::history::{AcknowledgedTotals, ArrivedCommand, FoundReading, Observation, SentReading};
 use super::*;
 use crate::check::RegisterWrite;
 
@@ -202,7 +202,10 @@ fn totals_that_count_a_reading_twice_or_never_are_reported() {
         [|totals| totals.stored += 1, |totals| totals.duplicate += 1, |totals| totals.stored -= 1];
     for change in changes {
         let messages = messages(|history, _| change(&mut history.totals[9].totals));
-        assert!(messages.len() == 1 && messages[0].contains("sent 10 readings, but shard 1 has counted"), "{messages:?}");
+        assert!(
+            messages.len() == 1 && messages[0].contains("sent 10 readings, but shard 1 has counted"),
+            "{messages:?}"
+        );
     }
 }
 

@@ -14,7 +14,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 use tokio::task::{JoinSet, spawn_blocking};
 
-use super::{Caller, Condition, ProxiedConnection, Network};
+use super::{Caller, Condition, Network, ProxiedConnection};
 
 /// Columns of `/proc/net/tcp`.
 const LOCAL_ADDRESS: usize = 1;
@@ -30,7 +30,11 @@ struct PeerProxy {
 
 impl Network {
     /// For nodes 1 to `nodes`, which start later. Returns the address that each must announce.
-    pub(crate) async fn open_proxies(&mut self, cluster: &LocalCluster, nodes: u64) -> io::Result<BTreeMap<u64, SocketAddr>> {
+    pub(crate) async fn open_proxies(
+        &mut self,
+        cluster: &LocalCluster,
+        nodes: u64,
+    ) -> io::Result<BTreeMap<u64, SocketAddr>> {
         let mut addresses = BTreeMap::new();
         for node in 1..=nodes {
             let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;

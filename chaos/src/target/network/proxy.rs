@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 
-use super::{Caller, Condition, Impairment, ProxiedConnection, Network};
+use super::{Caller, Condition, Impairment, Network, ProxiedConnection};
 use crate::stage::CutOff;
 
 /// The only node of a proxy's network. All callers are gateways.
@@ -69,7 +69,11 @@ async fn serve(listener: TcpListener, address: String, network: Network, attempt
             && client.set_nodelay(true).is_ok()
         {
             attempts.fetch_add(1, Ordering::Relaxed);
-            let link = ProxiedConnection { caller: Caller::Gateway, node: Some(SERVER), conditions: network.conditions.subscribe() };
+            let link = ProxiedConnection {
+                caller: Caller::Gateway,
+                node: Some(SERVER),
+                conditions: network.conditions.subscribe(),
+            };
             network.spawn(link.carry(client, address.clone()));
         }
     }

@@ -141,7 +141,8 @@ mod tests {
         let devices: Vec<_> = (0..4).map(attachment).collect();
         assert_eq!(attachments.resume(), [devices, vec![attachment(4)]]);
         let lost = Detached { alias: 2, error: "retired".to_owned() };
-        let response = || answer(&[(0, 1, ""), (1, 0, "no such district"), (2, 1, "retired"), (3, 1, "not registered")]);
+        let response =
+            || answer(&[(0, 1, ""), (1, 0, "no such district"), (2, 1, "retired"), (3, 1, "not registered")]);
         assert_eq!(
             attachments.answer(response(), &mut Redirects::default()),
             Ok(vec![lost]),

@@ -38,7 +38,10 @@ async fn read_all(mut events: GatewayEvents) -> (BTreeSet<(u64, u32)>, Vec<Gatew
         match event {
             GatewayEvent::Acknowledged(acknowledgement) => {
                 for reading in acknowledgement.readings {
-                    assert!(acknowledged.insert((acknowledgement.sequence.0, reading.index)), "a reading was acknowledged twice");
+                    assert!(
+                        acknowledged.insert((acknowledgement.sequence.0, reading.index)),
+                        "a reading was acknowledged twice"
+                    );
                 }
             }
             other => others.push(other),

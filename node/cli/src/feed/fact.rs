@@ -74,7 +74,8 @@ pub(super) fn json(fact: &Fact) -> Json {
         }
         Some(fact::Fact::DeviceRetired(_)) => ("device_retired", json!({})),
         Some(fact::Fact::DesiredChanged(changed)) => {
-            let to_json = |desired_values: &[DesiredValue]| desired_values.iter().map(json::desired_value).collect::<Vec<_>>();
+            let to_json =
+                |desired_values: &[DesiredValue]| desired_values.iter().map(json::desired_value).collect::<Vec<_>>();
             let (set, ended) = (json::desired(&changed.set), to_json(&changed.ended));
             let desired_values = to_json(&changed.set);
             ("desired_changed", json!({ "set": set, "wishes": desired_values, "clear": changed.clear, "ended": ended }))

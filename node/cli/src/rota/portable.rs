@@ -67,8 +67,10 @@ pub(crate) async fn apply(
         removed.retain(|swap| !rota.swaps.contains(swap));
         let outcome = if dry_run { client.check_rota(rota).await } else { client.put_rota(rota).await };
         if let Err(error @ ApiError::Rejected { .. }) = &outcome {
-            output
-                .print(&json!({ "rota": name, "error": error.to_string() }), format!("rota {name}: skipped: {error}"))?;
+            output.print(
+                &json!({ "rota": name, "error": error.to_string() }),
+                format!("rota {name}: skipped: {error}"),
+            )?;
             refused += 1;
             continue;
         }

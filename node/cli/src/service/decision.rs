@@ -238,7 +238,7 @@ mod tests {
     use kvarter_api::v1::Value;
 
     use super::*;
-    use crate::service::tests::{kinds, with_reported, twin};
+    use crate::service::tests::{kinds, twin, with_reported};
 
     fn text(device: &Twin, service: Twin, records: Vec<Twin>) -> String {
         let kinds = kinds();

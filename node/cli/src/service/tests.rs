@@ -292,7 +292,8 @@ fn a_basin_is_ready_with_its_volume_or_with_its_level_and_a_curve() {
 
 #[test]
 fn a_list_sums_the_districts_of_a_service() {
-    let lighting = |name, mode, saved: f64| with_reported(with_reported(twin(name, "lighting", &[]), "mode", mode), "gain", saved);
+    let lighting =
+        |name, mode, saved: f64| with_reported(with_reported(twin(name, "lighting", &[]), "mode", mode), "gain", saved);
     let stopped = Some(ServiceActivity { running: false, failed: false, step_time: ago(600) });
     let services = [
         twin("a/flood", "flood", &[]),
@@ -329,7 +330,8 @@ fn a_list_names_the_baseline_of_each_district_and_marks_a_rough_gain() {
         attributes: vec![gain],
         ..Kind::default()
     };
-    let mut named = with_reported(with_reported(twin("a/thrift", "thrift", &[]), "baseline", "thrift.timer"), "gain", 2.0);
+    let mut named =
+        with_reported(with_reported(twin("a/thrift", "thrift", &[]), "baseline", "thrift.timer"), "gain", 2.0);
     named.reported[0].sentences = [("en".to_owned(), "a timer".to_owned())].into();
     let advising = with_reported(twin("b/thrift", "thrift", &[]), "possibleGain", 5.0);
     let expected = "\

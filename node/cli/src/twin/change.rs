@@ -15,7 +15,7 @@ use kvarter_kit::output::Output;
 use kvarter_kit::time;
 use serde_json::json;
 
-use super::{authors, kind_of, references, release, show, hold_text};
+use super::{authors, hold_text, kind_of, references, release, show};
 use crate::command::priority;
 use crate::duration::{self, HoldTime};
 use crate::query::label;
@@ -113,8 +113,7 @@ impl Change {
             Description { title, place: self.at, expected_interval_s, labels: self.labels.into_iter().collect() };
         let set = self.set.iter().map(|(name, typed)| desired(&kind, name, typed, &zone));
         let set = set.collect::<anyhow::Result<Vec<_>>>()?;
-        let is_property =
-            |it: &DesiredValue| kind.attributes.iter().any(|it| it.name == it.attribute && it.property);
+        let is_property = |it: &DesiredValue| kind.attributes.iter().any(|it| it.name == it.attribute && it.property);
         let values = set.iter().filter_map(|it| Some((it.attribute.as_str(), it.value.as_ref()?)));
         let done = match self.hold_time {
             _ if set.is_empty() && description.is_empty() => "released".to_owned(),

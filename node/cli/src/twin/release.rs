@@ -11,7 +11,7 @@ use kvarter_kit::time;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
-use super::{authors, is_connected, show, hold_text};
+use super::{authors, hold_text, is_connected, show};
 use crate::kind::after_hold;
 use crate::{json, subjects};
 

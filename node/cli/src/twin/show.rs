@@ -14,7 +14,7 @@ use kvarter_kit::time;
 use kvarter_records::modbus;
 use serde_json::{Map, Value as Json};
 
-use super::{authors, availability, holder, is_connected, labels, references, release, running, hold_text};
+use super::{authors, availability, hold_text, holder, is_connected, labels, references, release, running};
 use crate::table::Table;
 use crate::{json, subjects};
 
@@ -301,7 +301,9 @@ impl Shown<'_> {
 
     /// Who holds which value, the pending releases, and the open commands.
     fn notes(&self) -> Vec<String> {
-        let hold_text = |desired: &DesiredValue| hold_text(desired, &self.value(&desired.attribute, desired.value.as_ref()), self.zone);
+        let hold_text = |desired: &DesiredValue| {
+            hold_text(desired, &self.value(&desired.attribute, desired.value.as_ref()), self.zone)
+        };
         let is_in_table = |desired: &DesiredValue| {
             desired.until_time.is_none()
                 && (self.kind.class() == KindClass::Record || self.stated(&desired.attribute) == desired.value.as_ref())
@@ -313,7 +315,8 @@ impl Shown<'_> {
             }
             _ => format!("{} is held {}", desired.attribute, hold_text(desired)),
         });
-        let outranked = self.twin.outranked.iter().map(|desired| format!("  then {} {}", desired.attribute, hold_text(desired)));
+        let outranked =
+            self.twin.outranked.iter().map(|desired| format!("  then {} {}", desired.attribute, hold_text(desired)));
         let commands = self.twin.open_commands.iter().map(|command| format!("open command: {}", short(command)));
         let releases = self
             .twin

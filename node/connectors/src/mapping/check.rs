@@ -9,8 +9,8 @@ use serde_json::Value as Json;
 use super::Mapping;
 use super::down::{END_NAMES, names_in};
 use super::rule::Rule;
-use crate::key_error::{at_key, require};
 use crate::connector::{Kinds, kind_named};
+use crate::key_error::{at_key, require};
 use crate::observation::similar;
 use crate::values::from_json;
 

@@ -30,8 +30,8 @@ pub(super) use self::sharing::Collision;
 pub(super) use self::survey::{Replies, Survey};
 use super::line::{LineSettings, WriteFunction};
 use super::sunspec;
-use crate::key_error::{ConfigKeyError, at_key};
 use crate::connector::{Kinds, kind_named};
+use crate::key_error::{ConfigKeyError, at_key};
 use crate::mapping::Origin;
 use crate::observation::quoted;
 

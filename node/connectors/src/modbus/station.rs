@@ -166,7 +166,12 @@ impl Station {
             Turn::Device(index) => {
                 let device = &mut units[index].device;
                 let request = device.next_request(now)?;
-                Some(NextAction::Send { index, assignment: device.assignment.clone(), request, is_probe: device.is_dead() })
+                Some(NextAction::Send {
+                    index,
+                    assignment: device.assignment.clone(),
+                    request,
+                    is_probe: device.is_dead(),
+                })
             }
             Turn::Wait(until) => {
                 units.iter_mut().for_each(|served| served.report_condition(uplink));

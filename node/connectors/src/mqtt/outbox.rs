@@ -147,7 +147,8 @@ impl<'a> Outbox<'a> {
 
     fn accept_settings(&mut self, device: &DeviceName, settings: Vec<DesiredSetting>, trace: OrderTrace) {
         let is_unsupported = |hold: &Hold| hold.is_released && !self.mapping.can_release(&hold.attribute);
-        let (unsupported, holds): (Vec<_>, Vec<_>) = settings.iter().map(|it| self.hold(device, it)).partition(is_unsupported);
+        let (unsupported, holds): (Vec<_>, Vec<_>) =
+            settings.iter().map(|it| self.hold(device, it)).partition(is_unsupported);
         for Hold { attribute, .. } in &unsupported {
             self.refuse(device, &format!("it keeps its {attribute}: the mapping has no `down.release` for that"));
         }
@@ -158,7 +159,8 @@ impl<'a> Outbox<'a> {
         }
         recipient.holds.retain(|hold| unsupported.iter().all(|it| it.attribute != hold.attribute));
         recipient.releases.retain(|release| settings.iter().all(|it| it.attribute != release.attribute));
-        let is_supported_release = |setting: &DesiredSetting| setting.is_released && self.mapping.can_release(&setting.attribute);
+        let is_supported_release =
+            |setting: &DesiredSetting| setting.is_released && self.mapping.can_release(&setting.attribute);
         recipient.releases.extend(settings.into_iter().filter(is_supported_release));
         let has_changes =
             recipient.holds.update(holds, self.mapping.down_rules(), time::of(self.directory.client.clock()));

@@ -109,7 +109,7 @@ mod tests {
     use proptest::test_runner::RngSeed;
 
     use super::*;
-    use crate::{Point, Series, SegmentStore, Value};
+    use crate::{Point, SegmentStore, Series, Value};
 
     const HOURS: i64 = 20 * 24;
 

@@ -262,10 +262,14 @@ impl Wanted {
                     Some(column) if names[column] == DEV_EUI => number_beside_dev_eui(&unlabelled).or(Some(column)),
                     column => column.or_else(|| foreign_id(&names)),
                 },
-                Field::District if !has_districts => find(&names, known_headings).or(find(&unlabelled, &DANISH_DISTRICTS)),
+                Field::District if !has_districts => {
+                    find(&names, known_headings).or(find(&unlabelled, &DANISH_DISTRICTS))
+                }
                 Field::ExpectedInterval => find(&without_units, known_headings),
                 Field::Geometry => find(&unlabelled, known_headings),
-                Field::Latitude | Field::Longitude => find(&names, known_headings).or(find(&coordinates, known_headings)),
+                Field::Latitude | Field::Longitude => {
+                    find(&names, known_headings).or(find(&coordinates, known_headings))
+                }
                 _ => find(&names, known_headings),
             };
             fields.extend(column.map(|column| (field, column)));

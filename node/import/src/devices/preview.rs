@@ -20,7 +20,7 @@ use rustix::process::{Resource, Rlimit, getrlimit, nice, setrlimit};
 
 use super::columns::Mapping;
 use super::list::List;
-use super::pass::{Batches, Filled, EvaluatedRow, outcomes};
+use super::pass::{Batches, EvaluatedRow, Filled, outcomes};
 use super::summary::Summary;
 use super::survey::Survey;
 use super::{ListOptions, dev_eui, geojson};

@@ -9,7 +9,7 @@ use kvarter_conventions::{district_of, last_part};
 use super::columns::Target;
 use super::layout::property_named;
 use super::list::{Entry, List};
-use super::pass::{Filled, EvaluatedRow};
+use super::pass::{EvaluatedRow, Filled};
 use super::references::References;
 use super::refusal::{Refusal, Scope};
 use crate::plan::{Change, Counts};

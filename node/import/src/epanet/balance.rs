@@ -5,7 +5,7 @@
 
 use super::head_loss::loss;
 use super::matrix::{Entry, Matrix};
-use super::model::{PressureLink, LinkKind, Model, PumpCurve, Setting, Valve};
+use super::model::{LinkKind, Model, PressureLink, PumpCurve, Setting, Valve};
 
 const ITERATIONS_MAX: usize = 100;
 /// Later iterations take shorter steps, which ends most oscillations.

@@ -1,6 +1,6 @@
 //! The head that a pipe or valve loses at a flow, and that a pump adds, with the formulas of EPANET's manual.
 
-use super::model::{PressureLink, LinkKind, PumpCurve, Setting, Valve};
+use super::model::{LinkKind, PressureLink, PumpCurve, Setting, Valve};
 use super::options::{Formula, Options};
 use crate::inp::interpolate;
 
@@ -65,7 +65,12 @@ pub(super) fn loss(options: &Options<'_>, link: &PressureLink<'_>, setting: Sett
 }
 
 /// The Hazen-Williams coefficient with which a pipe has the same friction at this flow.
-pub(super) fn hazen_williams_coefficient(options: &Options<'_>, link: &PressureLink<'_>, roughness: f64, flow: f64) -> f64 {
+pub(super) fn hazen_williams_coefficient(
+    options: &Options<'_>,
+    link: &PressureLink<'_>,
+    roughness: f64,
+    flow: f64,
+) -> f64 {
     if options.formula == Formula::HazenWilliams {
         return roughness;
     }

@@ -5,7 +5,9 @@ use std::collections::{HashMap, HashSet};
 use anyhow::{bail, ensure};
 
 use super::head_loss::GRAVITY_M_S2;
-use super::model::{Demand, PressureLink, LinkKind, Model, Node, NodeKind, PumpCurve, Setting, Tank, Valve, circle_area};
+use super::model::{
+    Demand, LinkKind, Model, Node, NodeKind, PressureLink, PumpCurve, Setting, Tank, Valve, circle_area,
+};
 use super::options::{Formula, Options, stem};
 use super::rules;
 use crate::inp::{Curve, Inp, Row};

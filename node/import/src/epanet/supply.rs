@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::model::{PressureLink, LinkKind, Model, Setting, Valve};
+use super::model::{LinkKind, Model, PressureLink, Setting, Valve};
 use super::rules::{Action, Quantity, Relation};
 
 pub(super) struct Supply {

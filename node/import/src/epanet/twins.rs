@@ -7,8 +7,8 @@ use kvarter_records::kinds::{water_pipe, water_pump, water_tank};
 use kvarter_records::{Change, clear, set};
 
 use super::head_loss::hazen_williams_coefficient;
-use super::model::{PressureLink, LinkKind, Model, PumpCurve, Valve};
-use super::simulation::{Simulation, LinkAverage};
+use super::model::{LinkKind, Model, PressureLink, PumpCurve, Valve};
+use super::simulation::{LinkAverage, Simulation};
 use super::supply::supplies;
 use crate::assets::{Asset, Assets, names, set_rounded};
 use crate::inp::midpoint;
@@ -41,7 +41,8 @@ fn add_pumps(model: &Model<'_>, tanks: &BTreeMap<usize, String>, assets: &mut As
     for ((index, link), name) in pumps.clone().zip(names(pumps.map(|(_, link)| ("pump", link.id)))) {
         let head_curve = match &link.kind {
             LinkKind::Pump { curve: PumpCurve::Points(points), .. } => {
-                let points: Vec<_> = points.iter().map(|&(flow_m3_s, head_m)| (flow_m3_s * f64::from(HOUR_S), head_m)).collect();
+                let points: Vec<_> =
+                    points.iter().map(|&(flow_m3_s, head_m)| (flow_m3_s * f64::from(HOUR_S), head_m)).collect();
                 set(water_pump::HEAD_CURVE, &assets.curve(link.id, &points))
             }
             _ => clear(water_pump::HEAD_CURVE),

@@ -12,7 +12,7 @@ use kvarter_kit::or_empty;
 use kvarter_model::DISTRICT_DEVICES_DEFAULT;
 use kvarter_records::kinds::timetable::{self, Status};
 
-use super::plan::{District, TimetablePlan, Stored};
+use super::plan::{District, Stored, TimetablePlan};
 use super::record::{self, Content};
 use super::twins::{STOP, Twins};
 

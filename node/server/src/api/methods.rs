@@ -95,7 +95,11 @@ impl Method {
             Everywhere(permissions) => (permissions, " for the whole city"),
         };
         let primary = permissions[0];
-        Some(format!("lacks the permission `{}`{scope}: that needs the role {}", primary.name(), Role::names_with(primary)))
+        Some(format!(
+            "lacks the permission `{}`{scope}: that needs the role {}",
+            primary.name(),
+            Role::names_with(primary)
+        ))
     }
 }
 

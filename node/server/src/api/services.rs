@@ -52,8 +52,7 @@ impl ServiceSteps for Services {
         let service = name::parse_device(&request.name, "name")?;
         let shard = caller.shard_of(service.district()).await?;
         let step = step_from_public(request, &service, shard, &caller.catalog())?;
-        let devices =
-            step.wishes.iter().map(|patch| &patch.name).chain(step.commands.iter().map(|order| &order.name));
+        let devices = step.wishes.iter().map(|patch| &patch.name).chain(step.commands.iter().map(|order| &order.name));
         let devices = devices.chain(step.records.iter().map(|record| &record.name));
         let devices = devices.chain(step.derived.iter().map(|about| &about.name));
         let devices: Vec<String> = devices.map(|device| DeviceName::in_full(device)).collect();

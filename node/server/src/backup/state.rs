@@ -145,7 +145,8 @@ pub(super) async fn read(vault: &Vault, shard: u32, pieces: &[Piece], until_us: 
     let mut dates = EntryDates::default();
     let mut last_intact_time = "an earlier time".to_owned();
     for piece in pieces {
-        let remedy = || format!("this state cannot be read. Use --at with {last_intact_time}, or take a new backup with --full");
+        let remedy =
+            || format!("this state cannot be read. Use --at with {last_intact_time}, or take a new backup with --full");
         let content = Bytes::from(piece.read(vault).await.with_context(remedy)?);
         each_entry(&content, |facts| dates.push(piece, facts.time_us)).with_context(|| piece.name.clone())?;
         whole.extend_from_slice(&content);

@@ -8,8 +8,8 @@ use kvarter_api::v1::TwinHistory;
 use kvarter_control::kinds::connector;
 use kvarter_conventions::counter::Source;
 use kvarter_history::{
-    Aggregation, Event, Found, Gap, ManySeries, Query, Reach, Row, SUMS_DAYS, Search, SearchError, Series, SegmentStore,
-    UndoneImports, is_dated,
+    Aggregation, Event, Found, Gap, ManySeries, Query, Reach, Row, SUMS_DAYS, Search, SearchError, SegmentStore,
+    Series, UndoneImports, is_dated,
 };
 use kvarter_languages::Languages;
 use kvarter_records::translation::translated;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use kvarter_actors::City;
 use kvarter_cluster::ShardId;
-use kvarter_history::{Draft, Gap, Row, Series, SegmentStore, UndoneImports};
+use kvarter_history::{Draft, Gap, Row, SegmentStore, Series, UndoneImports};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 

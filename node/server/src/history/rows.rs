@@ -38,7 +38,8 @@ pub(crate) fn add(draft: &mut Draft, facts: &message::Facts, state: &ShardState,
                 // Check for personal attributes here too, since the draft may have created the series before its
                 // attribute became personal.
                 let kind = state.identity(DeviceNumber(changed.device)).and_then(|(_, kind)| catalog.kind(kind));
-                let set = changed.set.iter().filter(|desired| !kind.is_some_and(|kind| kind.is_personal(desired.attribute)));
+                let set =
+                    changed.set.iter().filter(|desired| !kind.is_some_and(|kind| kind.is_personal(desired.attribute)));
                 let set = set.map(|desired| (Event::Desired, desired));
                 for (event, desired) in set.chain(changed.ended.iter().map(|desired| (Event::Released, desired))) {
                     let value = desired.value.as_ref().and_then(ValueRef::from_message).map_or(Value::None, value_of);

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use kvarter_actors::version::{MERGING_VERSION, SUMS_VERSION};
 use kvarter_conventions::time::DAY;
-use kvarter_history::{Bounds, MergeLimits, Series, SegmentStore, Summaries, Sums};
+use kvarter_history::{Bounds, MergeLimits, SegmentStore, Series, Summaries, Sums};
 use tokio::time::{sleep, timeout};
 
 use super::policy::SummaryPolicy;

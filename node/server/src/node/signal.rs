@@ -19,7 +19,11 @@ impl StopSignals {
     /// counts as a signal too. It must then be a pipe from the supervisor, which closes whenever the supervisor ends.
     pub fn listen(stop_with_stdin: bool) -> io::Result<Self> {
         let stdin_pipe = if stop_with_stdin { Some(open_stdin()?) } else { None };
-        Ok(Self { terminate: signal(SignalKind::terminate())?, interrupt: signal(SignalKind::interrupt())?, stdin_pipe })
+        Ok(Self {
+            terminate: signal(SignalKind::terminate())?,
+            interrupt: signal(SignalKind::interrupt())?,
+            stdin_pipe,
+        })
     }
 
     /// Waits for the next signal and returns its name. Cancel safe.

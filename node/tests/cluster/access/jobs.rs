@@ -9,7 +9,7 @@ use tokio::time::{Instant, timeout};
 use super::scopes::{attach, report};
 use super::{Program, device, name, register, run, run_failing};
 use crate::feed::first_error;
-use crate::test_harness::{ProcessCluster, NODES, TIMEOUT, set};
+use crate::test_harness::{NODES, ProcessCluster, TIMEOUT, set};
 
 /// Waits until all nodes refuse `client` for `reason`.
 async fn refused_everywhere(cluster: &ProcessCluster, client: &Client, reason: ErrorReason) {
@@ -94,7 +94,8 @@ async fn certificates_lose_their_rights_by_one_command_also_in_a_restored_cluste
     run(&cluster, "role grant reader name@town.example --district quay --until 2d").await;
     run(&cluster, "role grant crew client:dev").await;
     run(&cluster, "twin register quay/order --kind work_order assignedTo=anna@example.org").await;
-    let export = async || Some(run(&cluster, "config export").await).filter(|it| it.contains("person:name@town.example"));
+    let export =
+        async || Some(run(&cluster, "config export").await).filter(|it| it.contains("person:name@town.example"));
     let exported = cluster.eventually("the export has the person's role", export).await;
     assert!(!exported.contains("certificates"), "{exported}");
     admin.revoke_role(request).await.unwrap();

@@ -9,8 +9,8 @@ use tonic::Code;
 
 use super::reflected::Reflected;
 use super::{Program, device, name, register, run};
-use crate::test_harness::ProcessCluster;
 use crate::lamps::set_level;
+use crate::test_harness::ProcessCluster;
 
 const OWN: &str = "quay/lamp-1";
 const SCOPE: &str = "--district quay --kind luminaire,loud_reports,noise,citizen_reports";

@@ -13,8 +13,8 @@ use serde_json::Value as Json;
 use tokio::time::timeout;
 
 use super::{Program, device, name, register, run, run_failing};
-use crate::test_harness::{ProcessCluster, TIMEOUT};
 use crate::lamps::level;
+use crate::test_harness::{ProcessCluster, TIMEOUT};
 
 /// The last one has no gateway.
 const LAMPS: [&str; 7] = ["quay/a", "quay/b", "quay/c", "quay/d", "park/a", "park/b", "quay/offline"];

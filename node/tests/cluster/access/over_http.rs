@@ -28,7 +28,11 @@ impl Agency {
         let ca = std::fs::read(program.profile.with_extension("ca.pem")).unwrap();
         let http = reqwest::Client::builder().no_proxy().tls_certs_only([Certificate::from_pem(&ca).unwrap()]);
         let token = std::fs::read_to_string(program.profile.with_extension("token")).unwrap();
-        Self { http: http.build().unwrap(), page: format!("https://{}", cluster.page(1)), token: token.trim().to_owned() }
+        Self {
+            http: http.build().unwrap(),
+            page: format!("https://{}", cluster.page(1)),
+            token: token.trim().to_owned(),
+        }
     }
 
     async fn call(&self, method: &str, message: &Json) -> (u16, Json) {
@@ -91,7 +95,8 @@ async fn an_agency_reads_only_the_garages_as_json_and_as_the_csv_of_the_command_
         set(settings, "page", "proxies", vec!["127.0.0.1"]);
     });
     let cluster = cluster.await;
-    run(&cluster, "twin register centre/garage-1 --kind garage --title =1+1 --at 56.15,10.21 totalSpotNumber=400").await;
+    run(&cluster, "twin register centre/garage-1 --kind garage --title =1+1 --at 56.15,10.21 totalSpotNumber=400")
+        .await;
     cluster.register("harbour/garage-2", "garage").await;
     let lamp = cluster.register("centre/lamp-1", "luminaire").await.to_string();
     run(&cluster, &format!("import readings {}", cluster.file("free.csv", READINGS))).await;

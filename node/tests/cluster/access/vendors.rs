@@ -3,8 +3,8 @@ use kvarter_api::Client;
 use kvarter_api::v1::{OrderPlan, Priority, StartOrderRequest};
 
 use super::{Program, device, name, register, run, run_as, run_failing};
-use crate::test_harness::ProcessCluster;
 use crate::lamps::level;
+use crate::test_harness::ProcessCluster;
 
 const LAMP: &str = "quay/lamp-0";
 /// More than the denials that raise an alarm.

@@ -16,8 +16,8 @@ use super::plants::{Plants, Steering};
 use super::pumps::{self, Pumps};
 use super::stations::Stations;
 use super::{OCPP, each};
-use crate::test_harness::{ProcessCluster, NODES};
 use crate::services::take_step;
+use crate::test_harness::{NODES, ProcessCluster};
 
 /// Long enough for a busy machine to deliver the hold, and to kill two nodes.
 const OUTAGE_HOLD_S: i64 = 10;

@@ -126,7 +126,8 @@ impl<'a> Source<'a> {
     async fn new(district: &'static str, dir: &Path, cluster: &'a ProcessCluster) -> Self {
         let dir = dir.join(district);
         let broker = Mosquitto::plain_pumps(&dir).await;
-        let mut source = Self { district, options: &[], broker, log: dir.join(CONNECTOR_LOG), connector: None, cluster };
+        let mut source =
+            Self { district, options: &[], broker, log: dir.join(CONNECTOR_LOG), connector: None, cluster };
         source.start().await;
         source
     }

@@ -10,8 +10,8 @@ use tokio::time::timeout;
 
 use super::{FILE, Server, Town};
 use crate::connectors::provider::Provider;
-use crate::test_harness::TIMEOUT;
 use crate::notifications::Webhooks;
+use crate::test_harness::TIMEOUT;
 
 /// By name, each with the role that it needs beside `part`.
 const PARTS: [(&str, &str); 8] = [
@@ -199,7 +199,8 @@ async fn reload(town: &Town, server: &Server, outcome: &str) -> Vec<String> {
 
 /// Those of all parts, such as `bins: gateway`.
 async fn roles(town: &Town) -> BTreeSet<String> {
-    let bindings = town.cluster.eventually("the bindings", async || town.cluster.client().bindings("").await.ok()).await;
+    let bindings =
+        town.cluster.eventually("the bindings", async || town.cluster.client().bindings("").await.ok()).await;
     let of_parts = bindings.iter().filter_map(|it| Some((it.subject.strip_prefix("client:edge-")?, &it.role)));
     of_parts.map(|(part, role)| format!("{part}: {role}")).collect()
 }

@@ -91,7 +91,8 @@ async fn merged_files_are_repaired_and_restored_and_repeat_nothing_in_the_object
     let place = dir.path().join("backups");
     let to = place.to_str().unwrap();
     cluster.succeed(&["backup", to]).await;
-    let merged = cluster.eventually("they are merged", async || Some(own(&cluster)).filter(|files| files.len() < 30)).await;
+    let merged =
+        cluster.eventually("they are merged", async || Some(own(&cluster)).filter(|files| files.len() < 30)).await;
 
     cluster.kill(1).await;
     std::fs::write(merged.values().next().unwrap(), "damaged").unwrap();

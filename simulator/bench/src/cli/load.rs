@@ -150,7 +150,10 @@ impl LoadArgs {
         if study.phases.is_empty() {
             study.shards = load.shards().len();
             study.prepare_s = begun.elapsed().as_secs_f64();
-            self.print_progress(&format!("{} devices registered and attached in {:.1} s", self.devices, study.prepare_s))?;
+            self.print_progress(&format!(
+                "{} devices registered and attached in {:.1} s",
+                self.devices, study.prepare_s
+            ))?;
         }
         let mut usage = self.processes()?.map(UsageWatch::new);
         let mut unwritten = Ok(());

@@ -29,7 +29,8 @@ pub(super) struct MemoryArgs {
 impl MemoryArgs {
     pub(super) async fn run(self) -> anyhow::Result<ExitCode> {
         let client = self.connection.connect().await?;
-        let cluster_file = self.cluster_file.unwrap_or_else(|| self.connection.profile.with_file_name(LocalCluster::FILE));
+        let cluster_file =
+            self.cluster_file.unwrap_or_else(|| self.connection.profile.with_file_name(LocalCluster::FILE));
         let cluster = LocalCluster::open(&cluster_file)?;
         let result = uninterrupted(async |mut log| self.plan.run(&client, &cluster, &mut log).await).await?;
         write_file(self.json.as_deref(), || Ok(serde_json::to_string_pretty(&result)?))?;

@@ -18,8 +18,12 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
 /// Writes at a moderate rate, kills the node that leads most groups, and returns the longest interruption of a group
 /// that it led.
 pub(super) async fn measure<S: System>(system: &mut S, clients: &Clients) -> anyhow::Result<Duration> {
-    let clients =
-        Clients { request_timeout: REQUEST_TIMEOUT, leader_only: false, prefix: format!("{}-f", clients.prefix), ..clients.clone() };
+    let clients = Clients {
+        request_timeout: REQUEST_TIMEOUT,
+        leader_only: false,
+        prefix: format!("{}-f", clients.prefix),
+        ..clients.clone()
+    };
     let writers = system.writers(&clients).await?;
     let duration = BEFORE_KILL + AFTER_KILL;
     let phase = Phase::new(Pace::Steady { records_per_s: WRITES_PER_S }, 1, duration, duration);

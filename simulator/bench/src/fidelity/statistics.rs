@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 use kvarter_simulator::{DayType, LocalTime};
 
-use super::{Content, Statistic, Means};
+use super::{Content, Means, Statistic};
 
 /// Flow by hour from the counts of road sensors, as multiples of each sensor's mean.
 pub(super) fn traffic(counts: &[(u64, Timestamp, f64)]) -> Vec<Statistic> {
@@ -66,7 +66,11 @@ pub(super) fn sessions(sessions: &[Session]) -> Vec<Statistic> {
     vec![
         Statistic { title: "Arrivals of electric cars", unit: "share of all", content: Content::HourShares(arrivals) },
         Statistic { title: "Energy of a charging session", unit: "kWh", content: values(|session| session.energy_kwh) },
-        Statistic { title: "Time that a car is connected", unit: "hours", content: values(|session| session.duration_h) },
+        Statistic {
+            title: "Time that a car is connected",
+            unit: "hours",
+            content: values(|session| session.duration_h),
+        },
     ]
 }
 

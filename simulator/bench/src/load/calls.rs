@@ -7,7 +7,7 @@ use kvarter_simulator::LatencySummary;
 use serde::Serialize;
 
 use super::course::{Course, Writer};
-use super::recorder::{Group, AnswerRecorder};
+use super::recorder::{AnswerRecorder, Group};
 use super::report::REACHED;
 
 /// Concurrent calls. Further ones wait, and their latency includes the wait.
@@ -28,7 +28,8 @@ pub struct CallReport {
 impl CallReport {
     fn new(recorder: &AnswerRecorder, asked_per_s: f64) -> Self {
         let answered = recorder.accepted as f64;
-        let rate_per_s = if recorder.last_answer.is_zero() { 0.0 } else { answered / recorder.last_answer.as_secs_f64() };
+        let rate_per_s =
+            if recorder.last_answer.is_zero() { 0.0 } else { answered / recorder.last_answer.as_secs_f64() };
         Self {
             answered: recorder.accepted,
             errors: recorder.errors,
@@ -94,7 +95,8 @@ mod tests {
 
     fn course(calls_per_s: f64, duration: Duration, warm_up: Duration) -> Course {
         let pace = Pace::Steady { records_per_s: calls_per_s };
-        let phase = Phase { pace, records_per_request: 1, records_max: 1, warm_up, duration, drain_timeout: 30 * SECOND };
+        let phase =
+            Phase { pace, records_per_request: 1, records_max: 1, warm_up, duration, drain_timeout: 30 * SECOND };
         Course::begin(phase, &CancellationToken::new())
     }
 

@@ -18,8 +18,8 @@ use tokio::time::{Instant, sleep_until};
 use super::calls::{self, CallReport};
 use super::course::{Course, Phase, Request};
 use super::gateway::EVENTS_MAX;
-use super::recorder::Group;
 use super::plan::registration;
+use super::recorder::Group;
 use super::{LoadPlan, LoadSecond};
 
 const KIND: &str = "water_meter";

@@ -13,7 +13,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
 
-use super::recorder::{Group, AnswerRecorder};
+use super::recorder::{AnswerRecorder, Group};
 
 const ERROR_PAUSE: Duration = Duration::from_millis(20);
 /// Maximum wait for the answers to records that are written once.
@@ -203,7 +203,11 @@ impl Course {
 
     /// Records whether each of some records was accepted that were `due` by a schedule of their own.
     pub(crate) fn answered_since(&self, due: Duration, answers: impl Iterator<Item = bool>) {
-        self.recorder().answered(&self.phase, (Group(0), self.elapsed()), answers.map(|is_accepted| (due, is_accepted)));
+        self.recorder().answered(
+            &self.phase,
+            (Group(0), self.elapsed()),
+            answers.map(|is_accepted| (due, is_accepted)),
+        );
     }
 
     /// All records of `request` are durable, in the Raft group `group`, or one of several.
@@ -255,7 +259,14 @@ mod tests {
     }
 
     fn phase(pace: Pace) -> Phase {
-        Phase { pace, records_per_request: 4, records_max: 4, warm_up: SECOND, duration: 11 * SECOND, drain_timeout: 10 * SECOND }
+        Phase {
+            pace,
+            records_per_request: 4,
+            records_max: 4,
+            warm_up: SECOND,
+            duration: 11 * SECOND,
+            drain_timeout: 10 * SECOND,
+        }
     }
 
     async fn drive(phase: Phase, clients: usize, service: Duration) -> AnswerRecorder {

@@ -12,7 +12,7 @@ use kvarter_simulator::{
 };
 
 use super::lock_step::{LockStep, town};
-use super::{DAY, Metric, HOUR, Merit, MeritError, city, number_of, set_twin, settled};
+use super::{DAY, HOUR, Merit, MeritError, Metric, city, number_of, set_twin, settled};
 
 const SERVICE: &str = "buildings";
 const KINDS: [SimulatedKind; 3] = [SimulatedKind::Building, SimulatedKind::Weather, SimulatedKind::ElectricityPrice];

@@ -16,8 +16,8 @@ use kvarter_simulator::{
 use tokio::time::{Instant, sleep};
 
 use super::{
-    CITY, Metric, LANES, POLL_INTERVAL, Merit, MeritError, PROGRESS_INTERVAL, QUIET, SETTLE_MAX, city, end, in_steps, mode,
-    number_of, service_of, set,
+    CITY, LANES, Merit, MeritError, Metric, POLL_INTERVAL, PROGRESS_INTERVAL, QUIET, SETTLE_MAX, city, end, in_steps,
+    mode, number_of, service_of, set,
 };
 
 const SERVICE: &str = "public_transport";
@@ -141,7 +141,12 @@ async fn play(
 }
 
 /// Waits until the service has used everything up to `at`, and reads what stops show.
-async fn take_snapshot(client: &Client, play: &mut Steps, at: Timestamp, late: BTreeMap<String, i64>) -> anyhow::Result<Snapshot> {
+async fn take_snapshot(
+    client: &Client,
+    play: &mut Steps,
+    at: Timestamp,
+    late: BTreeMap<String, i64>,
+) -> anyhow::Result<Snapshot> {
     let give_up = Instant::now() + SETTLE_MAX;
     let used_s = (at - REPORTED).as_second() as f64;
     let has_used = async || {

@@ -6,7 +6,7 @@ use jiff::{SignedDuration, ToSpan};
 use kvarter_api::Client;
 use kvarter_simulator::{ChargingMetrics, Preset, SimulatedKind, WatchedPart, World, midnight, wall_clock};
 
-use super::{Metric, Merit, MeritError, Scene, Turn, city, step};
+use super::{Merit, MeritError, Metric, Scene, Turn, city, step};
 
 const SERVICE: &str = "charging";
 /// Without solar plants, because their power would raise the limit. So the peak power shows whether the limit was kept.

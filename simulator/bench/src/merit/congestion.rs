@@ -15,7 +15,7 @@ use kvarter_simulator::SimulatedKind;
 
 use super::detection::{Alarm, Score, alarm, best, tuning_seed};
 use super::playback::{Playback, device, index_of};
-use super::{CITY, Metric, Merit, settled};
+use super::{CITY, Merit, Metric, settled};
 use roads::{DAY_STEPS, Report, Road, STEP, Traffic};
 
 const SERVICE: &str = "congestion";

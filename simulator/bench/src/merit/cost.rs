@@ -9,7 +9,7 @@ use kvarter_api::Client;
 use kvarter_simulator::{CityOptions, World, midnight};
 use tokio::time::{Duration, Instant};
 
-use super::{CITY, DAY, Metric, LANES, Merit, end, in_steps, mode, service_of, set_twin};
+use super::{CITY, DAY, LANES, Merit, Metric, end, in_steps, mode, service_of, set_twin};
 use crate::page::Plot;
 
 const MODES: [&str; 2] = ["off", "automatic"];

@@ -15,7 +15,7 @@ use jiff::civil::DateTime;
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::{Client, v1};
 use kvarter_simulator::{
-    CityOptions, FaultProfile, Fault, Preset, Signal, SimulatedKind, WatchedPart, World, midnight, wall_clock,
+    CityOptions, Fault, FaultProfile, Preset, Signal, SimulatedKind, WatchedPart, World, midnight, wall_clock,
 };
 
 use super::lock_step::LockStep;
@@ -156,7 +156,9 @@ impl Plant {
             let services = steps.await_decisions().await?;
             steps.await_deliveries().await?;
             if case.is_none() || !collected.faulty.is_empty() {
-                collected.texts.extend(services.iter().flat_map(complaints).map(|text| (end.duration_since(onset), text)));
+                collected
+                    .texts
+                    .extend(services.iter().flat_map(complaints).map(|text| (end.duration_since(onset), text)));
             }
             if let Some(case) = case.filter(|_| end == onset) {
                 collected.faulty = case.inject(steps.world_mut(), at)?;

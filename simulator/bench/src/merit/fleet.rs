@@ -6,7 +6,7 @@ use kvarter_api::Client;
 use kvarter_routing::{Action, Stop, StopId};
 use kvarter_simulator::{CityOptions, FleetMetrics, Job, Preset, SimulatedKind, World, midnight};
 
-use super::{Metric, Merit, city, dispatch};
+use super::{Merit, Metric, city, dispatch};
 
 const KINDS: [SimulatedKind; 3] =
     [SimulatedKind::FleetVehicle, SimulatedKind::RoadSegment, SimulatedKind::SharingStation];

@@ -8,7 +8,7 @@ use kvarter_api::Client;
 use kvarter_simulator::{Preset, Signal, SimulatedKind, UtilityMetrics, World, midnight, wall_clock};
 
 use super::lock_step::{LockStep, town};
-use super::{DAY, Metric, Merit, MeritError, city};
+use super::{DAY, Merit, MeritError, Metric, city};
 
 const KINDS: [SimulatedKind; 4] =
     [SimulatedKind::HeatPlant, SimulatedKind::HeatMeter, SimulatedKind::HeatSource, SimulatedKind::Weather];

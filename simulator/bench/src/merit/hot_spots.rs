@@ -11,7 +11,7 @@ use kvarter_simulator::midnight;
 
 use super::detection::{Alarm, Score, Truth, alarm, best, tuning_seed};
 use super::playback::{Playback, device, index_of};
-use super::{Metric, Merit};
+use super::{Merit, Metric};
 use sensors::{HOURS, LEARNING_HOURS, Measure, Sensor, is_night, town};
 
 const SERVICE: &str = "hot_spots";
@@ -72,8 +72,14 @@ impl HotSpotsPlan {
         let for_defects = best(distances, |threshold| threshold.find_defects(&tuning).net());
         let ways = [
             own,
-            VariantScores { episodes: for_episodes.find_episodes(&sensors), defects: for_defects.find_defects(&sensors) },
-            VariantScores { episodes: PLAIN_EPISODES.find_episodes(&sensors), defects: PLAIN_DEFECTS.find_defects(&sensors) },
+            VariantScores {
+                episodes: for_episodes.find_episodes(&sensors),
+                defects: for_defects.find_defects(&sensors),
+            },
+            VariantScores {
+                episodes: PLAIN_EPISODES.find_episodes(&sensors),
+                defects: PLAIN_DEFECTS.find_defects(&sensors),
+            },
         ];
         let played = format!(
             "Seed {}: {} sensors of noise or NO2, {} days, {} planted episodes, {} defective sensors.",

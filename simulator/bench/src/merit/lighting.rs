@@ -12,7 +12,7 @@ use jiff::{SignedDuration, Timestamp};
 use kvarter_api::Client;
 use kvarter_simulator::{CityOptions, LightMetrics, Preset, SimulatedKind, WatchedPart, World, midnight, wall_clock};
 
-use super::{Metric, Merit, MeritError, Scene, Turn, city, number_of, service_of, settled, step};
+use super::{Merit, MeritError, Metric, Scene, Turn, city, number_of, service_of, settled, step};
 use timer::{Switch, Timer};
 
 const SERVICE: &str = "lighting";

@@ -12,7 +12,7 @@ use kvarter_simulator::{SimulatedKind, midnight};
 
 use super::detection::{Alarm, Score, Truth, alarm, best, tuning_seed};
 use super::playback::{Playback, device, index_of};
-use super::{DAY, Metric, Merit};
+use super::{DAY, Merit, Metric};
 use lamps::{Cause, DARK_NIGHTS, LEARNING_NIGHTS, Lamp, NIGHTS, Night, town};
 
 const SERVICE: &str = "maintenance";

@@ -8,7 +8,7 @@ use jiff::{SignedDuration, Timestamp};
 use kvarter_api::Client;
 use kvarter_simulator::{ReplayError, World, recorded, wall_clock};
 
-use super::{Metric, Merit, Scene, Turn, WEEK, number_of, service_of, settled};
+use super::{Merit, Metric, Scene, Turn, WEEK, number_of, service_of, settled};
 use crate::page::Plot;
 
 const SERVICE: &str = "parking_guidance";

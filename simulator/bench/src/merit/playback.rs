@@ -8,7 +8,7 @@ use kvarter_api::{Client, DeviceName, DistrictName, GatewayOptions, GatewayStrea
 use kvarter_simulator::{SimulatedKind, open_attached, register, wall_clock};
 use tokio::time::{Instant, sleep};
 
-use super::{MeritError, PROGRESS_INTERVAL, DRAIN_TIMEOUT, SETTLE_MAX, mode, service_of, set};
+use super::{DRAIN_TIMEOUT, MeritError, PROGRESS_INTERVAL, SETTLE_MAX, mode, service_of, set};
 
 /// The first pause between two polls of the service. Later ones grow up to the second.
 const PAUSE_MIN: Duration = Duration::from_millis(15);

@@ -5,7 +5,7 @@ use jiff::{SignedDuration, Timestamp};
 use kvarter_api::Client;
 use kvarter_simulator::{Preset, SimulatedKind, WatchedPart, World, town_start, wall_clock};
 
-use super::{Metric, Merit, Scene, Turn, city, number_of, service_of, settled};
+use super::{Merit, Metric, Scene, Turn, city, number_of, service_of, settled};
 
 const SERVICE: &str = "signals";
 const KINDS: [SimulatedKind; 1] = [SimulatedKind::TrafficSignal];

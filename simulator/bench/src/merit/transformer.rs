@@ -9,7 +9,7 @@ use kvarter_simulator::{ChargingMetrics, FaultProfile, Preset, Signal, midnight}
 
 use super::buildings::{DISCOMFORT, discomfort};
 use super::lock_step::{LockStep, town};
-use super::{DAY, Metric, MINUTE, Merit, city};
+use super::{DAY, MINUTE, Merit, Metric, city};
 
 /// With 48 chargers, 24 buildings and 6 batteries.
 const DEVICES: u32 = 2_900;

@@ -18,7 +18,7 @@ use kvarter_api::{Client, v1};
 use kvarter_simulator::{World, midnight, wall_clock};
 
 use super::lock_step::LockStep;
-use super::{DAY, Metric, Merit, MeritError, number_of};
+use super::{DAY, Merit, MeritError, Metric, number_of};
 use meters::TrueMeters;
 pub use town::TrialTown;
 

@@ -10,12 +10,12 @@ use jiff::{SignedDuration, Timestamp};
 use kvarter_api::Client;
 use kvarter_conventions::time::DAY_MINUTES;
 use kvarter_conventions::time::as_f64::HOUR_S;
-use kvarter_routing::{Action, Body, Planning, Problem, TourStep, Stop, StopId, Task, Vehicle, Visit};
+use kvarter_routing::{Action, Body, Planning, Problem, Stop, StopId, Task, TourStep, Vehicle, Visit};
 use kvarter_simulator::{
     CityOptions, FleetMetrics, Preset, RecordedBins, SimulatedBin, SimulatedKind, World, midnight,
 };
 
-use super::{Metric, Merit, city, dispatch};
+use super::{Merit, Metric, city, dispatch};
 use crate::page::Plot;
 
 const KINDS: [SimulatedKind; 3] =

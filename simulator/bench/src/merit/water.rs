@@ -8,7 +8,7 @@ use kvarter_simulator::SimulatedKind::{ElectricityPrice, WaterGauge, WaterPump, 
 use kvarter_simulator::{Preset, Signal, UtilityMetrics, electricity_price, midnight};
 
 use super::lock_step::{LockStep, town};
-use super::{DAY, Metric, Merit, city, mode, number_of, set, settled};
+use super::{DAY, Merit, Metric, city, mode, number_of, set, settled};
 
 const SERVICE: &str = "water_supply";
 const STEP: SignedDuration = SignedDuration::from_mins(15);

@@ -35,7 +35,11 @@ pub(super) struct Switches {
 
 impl Switches {
     /// Registers and connects a device for each of `groups`: its district, and the value of its label.
-    pub(super) async fn connect(client: &Client, cluster: &LocalCluster, groups: Vec<(String, u32)>) -> anyhow::Result<Self> {
+    pub(super) async fn connect(
+        client: &Client,
+        cluster: &LocalCluster,
+        groups: Vec<(String, u32)>,
+    ) -> anyhow::Result<Self> {
         put_kind(client, cluster).await?;
         let mut districts = BTreeMap::<String, Vec<DeviceName>>::new();
         let mut devices = Vec::new();

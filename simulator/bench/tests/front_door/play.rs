@@ -91,7 +91,10 @@ async fn a_lamp_obeys_a_repeated_command_once_and_reports_its_new_level() {
     assert_eq!((report.commands_executed, report.readings_unanswered), (1, 0), "{report:?}");
     let state = city.state();
     assert!(
-        state.acknowledgements.iter().all(|answer| answer.id == "dim" && answer.outcome() == v1::CommandOutcome::Succeeded)
+        state
+            .acknowledgements
+            .iter()
+            .all(|answer| answer.id == "dim" && answer.outcome() == v1::CommandOutcome::Succeeded)
     );
     let number = u32::try_from(Signal::LuminaireDimmingLevel as usize + 1).unwrap();
     assert!(state.readings[&(lamp, number)].iter().any(|(_, bits)| *bits == 40.0_f64.to_bits()));

@@ -292,8 +292,9 @@ mod tests {
     fn bin_readings_are_duplicated_and_lost_at_the_measured_rates() {
         let fault_profile = FaultProfile::measured();
         let arrivals = |of: fn(&Arrival) -> bool| {
-            let all = moments(40_000)
-                .filter_map(|due| fault_profile.arrival(5, DeviceIndex(1), Signal::WasteContainerFillingLevel, due, INTERVAL));
+            let all = moments(40_000).filter_map(|due| {
+                fault_profile.arrival(5, DeviceIndex(1), Signal::WasteContainerFillingLevel, due, INTERVAL)
+            });
             let arrived: Vec<_> = all.collect();
             (arrived.len() as f64, arrived.iter().filter(|arrival| of(arrival)).count() as f64)
         };
@@ -346,7 +347,8 @@ mod tests {
         assert_eq!(poisoned.spoil(&firmware, Signal::BusSpeed, Value::Number(1.0), &mut draw), Value::Poison);
         let deaf = FaultProfile { ignored_commands: 1.0, ..FaultProfile::default() };
         assert_eq!(deaf.obedience(5, device, 1), Obedience::Ignored);
-        let slow = FaultProfile { slow_acknowledgements: 1.0, slow_acknowledgement_max_s: 9.0, ..FaultProfile::default() };
+        let slow =
+            FaultProfile { slow_acknowledgements: 1.0, slow_acknowledgement_max_s: 9.0, ..FaultProfile::default() };
         assert!(matches!(slow.obedience(5, device, 1), Obedience::Slow(_)));
     }
 }

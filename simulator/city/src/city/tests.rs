@@ -126,7 +126,13 @@ fn a_closed_valve_a_curtailed_plant_and_an_open_meter_stand_still() {
 fn a_garage_that_lets_no_car_in_empties() {
     let mut city = village(None);
     let noon = 11 * 60;
-    execute(&mut city, SimulatedKind::Garage, "set_sign", &[("status", Argument::Text("closed".to_owned()))], after(noon));
+    execute(
+        &mut city,
+        SimulatedKind::Garage,
+        "set_sign",
+        &[("status", Argument::Text("closed".to_owned()))],
+        after(noon),
+    );
     let [soon, late] =
         [noon + 1, noon + 240].map(|minutes| number(&mut city, Signal::GarageOccupiedSpotNumber, after(minutes)));
     assert!(late < 0.2 * soon, "{soon} {late}");
@@ -195,7 +201,8 @@ fn bins_with_a_lower_threshold_are_emptied_sooner() {
         (0..10).map(of_bin).sum::<f64>() / 10.0
     };
     let before = fullest(&mut city);
-    let instruction = crate::order::set_desired(Signal::WasteContainerBinFullnessThreshold, &Argument::Number(30.0)).unwrap();
+    let instruction =
+        crate::order::set_desired(Signal::WasteContainerBinFullnessThreshold, &Argument::Number(30.0)).unwrap();
     for bin in 0..10 {
         let device = city.plan.device(SimulatedKind::WasteContainer, bin);
         assert_eq!(city.obey(device, instruction.clone(), after(0), &mut Vec::new()), Obedience::Prompt);

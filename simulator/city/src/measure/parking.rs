@@ -60,7 +60,8 @@ pub(super) fn bay_value(site: &Site<'_>, signal: Signal) -> Option<Value> {
             let shift = i64::from(site.build().below(2_700));
             let stay = (site.at.as_second() + shift).div_euclid(STAY_S);
             let occupancy =
-                (typical_share(site) * site.causes.people.max(0.3).sqrt() * 1.3 * (1.2 - 0.5 * site.remoteness)).min(0.97);
+                (typical_share(site) * site.causes.people.max(0.3).sqrt() * 1.3 * (1.2 - 0.5 * site.remoteness))
+                    .min(0.97);
             choice(signal, if site.draw(Subject::Day, stay).chance(occupancy) { "occupied" } else { "free" })
         }
         Signal::ParkingBayBatteryLevel => site.charge_of_sensor(),

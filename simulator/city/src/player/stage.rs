@@ -14,7 +14,7 @@ use super::pace::Pace;
 use super::publisher::RecordPublisher;
 use super::report::{PlayReport, PlayStatus};
 use super::townspeople::Townspeople;
-use super::{PlayEnded, PlayError, PlayOptions, GatewayAssignment, order, register_world};
+use super::{GatewayAssignment, PlayEnded, PlayError, PlayOptions, order, register_world};
 use crate::city::fault_profile::Obedience;
 use crate::clock::wall_clock;
 use crate::device::DeviceIndex;

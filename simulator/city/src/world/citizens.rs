@@ -128,7 +128,8 @@ mod tests {
     /// A town in which a lamp has just failed.
     fn town() -> (World, Timestamp) {
         let start = "2026-01-18T01:30:00Z".parse().unwrap();
-        let mut town = World::live(&CityOptions { fault_profile: FaultProfile::default(), ..CityOptions::default() }, start);
+        let mut town =
+            World::live(&CityOptions { fault_profile: FaultProfile::default(), ..CityOptions::default() }, start);
         town.begin_present(start);
         (town, start + SignedDuration::from_mins(2))
     }

@@ -28,7 +28,8 @@ impl World {
     pub fn live(options: &CityOptions, start: Timestamp) -> Self {
         let mut plan = options.plan(options.preset.name());
         plan.is_live = true;
-        let city = SimulatedCity::new(plan, start, &Signal::ALL, options.fault_profile.clone(), options.scenario.as_ref());
+        let city =
+            SimulatedCity::new(plan, start, &Signal::ALL, options.fault_profile.clone(), options.scenario.as_ref());
         Self { start, city: Box::new(city), part: None, replay: None, has_titles: true }
     }
 

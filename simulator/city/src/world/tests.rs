@@ -73,7 +73,8 @@ fn the_seed_determines_the_trace() {
 fn a_city_goes_on_from_any_moment_as_if_it_had_run_before() {
     let run = |from: Timestamp| {
         let mut readings = Vec::new();
-        World::city(&options(FaultProfile::default()), from).step(start() + SignedDuration::from_hours(9), &mut readings);
+        World::city(&options(FaultProfile::default()), from)
+            .step(start() + SignedDuration::from_hours(9), &mut readings);
         readings
     };
     let middle = start() + SignedDuration::from_mins(317);

@@ -86,8 +86,11 @@ mod tests {
         let start: Timestamp = "2025-01-14T00:00:00Z".parse().unwrap();
         let cloudburst = concat!(env!("CARGO_MANIFEST_DIR"), "/../scenarios/cloudburst.toml");
         let scenario = Some(Scenario::load(cloudburst.as_ref()).unwrap());
-        let mut town = World::city(&CityOptions { fault_profile: FaultProfile::default(), scenario, ..CityOptions::default() }, start)
-            .reporting(&[seen]);
+        let mut town = World::city(
+            &CityOptions { fault_profile: FaultProfile::default(), scenario, ..CityOptions::default() },
+            start,
+        )
+        .reporting(&[seen]);
         town.devices_of(set.kind()).into_iter().for_each(|device| town.set(device, set, number));
         let mut readings = Vec::new();
         town.step(start + SignedDuration::from_hours(24), &mut readings);

@@ -109,16 +109,19 @@ impl Junction {
         let others = |phase: usize| (0..self.phases.len()).filter(move |other| *other != phase);
         let by_cost = |one: &PhasePlan, other: &PhasePlan| one.cost.total_cmp(&other.cost);
         let steps = others(current).flat_map(|phase| KEEPS_S.map(|after_s| PhaseChange { after_s, phase }));
-        let mut plans: Vec<PhasePlan> = steps.map(|first| PhasePlan { first, cost: model.cost(current, &[first]) }).collect();
+        let mut plans: Vec<PhasePlan> =
+            steps.map(|first| PhasePlan { first, cost: model.cost(current, &[first]) }).collect();
         plans.sort_by(by_cost);
         plans.truncate(CONTINUED);
         let continued = |plan: &PhasePlan| {
-            let seconds = others(plan.first.phase).flat_map(|phase| GREENS_S.map(|after_s| PhaseChange { after_s, phase }));
+            let seconds =
+                others(plan.first.phase).flat_map(|phase| GREENS_S.map(|after_s| PhaseChange { after_s, phase }));
             let costs = seconds.map(|second| model.cost(current, &[plan.first, second]));
             PhasePlan { cost: costs.fold(plan.cost, f64::min), ..*plan }
         };
         // Plans that change later all keep the phase now, so they are only continued until one of them wins.
-        let (now, later): (Vec<PhasePlan>, Vec<PhasePlan>) = plans.into_iter().partition(|plan| plan.first.after_s == 0);
+        let (now, later): (Vec<PhasePlan>, Vec<PhasePlan>) =
+            plans.into_iter().partition(|plan| plan.first.after_s == 0);
         let Some(change) = now.iter().map(continued).min_by(by_cost) else { return current };
         let is_keeping_better = later.iter().any(|plan| plan.cost < change.cost)
             || model.cost(current, &[PhaseChange { after_s: HORIZON_S, phase: current }]) <= change.cost

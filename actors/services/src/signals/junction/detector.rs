@@ -102,7 +102,13 @@ impl Detector {
             // A longer one was an outage or a closed road.
             let gap = if self.missed < MISSED_FAILED { self.missed } else { 0.0 };
             let longest_gap = (self.longest_gap * GAP_KEPT).max(gap);
-            *self = Self { fingerprint, longest_gap, recent_vehicles: self.recent_vehicles, uncounted: self.uncounted, ..Self::default() };
+            *self = Self {
+                fingerprint,
+                longest_gap,
+                recent_vehicles: self.recent_vehicles,
+                uncounted: self.uncounted,
+                ..Self::default()
+            };
             return;
         }
         self.unchanged_s += sample.elapsed_s;
@@ -168,7 +174,11 @@ impl Junction {
                 rate += other.rate.max(0.0);
             }
         }
-        if recent_vehicles < SHARES_VEHICLES_MIN { lane.rate.max(0.0) } else { rate * lane.detector.recent_vehicles / recent_vehicles }
+        if recent_vehicles < SHARES_VEHICLES_MIN {
+            lane.rate.max(0.0)
+        } else {
+            rate * lane.detector.recent_vehicles / recent_vehicles
+        }
     }
 
     /// Vehicles a second for which a blind lane gets green.

@@ -14,7 +14,7 @@ use rcgen::{CertificateParams, DnType, KeyPair};
 use tokio::net::TcpStream;
 use tonic::{Code, Status};
 
-use super::{FaultOutcome, Context, unharmed};
+use super::{Context, FaultOutcome, unharmed};
 use crate::check::Violations;
 use crate::drill::fault_injection::wire::{self, Greeting, HandshakeError};
 use crate::drill::fault_injection::{Fault, FaultInjection};

@@ -15,7 +15,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
-use super::{FaultOutcome, Context, load_plan, unharmed};
+use super::{Context, FaultOutcome, load_plan, unharmed};
 use crate::drill::device;
 use crate::drill::fault_injection::{Fault, FaultInjection};
 use crate::drill::health::POLL_INTERVAL;
@@ -158,7 +158,11 @@ async fn send(load: Load, time: Duration) -> anyhow::Result<LoadReport> {
 }
 
 /// Writes to one device from many callers that never retry.
-async fn call_in_flood(config: &ClientConfig, factor: u32, stop: &CancellationToken) -> anyhow::Result<JoinSet<CallCounts>> {
+async fn call_in_flood(
+    config: &ClientConfig,
+    factor: u32,
+    stop: &CancellationToken,
+) -> anyhow::Result<JoinSet<CallCounts>> {
     let mut callers = JoinSet::new();
     for _ in 0..CLIENTS {
         let client = Client::connect(ClientConfig { attempts_max: 1, ..config.clone() }).await?;

@@ -19,7 +19,7 @@ use kvarter_simulator::{open_attached, register, wall_clock};
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
-use super::{FaultOutcome, Context, unharmed};
+use super::{Context, FaultOutcome, unharmed};
 use crate::check::{IssuedCommand, Violations};
 use crate::drill::device;
 use crate::drill::fault_injection::{Fault, FaultInjection};

@@ -24,7 +24,7 @@ use tokio_util::sync::CancellationToken;
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Status, Streaming};
 
-use super::{FaultOutcome, Context, load_plan};
+use super::{Context, FaultOutcome, load_plan};
 use crate::drill::RECOVERY_MAX;
 use crate::drill::fault_injection::wire::{self, CONNECT};
 use crate::drill::fault_injection::{Fault, FaultInjection};

@@ -36,7 +36,12 @@ impl ModbusPlants {
     /// speed only under remote control.
     ///
     /// Their model has the name of the run, so the connector calls no address that an interrupted drill has left.
-    pub(super) async fn prepare(cluster: &LocalCluster, run: &str, holds: &mut [Hold], begin: Instant) -> anyhow::Result<Self> {
+    pub(super) async fn prepare(
+        cluster: &LocalCluster,
+        run: &str,
+        holds: &mut [Hold],
+        begin: Instant,
+    ) -> anyhow::Result<Self> {
         let model = format!("drill-{run}");
         let mut pumps = BTreeMap::new();
         for hold in &mut *holds {

@@ -117,7 +117,10 @@ async fn against(deeds: &[Deed], test: impl AsyncFn(&mut Line, &LineSettings, &L
 #[tokio::test]
 async fn a_late_reply_on_the_next_connection_is_not_taken_for_other_registers() {
     against(&[Deed::AnswerLate], async |line, short_timeout, _| {
-        assert_eq!(line.read(UNIT, holding(10, 2), short_timeout).await, Err(LineError::Timeout(short_timeout.timeout)));
+        assert_eq!(
+            line.read(UNIT, holding(10, 2), short_timeout).await,
+            Err(LineError::Timeout(short_timeout.timeout))
+        );
         let next = line.read(UNIT, holding(20, 2), short_timeout).await;
         assert!(next.is_err(), "{next:?}");
     })
@@ -185,7 +188,10 @@ async fn a_unit_that_has_refused_function_6_gets_16_until_it_refuses_that() {
         assert_eq!(line.write(UNIT, &write, long_timeout).await, Ok(()));
         // The error shows that function 16 was used. Had function 6 been refused, the line would have retried, and
         // succeeded.
-        assert_eq!(line.write(UNIT, &write, long_timeout).await, Err(LineError::Exception(ExceptionCode::IllegalFunction)));
+        assert_eq!(
+            line.write(UNIT, &write, long_timeout).await,
+            Err(LineError::Exception(ExceptionCode::IllegalFunction))
+        );
         assert!(line.multiple_only.is_empty());
     })
     .await;

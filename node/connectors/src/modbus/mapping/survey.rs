@@ -74,7 +74,8 @@ impl RegisterMap {
     }
 
     fn neighbour(&self, slot: Slot) -> Option<Slot> {
-        Some(Slot { first: self.base.neighbour(slot.first)?, ..slot }).filter(|neighbour| neighbour.fits_address_space())
+        Some(Slot { first: self.base.neighbour(slot.first)?, ..slot })
+            .filter(|neighbour| neighbour.fits_address_space())
     }
 }
 

@@ -37,7 +37,11 @@ impl<'a> Block<'a> {
         self.series.is_empty()
     }
 
-    pub(super) fn read_files(&mut self, store: &SegmentStore, is_cancelled: &dyn Fn() -> bool) -> Result<(), SearchError> {
+    pub(super) fn read_files(
+        &mut self,
+        store: &SegmentStore,
+        is_cancelled: &dyn Fn() -> bool,
+    ) -> Result<(), SearchError> {
         for segment in store.segments.iter() {
             if self.is_empty() || !segment.times.overlaps(&self.span) {
                 continue;

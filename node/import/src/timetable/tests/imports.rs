@@ -119,8 +119,14 @@ fn replaced_and_empty_records_free_capacity_and_a_full_district_is_refused() {
     import(&winter(10), &mut district);
     import(&winter(12), &mut district);
     let next = season(date(2027, 4, 1), date(2027, 9, 30), 10, TODAY);
-    assert!(matches!(TimetablePlan::new(&next, &district), Err(Refusal::OverCapacity { what: "records", needed: 3, most: 2 })));
-    assert!(matches!(TimetablePlan::new(&next, &empty(1)), Err(Refusal::OverCapacity { what: "devices", needed: 2, most: 1 })));
+    assert!(matches!(
+        TimetablePlan::new(&next, &district),
+        Err(Refusal::OverCapacity { what: "records", needed: 3, most: 2 })
+    ));
+    assert!(matches!(
+        TimetablePlan::new(&next, &empty(1)),
+        Err(Refusal::OverCapacity { what: "devices", needed: 2, most: 1 })
+    ));
 }
 
 #[test]

@@ -14,7 +14,7 @@ use tokio::sync::mpsc;
 use tonic::Status;
 use xxhash_rust::xxh3::xxh3_128;
 
-use super::wave::{self, WaveOutcome, Template};
+use super::wave::{self, Template, WaveOutcome};
 use crate::api::audit::Items;
 use crate::api::call_context::DEADLINE_BATCH;
 use crate::api::caller::Caller;

@@ -146,7 +146,9 @@ pub(crate) async fn outcome(mut watch: Watch) -> Result<WaveOutcome, Status> {
     while !watch.has_ended() {
         match watch.changed().await {
             Ok(()) => {}
-            Err(status) if status.code() == Code::NotFound => return Ok(WaveOutcome::Refused(status.message().to_owned())),
+            Err(status) if status.code() == Code::NotFound => {
+                return Ok(WaveOutcome::Refused(status.message().to_owned()));
+            }
             Err(status) => return Err(status),
         }
     }

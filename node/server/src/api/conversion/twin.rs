@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use kvarter_actors::{Attribute, AttributeNumber, Catalog, Description, Kind, Priority, DesiredValue, message};
+use kvarter_actors::{Attribute, AttributeNumber, Catalog, Description, DesiredValue, Kind, Priority, message};
 use kvarter_api::v1;
 use kvarter_conventions::DeviceName;
 use kvarter_records::conversion::Registration;

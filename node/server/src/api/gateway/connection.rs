@@ -435,7 +435,9 @@ fn cost(request: &ConnectRequest) -> usize {
     let count = match &request.message {
         Some(connect_request::Message::Readings(batch)) => batch.readings.len(),
         Some(connect_request::Message::Attach(attach)) => attach.devices.len(),
-        Some(connect_request::Message::Acknowledgements(received)) => received.acknowledgements.len() + received.releases.len(),
+        Some(connect_request::Message::Acknowledgements(received)) => {
+            received.acknowledgements.len() + received.releases.len()
+        }
         Some(connect_request::Message::Open(_)) | None => 0,
     };
     count.max(1)

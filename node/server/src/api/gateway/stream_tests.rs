@@ -433,7 +433,10 @@ fn acknowledgements_of_commands_wait_for_their_devices_and_are_repeated() {
         outcome: CommandOutcome::Succeeded.into(),
         detail: String::new(),
     };
-    test_harness.stream.acknowledgements(vec![acknowledgement(3, "a"), acknowledgement(6, "refused"), acknowledgement(77, "unknown")]).expect("good");
+    test_harness
+        .stream
+        .acknowledgements(vec![acknowledgement(3, "a"), acknowledgement(6, "refused"), acknowledgement(77, "unknown")])
+        .expect("good");
     test_harness.run_effects();
     assert!(!test_harness.calls.iter().any(|(call, ..)| matches!(call, CallId::Outbox(_))));
     while !test_harness.calls.is_empty() {

@@ -135,7 +135,9 @@ impl Chain {
     pub(super) fn step(&mut self, step: StreamEvent) {
         match step {
             StreamEvent::Send(aliases) => self.send(aliases),
-            StreamEvent::Answer(call, fate) if !self.calls.is_empty() => self.answer(call.index(self.calls.len()), fate),
+            StreamEvent::Answer(call, fate) if !self.calls.is_empty() => {
+                self.answer(call.index(self.calls.len()), fate)
+            }
             StreamEvent::Arrive(call) if !self.past.is_empty() => {
                 if let Some((shard, request)) = self.past.remove(call.index(self.past.len())) {
                     drop(self.shard(shard).answer(request));

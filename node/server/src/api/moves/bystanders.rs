@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use kvarter_access::{Binding, Permission, Rights};
-use kvarter_actors::{CITY, Class, Definition, Kind, Mode, STATION_DISTANCE_MAX_M, DesiredValue, message};
+use kvarter_actors::{CITY, Class, Definition, DesiredValue, Kind, Mode, STATION_DISTANCE_MAX_M, message};
 use kvarter_api::v1::EffectType;
 use kvarter_control::playbook::{Playbook, Setting};
 use kvarter_control::{Kind as _, Reach, kinds};
@@ -42,7 +42,12 @@ pub(super) fn add(situation: &Situation<'_>, effects: &mut Effects) {
 fn add_ended_holds(survey: &Survey, movers: &[Mover<'_>], effects: &mut Effects) {
     for mover in movers.iter().filter(|mover| mover.to.is_none()) {
         let Some(kind) = survey.kind_of(mover.twin).filter(|kind| kind.class == Class::Device) else { continue };
-        for hold in mover.twin.desired.iter().filter(|it| DesiredValue::from_message(it).is_some_and(|desired| desired.is_order())) {
+        for hold in mover
+            .twin
+            .desired
+            .iter()
+            .filter(|it| DesiredValue::from_message(it).is_some_and(|desired| desired.is_order()))
+        {
             effects.add_hold(mover.from, kind, hold);
         }
     }

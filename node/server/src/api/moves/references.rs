@@ -1,7 +1,7 @@
 //! Keeps references between twins pointing at the same devices when either end moves. This module does no I/O.
 
 use kvarter_access::Permission;
-use kvarter_actors::{Attribute, Class, Kind, Priority, ValueRef, DesiredValue, message};
+use kvarter_actors::{Attribute, Class, DesiredValue, Kind, Priority, ValueRef, message};
 use kvarter_api::v1::EffectType;
 use kvarter_control::{Kind as _, kinds, resolve};
 use kvarter_conventions::district_of_short;
@@ -141,7 +141,8 @@ impl<'a> Reference<'a> {
         if self.kind.class == Class::Device {
             return self.attribute.property.then_some(Priority::Default);
         }
-        let in_force = self.twin.desired.iter().find(|desired| desired.attribute == self.attribute.number.to_message())?;
+        let in_force =
+            self.twin.desired.iter().find(|desired| desired.attribute == self.attribute.number.to_message())?;
         DesiredValue::from_message(in_force).filter(DesiredValue::is_stated).map(|desired| desired.priority)
     }
 

@@ -19,7 +19,7 @@ use kvarter_api::v1::{
 };
 use kvarter_cluster::ShardId;
 use kvarter_conventions::time::MINUTE_US;
-use kvarter_conventions::{Holder, CommandId, DeviceName, last_part};
+use kvarter_conventions::{CommandId, DeviceName, Holder, last_part};
 use prost::Message as _;
 use tokio::time::sleep;
 use tonic::{Code, Status};

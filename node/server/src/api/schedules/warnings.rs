@@ -201,7 +201,9 @@ fn hold<'a>(
     priorities: &[Priority],
 ) -> Option<&'a message::DesiredAttribute> {
     let mut desired_values = device.desired.iter().filter(|desired| desired.attribute == attribute.number.to_message());
-    desired_values.find(|desired| desired.bound == 0 && priorities.iter().any(|priority| priority.to_message() == desired.priority))
+    desired_values.find(|desired| {
+        desired.bound == 0 && priorities.iter().any(|priority| priority.to_message() == desired.priority)
+    })
 }
 
 fn held(attribute: &Attribute, devices: &[message::Twin]) -> Option<ScheduleFinding> {

@@ -179,7 +179,8 @@ mod tests {
     #[test]
     fn only_a_detectable_fault_that_is_worse_than_local_control_fails() {
         let minutes = SignedDuration::from_mins;
-        let complaints = complaints_of(&[(15, "pump-10: `flow` is stale"), (45, "pump-1: `flow` is stale"), (60, "pump-1")]);
+        let complaints =
+            complaints_of(&[(15, "pump-10: `flow` is stale"), (45, "pump-1: `flow` is stale"), (60, "pump-1")]);
         let naming = complaints.naming(&Complaints::default());
         let row = |fault, detected_within, low_min| Row {
             fault: Some(fault),

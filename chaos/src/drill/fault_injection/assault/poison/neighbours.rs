@@ -10,7 +10,7 @@ use kvarter_simulator::{Latencies, register, wall_clock};
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep_until};
 use tokio_util::sync::CancellationToken;
 
-use super::{ANSWER_MAX, FaultOutcome, Context, DISTRICT};
+use super::{ANSWER_MAX, Context, DISTRICT, FaultOutcome};
 use crate::drill::device;
 
 const SENSORS: usize = 16;

@@ -18,7 +18,7 @@ use kvarter_api::{Client, DeviceName, GatewayEvents, GatewayOptions, GatewayStre
 use kvarter_simulator::{open_attached, register, wall_clock};
 use tokio::time::Instant;
 
-use super::{FaultOutcome, Context, DISTRICT, Poisoned, WHOLESOME, check_ends, observe, unharmed};
+use super::{Context, DISTRICT, FaultOutcome, Poisoned, WHOLESOME, check_ends, observe, unharmed};
 use crate::drill::device;
 use crate::drill::fault_injection::{Fault, FaultInjection};
 use crate::drill::health::until;

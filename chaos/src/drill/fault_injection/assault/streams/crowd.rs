@@ -13,7 +13,7 @@ use tonic::transport::Channel;
 
 use super::{batch, channels, open_stream};
 use crate::drill::device;
-use crate::drill::fault_injection::{FaultOutcome, Context};
+use crate::drill::fault_injection::{Context, FaultOutcome};
 
 const STREAMS: u32 = 10_000;
 /// A node allows 1,024 calls on one connection.

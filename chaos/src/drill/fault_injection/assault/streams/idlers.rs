@@ -14,7 +14,7 @@ use tonic::{Code, Status};
 use super::{batch, open_stream};
 use crate::drill::device;
 use crate::drill::fault_injection::wire;
-use crate::drill::fault_injection::{FaultOutcome, Context};
+use crate::drill::fault_injection::{Context, FaultOutcome};
 
 const SUBSCRIBE: &str = "/kvarter.v1.FeedService/Subscribe";
 const DEVICE: &str = "districts/drill-0/devices/idler";
@@ -47,9 +47,7 @@ pub(super) async fn idle(ctx: Context<'_>, api: &[Endpoint]) -> anyhow::Result<F
         outcome.violations.broken(format!("a gateway that does not read could send {sent} readings"));
     }
     if growth_bytes > GROWTH_BYTES_MAX {
-        outcome
-            .violations
-            .broken(format!("all nodes together needed {growth_bytes} bytes more for one idle gateway"));
+        outcome.violations.broken(format!("all nodes together needed {growth_bytes} bytes more for one idle gateway"));
     }
     match slow? {
         Ok(cursors) => resume(ctx, cursors, &mut outcome).await?,
