@@ -46,7 +46,7 @@ const IDEAS: [(&str, &str, Stage); 12] = [
     ("A table for chess", "There is room for one in the shade.", Stage::New),
 ];
 
-/// Voters take turns with these. The majority's two wishes would take the whole budget.
+/// Voters take turns with these. The majority's two favourites would take the whole budget.
 const BALLOTS: [&str; 6] =
     ["idea=1&idea=2", "idea=1&idea=2", "idea=1&idea=2", "idea=1&idea=2&idea=3", "idea=3&idea=4", "idea=3&idea=4"];
 

@@ -18,7 +18,7 @@ const ESCALATION_MARGIN_S: i64 = 20;
 const AHEAD_MAX_S: i64 = 60;
 
 /// Since when each alarm has waited for an acknowledgement, seconds since 1970. Unlike `raised_s`, it stays when the alarm
-/// gets worse, and leaves out time on the shelf. A restarted notifier begins with `raised_s`.
+/// gets worse, and leaves out the time in which the alarm is shelved. A restarted notifier begins with `raised_s`.
 pub(super) type WaitingSince = BTreeMap<String, i64>;
 
 pub(super) struct Duty<'a> {

@@ -18,7 +18,7 @@ use super::files::{self, FileIndex};
 const PART_BYTES: u64 = 1 << 20;
 const DEADLINE: Duration = Duration::from_secs(2);
 
-/// A request about the audit log to another node. Its encoding begins with [`crate::door::AUDIT_TAG`].
+/// A request about the audit log to another node. Its encoding begins with [`crate::peer_router::AUDIT_TAG`].
 #[derive(Clone, PartialEq, Message)]
 struct Request {
     #[prost(message, required, tag = "9")]
