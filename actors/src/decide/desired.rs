@@ -76,19 +76,43 @@ impl Decider<'_> {
                 set.push(desired);
             }
         }
+        let mut ended = self.cleared(device, kind, request, &mut set)?;
+        ended.extend(self.check_record(kind, request, &set, &ended)?);
+        for named in request.set.iter().filter(|named| named.bound == 0) {
+            if let Some(attribute) = kind.attribute_named(&named.name) {
+                self.overrule(number, kind, attribute.number, |other| other >= priority);
+            }
+        }
+        let mut position = None;
+        if !set.is_empty() || !ended.is_empty() {
+            position = Some(self.change_desired(number, &set, &ended));
+        }
+        // Read the outranking values again: the change may have ended or renewed them, for example a rate limit.
+        let outranked_by = self.current_values(number, &outranked_by);
+        let names_kind = kind.class == Class::Record || !outranked_by.is_empty();
+        let version = self.version(number);
+        let erased = if ended.is_empty() { Vec::new() } else { super::erasure::erased_by(kind, &request.clear) };
+        let kind = if names_kind { kind.name.clone() } else { String::new() };
+        Ok(Reply::DesiredPatched(message::DesiredPatched { version, position, outranked_by, kind, erased }))
+    }
+
+    /// The places of the desired values that `request.clear` ends. The values that succeed them are added to `set`.
+    fn cleared(
+        &self,
+        device: TwinRef<'_>,
+        kind: &Kind,
+        request: &message::PatchDesired,
+        set: &mut Vec<DesiredValue>,
+    ) -> Result<Vec<Place>, Failure> {
+        let priority = priority_of(request.priority)?;
         let mut ended = Vec::new();
         for name in &request.clear {
             if request.set.iter().any(|named| named.name == *name) {
                 return Err(Failure::invalid("clear", format!("`{name}` is both set and cleared")));
             }
             if let Some(attribute) = self.plain_property(kind, name, priority) {
-                ended.extend(
-                    device
-                        .twin
-                        .desired_values
-                        .at(&Place::exact(attribute.number, Priority::Default))
-                        .map(DesiredValue::place),
-                );
+                let property = device.twin.desired_values.at(&Place::exact(attribute.number, Priority::Default));
+                ended.extend(property.map(DesiredValue::place));
                 continue;
             }
             let attribute = writable(kind, name).map_err(|text| Failure::invalid("clear", text))?;
@@ -111,26 +135,10 @@ impl Decider<'_> {
                 // which may have replaced the safe state and is therefore followed by it.
                 let has_successor = priority != Priority::Default
                     || desired.until_us.is_some() && desired.holder.kind() != HolderKind::Unknown;
-                set.extend(has_successor.then(|| self.successor(number, kind, desired)).flatten());
+                set.extend(has_successor.then(|| self.successor(device.number(), kind, desired)).flatten());
             }
         }
-        ended.extend(self.check_record(kind, request, &set, &ended)?);
-        for named in request.set.iter().filter(|named| named.bound == 0) {
-            if let Some(attribute) = kind.attribute_named(&named.name) {
-                self.overrule(number, kind, attribute.number, |other| other >= priority);
-            }
-        }
-        let mut position = None;
-        if !set.is_empty() || !ended.is_empty() {
-            position = Some(self.change_desired(number, &set, &ended));
-        }
-        // Read the outranking values again: the change may have ended or renewed them, for example a rate limit.
-        let outranked_by = self.current_values(number, &outranked_by);
-        let names_kind = kind.class == Class::Record || !outranked_by.is_empty();
-        let version = self.version(number);
-        let erased = if ended.is_empty() { Vec::new() } else { super::erasure::erased_by(kind, &request.clear) };
-        let kind = if names_kind { kind.name.clone() } else { String::new() };
-        Ok(Reply::DesiredPatched(message::DesiredPatched { version, position, outranked_by, kind, erased }))
+        Ok(ended)
     }
 
     /// The device's current values in the priority array slots that the `earlier` values occupied.
