@@ -5,7 +5,7 @@
 mod network;
 mod throw_away;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use anyhow::{Context, ensure};
 use kvarter_api::{Client, ClientConfig, Profile};

@@ -11,13 +11,13 @@ use kvarter_testing::WAIT_MAX;
 use tokio::process::Child;
 
 fn start(home: &Home, node: u64) -> Child {
-    let mut command = home.fleet().node_command(node, env!("CARGO_BIN_EXE_kvarter").as_ref(), None);
+    let mut command = home.cluster().node_command(node, env!("CARGO_BIN_EXE_kvarter").as_ref(), None);
     // The machine may be busy, and its disk nearly full.
     command.env("KVARTER_NODE__CLUSTER__HEARTBEAT_MS", "1000");
     command.env("KVARTER_NODE__CLUSTER__ELECTION_TIMEOUT_MIN_MS", "2000");
     command.env("KVARTER_NODE__CLUSTER__ELECTION_TIMEOUT_MAX_MS", "3000");
     command.env("KVARTER_NODE__DISK__FREE_MIN_PERCENT", "0");
-    start_logged(&mut command, &home.fleet().node_log(node)).unwrap()
+    start_logged(&mut command, &home.cluster().node_log(node)).unwrap()
 }
 
 fn client_config(home: &Home) -> ClientConfig {
@@ -27,7 +27,7 @@ fn client_config(home: &Home) -> ClientConfig {
         attempts_max: u32::MAX,
         connect_deadline: WAIT_MAX,
         keep_alive_deadline: WAIT_MAX,
-        ..Profile::load(&home.fleet().client_profile()).unwrap().client_config().unwrap()
+        ..Profile::load(&home.cluster().client_profile()).unwrap().client_config().unwrap()
     }
 }
 

@@ -46,6 +46,7 @@ pub use forecast::{Forecast, Series, Tariffs};
 pub use gain::{BASELINE, GAIN_METRICS, Gain, Gains, POSSIBLE_GAIN_METRICS};
 pub use guard::{Fault, Finding, Inspection, replay_time};
 pub use input::Input;
+pub use kvarter_conventions::time::as_f64::{DAY_S, HOUR_S};
 pub use lookups::Lookups;
 pub use plausibility::{Plausibility, Previous, SensorPace};
 pub use reason::{Currency, Explained, PLAN, REASON, Reason, StoredReason, reason_as_advice, stored_reason};

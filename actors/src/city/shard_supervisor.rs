@@ -18,6 +18,9 @@ use crate::conditions::Notes;
 use crate::shard::{Admission, Confirmations, Inbox, InboxBounds, ShardActor, ShardContext, ShardMessage};
 use crate::supervision::{ActorState, ActorStatus};
 
+/// The released target of this module's log lines. An operator's `telemetry.log_filter` may name it.
+const LOG_TARGET: &str = "kvarter_actors::city::keeper";
+
 /// Maximum total size of the requests queued at one shard, in bytes.
 const INBOX_BYTES_MAX: usize = 32 * 1024 * 1024;
 
@@ -122,7 +125,7 @@ impl Inner {
             let deposed = timeout(delay, leadership.wait_for(|known| is_over(known, term)));
             match self.stop.run_until_cancelled(deposed).await {
                 Some(Err(_elapsed)) => {
-                    tracing::warn!(shard = %handle.id(), term = term.0, failures, "the shard's actor ended; starting it again");
+                    tracing::warn!(target: LOG_TARGET, shard = %handle.id(), term = term.0, failures, "the shard's actor ended; starting it again");
                 }
                 Some(Ok(_)) | None => failures = 0,
             }
@@ -154,11 +157,11 @@ impl Inner {
         let (actor, mut ended) = match ShardActor::spawn(None, ShardActor(pulse.clone()), Arc::clone(&ctx)).await {
             Ok(spawned) => spawned,
             Err(error) => {
-                tracing::error!(shard = %handle.id(), %error, "the shard's actor did not start");
+                tracing::error!(target: LOG_TARGET, shard = %handle.id(), %error, "the shard's actor did not start");
                 return true;
             }
         };
-        tracing::info!(shard = %handle.id(), term = term.0, "leading");
+        tracing::info!(target: LOG_TARGET, shard = %handle.id(), term = term.0, "leading");
         let inbox = ctx.inbox(actor.clone());
         let confirmations = Confirmations::start(handle.clone(), &tasks, stop.clone());
         self.led.insert(handle.id(), LedShard { inbox, confirmations, notes: Arc::default(), actor: actor.clone() });
@@ -175,7 +178,7 @@ impl Inner {
         stop.cancel();
         tasks.close();
         tasks.wait().await;
-        tracing::info!(shard = %handle.id(), term = term.0, "no longer leading");
+        tracing::info!(target: LOG_TARGET, shard = %handle.id(), term = term.0, "no longer leading");
         ended_by_itself
     }
 }

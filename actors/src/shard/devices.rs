@@ -7,7 +7,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use kvarter_cluster::NodeId;
-use kvarter_conventions::InDistrict as _;
+use kvarter_conventions::{InDistrict as _, district_of_short};
 use ractor::{ActorId, ActorRef, ActorRuntime};
 
 use crate::device::{
@@ -98,7 +98,7 @@ impl Devices {
         let receipt = twin.command(id)?;
         let state = CommandState::from_message(receipt.state)?;
         if let Some(observer) = self.ctx.city.command_observer.get()
-            && twin.counts_for_town()
+            && district_of_short(twin.name()).counts_for_town()
         {
             let took = Duration::from_micros(receipt.state_us.abs_diff(receipt.issued_us));
             observer(CommandEnd { state: state.name(), took });

@@ -113,7 +113,8 @@ impl Change {
             Description { title, place: self.at, expected_interval_s, labels: self.labels.into_iter().collect() };
         let set = self.set.iter().map(|(name, typed)| desired(&kind, name, typed, &zone));
         let set = set.collect::<anyhow::Result<Vec<_>>>()?;
-        let is_property = |it: &DesiredValue| kind.attributes.iter().any(|it| it.name == it.attribute && it.property);
+        let is_property =
+            |value: &DesiredValue| kind.attributes.iter().any(|it| it.name == value.attribute && it.property);
         let values = set.iter().filter_map(|it| Some((it.attribute.as_str(), it.value.as_ref()?)));
         let done = match self.hold_time {
             _ if set.is_empty() && description.is_empty() => "released".to_owned(),

@@ -7,7 +7,7 @@ use kvarter_actors::message::DeviceMove;
 use kvarter_actors::version::SUMMARIES_VERSION;
 use kvarter_actors::{Attribute, Class, Kind, SUMMARY_POLICY, Summary, ValueType};
 use kvarter_cluster::MetaView;
-use kvarter_conventions::InDistrict as _;
+use kvarter_conventions::{InDistrict as _, district_of_short};
 use prost::Message;
 
 /// Which devices keep summaries. A new town starts with an empty document, which enables them. An upgraded town has no
@@ -39,7 +39,7 @@ impl SummaryPolicy {
 
     /// Whether this device keeps summaries, provided that summaries are not switched off.
     pub(super) fn includes(&self, kind: &Kind, device: &str) -> bool {
-        let is_real_device = kind.class == Class::Device && device.counts_for_town();
+        let is_real_device = kind.class == Class::Device && district_of_short(device).counts_for_town();
         is_real_device && !self.excludes(device) && (!kind.is_about_people() || has(&self.devices, device))
     }
 

@@ -10,7 +10,7 @@ pub(crate) const ALIAS_MAX: u32 = 1_048_575;
 /// [`ALIAS_MAX`].
 pub(crate) const DEVICE_NONE: u32 = u32::MAX;
 
-const LANE_NONE: u32 = u32::MAX;
+const SESSION_NONE: u32 = u32::MAX;
 
 /// Number of aliases in one page of the alias table.
 const PAGE: usize = 64;
@@ -32,7 +32,7 @@ struct Slot {
     is_refused: bool,
 }
 
-const FREE: Slot = Slot { session: LANE_NONE, device: DEVICE_NONE, is_refused: false };
+const FREE: Slot = Slot { session: SESSION_NONE, device: DEVICE_NONE, is_refused: false };
 
 impl Aliases {
     /// Claims `alias` for a device of `session` that is being attached; false if the alias is in use.
@@ -43,7 +43,7 @@ impl Aliases {
             self.pages.resize_with(page + 1, || None);
         }
         let slot = &mut self.pages[page].get_or_insert_with(|| Box::new([FREE; PAGE]))[position];
-        let is_free = slot.session == LANE_NONE || slot.is_refused;
+        let is_free = slot.session == SESSION_NONE || slot.is_refused;
         if is_free {
             *slot = Slot { session: session.0, ..FREE };
         }
@@ -77,7 +77,7 @@ impl Aliases {
     /// The shard session of an alias that was ever claimed.
     #[inline]
     pub(crate) fn session(&self, alias: u32) -> Option<ShardSessionId> {
-        self.slot(alias).filter(|slot| slot.session != LANE_NONE).map(|slot| ShardSessionId(slot.session))
+        self.slot(alias).filter(|slot| slot.session != SESSION_NONE).map(|slot| ShardSessionId(slot.session))
     }
 
     /// The device number of an attached alias, else [`DEVICE_NONE`].

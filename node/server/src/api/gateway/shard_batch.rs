@@ -23,7 +23,7 @@ use crate::api::conversion::value;
 
 /// Once a shard batch has this size, it takes no further client batch, so that it packs well into log entries. The
 /// client batch that crosses the limit is still added whole, unless the total might exceed [`JOINED_BYTES_MAX`].
-pub(crate) const PART_BYTES_FULL: usize = 512 * 1024;
+pub(crate) const BATCH_BYTES_FULL: usize = 512 * 1024;
 
 /// Maximum size of a shard batch that joins several client batches. Only a single client batch can make a larger one,
 /// which leaders that support at most cluster version 8 refuse.
@@ -158,7 +158,7 @@ impl ShardBatch {
     #[inline]
     pub(crate) fn takes(&self, sequence: u64, batch: BatchSize) -> bool {
         let is_same = self.shares.last().is_some_and(|share| share.sequence == sequence);
-        let has_capacity = self.bytes < PART_BYTES_FULL && self.bytes + batch.bytes() <= JOINED_BYTES_MAX;
+        let has_capacity = self.bytes < BATCH_BYTES_FULL && self.bytes + batch.bytes() <= JOINED_BYTES_MAX;
         !self.is_closed && (is_same || has_capacity)
     }
 

@@ -8,7 +8,7 @@ use kvarter_cluster::ShardId;
 use kvarter_conventions::Point;
 
 use super::aliases::{Aliases, DEVICE_NONE};
-use super::shard_batch::{BatchSize, PART_BYTES_FULL, ShardBatch};
+use super::shard_batch::{BATCH_BYTES_FULL, BatchSize, ShardBatch};
 use super::shard_session::ShardSessionId;
 
 const NOON_US: i64 = 1_750_000_000_000_000;
@@ -135,7 +135,7 @@ fn a_full_shard_batch_takes_the_rest_of_its_last_batch_but_no_further_one() {
     assert!(shard_batch.takes(1, no_size()));
     assert_eq!(shard_batch.sequence(), 1);
     let size = prost::Message::encoded_len(&resolved(&shard_batch));
-    assert!((PART_BYTES_FULL * 9 / 10..PART_BYTES_FULL * 11 / 10).contains(&size), "{size} bytes");
+    assert!((BATCH_BYTES_FULL * 9 / 10..BATCH_BYTES_FULL * 11 / 10).contains(&size), "{size} bytes");
     shard_batch.close();
     assert!(!shard_batch.takes(1, no_size()));
 }

@@ -21,7 +21,7 @@ impl StreamTicket {
 
     /// Parses a ticket. Returns `None` if `text` does not have the format that nodes issue.
     pub(crate) fn parse(text: &str) -> Option<Self> {
-        let is_hex = |shard_batch: &str| shard_batch.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f'));
+        let is_hex = |part: &str| part.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f'));
         let (id, issued) = text.split_once('-')?;
         if id.len() != 32 || !is_hex(id) || !is_hex(issued) {
             return None;
