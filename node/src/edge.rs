@@ -143,7 +143,7 @@ impl EdgeArguments {
             Some(EdgeCommand::Enrol(arguments)) => runtime.block_on(Box::pin(arguments.run(&source))),
             None => {
                 let server = source.selection.server.get_or_insert_with(host_server).clone();
-                runtime.block_on(Box::pin(kvarter_edge::serve(&source, server, self.watch))).map(|()| ExitCode::SUCCESS)
+                runtime.block_on(kvarter_edge::serve(&source, server, self.watch)).map(|()| ExitCode::SUCCESS)
             }
         };
         // A thread may still wait for a name server, or for a mount that hangs.

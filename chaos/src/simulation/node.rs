@@ -28,7 +28,7 @@ static LANGUAGES: LazyLock<Languages> = LazyLock::new(|| Source { built_in: &[],
 /// One incarnation of `node`, until its host crashes.
 pub(super) async fn run(ctx: Arc<Context>, node: u64) {
     let Life { number: life, config, version_max, identity, ports, dir } = ctx.begin_life(node);
-    let server = match Box::pin(TestNode::start(config, version_max, identity, ports, &dir, *LANGUAGES)).await {
+    let server = match TestNode::start(config, version_max, identity, ports, &dir, *LANGUAGES).await {
         Ok(server) => server,
         Err(error) => {
             ctx.accuse(format!("node-{node} does not start: {:#}", anyhow::Error::new(error)));

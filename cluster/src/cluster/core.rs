@@ -8,6 +8,7 @@ use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use futures::FutureExt as _;
+use futures::future::BoxFuture;
 use futures::stream::BoxStream;
 use openraft::SnapshotPolicy;
 use tokio::runtime::Handle;
@@ -178,6 +179,11 @@ impl Core {
 
     /// Runs `task` until the node stops.
     pub(crate) fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) -> JoinHandle<()> {
+        self.spawn_boxed(Box::pin(task))
+    }
+
+    /// This function is not generic, because tokio's code for a task is compiled again for each type of future.
+    fn spawn_boxed(&self, task: BoxFuture<'static, ()>) -> JoinHandle<()> {
         let stop = self.stop.clone();
         let task = async move {
             tokio::select! {

@@ -5,6 +5,7 @@
 use std::future::Future;
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use openraft::{AsyncRuntime, Instant as _, OptionalSend, TokioInstant};
 use openraft_rt_tokio::TokioRuntime;
 
@@ -67,10 +68,11 @@ impl AsyncRuntime for AlignedTicks {
         T: Future + OptionalSend + 'static,
         T::Output: OptionalSend + 'static,
     {
-        match Tick::current() {
-            Some(tick) => TokioRuntime::spawn(tick.lead(future)),
-            None => TokioRuntime::spawn(future),
-        }
+        let task: BoxFuture<'static, T::Output> = match Tick::current() {
+            Some(tick) => Box::pin(tick.lead(future)),
+            None => Box::pin(future),
+        };
+        TokioRuntime::spawn(task)
     }
 
     fn sleep_until(deadline: TokioInstant) -> Self::Sleep {

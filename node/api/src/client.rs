@@ -37,6 +37,7 @@ mod waves;
 use std::fmt;
 use std::sync::{Arc, Mutex, OnceLock};
 
+use futures::future::BoxFuture;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
@@ -91,24 +92,26 @@ impl Client {
         Self::reach_any_node(Self::new(config, Some(&StreamSource::new(open)))?).await
     }
 
-    async fn reach_any_node(client: Self) -> Result<Self, ConnectError> {
-        let give_up = Instant::now() + client.config().deadline;
-        let mut failures = Failures::default();
-        loop {
-            let id = client.endpoints().pick();
-            match client.endpoints().dial(id).await {
-                Ok(_) => return Ok(client),
-                Err(source) => {
-                    client.endpoints().failed(id);
-                    let pause = failures.add(client.entropy(), None);
-                    if Instant::now() + pause >= give_up {
-                        let endpoint = client.endpoints().address(id).to_string();
-                        return Err(ConnectError::Unreachable { endpoint, source });
+    fn reach_any_node(client: Self) -> BoxFuture<'static, Result<Self, ConnectError>> {
+        Box::pin(async move {
+            let give_up = Instant::now() + client.config().deadline;
+            let mut failures = Failures::default();
+            loop {
+                let id = client.endpoints().pick();
+                match client.endpoints().dial(id).await {
+                    Ok(_) => return Ok(client),
+                    Err(source) => {
+                        client.endpoints().failed(id);
+                        let pause = failures.add(client.entropy(), None);
+                        if Instant::now() + pause >= give_up {
+                            let endpoint = client.endpoints().address(id).to_string();
+                            return Err(ConnectError::Unreachable { endpoint, source });
+                        }
+                        tokio::time::sleep(pause).await;
                     }
-                    tokio::time::sleep(pause).await;
                 }
             }
-        }
+        })
     }
 
     /// A client with the same configuration that calls only the node at `address` (`host:port`). Makes no connection

@@ -22,6 +22,7 @@ use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex as StdMutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use kvarter_trace::Span;
 use tokio::sync::{Mutex, Semaphore, mpsc, oneshot, watch};
 use tokio::task::JoinSet;
@@ -155,50 +156,62 @@ impl GatewayStream {
         options: GatewayOptions,
         hand_back: HandBack,
     ) -> Result<(Self, GatewayEvents), ApiError> {
-        let mut attempts = Resume::new(client.config().deadline);
-        let connection = loop {
-            match Connection::open(client, client.endpoints().pick_for_stream(), "", FIRST_CONNECTION, hand_back).await
-            {
-                Ok(connection) => break connection,
-                Err(error) => sleep(attempts.fail(error, client.entropy())?).await,
-            }
-        };
-        let (requests_tx, requests) = mpsc::channel(REQUESTS_MAX);
-        let (events_tx, events) = mpsc::channel(options.events_max.max(1));
-        let (totals_tx, totals) = watch::channel(StreamTotals::default());
-        let batch_readings_max = connection.opened.batch_readings_max;
-        // With a smaller window, a full batch could never be sent.
-        let window_readings = connection.opened.readings_in_flight_max.max(batch_readings_max);
-        let window = Arc::new(Semaphore::new(window_readings as usize));
-        let must_resume = Arc::<AtomicBool>::default();
-        let redirects = Arc::<StdMutex<Redirects>>::default();
-        let driver = Driver {
-            redirects: Arc::clone(&redirects),
-            moves: Vec::new(),
-            must_resume: Arc::clone(&must_resume),
-            client: client.clone(),
-            stream: connection.opened.stream.clone(),
-            connections: FIRST_CONNECTION,
-            hand_back,
-            requests,
-            outbox: EventOutbox::new(events_tx),
-            totals: totals_tx,
-            permits: Arc::clone(&window),
-            window: Window::new(),
-            attachments: Attachments::default(),
-            recent: RecentAcknowledgements::default(),
-            urgent: VecDeque::new(),
-            resume: Resume::new(client.config().resume_deadline),
-            progress_at: Instant::now(),
-            ack_timeout: client.config().silence_max,
-        };
-        let mut task = JoinSet::new();
-        task.spawn(driver.run(connection));
-        let sent = Mutex::default();
-        Ok((
-            Self { requests: requests_tx, redirects, sent, window, totals, batch_readings_max, must_resume, task },
-            GatewayEvents { events },
-        ))
+        Self::start(client, options.events_max, hand_back).await
+    }
+
+    /// Opens the first connection, and starts the task that drives the stream.
+    fn start(
+        client: &Client,
+        events_max: usize,
+        hand_back: HandBack,
+    ) -> BoxFuture<'_, Result<(Self, GatewayEvents), ApiError>> {
+        Box::pin(async move {
+            let mut attempts = Resume::new(client.config().deadline);
+            let connection = loop {
+                match Connection::open(client, client.endpoints().pick_for_stream(), "", FIRST_CONNECTION, hand_back)
+                    .await
+                {
+                    Ok(connection) => break connection,
+                    Err(error) => sleep(attempts.fail(error, client.entropy())?).await,
+                }
+            };
+            let (requests_tx, requests) = mpsc::channel(REQUESTS_MAX);
+            let (events_tx, events) = mpsc::channel(events_max.max(1));
+            let (totals_tx, totals) = watch::channel(StreamTotals::default());
+            let batch_readings_max = connection.opened.batch_readings_max;
+            // With a smaller window, a full batch could never be sent.
+            let window_readings = connection.opened.readings_in_flight_max.max(batch_readings_max);
+            let window = Arc::new(Semaphore::new(window_readings as usize));
+            let must_resume = Arc::<AtomicBool>::default();
+            let redirects = Arc::<StdMutex<Redirects>>::default();
+            let driver = Driver {
+                redirects: Arc::clone(&redirects),
+                moves: Vec::new(),
+                must_resume: Arc::clone(&must_resume),
+                client: client.clone(),
+                stream: connection.opened.stream.clone(),
+                connections: FIRST_CONNECTION,
+                hand_back,
+                requests,
+                outbox: EventOutbox::new(events_tx),
+                totals: totals_tx,
+                permits: Arc::clone(&window),
+                window: Window::new(),
+                attachments: Attachments::default(),
+                recent: RecentAcknowledgements::default(),
+                urgent: VecDeque::new(),
+                resume: Resume::new(client.config().resume_deadline),
+                progress_at: Instant::now(),
+                ack_timeout: client.config().silence_max,
+            };
+            let mut task = JoinSet::new();
+            task.spawn(driver.run(connection));
+            let sent = Mutex::default();
+            Ok((
+                Self { requests: requests_tx, redirects, sent, window, totals, batch_readings_max, must_resume, task },
+                GatewayEvents { events },
+            ))
+        })
     }
 
     /// Maximum number of readings in one batch.

@@ -4,6 +4,7 @@
 
 use std::time::Duration;
 
+use futures::future::LocalBoxFuture;
 use futures::future::join_all;
 use kvarter_api::v1::{Caller, ErrorReason};
 use kvarter_api::{ApiError, Client};
@@ -41,39 +42,41 @@ struct Findings {
 }
 
 /// Without a server in the selection, a host that the file names checks its own parts, and any other host checks all.
-pub async fn check(source: &PlanSource, is_offline: bool) -> CheckOutcome {
-    let (outline, mut faults) = Outline::read(source);
-    let own_server = || Some(host_server()).filter(|server| outline.has_server(server));
-    let server = source.selection.server.clone().or_else(own_server);
-    let selection = Selection { server, ..source.selection.clone() };
-    let plan = Plan::of_valid_parts(&outline, &selection, &source.state_dir, &mut faults);
-    let table_of = |part: &PlannedPart| outline.parts.iter().find(|table| table.name == part.settings.name);
-    let parts: Vec<_> = plan.parts.iter().filter_map(|part| Some((table_of(part)?, part))).collect();
-    let trials = parts.iter().map(|&(table, part)| async move {
-        if is_offline { Findings::default() } else { Box::pin(try_part(table, part)).await }
-    });
-    let findings = join_all(trials).await;
+pub fn check(source: &PlanSource, is_offline: bool) -> LocalBoxFuture<'_, CheckOutcome> {
+    Box::pin(async move {
+        let (outline, mut faults) = Outline::read(source);
+        let own_server = || Some(host_server()).filter(|server| outline.has_server(server));
+        let server = source.selection.server.clone().or_else(own_server);
+        let selection = Selection { server, ..source.selection.clone() };
+        let plan = Plan::of_valid_parts(&outline, &selection, &source.state_dir, &mut faults);
+        let table_of = |part: &PlannedPart| outline.parts.iter().find(|table| table.name == part.settings.name);
+        let parts: Vec<_> = plan.parts.iter().filter_map(|part| Some((table_of(part)?, part))).collect();
+        let trials = parts.iter().map(|&(table, part)| async move {
+            if is_offline { Findings::default() } else { Box::pin(try_part(table, part)).await }
+        });
+        let findings = join_all(trials).await;
 
-    if let Some(cause) = findings.iter().find_map(|found| found.unreachable.as_ref()) {
-        faults.add(CLUSTER, &Fault::new("endpoints", cause));
-    }
-    let mut valid_parts = Vec::new();
-    let mut notes = Vec::new();
-    for ((table, part), found) in parts.into_iter().zip(findings) {
-        let name = &table.name;
-        found.of_access.iter().for_each(|fault| faults.add(&table.path, fault));
-        faults.add_of_part(&table.path, &found.of_probe);
-        if found.unreachable.is_none() && faults.iter().all(|fault| fault.part != *name) {
-            valid_parts
-                .push(ValidPart { name: name.clone(), runs: where_it_runs(part.needs.placement, &part.servers) });
+        if let Some(cause) = findings.iter().find_map(|found| found.unreachable.as_ref()) {
+            faults.add(CLUSTER, &Fault::new("endpoints", cause));
         }
-        notes.extend(found.excess.iter().map(|right| format!("warning: {name} has `{right}`, more than it needs")));
-    }
-    for table in outline.parts.iter().filter(|table| selection.names(table) && !selection.has(table)) {
-        notes.push(format!("{} is not checked here: check it on {}", table.name, table.servers.join(", ")));
-    }
-    notes.extend(outline.doubts_of_servers(source));
-    CheckOutcome { faults, valid_parts, notes }
+        let mut valid_parts = Vec::new();
+        let mut notes = Vec::new();
+        for ((table, part), found) in parts.into_iter().zip(findings) {
+            let name = &table.name;
+            found.of_access.iter().for_each(|fault| faults.add(&table.path, fault));
+            faults.add_of_part(&table.path, &found.of_probe);
+            if found.unreachable.is_none() && faults.iter().all(|fault| fault.part != *name) {
+                valid_parts
+                    .push(ValidPart { name: name.clone(), runs: where_it_runs(part.needs.placement, &part.servers) });
+            }
+            notes.extend(found.excess.iter().map(|right| format!("warning: {name} has `{right}`, more than it needs")));
+        }
+        for table in outline.parts.iter().filter(|table| selection.names(table) && !selection.has(table)) {
+            notes.push(format!("{} is not checked here: check it on {}", table.name, table.servers.join(", ")));
+        }
+        notes.extend(outline.doubts_of_servers(source));
+        CheckOutcome { faults, valid_parts, notes }
+    })
 }
 
 fn where_it_runs(placement: Placement, servers: &[String]) -> String {

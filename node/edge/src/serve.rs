@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context as _, anyhow};
+use futures::future::LocalBoxFuture;
 use kvarter_kit::{counted, log, stop_signal, watchdog};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::task::JoinSet;
@@ -28,22 +29,24 @@ struct Stamp {
 }
 
 /// Fails at once if the file has a fault. Reading blocks this thread, so the runtime needs another for the supervisor.
-pub async fn serve(source: &PlanSource, server: String, is_watching: bool) -> anyhow::Result<()> {
-    let stop = stop_signal().context("cannot install signal handlers")?;
-    let hangups = signal(SignalKind::hangup()).context("cannot install signal handlers")?;
-    let mut watchdogs = JoinSet::new();
-    watchdogs.spawn(watchdog::feed(|| true));
-    watchdogs.spawn(guard::start().context("cannot start a thread")?);
-    let plan = source.read()?;
-    log(format_args!("{} has {} for {server}", source.file.display(), counted(plan.parts.len(), "part")));
-    let supervisor = Supervisor::start(server).await?;
-    let ended = tokio::select! {
-        ended = follow(source, plan, &supervisor, hangups, is_watching) => ended,
-        () = supervisor.needs_restart() => Err(anyhow!("a part hangs: start `kvarter edge` again")),
-        () = stop => Ok(()),
-    };
-    supervisor.stop().await;
-    ended
+pub fn serve(source: &PlanSource, server: String, is_watching: bool) -> LocalBoxFuture<'_, anyhow::Result<()>> {
+    Box::pin(async move {
+        let stop = stop_signal().context("cannot install signal handlers")?;
+        let hangups = signal(SignalKind::hangup()).context("cannot install signal handlers")?;
+        let mut watchdogs = JoinSet::new();
+        watchdogs.spawn(watchdog::feed(|| true));
+        watchdogs.spawn(guard::start().context("cannot start a thread")?);
+        let plan = source.read()?;
+        log(format_args!("{} has {} for {server}", source.file.display(), counted(plan.parts.len(), "part")));
+        let supervisor = Supervisor::start(server).await?;
+        let ended = tokio::select! {
+            ended = follow(source, plan, &supervisor, hangups, is_watching) => ended,
+            () = supervisor.needs_restart() => Err(anyhow!("a part hangs: start `kvarter edge` again")),
+            () = stop => Ok(()),
+        };
+        supervisor.stop().await;
+        ended
+    })
 }
 
 /// Applies `first`, and then the file at each reload. It ends only if the supervisor fails.

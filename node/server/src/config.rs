@@ -270,7 +270,11 @@ impl Config {
         source: &str,
         environment: impl Iterator<Item = (String, String)>,
     ) -> Result<Self, ConfigError> {
-        let merged = document::merge(text, source, environment)?;
+        Self::from_document(document::merge(text, source, environment)?)
+    }
+
+    /// This function is not generic, so that the large deserializer is compiled only in this crate.
+    fn from_document(merged: toml::Table) -> Result<Self, ConfigError> {
         limits::check(&merged)?;
         let config = merged.try_into::<Self>().map_err(|error| ConfigError::Unfit(error.message().to_owned()))?;
         limits::check_together(&config)?;

@@ -1,7 +1,7 @@
 //! One node of the cluster: its settings, the server of the public API, telemetry, and restoring a new cluster from a
 //! backup.
 //!
-//! Start at [`Node::start`]. Deliberately not here: the rules of the city (`kvarter-actors`), consensus and disks
+//! Start at [`Node::run`]. Deliberately not here: the rules of the city (`kvarter-actors`), consensus and disks
 //! (`kvarter-cluster`), and the library for clients (`kvarter-api`).
 
 mod access;

@@ -12,6 +12,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::future::LocalBoxFuture;
 use kvarter_actors::{City, PeerService, ShardState};
 use kvarter_cluster::{Cluster, NodeId, PortTls, Ports, StartError, TlsIdentity, Who};
 use kvarter_languages::Languages;
@@ -104,7 +105,7 @@ impl Node {
     /// which the node must not depend.
     ///
     /// Needs rustls' process-wide provider and a multi-threaded tokio runtime.
-    pub async fn start(
+    async fn start(
         config: Config,
         languages: Languages,
         write_csv: WriteCsv,
@@ -127,12 +128,7 @@ impl Node {
         let audit = Arc::new(audit.map_err(|reason| NodeError::Audit { reason })?);
         let peer_service = PeerService::default();
         let settings = config.for_cluster(identity.clone(), restored.clone());
-        let peer_router = PeerRouter {
-            city: peer_service.clone(),
-            history: history.clone(),
-            uses: uses.clone(),
-            audit: Arc::clone(&audit),
-        };
+        let peer_router = PeerRouter::new(&peer_service, &history, &uses, &audit);
         let cluster = Cluster::start::<ShardState>(settings, Ports::system(), Arc::new(peer_router)).await?;
         if restored.is_some() {
             backup::staging::finish(&config.data_dir, &cluster).map_err(|reason| NodeError::Restore { reason })?;
@@ -220,57 +216,53 @@ impl Node {
     /// A named node that was removed from the cluster also waits for a signal, without serving. If it exited, a
     /// supervisor might restart it at once, and it would join again. The operator who removed it is expected to stop
     /// it.
-    pub async fn run(
+    pub fn run(
         config: Config,
         languages: Languages,
         write_csv: WriteCsv,
         liveness: Liveness,
         mut signals: StopSignals,
-    ) -> Result<(), NodeError> {
-        let is_named = matches!(config.who(), Who::Name(_));
-        let mut node = tokio::select! {
-            node = Box::pin(Self::start(config, languages, write_csv, liveness)) => node?,
-            name = signals.next() => {
-                // No drain is needed: the node serves no clients yet, and its files are consistent at any moment.
-                tracing::info!(signal = name, "stopped while starting");
-                return Ok(());
+    ) -> LocalBoxFuture<'static, Result<(), NodeError>> {
+        Box::pin(async move {
+            let is_named = matches!(config.who(), Who::Name(_));
+            let mut node = tokio::select! {
+                node = Box::pin(Self::start(config, languages, write_csv, liveness)) => node?,
+                name = signals.next() => {
+                    // No drain is needed: the node serves no clients yet, and its files are consistent at any moment.
+                    tracing::info!(signal = name, "stopped while starting");
+                    return Ok(());
+                }
+            };
+            let ended = tokio::select! {
+                name = signals.next() => {
+                    tracing::info!(signal = name, "draining");
+                    None
+                }
+                ended = node.api.join_next() => Some(api_end(ended)),
+                reason = node.cluster.expelled() => {
+                    tracing::error!(%reason, "this node is no longer a member of its cluster: draining");
+                    Some(NodeError::from(reason))
+                }
+            };
+            let is_awaited = is_named && matches!(ended, Some(NodeError::Removed { .. }));
+            tokio::select! {
+                () = node.leave() => {}
+                name = signals.next() => {
+                    tracing::warn!(signal = name, "stopping at once, without the rest of the drain");
+                    return ended.map_or(Ok(()), Err);
+                }
             }
-        };
-        let ended = tokio::select! {
-            name = signals.next() => {
-                tracing::info!(signal = name, "draining");
-                None
+            if is_awaited {
+                node.readiness.send_replace(Readiness::Removed);
+                tracing::warn!("removed from the cluster, and waiting to be stopped; it joins again after a restart");
+                signals.next().await;
             }
-            ended = node.api.join_next() => Some(api_end(ended)),
-            reason = node.cluster.expelled() => {
-                tracing::error!(%reason, "this node is no longer a member of its cluster: draining");
-                Some(NodeError::from(reason))
+            tokio::select! {
+                () = node.end() => {}
+                name = signals.next() => tracing::warn!(signal = name, "stopping at once"),
             }
-        };
-        let is_awaited = is_named && matches!(ended, Some(NodeError::Removed { .. }));
-        tokio::select! {
-            () = node.leave() => {}
-            name = signals.next() => {
-                tracing::warn!(signal = name, "stopping at once, without the rest of the drain");
-                return ended.map_or(Ok(()), Err);
-            }
-        }
-        if is_awaited {
-            node.readiness.send_replace(Readiness::Removed);
-            tracing::warn!("removed from the cluster, and waiting to be stopped; it joins again after a restart");
-            signals.next().await;
-        }
-        tokio::select! {
-            () = node.end() => {}
-            name = signals.next() => tracing::warn!(signal = name, "stopping at once"),
-        }
-        ended.filter(|_| !is_awaited).map_or(Ok(()), Err)
-    }
-
-    /// Drains and stops. When it returns, leaders and streams have moved and the stores are closed.
-    pub async fn shutdown(mut self) {
-        self.leave().await;
-        self.end().await;
+            ended.filter(|_| !is_awaited).map_or(Ok(()), Err)
+        })
     }
 
     /// Drains the node and closes its stores. The admin port keeps answering until `end`.

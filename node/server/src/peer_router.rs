@@ -19,10 +19,16 @@ pub(crate) const USES_TAG: u8 = 5 << 3 | 2;
 pub(crate) const AUDIT_TAG: u8 = 9 << 3 | 2;
 
 pub(crate) struct PeerRouter {
-    pub(crate) city: PeerService,
-    pub(crate) history: History,
-    pub(crate) uses: Uses,
-    pub(crate) audit: Arc<AuditLog>,
+    city: PeerService,
+    history: History,
+    uses: Uses,
+    audit: Arc<AuditLog>,
+}
+
+impl PeerRouter {
+    pub(crate) fn new(city: &PeerService, history: &History, uses: &Uses, audit: &Arc<AuditLog>) -> Self {
+        Self { city: city.clone(), history: history.clone(), uses: uses.clone(), audit: Arc::clone(audit) }
+    }
 }
 
 #[tonic::async_trait]

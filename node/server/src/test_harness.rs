@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use axum::{Extension, Router};
+use futures::future::BoxFuture;
 use kvarter_actors::{City, PeerService, ShardState};
 use kvarter_cluster::{Cluster, ClusterConfig, Ports, ShardId, TlsIdentity};
 use kvarter_languages::Languages;
@@ -39,48 +40,49 @@ impl TestNode {
     /// Starts a node, and returns when it serves. Raft logs and checkpoints go to `config.data_dir` in the storage of
     /// `ports`; all other files go to the real directory `dir`. `cluster.restore_from` is a directory in that storage
     /// with the shards' backups.
-    pub async fn start(
+    pub fn start(
         mut config: Config,
         version_max: u32,
         identity: TlsIdentity,
         ports: Ports,
         dir: &Path,
         languages: Languages,
-    ) -> Result<Self, NodeError> {
-        let backup_dir = &config.cluster.restore_from;
-        let restore_from = (!backup_dir.is_empty()).then(|| PathBuf::from(backup_dir));
-        let settings = ClusterConfig { version_max, ..config.for_cluster(identity, restore_from) };
-        config.data_dir = dir.to_owned();
-        let telemetry = Telemetry::start(&config.telemetry, &config.who())?;
-        let history = History::new(dir.join(HISTORY), config.history.clone(), languages);
-        let uses = Uses::open(dir.join("uses"));
-        let audit = AuditLog::open(dir.join("audit"), config.audit, ports.clone());
-        let audit = Arc::new(audit.map_err(|reason| NodeError::Audit { reason })?);
-        let peers = PeerService::default();
-        let router =
-            PeerRouter { city: peers.clone(), history: history.clone(), uses: uses.clone(), audit: Arc::clone(&audit) };
-        let cluster = Cluster::start::<ShardState>(settings, ports, Arc::new(router)).await?;
-        let city = City::start(cluster.clone(), &peers, config.for_city());
-        metrics::observe(&telemetry.meter(), &city, watch::channel(Readiness::Starting).1, watch::channel(0).1);
-        city.ready().await;
+    ) -> BoxFuture<'_, Result<Self, NodeError>> {
+        Box::pin(async move {
+            let backup_dir = &config.cluster.restore_from;
+            let restore_from = (!backup_dir.is_empty()).then(|| PathBuf::from(backup_dir));
+            let settings = ClusterConfig { version_max, ..config.for_cluster(identity, restore_from) };
+            config.data_dir = dir.to_owned();
+            let telemetry = Telemetry::start(&config.telemetry, &config.who())?;
+            let history = History::new(dir.join(HISTORY), config.history.clone(), languages);
+            let uses = Uses::open(dir.join("uses"));
+            let audit = AuditLog::open(dir.join("audit"), config.audit, ports.clone());
+            let audit = Arc::new(audit.map_err(|reason| NodeError::Audit { reason })?);
+            let peers = PeerService::default();
+            let router = PeerRouter::new(&peers, &history, &uses, &audit);
+            let cluster = Cluster::start::<ShardState>(settings, ports, Arc::new(router)).await?;
+            let city = City::start(cluster.clone(), &peers, config.for_city());
+            metrics::observe(&telemetry.meter(), &city, watch::channel(Readiness::Starting).1, watch::channel(0).1);
+            city.ready().await;
 
-        let lifetime = Lifetime::default();
-        let mut tasks = JoinSet::new();
-        tasks.spawn(history.clone().keep(city.clone(), lifetime.stop.clone()));
-        let access = Access::new(cluster.clone(), config.access.bindings().expect("the grants are valid"), uses);
-        tasks.spawn(access.clone().follow());
-        let parts = Parts {
-            city: city.clone(),
-            history: history.clone(),
-            access,
-            audit: Audit::new(audit, cluster),
-            leader_changes: LeaderChanges::default(),
-            reporter: Reporter { settings: config, metrics: telemetry.page() },
-            languages,
-            links: None,
-        };
-        let api = api::router(parts, telemetry.calls(), &lifetime).await.expect("the descriptors are valid");
-        Ok(Self { city, api, history, _telemetry: telemetry, _tasks: tasks })
+            let lifetime = Lifetime::default();
+            let mut tasks = JoinSet::new();
+            tasks.spawn(history.clone().keep(city.clone(), lifetime.stop.clone()));
+            let access = Access::new(cluster.clone(), config.access.bindings().expect("the grants are valid"), uses);
+            tasks.spawn(access.clone().follow());
+            let parts = Parts {
+                city: city.clone(),
+                history: history.clone(),
+                access,
+                audit: Audit::new(audit, cluster),
+                leader_changes: LeaderChanges::default(),
+                reporter: Reporter { settings: config, metrics: telemetry.page() },
+                languages,
+                links: None,
+            };
+            let api = api::router(parts, telemetry.calls(), &lifetime).await.expect("the descriptors are valid");
+            Ok(Self { city, api, history, _telemetry: telemetry, _tasks: tasks })
+        })
     }
 
     /// Returns the API as seen by `client`, which counts as already authenticated. Its roles and limits apply.

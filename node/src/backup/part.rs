@@ -194,7 +194,7 @@ impl RegularBackup {
         if !has_backups(&vault).await? {
             return Ok(());
         }
-        let recovery = Box::pin(Recovery::open(vault, Wanted::default(), Progress::new(|_line| {}))).await?;
+        let recovery = Recovery::open(vault, Wanted::default(), Progress::new(|_line| {})).await?;
         let Some(client) = client else { return Ok(()) };
         let status = client.cluster_status().await?;
         let (town, contents) = (status.town_id(), recovery.contents());

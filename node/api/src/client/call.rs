@@ -1,8 +1,8 @@
 //! One call with its retries.
 
-use std::future::Future;
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use tokio::time::{Instant, sleep, timeout};
 use tonic::metadata::MetadataValue;
 use tonic::{Request, Response, Status, Streaming};
@@ -19,6 +19,9 @@ const CRITICALITY_KEY: &str = "kvarter-criticality";
 const LONG_SEARCH_DEADLINES: u32 = 6;
 
 /// A request of the API, and the method that sends it.
+///
+/// Both functions return boxed futures. The compiler generates the code of an `async fn` in each crate that awaits it,
+/// so every user of the client would otherwise compile the gRPC stack again for each method.
 pub(super) trait Call: Clone {
     type Answer;
     const REPEAT: Repeat;
@@ -26,10 +29,11 @@ pub(super) trait Call: Clone {
     const CLIENT_TYPE: &'static str;
     const REQUEST_TYPE: &'static str;
 
-    fn put(
-        transport: Transport,
-        request: Request<Self>,
-    ) -> impl Future<Output = Result<Response<Self::Answer>, Status>> + Send;
+    /// Sends the request once.
+    fn put(transport: Transport, request: Request<Self>) -> BoxFuture<'static, Result<Response<Self::Answer>, Status>>;
+
+    /// Runs [`Client::call_with_retries`] for this type of request.
+    fn call<'a>(self, client: &'a Client, district: Option<&'a str>) -> BoxFuture<'a, Result<Self::Answer, ApiError>>;
 }
 
 /// The possible effect of repeating a call.
@@ -63,7 +67,19 @@ impl Client {
     /// one district goes to the last known leader of its shard.
     ///
     /// If an attempt of a write was perhaps applied, every result but success is reported as *unknown*.
-    pub(super) async fn call<M: Call>(&self, district: Option<&str>, message: M) -> Result<M::Answer, ApiError> {
+    pub(super) fn call<'a, M: Call>(
+        &'a self,
+        district: Option<&'a str>,
+        message: M,
+    ) -> BoxFuture<'a, Result<M::Answer, ApiError>> {
+        message.call(self, district)
+    }
+
+    pub(super) async fn call_with_retries<M: Call>(
+        &self,
+        district: Option<&str>,
+        message: M,
+    ) -> Result<M::Answer, ApiError> {
         let has_many_searches = matches!(M::REPEAT, Repeat::LongSearch | Repeat::SearchAndWrite);
         let deadlines = if has_many_searches { LONG_SEARCH_DEADLINES } else { 1 };
         let give_up = Instant::now() + self.config().deadline * deadlines;

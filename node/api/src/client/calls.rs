@@ -1,10 +1,11 @@
 //! The methods of the API: the response of each, and whether it can be repeated.
 
+use futures::future::BoxFuture;
 use tonic::{Request, Response, Status, Streaming};
 
 use super::call::{Call, Repeat};
 use crate::endpoints::transport::Transport;
-use crate::{ANSWER_BYTES_MAX, v1};
+use crate::{ANSWER_BYTES_MAX, ApiError, Client, v1};
 
 macro_rules! calls {
     ($($module:ident::$client:ident { $($method:ident($request:ident) -> $answer:ty: $repeat:ident,)* })*) => {$($(
@@ -14,8 +15,13 @@ macro_rules! calls {
             const CLIENT_TYPE: &'static str = stringify!($client);
             const REQUEST_TYPE: &'static str = stringify!($request);
 
-            async fn put(transport: Transport, request: Request<Self>) -> Result<Response<$answer>, Status> {
-                v1::$module::$client::new(transport).max_decoding_message_size(ANSWER_BYTES_MAX).$method(request).await
+            fn put(transport: Transport, request: Request<Self>) -> BoxFuture<'static, Result<Response<$answer>, Status>> {
+                let mut client = v1::$module::$client::new(transport).max_decoding_message_size(ANSWER_BYTES_MAX);
+                Box::pin(async move { client.$method(request).await })
+            }
+
+            fn call<'a>(self, client: &'a Client, district: Option<&'a str>) -> BoxFuture<'a, Result<$answer, ApiError>> {
+                Box::pin(client.call_with_retries(district, self))
             }
         }
     )*)*};

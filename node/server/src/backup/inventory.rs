@@ -2,6 +2,7 @@
 
 use super::Vault;
 use super::manifest::{self, MANIFESTS, Manifest};
+use futures::future::LocalBoxFuture;
 
 #[derive(Default)]
 pub(super) struct BackupInventory {
@@ -64,8 +65,8 @@ impl BackupInventory {
 }
 
 /// Whether the vault has any backup, even a damaged one.
-pub async fn has_backups(vault: &Vault) -> anyhow::Result<bool> {
-    Ok(vault.list(MANIFESTS).await?.iter().any(|name| manifest::number_of(name).is_some()))
+pub fn has_backups(vault: &Vault) -> LocalBoxFuture<'_, anyhow::Result<bool>> {
+    Box::pin(async move { Ok(vault.list(MANIFESTS).await?.iter().any(|name| manifest::number_of(name).is_some())) })
 }
 
 pub(super) fn foreign_note(name: &str) -> String {

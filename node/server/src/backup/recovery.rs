@@ -11,6 +11,7 @@ use std::path::{Component, Path};
 use anyhow::{Context as _, bail, ensure};
 use bytes::Bytes;
 use futures::TryStreamExt as _;
+use futures::future::LocalBoxFuture;
 use kvarter_actors::Catalog;
 use kvarter_actors::recovery::pending_moves;
 use kvarter_actors::version::DEVICE_MOVES_VERSION;
@@ -72,64 +73,67 @@ pub struct RestoredShard {
 
 impl Recovery {
     /// Chooses the backups, and reads their file lists and the meta group.
-    pub async fn open(vault: Vault, wanted: Wanted, progress: Progress) -> anyhow::Result<Self> {
-        let mut inventory = BackupInventory::read(&vault).await?;
-        check_latest(&inventory, &wanted)?;
-        let (choice, earlier, later) = loop {
-            let choice = Choice::of(&inventory.manifests, wanted.town.as_deref(), wanted.until_us);
-            let choice = choice.with_context(|| [inventory.notes(), vec![vault.to_string()]].concat().join("\n"))?;
-            match read_others(&vault, &choice).await {
-                Ok((earlier, later)) => break (choice, earlier, later),
-                Err(damaged) if Vault::is_out_of_order(&damaged.error) => return Err(damaged.error),
-                Err(damaged) => {
-                    inventory.manifests.retain(|manifest| manifest.number() != damaged.number);
-                    inventory.damaged.push(damaged);
+    pub fn open(vault: Vault, wanted: Wanted, progress: Progress) -> LocalBoxFuture<'static, anyhow::Result<Self>> {
+        Box::pin(async move {
+            let mut inventory = BackupInventory::read(&vault).await?;
+            check_latest(&inventory, &wanted)?;
+            let (choice, earlier, later) = loop {
+                let choice = Choice::of(&inventory.manifests, wanted.town.as_deref(), wanted.until_us);
+                let choice =
+                    choice.with_context(|| [inventory.notes(), vec![vault.to_string()]].concat().join("\n"))?;
+                match read_others(&vault, &choice).await {
+                    Ok((earlier, later)) => break (choice, earlier, later),
+                    Err(damaged) if Vault::is_out_of_order(&damaged.error) => return Err(damaged.error),
+                    Err(damaged) => {
+                        inventory.manifests.retain(|manifest| manifest.number() != damaged.number);
+                        inventory.damaged.push(damaged);
+                    }
                 }
+            };
+            let mut notes = inventory.notes();
+            let manifests = inventory.manifests;
+            let objects = Objects { vault: &vault, town: choice.main().town(), progress: &progress };
+            let lists = read_lists(objects, &choice, &mut notes).await?;
+            let mut meta = read_meta(&vault, choice.main()).await.with_context(|| match &choice.earlier {
+                Some(earlier) => format!("the backup after that of {}", time(earlier.began_us)),
+                None => "the first backup".to_owned(),
+            })?;
+            // Build the catalog before going back in time, since it is also needed to read the entries after the requested
+            // time.
+            let catalog = Catalog::default().updated(&meta.documents)?;
+            if let Some(until_us) = wanted.until_us {
+                notes.extend(go_back(&mut meta.documents, &choice, earlier.as_ref(), until_us)?);
             }
-        };
-        let mut notes = inventory.notes();
-        let manifests = inventory.manifests;
-        let objects = Objects { vault: &vault, town: choice.main().town(), progress: &progress };
-        let lists = read_lists(objects, &choice, &mut notes).await?;
-        let mut meta = read_meta(&vault, choice.main()).await.with_context(|| match &choice.earlier {
-            Some(earlier) => format!("the backup after that of {}", time(earlier.began_us)),
-            None => "the first backup".to_owned(),
-        })?;
-        // Build the catalog before going back in time, since it is also needed to read the entries after the requested
-        // time.
-        let catalog = Catalog::default().updated(&meta.documents)?;
-        if let Some(until_us) = wanted.until_us {
-            notes.extend(go_back(&mut meta.documents, &choice, earlier.as_ref(), until_us)?);
-        }
-        notes.extend(later::carry_over(&mut meta.documents, wanted.until_us, earlier.as_ref(), &later)?);
-        links::store_revoked(&manifests, choice.main().town(), &mut meta.documents);
-        notes.extend(repairs::carry_over(&manifests, choice.main().town(), meta.version(), &mut meta.documents));
-        if meta.version() >= DEVICE_MOVES_VERSION {
-            let shards = choice.shards.keys().copied().map(ShardId).filter(|shard| *shard != ShardId::META);
-            meta.documents.extend(shards.map(|shard| (pending_moves(shard), Bytes::new())));
-        }
+            notes.extend(later::carry_over(&mut meta.documents, wanted.until_us, earlier.as_ref(), &later)?);
+            links::store_revoked(&manifests, choice.main().town(), &mut meta.documents);
+            notes.extend(repairs::carry_over(&manifests, choice.main().town(), meta.version(), &mut meta.documents));
+            if meta.version() >= DEVICE_MOVES_VERSION {
+                let shards = choice.shards.keys().copied().map(ShardId).filter(|shard| *shard != ShardId::META);
+                meta.documents.extend(shards.map(|shard| (pending_moves(shard), Bytes::new())));
+            }
 
-        let state_time = Some(timestamp(state_us(&choice, wanted.until_us)));
-        let mut town = Town::of(&meta.documents);
-        town.id = wanted.new_town.clone().unwrap_or_else(|| choice.main().town().to_owned());
-        town.restores.push(Restore { state_time, holds_orders: wanted.holds_orders, confirm_time: None });
-        let used = choice.shards.values().chain(&choice.later).map(|manifest| manifest.began_us);
-        town.origin = short_digest(format!("{town:?} {:?} {:?}", used.collect::<Vec<_>>(), wanted.until_us));
-        let is_open_to_certificates = access::stored_policy(&meta.documents)?.is_open_to_certificates();
-        let meta = meta.encode().into();
-        Ok(Self {
-            vault,
-            progress,
-            wanted,
-            manifests,
-            choice,
-            lists,
-            town,
-            meta,
-            catalog,
-            notes,
-            has_wrong_dates: false,
-            is_open_to_certificates,
+            let state_time = Some(timestamp(state_us(&choice, wanted.until_us)));
+            let mut town = Town::of(&meta.documents);
+            town.id = wanted.new_town.clone().unwrap_or_else(|| choice.main().town().to_owned());
+            town.restores.push(Restore { state_time, holds_orders: wanted.holds_orders, confirm_time: None });
+            let used = choice.shards.values().chain(&choice.later).map(|manifest| manifest.began_us);
+            town.origin = short_digest(format!("{town:?} {:?} {:?}", used.collect::<Vec<_>>(), wanted.until_us));
+            let is_open_to_certificates = access::stored_policy(&meta.documents)?.is_open_to_certificates();
+            let meta = meta.encode().into();
+            Ok(Self {
+                vault,
+                progress,
+                wanted,
+                manifests,
+                choice,
+                lists,
+                town,
+                meta,
+                catalog,
+                notes,
+                has_wrong_dates: false,
+                is_open_to_certificates,
+            })
         })
     }
 
@@ -204,22 +208,26 @@ impl Recovery {
     }
 
     /// Reads and checks the state of all shards, without which a restore is impossible.
-    pub async fn verify_state(&mut self) -> anyhow::Result<()> {
-        for shard in self.choice.shards.keys() {
-            let state = self.state(*shard).await?;
-            self.has_wrong_dates |= state.has_wrong_dates;
-        }
-        Ok(())
+    pub fn verify_state(&mut self) -> LocalBoxFuture<'_, anyhow::Result<()>> {
+        Box::pin(async move {
+            for shard in self.choice.shards.keys() {
+                let state = self.state(*shard).await?;
+                self.has_wrong_dates |= state.has_wrong_dates;
+            }
+            Ok(())
+        })
     }
 
     /// Reads and checks the state and all files of the restore.
-    pub async fn verify(&mut self) -> anyhow::Result<()> {
-        self.verify_state().await?;
-        for part in [Part::History, Part::Audit, Part::Portal, Part::Settings] {
-            let files = if part == Part::Portal { self.portal_files() } else { self.files(part) };
-            self.each_file(part, files, |_file, _content| Ok(())).await?;
-        }
-        Ok(())
+    pub fn verify(&mut self) -> LocalBoxFuture<'_, anyhow::Result<()>> {
+        Box::pin(async move {
+            self.verify_state().await?;
+            for part in [Part::History, Part::Audit, Part::Portal, Part::Settings] {
+                let files = if part == Part::Portal { self.portal_files() } else { self.files(part) };
+                self.each_file(part, files, |_file, _content| Ok(())).await?;
+            }
+            Ok(())
+        })
     }
 
     fn objects(&self) -> Objects<'_> {

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use anyhow::{bail, ensure};
+use futures::future::LocalBoxFuture;
 use kvarter_api::Client;
 use kvarter_cluster::ShardId;
 use kvarter_conventions::portal_store::{self, VOTE_SEALED_KEY};
@@ -64,45 +65,48 @@ struct StoredBackup {
 
 /// Takes a backup, and deletes the backups that have expired. `local_us` is this machine's time, which is used as the
 /// backup's date only if the nodes run an earlier release.
-pub async fn take(
-    client: &Client,
-    vault: &Vault,
+pub fn take<'a>(
+    client: &'a Client,
+    vault: &'a Vault,
     local_us: i64,
-    options: &TakeOptions,
-    progress: &Progress,
-) -> anyhow::Result<Taken> {
-    ensure!(
-        options.included.is_empty() || vault.is_encrypted(),
-        "settings have secrets, so --include needs --key-file"
-    );
-    let marker = Marker::set(vault).await?;
-    let stored = marker.renew_during(Box::pin(store(client, vault, local_us, options, progress))).await;
-    let removed = marker.remove().await;
-    let StoredBackup { manifest, lists, mut inventory, confirmed_us, added, mut notes } = stored?;
-
-    let objects = Objects { vault, town: manifest.town(), progress };
-    remove_destroyed_keys(objects, &lists[&Part::Portal]).await?;
-    let is_new_day = inventory.manifests.last().is_some_and(|last| retention::day(last) != retention::day(&manifest));
-    let sweep = match removed {
-        Ok(_) if options.is_whole => Sweep::All,
-        Ok(store_us) if is_new_day => Sweep::Old { store_us },
-        Ok(_) => Sweep::Nothing,
-        Err(error) => {
-            notes.push(format!("warning: the backup could not remove its marker: {error:#}"));
-            Sweep::Nothing
-        }
-    };
-    let cleanup = Cleanup { objects, retention: options.retention, taken: manifest.number(), confirmed_us, sweep };
-    let undeleted = cleanup.run(&mut inventory).await?;
-    notes.extend(inventory.notes());
-    notes.extend(undeleted);
-    if manifest.began_us - confirmed_us > DAY_US {
-        notes.push(
-            "note: backups do not age while the cluster's time is not confirmed: see `kvarter doctor`".to_owned(),
+    options: &'a TakeOptions,
+    progress: &'a Progress,
+) -> LocalBoxFuture<'a, anyhow::Result<Taken>> {
+    Box::pin(async move {
+        ensure!(
+            options.included.is_empty() || vault.is_encrypted(),
+            "settings have secrets, so --include needs --key-file"
         );
-    }
-    let contents = contents::of(vault, &inventory.manifests, &manifest, &lists);
-    Ok(Taken { contents, added, has_failed_part: lists.values().any(|list| list.failure.is_some()), notes })
+        let marker = Marker::set(vault).await?;
+        let stored = marker.renew_during(Box::pin(store(client, vault, local_us, options, progress))).await;
+        let removed = marker.remove().await;
+        let StoredBackup { manifest, lists, mut inventory, confirmed_us, added, mut notes } = stored?;
+
+        let objects = Objects { vault, town: manifest.town(), progress };
+        remove_destroyed_keys(objects, &lists[&Part::Portal]).await?;
+        let is_new_day =
+            inventory.manifests.last().is_some_and(|last| retention::day(last) != retention::day(&manifest));
+        let sweep = match removed {
+            Ok(_) if options.is_whole => Sweep::All,
+            Ok(store_us) if is_new_day => Sweep::Old { store_us },
+            Ok(_) => Sweep::Nothing,
+            Err(error) => {
+                notes.push(format!("warning: the backup could not remove its marker: {error:#}"));
+                Sweep::Nothing
+            }
+        };
+        let cleanup = Cleanup { objects, retention: options.retention, taken: manifest.number(), confirmed_us, sweep };
+        let undeleted = cleanup.run(&mut inventory).await?;
+        notes.extend(inventory.notes());
+        notes.extend(undeleted);
+        if manifest.began_us - confirmed_us > DAY_US {
+            notes.push(
+                "note: backups do not age while the cluster's time is not confirmed: see `kvarter doctor`".to_owned(),
+            );
+        }
+        let contents = contents::of(vault, &inventory.manifests, &manifest, &lists);
+        Ok(Taken { contents, added, has_failed_part: lists.values().any(|list| list.failure.is_some()), notes })
+    })
 }
 
 async fn store(

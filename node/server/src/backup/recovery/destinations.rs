@@ -8,6 +8,7 @@ use std::path::Path;
 use anyhow::{Context as _, bail};
 use bytes::Bytes;
 use futures::TryStreamExt as _;
+use futures::future::LocalBoxFuture;
 use kvarter_cluster::{LEFT_OUT, LogIndex, MetaBackup, ShardId, backup_file};
 use kvarter_conventions::portal_store::{self, TOWN, VOTES};
 use kvarter_history::{file_name, footer_of, range};
@@ -64,11 +65,17 @@ impl Recovery {
 
     /// Prepares a stopped node to start from the restored state. Returns the directory to which its earlier data was
     /// moved, if it had any.
-    pub async fn fill_node(&mut self, data_dir: &Path, now_us: i64) -> anyhow::Result<Option<std::path::PathBuf>> {
-        let staging = self.stage(data_dir).await?;
-        let replaced = staging::move_aside(data_dir, now_us)?;
-        staging.commit()?;
-        Ok(replaced)
+    pub fn fill_node<'a>(
+        &'a mut self,
+        data_dir: &'a Path,
+        now_us: i64,
+    ) -> LocalBoxFuture<'a, anyhow::Result<Option<std::path::PathBuf>>> {
+        Box::pin(async move {
+            let staging = self.stage(data_dir).await?;
+            let replaced = staging::move_aside(data_dir, now_us)?;
+            staging.commit()?;
+            Ok(replaced)
+        })
     }
 
     /// Stages a shard's history files up to the end of the restored state. The last file is cut if necessary, and
@@ -117,41 +124,49 @@ impl Recovery {
     }
 
     /// Adds the files that the portal's store lacks, except those that were deleted on purpose. Deletes nothing.
-    pub async fn fill_portal_store(&mut self, place: &str) -> anyhow::Result<()> {
-        if !place.contains("://") {
-            std::fs::create_dir_all(place).with_context(|| place.to_owned())?;
-            // Only the owner may read this directory, since it will hold the keys of votes.
-            DirBuilder::new().recursive(true).mode(0o700).create(Path::new(place).join(VOTES))?;
-        }
-        let store = Vault::open_plain(place)?;
-        store.put(TOWN, self.town.id.clone().into_bytes()).await?;
-        let present: BTreeSet<_> = store.objects("").await?.into_iter().map(|object| object.name).collect();
-        let mut files = self.portal_files();
-        files.retain(|file| !present.contains(&file.path) && !present.contains(&portal_store::tombstone(&file.path)));
-        let mut damaged = Vec::new();
-        let mut contents = Box::pin(self.objects().read(Part::Portal, files));
-        while let Some((file, content)) = contents.try_next().await? {
-            match content {
-                Some(content) => store.put(&file.path, content).await?,
-                None => damaged.push(file),
+    pub fn fill_portal_store<'a>(&'a mut self, place: &'a str) -> LocalBoxFuture<'a, anyhow::Result<()>> {
+        Box::pin(async move {
+            if !place.contains("://") {
+                std::fs::create_dir_all(place).with_context(|| place.to_owned())?;
+                // Only the owner may read this directory, since it will hold the keys of votes.
+                DirBuilder::new().recursive(true).mode(0o700).create(Path::new(place).join(VOTES))?;
             }
-        }
-        drop(contents);
-        self.note_damage(Part::Portal, &damaged);
-        Ok(())
+            let store = Vault::open_plain(place)?;
+            store.put(TOWN, self.town.id.clone().into_bytes()).await?;
+            let present: BTreeSet<_> = store.objects("").await?.into_iter().map(|object| object.name).collect();
+            let mut files = self.portal_files();
+            files.retain(|file| {
+                !present.contains(&file.path) && !present.contains(&portal_store::tombstone(&file.path))
+            });
+            let mut damaged = Vec::new();
+            let mut contents = Box::pin(self.objects().read(Part::Portal, files));
+            while let Some((file, content)) = contents.try_next().await? {
+                match content {
+                    Some(content) => store.put(&file.path, content).await?,
+                    None => damaged.push(file),
+                }
+            }
+            drop(contents);
+            self.note_damage(Part::Portal, &damaged);
+            Ok(())
+        })
     }
 
     /// Writes each settings file below `directory`, under its original path. Only the owner can read the files.
-    pub async fn fill_settings(&mut self, directory: &Path) -> anyhow::Result<()> {
-        if !self.lists.contains_key(&Part::Settings) {
-            let town = self.choice.main().town();
-            let other = self.manifests.iter().rfind(|it| it.town() == town && it.lists.contains_key(&Part::Settings));
-            let other = other.context("no backup of this town has settings")?;
-            let mut lists = self.objects().lists(&other.lists).await?;
-            self.notes.push(format!("The settings are from {}, the last backup that has any.", time(other.began_us)));
-            self.lists.extend(lists.remove_entry(&Part::Settings));
-        }
-        let write = |file: &File, content: Vec<u8>| staging::write_file(&directory.join(&file.path), &content);
-        self.each_file(Part::Settings, self.files(Part::Settings), write).await
+    pub fn fill_settings<'a>(&'a mut self, directory: &'a Path) -> LocalBoxFuture<'a, anyhow::Result<()>> {
+        Box::pin(async move {
+            if !self.lists.contains_key(&Part::Settings) {
+                let town = self.choice.main().town();
+                let other =
+                    self.manifests.iter().rfind(|it| it.town() == town && it.lists.contains_key(&Part::Settings));
+                let other = other.context("no backup of this town has settings")?;
+                let mut lists = self.objects().lists(&other.lists).await?;
+                self.notes
+                    .push(format!("The settings are from {}, the last backup that has any.", time(other.began_us)));
+                self.lists.extend(lists.remove_entry(&Part::Settings));
+            }
+            let write = |file: &File, content: Vec<u8>| staging::write_file(&directory.join(&file.path), &content);
+            self.each_file(Part::Settings, self.files(Part::Settings), write).await
+        })
     }
 }
