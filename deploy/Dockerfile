@@ -11,7 +11,7 @@ RUN cargo build --locked --profile dist --package kvarter-chaos --package kvarte
     && BUILT=target/dist deploy/image --root /tools kvarter-chaos kvarter-sim kvarter
 
 FROM scratch AS base
-LABEL org.opencontainers.image.title=kvarter org.opencontainers.image.version=0.2.0 org.opencontainers.image.licenses=Apache-2.0
+LABEL org.opencontainers.image.title=kvarter org.opencontainers.image.version=0.3.0 org.opencontainers.image.licenses=Apache-2.0
 USER 10001:10001
 
 FROM base AS tools
