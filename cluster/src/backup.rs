@@ -134,7 +134,8 @@ fn payloads(entries: Vec<raft::Entry>) -> impl Iterator<Item = (LogIndex, Bytes)
     })
 }
 
-/// The backup of the meta group, whose documents can be changed before a cluster starts from it.
+/// The backup of the meta group. The application's data in it (`documents`) can be changed before a cluster starts from
+/// it.
 pub struct MetaBackup {
     pub documents: BTreeMap<String, Bytes>,
     header: wire::SnapshotHeader,

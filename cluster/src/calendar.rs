@@ -76,8 +76,9 @@ impl Calendar {
         Self { wall, state }
     }
 
-    /// Returns the confirmed time: data that was due by then may be deleted, erased or counted. It is never later than
-    /// the cluster's time, and is zero just after a start, until the node has the meta group's time record.
+    /// Returns the latest time that enough nodes' clocks, or an operator, have confirmed: data that was due by then may
+    /// be deleted, erased or counted. It is never later than the cluster's time, and is zero just after a start, until
+    /// the node has read the meta group's time record.
     pub fn confirmed(&self) -> Timestamp {
         self.now_and_confirmed().1
     }
@@ -90,8 +91,8 @@ impl Calendar {
         (Timestamp(now_us), Timestamp(state.confirmed_us(now_us, at)))
     }
 
-    /// Returns the cluster's time if it is reliable enough to conclude that later stored timestamps are wrong. Returns
-    /// `None` just after a start, and just after the clocks have jumped.
+    /// Returns the cluster's time if it is reliable enough to treat stored timestamps that lie after it as wrong.
+    /// Returns `None` just after a start, and just after the clocks have jumped.
     pub fn settled(&self) -> Option<Timestamp> {
         let state = self.state.lock();
         let is_settled = matches!(state.trust, Trust::Followed | Trust::Confirmed);
@@ -138,7 +139,8 @@ impl Calendar {
     }
 
     /// Creates the first time record of a cluster that has none, if enough clocks agree. `stored` is the latest
-    /// timestamp in the node's data, which a node restored from a backup has although it never ran.
+    /// timestamp in the node's data. It stands in for the time of the last run on a node that was just restored from a
+    /// backup.
     pub(crate) fn begin_record(&self, clocks_us: &[i64], stored: Option<Timestamp>) {
         self.state.lock().begin_record(clocks_us, stored.map(|time| time.0));
     }

@@ -177,7 +177,8 @@ impl Cluster {
         self.core.node()
     }
 
-    /// Returns the node's ports. Their clock is the [`Calendar`], not the machine's wall clock.
+    /// Returns the node's interfaces to clock, randomness, network and disk. The clock is the [`Calendar`], the time on
+    /// which the nodes agree, and not the machine's wall clock.
     pub fn ports(&self) -> &Ports {
         &self.core.ports
     }
@@ -204,8 +205,8 @@ impl Cluster {
         Box::pin(self.core.meta_client.read())
     }
 
-    /// Whether the cluster version is about to rise: no operator holds it, and all members answer and support a higher
-    /// one.
+    /// Whether the cluster version is about to rise: no operator has pinned it, and all members answer and support a
+    /// higher one.
     pub fn is_version_rising(&self, meta: &MetaView) -> bool {
         meta.next_version(|node| self.core.peers.version(node)).is_some()
     }
@@ -232,8 +233,8 @@ impl Cluster {
         })
     }
 
-    /// Stores documents (`None` removes one), all or none, and returns the new version. Refused unless the current
-    /// version is `expected_version`.
+    /// Atomically stores application data (documents) by key in the meta group, and returns the new version of the
+    /// documents. `None` removes a key. Fails if `expected_version` is given and is not the current version.
     pub fn put_documents(
         &self,
         documents: Vec<(String, Option<Bytes>)>,
@@ -381,7 +382,8 @@ impl Cluster {
         self.core.peers.set_drained(is_drained || self.core.draining.is_cancelled());
     }
 
-    /// Returns the confirmed time: data that was due by then may be deleted, erased or counted.
+    /// Returns the latest time that enough nodes' clocks, or an operator, have confirmed. Use it for irreversible
+    /// actions: data that was due by then may be deleted, erased or counted.
     pub fn confirmed_time(&self) -> Timestamp {
         self.calendar().confirmed()
     }

@@ -60,13 +60,13 @@ struct Group {
     log: GroupLog,
     stored: Stored,
     term: u64,
-    /// The terms of all committed entries, from index 1 on; 0 represents the empty start.
+    /// The term of each committed entry, by index. Element 0 is a placeholder, since entries start at index 1.
     truth: Vec<u64>,
     /// Index of the checkpoint.
     checkpoint: Option<u64>,
 }
 
-/// The expected content of a store for all groups after this number of operations.
+/// What a store should contain for all groups once `operations` disk operations have run.
 struct Expected<T> {
     operations: usize,
     /// Whether this content was acknowledged as durable, together with everything before it.

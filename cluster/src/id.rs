@@ -78,10 +78,10 @@ macro_rules! random_id {
 }
 
 random_id!(
-    /// Identity of a data directory, drawn when it is created.
+    /// The random id of a data directory, generated when the directory is created.
     DiskId
 );
 random_id!(
-    /// Identity of a cluster, drawn when it is formed.
+    /// The random id of a cluster, generated when the cluster is formed.
     ClusterId
 );

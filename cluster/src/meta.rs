@@ -36,13 +36,14 @@ pub(crate) const VERSION_NAMES: u32 = 7;
 pub(crate) const SCRUB_VERSION: u32 = 9;
 /// From this cluster version on, checkpoints are written through a journal.
 pub(crate) const JOURNAL_VERSION: u32 = 10;
-/// From this cluster version on, the meta group stores a time record.
+/// From this cluster version on, the meta group stores the last time on which the clocks agreed, to detect clock jumps.
 pub(crate) const TIME_VERSION: u32 = 11;
 /// From this cluster version on, a node's record includes the name of its machine.
 pub(crate) const MACHINE_VERSION: u32 = 11;
 
-/// The cluster version does not rise while a document with this key exists. It is an ordinary document, so programs
-/// that predate upgrade holds can store it too. See `node/docs/decisions/upgrade-hold.md`.
+/// The key under which an operator's hold on upgrades is stored in the meta group's `documents`. The cluster version
+/// does not rise while it exists. It is an ordinary document, so programs that predate upgrade holds can store it too.
+/// See `node/docs/decisions/upgrade-hold.md`.
 const HOLD_DOCUMENT: &str = "kinds/upgrade_hold";
 
 /// The `expect` message for fields that `apply` decodes, and that were validated when their entry was decoded.
@@ -69,7 +70,7 @@ pub struct NodeRecord {
     pub is_lost: bool,
 }
 
-/// The state of a shard's move to its placement.
+/// How far a shard's replicas are from the nodes that are planned for them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Phase {
     /// The shard is new, and its group has not started on its initial replicas yet.
@@ -122,7 +123,7 @@ pub struct MetaView {
     pub removed: BTreeMap<NodeId, DiskId>,
     pub shards: BTreeMap<ShardId, ShardRecord>,
     pub districts: BTreeMap<String, ShardId>,
-    /// Documents of the application by key.
+    /// The application's cluster-wide data, as opaque values (documents) by key.
     pub documents: BTreeMap<String, Bytes>,
     /// Increases with every change of `documents`.
     pub documents_version: u64,
@@ -144,7 +145,8 @@ pub enum MetaError {
     /// The change may or may not have been applied.
     #[error("whether the change of the meta group commits is unknown")]
     Unknown,
-    /// The documents no longer have the expected version. The change was certainly not applied.
+    /// The application's data in the meta group (its documents) no longer has the expected version. The change was
+    /// certainly not applied.
     #[error("the documents changed meanwhile")]
     Conflict,
     /// The named item does not exist. The change was certainly not applied.
@@ -169,7 +171,7 @@ impl MetaView {
         self.version.max(1)
     }
 
-    /// Whether an operator holds the version, so that nodes can return to an older program.
+    /// Whether an operator has pinned the cluster version, so that nodes can still be downgraded to an older program.
     pub fn is_version_held(&self) -> bool {
         self.documents.contains_key(HOLD_DOCUMENT)
     }
@@ -180,7 +182,7 @@ impl MetaView {
     }
 
     /// Returns the version to which the cluster can be raised, given the highest one that each member supports. Returns
-    /// `None` if an operator holds the version, or if some member's version is unknown or not higher.
+    /// `None` if an operator has pinned the version, or if some member's version is unknown or not higher.
     pub(crate) fn next_version(&self, known: impl Fn(NodeId) -> Option<u32>) -> Option<u32> {
         let lowest = self.nodes.keys().map(|node| known(*node).unwrap_or(0)).min()?;
         (lowest > self.version() && !self.is_version_held()).then_some(lowest)
@@ -272,7 +274,7 @@ impl MetaView {
             }
             Some(Change::VersionRaised(raised)) => self.version = self.version().max(raised.version),
             Some(Change::TimeRecorded(recorded)) => self.time = recorded.record,
-            // A second `Formed` came too late and changes nothing.
+            // Ignore a second `Formed` entry, since the cluster already exists.
             Some(Change::Formed(_)) | None => {}
         }
     }

@@ -55,8 +55,9 @@ const PING_INTERVAL: Duration = Duration::from_secs(1);
 const PING_TIMEOUT: Duration = Duration::from_secs(2);
 /// Timeout of a request to join. It is longer than the meta group may take to admit a node.
 const JOIN_TIMEOUT: Duration = Duration::from_secs(7);
-/// How long a connection remembers a cancelled call, so that its late answer disturbs no other call. In effect it never
-/// forgets, because HTTP/2 measures this with the machine's clock, which a simulation cannot control.
+/// How long a connection remembers a cancelled call, so that its late answer disturbs no other call. The time is so
+/// long that it practically never runs out: the HTTP/2 library measures it with the real clock, which would make
+/// simulations nondeterministic.
 const GIVEN_UP_KEPT: Duration = Duration::from_hours(24);
 const GIVEN_UP_CALLS_MAX: usize = 50;
 /// A node that answered within this time counts as reachable.

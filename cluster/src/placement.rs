@@ -26,8 +26,8 @@ pub(crate) use plan::next_placement;
 pub(crate) use step::{Goal, Group, Step, next_step};
 pub(crate) use voters::meta_voters;
 
-/// A shard's weight rises by one for each this many bytes of state, which is about 80,000 devices. Smaller differences
-/// are not worth a move.
+/// A shard's weight in load balancing rises by one per this many bytes of state, which is about 80,000 devices. Smaller
+/// differences are not worth a move.
 const WEIGHT_BYTES: u64 = 64 << 20;
 
 /// A node as a possible place for replicas.

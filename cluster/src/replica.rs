@@ -35,8 +35,8 @@ const REPLAY_BYTES_MAX: u64 = 4 << 20;
 const LOG_PER_CHECKPOINT: u64 = 4;
 /// The fixed cost of replaying one entry, expressed as the bytes of payload that take equally long.
 const REPLAY_ENTRY_BYTES: u64 = 2 << 10;
-/// Readers of the feed store their cursors within this time, after which they no longer need the entries that they have
-/// read.
+/// Readers of the log (the feed) process new entries and store their cursors within this time. Older entries are
+/// therefore assumed to be no longer needed.
 const RECENT: Duration = Duration::from_secs(60);
 
 /// The state of one replica, shared by the Raft core, readers and the checkpoint.
@@ -260,8 +260,8 @@ impl Replica {
             Position { last: meta.last_log_id, membership: meta.last_membership, ..self.position.lock().clone() };
         let index = position.last.map_or(LogIndex(0), |last| LogIndex(last.index()));
         self.store(position.clone(), Arc::clone(&state), Occasion::Installed).await?;
-        // Set this before readers can see the new index, because the local log's entries up to that index may never
-        // have been committed.
+        // Block reads of the local log up to the snapshot's index before publishing that index. Otherwise a reader
+        // could get local entries that were never committed.
         self.installed_end.store(index.0 + 1, Ordering::SeqCst);
         *self.installed_at.lock() = Some(Instant::now());
         let mut current = self.position.lock();
@@ -313,7 +313,8 @@ impl Replica {
         let written = off_threads(&*storage, move || {
             let write = |since| checkpoints.write(shard, position.last, &position.membership, &state.pages(), since);
             match occasion {
-                // Write with low priority, since all replicas reach a due checkpoint at the same time.
+                // Write with low priority. All replicas write this checkpoint at about the same time, so it could slow
+                // down a whole quorum.
                 Occasion::Due => in_no_hurry(&*checkpoints.storage, || write(position.checkpoint)),
                 Occasion::Installed => write(None).and_then(|written| checkpoints.merge().map(|()| written)),
             }

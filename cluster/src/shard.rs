@@ -46,7 +46,7 @@ pub enum ProposeError {
     Unknown { shard: ShardId },
 }
 
-/// Why a read could not be confirmed.
+/// Why a read failed: this node could not confirm that it leads the shard.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ReadError {
     #[error("{shard} is not led by this node")]
@@ -64,7 +64,7 @@ pub struct ShardHandle {
     pub(crate) replica: Arc<Replica>,
     pub(crate) log: GroupLog,
     pub(crate) leadership: watch::Receiver<Leadership>,
-    /// Longest wait for a proposal or a confirmation.
+    /// Longest wait for a proposal to commit, or for a quorum to confirm the leadership before a read.
     pub(crate) outcome_timeout: Duration,
 }
 
@@ -111,8 +111,9 @@ impl ShardHandle {
             let outcome = async {
                 loop {
                     match self.write(term, payload.clone()).await {
-                        // Retry while this node still leads. Raft refuses writes while the lease is expired, as just
-                        // after an election, or during a handover, but the node may remain the leader.
+                        // Retry while this node still leads. Raft also refuses writes during a handover, and while the
+                        // leader has no valid lease, as just after an election. In both cases the node may remain the
+                        // leader.
                         Err(ProposeError::NotLeader { .. }) if leads() => tokio::time::sleep(CONFIRM_INTERVAL).await,
                         outcome => return outcome,
                     }
@@ -196,7 +197,7 @@ impl ShardHandle {
         self.replica.staleness()
     }
 
-    /// Records when this node was last confirmed as leader.
+    /// Records when a quorum last confirmed this node as leader, since the replica's staleness counts from then.
     fn record_quorum_confirmation(&self) {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
@@ -221,7 +222,7 @@ impl ShardHandle {
         FeedReader::new(self.shard, Arc::clone(&self.replica), self.log.clone(), after)
     }
 
-    /// First index from which the feed can be read on this replica.
+    /// The first log index that a reader of committed entries (the feed) can still get from this replica.
     pub fn first_index(&self) -> LogIndex {
         first_index(&self.replica, &self.log)
     }

@@ -17,8 +17,8 @@ pub trait StateMachine: Clone + Default + Send + Sync + 'static {
     /// order.
     fn apply(&mut self, index: LogIndex, entry: &Self::Entry);
 
-    /// Returns the last entry that all feed readers with a cursor in this state have read, or `None` if there are no
-    /// such readers. Retention keeps later entries up to twice as long as others.
+    /// Returns the index up to which all readers of the log have read, if they keep their cursors in this state.
+    /// Returns `None` if there are no such readers. Unread entries are retained for up to twice the normal retention.
     fn read_by_all(&self) -> Option<LogIndex> {
         None
     }

@@ -169,8 +169,8 @@ async fn a_reopened_log_has_its_entries_votes_truncations_purges_and_samples() {
     assert_eq!(log.limited_get_log_entries(3, 7).await.unwrap().len(), 4);
     assert_eq!(log.limited_get_log_entries(2, 7).await.unwrap(), vec![], "a follower would get a log with a hole");
     assert_eq!(log.samples(), b"samples");
-    // A snapshot beyond the log's end removes all entries. Vote and samples stay, and the log continues after the
-    // snapshot.
+    // Purging beyond the log's end, as after installing a snapshot, removes all entries. The vote and the retention
+    // samples stay, and the log continues after the snapshot.
     log.purge(log_id(2, 100)).await.unwrap();
     append(&mut log, vec![entry(2, 101, b"third")]).await;
 
@@ -220,8 +220,8 @@ async fn a_purge_up_to_a_newer_term_also_removes_later_entries_of_the_old_term()
 
 const ACKNOWLEDGED: &[u8] = b"acknowledged";
 
-/// The directory of a store that acknowledged three rounds, copied while the store is still open, like that of a killed
-/// process.
+/// Returns a directory as a killed process would leave it: a copy of a store that is still open, and has acknowledged
+/// three writes.
 async fn killed_store() -> TempDir {
     let directory = tempfile::tempdir().unwrap();
     let (store, mut log) = open(&directory);

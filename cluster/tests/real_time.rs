@@ -24,7 +24,8 @@ use test_harness::TestCluster;
 const SHARD: ShardId = ShardId(1);
 
 fn on_real_disk(nodes: u64, shards: u32) -> TestCluster {
-    // A failing disk ends the process, and its reason must be visible although no test has failed.
+    // Print disk errors straight to stderr. A failing disk aborts the process, so captured test output would never show
+    // the reason.
     let reasons = tracing_subscriber::fmt().with_env_filter("kvarter_cluster::ports::disk=error");
     drop(reasons.with_writer(std::io::stderr).try_init());
     let mut cluster = TestCluster::new(nodes, shards);

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use crate::wire::TimeRecord;
 
-/// If all clocks jump by more than this, the new time needs a confirmation. A long outage of the whole cluster looks
-/// the same as such a jump.
+/// If all clocks jump by more than this, no data is destroyed until an operator confirms the new time or, after a jump
+/// forward, `JUMP_WAIT` has passed. A long outage of the whole cluster looks the same as such a jump.
 const JUMP_MAX: Duration = Duration::from_hours(24);
 /// A jump forward is confirmed automatically once the cluster has run for this long since the jump.
 const JUMP_WAIT: Duration = Duration::from_hours(72);
@@ -31,7 +31,8 @@ impl TimeRecord {
         self.waited_us += time_us;
     }
 
-    /// Records that enough clocks show `time_us`, and returns whether that time is now confirmed.
+    /// Records that enough clocks show `time_us`, and returns whether that time may be used to destroy data. After a
+    /// large jump forward, that needs a waiting period.
     pub(super) fn witness(&mut self, time_us: i64) -> bool {
         let jump_us = time_us.saturating_sub(self.earliest_us);
         if is_jump(self.jump_us, jump_us) {
@@ -46,7 +47,8 @@ impl TimeRecord {
         is_confirmed
     }
 
-    /// The cluster's time when the clocks show `time_us`.
+    /// Returns the cluster's time when the clocks show `time_us`. That is the same time, except that a large jump back
+    /// is not followed.
     pub(super) fn followed_us(&self, time_us: i64) -> i64 {
         if is_jump(self.earliest_us, time_us) { time_us.max(self.earliest_us) } else { time_us }
     }

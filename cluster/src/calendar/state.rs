@@ -10,21 +10,22 @@ use crate::wire::TimeRecord;
 
 /// How long a jump of the clocks is ignored, because the clocks of a cluster are not all set at the same moment.
 const DOUBT: Duration = Duration::from_secs(10);
-/// At most this much of the time between two clock comparisons counts as running time. A longer gap means that the
-/// process was suspended.
+/// At most this much of the time between two clock comparisons counts as time for which the cluster has run. A longer
+/// gap means that the process was suspended.
 const STEP_MAX_US: i64 = MINUTE_US;
 
 /// How far this node can rely on its value of the cluster's time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Trust {
-    /// The node has no time record yet, or knows no clock but its own. It follows the result of each clock comparison
-    /// at once.
+    /// The node has not read the meta group's time record yet, or knows no clock but its own. It adopts the result of
+    /// each clock comparison at once, even a jump.
     Provisional,
     /// The clocks have just jumped. For now the cluster's time ignores them and advances with the monotonic clock.
     Doubting {
         since: Instant,
     },
-    /// The cluster's time is in use but not confirmed, so no data may be destroyed because of it.
+    /// The node uses the time that the clocks show, but neither enough clocks nor an operator have confirmed it. No
+    /// data may be destroyed because of it.
     Followed,
     Confirmed,
 }
@@ -63,7 +64,8 @@ impl State {
         if wall_us.abs_diff(expected_us) <= FAR_US { wall_us } else { expected_us }
     }
 
-    /// Returns the confirmed time, which is zero until the node has the cluster's time record.
+    /// Returns the latest time that enough clocks or an operator have confirmed, up to which data may be destroyed. It
+    /// is zero until the node has read the meta group's time record.
     pub(super) fn confirmed_us(&self, now_us: i64, at: Instant) -> i64 {
         match self.record {
             None => 0,
@@ -72,8 +74,9 @@ impl State {
         }
     }
 
-    /// Creates the first time record once enough clocks agree. The time of the node's stored data is used only if it is
-    /// earlier than the clocks, because older programs stored whatever their clock showed.
+    /// Creates the cluster's first time record once enough clocks agree. The record starts at the node's last run, or
+    /// else at its latest stored timestamp. It never starts later than the clocks, because older programs stored
+    /// timestamps from unchecked clocks.
     pub(super) fn begin_record(&mut self, clocks_us: &[i64], stored_us: Option<i64>) {
         let Vote { time_us, is_split, witnesses } = vote(clocks_us, i64::MIN);
         if self.record.is_none() && !is_split && witnesses >= self.witnesses_min {

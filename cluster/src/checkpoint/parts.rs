@@ -20,7 +20,7 @@ pub(super) const PART_PREFIX: u8 = b'p';
 pub(super) struct Parts(BTreeMap<(PageId, u16), Part>);
 
 struct Part {
-    /// This part's contribution to the sum in the checkpoint's header.
+    /// This part's contribution to the overall checksum in the checkpoint's header.
     sum: u64,
     bytes: u64,
 }
@@ -56,7 +56,7 @@ impl Parts {
         removed.map(|((id, number), _)| (key(id, number), None)).collect()
     }
 
-    /// The sum over the keys and checksums of all parts.
+    /// Returns the checkpoint's overall checksum: the sum of a hash of each part's key and checksum.
     pub(super) fn sum(&self) -> u64 {
         self.0.values().fold(0, |sum, part| sum.wrapping_add(part.sum))
     }

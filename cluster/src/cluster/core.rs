@@ -84,8 +84,9 @@ impl Core {
         if identity.cluster.is_some() && !log.has_vote(ShardId::META) {
             return Err(LogError::Gone { path: log_directory.display().to_string() }.into());
         }
-        // The new count of starts must be durable before this process contacts a peer. It is written only now, because
-        // the log is locked and all disk space that can be freed has been freed.
+        // The new start count must be durable before this process contacts a peer, since peers use it to tell a node's
+        // processes apart. It is not written earlier, because only now is the log locked against a second process, and
+        // space freed on a full disk.
         identity.starts += 1;
         identity::write(&*ports.storage, &config.data_dir, &identity)?;
         let checkpoints = open_checkpoints(&ports, &state_directory, disk.is_full)?;

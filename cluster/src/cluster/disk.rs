@@ -68,8 +68,8 @@ pub(super) fn prepare(storage: &dyn Storage, config: &ClusterConfig) -> io::Resu
         storage.remove(&ballast)?;
         storage.sync_directory(directory)?;
         tracing::error!(?state, "the disk is full: the ballast is deleted, so that the log can be purged");
-        // Report the disk as full even if the new measurement disagrees: the freed space is reserved for purging the
-        // log.
+        // Report the disk as full even if deleting the ballast file has freed enough space, since that space is
+        // reserved for purging the log.
         let state = measure()?;
         return Ok(DiskState { is_full: true, ..state });
     }
@@ -77,7 +77,7 @@ pub(super) fn prepare(storage: &dyn Storage, config: &ClusterConfig) -> io::Resu
     measure()
 }
 
-/// Creates the ballast file if it is missing and the disk has enough free space.
+/// Creates the ballast (a file that reserves disk space for emergencies) if it is missing and enough space is free.
 fn lay_ballast(storage: &dyn Storage, config: &ClusterConfig, state: DiskState) -> io::Result<()> {
     let (bytes, path) = (config.ballast_bytes, config.data_dir.join("ballast"));
     let least = state.total_bytes / 100 * (u64::from(config.disk_free_min_percent) + HYSTERESIS_PERCENT);
@@ -139,8 +139,8 @@ pub(super) async fn watch_syncs(core: Arc<Core>) {
     }
 }
 
-/// Whether a sync has hung for too long. The previous check must have seen it hang too. If it did not, the whole
-/// process was suspended, and the sync is about to return.
+/// Whether a sync has hung for too long. The previous check must have seen it hang too. Otherwise the long wait means
+/// that the whole process was suspended, not that the disk hangs.
 fn has_timed_out(pending_before: Duration, pending: Duration, timeout: Duration) -> bool {
     pending > timeout && pending_before > timeout / 2
 }

@@ -23,7 +23,8 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(200);
 const INITIALIZE_STAGGER: Duration = Duration::from_secs(5);
 const RESTORE_PAUSE: Duration = Duration::from_secs(5);
 
-/// Returns once the meta group's state is known here, the cluster has its version, and this node's shards are open.
+/// Joins or forms the cluster. Returns once this node has the meta group's state, the cluster version is set, and this
+/// node's shards are open.
 pub(super) async fn join_or_form(core: &Arc<Core>) -> Result<(), StartError> {
     core.spawn(form(Arc::clone(core)));
     core.spawn(publish_meta(Arc::clone(core)));

@@ -166,7 +166,7 @@ async fn move_meta(core: &Core) {
     }
 }
 
-/// Raises the cluster's version to the highest one that all members support, unless it is held.
+/// Raises the cluster's version to the highest one that all members support, unless an operator has pinned it.
 pub(super) async fn raise_version(core: &Core, view: &MetaView, supported: impl Fn(NodeId) -> Option<u32>) {
     if let Some(version) = view.next_version(supported) {
         let nodes = view.nodes.keys().map(|node| node.0).collect();

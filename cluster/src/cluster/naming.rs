@@ -164,8 +164,8 @@ pub(super) async fn drop_what_is_left(log: &LogStore, checkpoints: &CheckpointSt
 pub(super) async fn report_location(core: Arc<Core>) {
     let mut views = core.meta_view.subscribe();
     loop {
-        // Leave the check of the cluster version to the leader: this node receives no entries while its recorded
-        // address is wrong.
+        // Do not check here whether the cluster version allows this change, but leave that to the leader. The local
+        // version may be outdated, since this node receives no entries while its recorded address is wrong.
         let is_wrong = is_outdated(&views.borrow_and_update(), core.node(), &core.config);
         if is_wrong {
             let node = wire::Identity { machine: core.config.machine.clone(), ..core.peers.identity() };

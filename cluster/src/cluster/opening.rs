@@ -63,8 +63,8 @@ impl Stored {
         backup::restore(&self.replica, &mut self.log, directory, replicas).await
     }
 
-    /// Whether the log continues from the state. It does not if the checkpoint is lost or damaged and the log is
-    /// purged.
+    /// Whether the log continues from the checkpointed state without a gap. There is a gap if the checkpoint was lost
+    /// or damaged after old log entries were purged.
     pub(super) fn is_whole(&self) -> bool {
         self.replica.last().map(|last| last.index()) >= self.log.purged().map(|purged| purged.index())
     }
@@ -82,8 +82,8 @@ impl Opening {
         Ok(Stored { shard, log, replica })
     }
 
-    /// Fetches the state that `stored` lacks from another of its `replicas`. Asks them without limit until one sends
-    /// it, since the replica cannot reconstruct the state alone. The local log and vote are kept.
+    /// Fetches the state that `stored` lacks from another of its `replicas`. Retries for ever, since the replica cannot
+    /// reconstruct the state alone. The local log and vote are kept.
     pub(super) async fn complete(&self, stored: &Stored, replicas: &[NodeId]) {
         let shard = stored.shard;
         let applied_min = LogIndex(stored.log.purged().map_or(0, |purged| purged.index()));
@@ -110,8 +110,9 @@ impl Opening {
         let Stored { shard, mut log, replica } = stored;
         let raft_error = |reason: String| StartError::Raft { reason };
         if let Some(last) = replica.last().filter(|_| log.last() < replica.last()) {
-            // The state came from a peer and is ahead of the log: the log's entries are in it, or were never committed.
-            // The Raft core would also purge a shorter log, but would refuse one with another entry at that index.
+            // The state came from a peer and is ahead of the log, so purge the log: its entries are either included in
+            // the state or were never committed. The Raft core would do that itself for a log that is merely shorter,
+            // but refuses to start on one with a conflicting entry at the state's index.
             log.purge(last).await.map_err(|error| raft_error(error.to_string()))?;
         }
         let reporter = FreshnessReporter::default();
@@ -139,8 +140,8 @@ impl Opening {
             match failure(&core).filter(|_| !stop.is_cancelled()) {
                 None => {}
                 Some(Fatal::Panicked) => storage.fail(&format!("the Raft core of {shard} panicked")),
-                // Do not end the process: an entry that stops this replica also stops all others, at every start. This
-                // way the other shards keep running.
+                // Do not end the process. An entry that stops this replica also stops the shard's other replicas, at
+                // every start, so exiting would take down all their nodes and the other shards with them.
                 Some(fatal) => tracing::error!(%shard, %fatal, "the replica has stopped: restart the node"),
             }
         });

@@ -19,7 +19,8 @@ pub(super) fn silence(core: &Core, shard: ShardId) -> Option<Duration> {
             let joint = metrics.membership_config.membership().get_joint_config();
             joint.iter().map(|voters| voters.iter().copied().map(NodeId).collect()).collect()
         }
-        // A leader reports its leadership only while enough replicas answer.
+        // This node has no replica, but a peer reports that it leads the shard. A peer does that only while a quorum
+        // answers it.
         None if core.peers.leader(shard).is_some() => return None,
         None => vec![core.meta_view.borrow().shards.get(&shard)?.replicas.iter().copied().collect()],
     };

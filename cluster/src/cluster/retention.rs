@@ -64,7 +64,8 @@ impl Samples {
     }
 }
 
-/// Returns approximately when this node last ran: the time of its newest sample of the meta group.
+/// Returns approximately when this node last ran, from the newest sample of the meta group's applied index that it
+/// stored.
 pub(super) fn last_run(log: &LogStore) -> Option<Timestamp> {
     Some(Samples::decode(&log.samples(ShardId::META)?).ok()?.0.last()?.at)
 }

@@ -22,7 +22,7 @@ pub(super) const RETENTIONS_MAX: u32 = 4;
 /// Free space that copying the checkpoints needs, as a multiple of their size. The database's files are larger than
 /// their content.
 const SPACE_FACTOR: u64 = 3;
-/// A scrub that failed is repeated this many times in each retention period.
+/// A scrub that keeps failing is retried this many times per retention period.
 const ATTEMPTS: u32 = 16;
 /// Nodes are spread by their ids over this many start times in the retention period, so that they do not all scrub at
 /// once.
@@ -74,7 +74,8 @@ fn before_first(node: NodeId, now: Timestamp, age: Duration) -> Scrub {
     Scrub { at, closed: 0, copied_at: at }
 }
 
-/// Scrubs the log. Returns the number of the log file that this closed, which the next scrub deletes.
+/// Removes purged entries from the log's files. This also closes the current file and returns its number, so that the
+/// next scrub can delete it.
 async fn scrub_log(core: &Arc<Core>, closed_before: u64) -> Result<u64, String> {
     require_free_space(core, core.log.scrub_bytes_needed(), "the log").await?;
     core.log.scrub(closed_before).map_err(|error| error.to_string())

@@ -16,8 +16,8 @@ use super::{Core, upkeep};
 use crate::raft::Vote;
 use crate::{NodeId, ShardHandle};
 
-/// Delay before the first check of a node; it doubles with each check, since a dying process closes its sockets one
-/// after the other.
+/// Delay before the first check whether a leader's process has died. It doubles with each further check. Several checks
+/// are needed, since a dying process closes its sockets one after the other.
 const CLOSING: Duration = Duration::from_millis(20);
 const CHECKS: u32 = 5;
 /// Followers stand for election one after the other, with this delay between them, so that votes are not split.

@@ -1,4 +1,5 @@
-//! Keeps the [`crate::Calendar`] of this node and the meta group's record of the time in step.
+//! Synchronises this node's [`crate::Calendar`] with the time record in the meta group, which serves to detect jumps of
+//! all clocks.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,13 +14,13 @@ use crate::wire::{TimeRecord, TimeRecorded};
 use crate::{MetaError, Timestamp};
 
 const INTERVAL: Duration = Duration::from_millis(500);
-/// The stored time record is renewed when it is this old. A crash therefore loses up to this much of the counted
-/// running time.
+/// The time record in the meta group is renewed when it is this old. The record counts how long the cluster has been
+/// running, and a crash loses up to this much of that count.
 const RECORD_AGE_US: u64 = MINUTE_US.unsigned_abs();
-/// A warning is logged after each run of this many failed renewals. Fewer failures in a row may be just a change of
-/// leader.
+/// A warning is logged each time that renewing the time record has failed this many times in a row. Fewer failures may
+/// be just a change of leader.
 const FAILURES_PER_WARNING: u64 = 20;
-/// An operator's confirmation is accepted only if the operator's time is this close to the nodes' clocks.
+/// An operator can confirm the time after a clock jump only by giving a time that is this close to the nodes' clocks.
 const CONFIRMATION_TOLERANCE: Duration = Duration::from_mins(10);
 
 /// Synchronises the calendar with the meta group's time record, as long as the node runs. `stored_time` is the latest
@@ -57,8 +58,8 @@ pub(super) async fn keep_record(core: Arc<Core>, stored_time: Option<Timestamp>)
         } else {
             failures = 0;
         }
-        // Wake up as soon as a new record is applied. Adopting it late would lose the running time that has passed
-        // since it was written.
+        // Wake up as soon as the meta group has a new time record. This node counts elapsed time from the moment at
+        // which it takes the record over, so any delay would be lost from the count.
         let deadline = Instant::now() + INTERVAL;
         while core.meta.meta().time == adopted {
             match tokio::time::timeout_at(deadline, applied.changed()).await {

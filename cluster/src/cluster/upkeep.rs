@@ -16,7 +16,7 @@ use crate::{LogIndex, NodeId, ShardHandle, ShardId, Timestamp};
 const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(1);
 const CHECKPOINT_TIMEOUT: Duration = Duration::from_secs(60);
 const RETENTION_INTERVAL: Duration = Duration::from_secs(10);
-/// A very short retention is checked this many times in each period.
+/// Minimum number of retention checks per retention period. This shortens the interval if the period is very short.
 const RETENTION_CHECKS_MIN: u32 = 8;
 /// Interval between retention checks while the disk is full.
 const RETENTION_INTERVAL_FULL: Duration = Duration::from_secs(2);
@@ -109,8 +109,8 @@ async fn retain(core: Arc<Core>) {
     let mut scrub_from = limits.now;
     loop {
         tokio::time::sleep(if is_full() { RETENTION_INTERVAL_FULL } else { interval }).await;
-        // Retention goes by running time instead of the confirmed time, so that erased values leave the files even
-        // while a clock jump awaits confirmation.
+        // Measure the age of entries with the monotonic clock. The cluster's confirmed time stands still after a jump
+        // of the wall clocks, and erased values must leave the files even then.
         let elapsed = seen.elapsed();
         seen += elapsed;
         let recorded = core.peers.calendar.record().map(|record| Timestamp(record.earliest_us));
@@ -169,7 +169,8 @@ async fn retain_group(group: &ShardHandle, limits: &Limits) {
             checkpoint_group(group).await;
         }
     } else if samples.older_than(limits.now, limits.age) > checkpoint {
-        // An idle group would never get a checkpoint by itself, and would keep its old entries and old state for ever.
+        // The log has expired entries after the last checkpoint, so write one to let them be purged. An idle group
+        // would otherwise keep its old entries and old state for ever.
         write_checkpoint(group).await;
     }
     let old = |times: u32| {
@@ -263,7 +264,7 @@ async fn follow_on_a_wrong_clock(core: Arc<Core>) {
 }
 
 /// Hands each leadership of this node to the reachable replica with the smallest lag. Returns when none is left and the
-/// other nodes know that: otherwise they would still call this node after its end, and wait for an unused address.
+/// other nodes know that. Otherwise they would still call this node after it has stopped, and wait for a timeout.
 pub(super) async fn give_up_leaders(core: &Core) {
     let mut given_up = Instant::now();
     loop {

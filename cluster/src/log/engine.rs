@@ -20,8 +20,8 @@ pub(crate) struct Sizes {
 }
 
 impl Sizes {
-    /// Returns limits for a log that retains `bytes`. The total is above the retention, so that the engine requests
-    /// compaction only of idle groups.
+    /// Returns limits for a log that retains `bytes`. The total leaves a quarter of headroom, so that the engine asks
+    /// to purge only idle groups, whose old entries keep a file in use.
     pub(crate) fn of_retention(bytes: u64) -> Self {
         Self { file: FILE_BYTES, all: bytes.max(2 * FILE_BYTES) * 5 / 4 }
     }
@@ -34,8 +34,9 @@ pub(super) fn config(directory: &Path, sizes: &Sizes) -> Option<Config> {
         // The entries are already compact, so compression would cost more than it saves.
         batch_compression_threshold: ReadableSize(0),
         target_file_size: ReadableSize(sizes.file),
-        // The engine fixes its threshold when it is opened, and never frees files that it keeps for reuse. So
-        // `LogStore::purge_files` decides when files are deleted, and `Files` keeps some.
+        // Set the engine's threshold low, and turn its reuse of files off: it can neither change the threshold later
+        // nor free the reused files. Instead `LogStore::purge_files` decides when files are deleted, and `Files` keeps
+        // some for reuse.
         purge_threshold: ReadableSize(sizes.file),
         purge_rewrite_threshold: Some(ReadableSize((sizes.all / 10).max(sizes.file))),
         enable_log_recycle: false,

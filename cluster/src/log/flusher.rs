@@ -33,7 +33,8 @@ pub(super) const SAMPLES_KEY: &[u8] = b"samples";
 /// Index from which entries were truncated and not yet overwritten.
 pub(super) const TRUNCATED_KEY: &[u8] = b"truncated";
 
-/// A group id that no shard uses. The log stores the number of the last synced round and the last scrub under it.
+/// A group id that no shard uses. Under it the log stores its own records: the number of the last synced batch, and
+/// when the files were last scrubbed.
 pub(super) const ROUND_GROUP: u64 = u64::MAX;
 const ROUND_KEY: &[u8] = b"round";
 
@@ -112,7 +113,7 @@ impl FlusherSender {
     }
 }
 
-/// The number of the last synced round in the log.
+/// Returns the number of the last round (synced batch of writes) in the log.
 pub(super) fn last_round(engine: &LogEngine) -> u64 {
     let bytes = engine.get(ROUND_GROUP, ROUND_KEY);
     bytes.and_then(|bytes| bytes.try_into().ok()).map_or(0, u64::from_le_bytes)
@@ -249,7 +250,7 @@ struct Rounds {
     storage: Arc<dyn Storage>,
     engine: Arc<LogEngine>,
     mark: RoundMark,
-    /// Number of the last synced round.
+    /// Number of the last round (synced batch of writes).
     round: u64,
     notes: Arc<Mutex<Notes>>,
     done: Vec<Done>,

@@ -132,12 +132,14 @@ impl GroupLog {
         self.state.lock().tick = period;
     }
 
-    /// The last value of [`GroupLog::note_samples`]; empty before the first.
+    /// Returns the encoded samples of the group's applied index over time, as last stored with
+    /// [`GroupLog::note_samples`]. Empty if there are none.
     pub(crate) fn samples(&self) -> Vec<u8> {
         self.state.lock().samples.clone()
     }
 
-    /// Stores the group's applied index over time. A crash may lose the last samples.
+    /// Stores samples of the group's applied index over time, which give the age of its entries. A crash may lose the
+    /// last samples.
     pub(crate) fn note_samples(&self, samples: Vec<u8>) {
         self.state.lock().samples.clone_from(&samples);
         self.flusher.note(self.group(), SAMPLES_KEY, samples);
@@ -151,7 +153,8 @@ impl GroupLog {
             let first_in_tail = state.tail.front().map_or(u64::MAX, |entry| entry.log_id.index());
             let last = state.last.map_or(0, |last| last.index() + 1);
             let end = end.min(last);
-            // Entries not in memory are in the engine, so the log starts at the lower of both indexes.
+            // The oldest entry may be in memory or in the engine, so the log starts at the lower of their first
+            // indexes.
             let first_on_disk = self.engine.first_index(self.group()).unwrap_or(u64::MAX);
             let purged_end = state.purged.map_or(0, |purged| purged.index() + 1);
             let start = start.max(purged_end).max(first_in_tail.min(first_on_disk));

@@ -16,15 +16,16 @@ const MARK_BYTES: usize = 16;
 pub(super) struct RoundMark(Box<dyn StoredFile>);
 
 impl RoundMark {
-    /// Opens or creates the mark at `path`, and returns the round that it names: `None` when it is new or unreadable.
+    /// Opens or creates the mark file at `path`. Also returns the number of the last synced batch that it records, or
+    /// `None` if the file is new or unreadable.
     pub(super) fn open(storage: &dyn Storage, path: &Path) -> io::Result<(Self, Option<u64>)> {
         let file = storage.create(path)?;
         let mut bytes = [0; MARK_BYTES];
         let round = if file.read_at(&mut bytes, 0)? == MARK_BYTES { decode(bytes) } else { None };
         let mark = Self(file);
         if round.is_none() {
-            // Write the mark now to allocate its blocks, so that no later write changes the file's size. Write zero
-            // instead of the log's last round, which after a crash may be only in the page cache.
+            // Write the file now to allocate its blocks, so that no later write changes its size. Write zero instead of
+            // the number of the log's last batch, since after a crash that batch may not be durable yet.
             mark.write(0)?;
             mark.0.sync()?;
             if let Some(directory) = path.parent() {
@@ -34,7 +35,7 @@ impl RoundMark {
         Ok((mark, round))
     }
 
-    /// Stores the number of a synced round.
+    /// Stores the number of the last round (batch of writes) that was synced to the log.
     ///
     /// The mark itself is not synced. It is written after the round's sync, so after a power cut it may be behind the
     /// log, but never ahead of it. If only the process dies, it is exact.

@@ -15,18 +15,19 @@ use crate::Timestamp;
 use crate::ports::storage::in_place;
 
 const SCRUB_KEY: &[u8] = b"scrub";
-/// Passing this makes the engine's rewrite of its append queue stop early. It then only begins a new file, and stores
-/// which groups were reset.
+/// An argument that makes `raft-engine`'s `must_rewrite_append_queue` stop early. The call then only begins a new log
+/// file, and stores which groups were reset.
 const ONLY_ROTATE: Option<u64> = Some(1);
 
-/// The record of the last scrub, which the next scrub needs. It is stored as three little-endian numbers.
+/// The record of the last scrub (the periodic removal of deleted data from the files), which the next scrub needs. It
+/// is stored as three little-endian numbers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Scrub {
     /// When the log was scrubbed.
     pub(crate) at: Timestamp,
     /// Number of the log file that the scrub closed, or 0 if there is none.
     pub(crate) closed: u64,
-    /// When the checkpoints were copied.
+    /// When the checkpoint database was last copied to new files, to get rid of overwritten data.
     pub(crate) copied_at: Timestamp,
 }
 
@@ -73,8 +74,8 @@ impl LogStore {
         // not indexed yet, and would therefore delete.
         self.flusher.between_rounds(|| engine.must_rewrite_append_queue(None, ONLY_ROTATE));
         let closed = self.engine.file_span(LogQueue::Append).1 - 1;
-        // The rewrite queue must be rewritten first. That drops keys whose deletion is recorded only in the files that
-        // are deleted below.
+        // Rewrite the engine's copies of old data (its rewrite queue) first. They may still have keys whose deletion is
+        // recorded only in the files that are deleted below, and those keys would otherwise come back.
         engine.must_rewrite_rewrite_queue();
         let (first, last) = (self.engine.file_span(LogQueue::Append).0, closed_before.min(closed));
         // Copy and delete one file at a time, so that free space for a single file is enough.

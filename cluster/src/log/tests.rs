@@ -152,7 +152,8 @@ async fn a_scrub_leaves_no_purged_entry_in_any_file_and_keeps_the_others() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_scrub_syncs_a_new_value_before_it_deletes_the_old_one() {
     let sizes = || Sizes { file: 64 << 10, all: 1 << 20 };
-    // After one scrub the value is in a closed file, and after two in the rewrite queue.
+    // Test both places where the old value can be: after one scrub it is in a closed log file, and after two in the
+    // files to which the engine copies live data (its rewrite queue).
     for scrubs in [1, 2] {
         let storage = MemoryStorage::blocking();
         let store = open(&storage, sizes());

@@ -75,7 +75,7 @@ fn is_member(view: &MetaView, node: &NodeRecord) -> Result<bool, Status> {
 }
 
 /// Returns the node that a new one with this `name` replaces, if there is one. Fails while the old node has replicas
-/// and its disk may still exist.
+/// and might still return with its disk.
 fn predecessor(view: &MetaView, name: &str, is_silent: bool) -> Result<Option<NodeId>, Status> {
     if view.version() < VERSION_NAMES {
         return Err(Status::failed_precondition("some node's program does not support names yet"));

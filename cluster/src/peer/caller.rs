@@ -11,7 +11,7 @@ use crate::{NodeId, ShardId, wire};
 
 impl Peers {
     /// Wraps `message` in a request with the metadata that the receiver checks: the ids of sender and receiver, and the
-    /// known disk and incarnation of both.
+    /// disk id and incarnation (which start of the node this is) of both, as far as they are known.
     pub(crate) fn request<M>(&self, to: NodeId, shard: Option<ShardId>, message: M) -> Request<M> {
         let mut request = Request::new(message);
         let metadata = request.metadata_mut();
@@ -80,8 +80,8 @@ impl Peers {
         {
             let reason = incarnation::superseded(to);
             self.standing.expel(Expulsion::Refused { reason: reason.clone() });
-            // Send a plain refusal: this node is the superseded one, so the caller must not conclude anything about
-            // itself.
+            // This process has been superseded by a later one. Send a refusal without the marker that could make the
+            // caller exit, since nothing is wrong with the caller.
             return Err(refused(reason));
         }
         if let Some(incarnation) = incarnation("kvarter-life")? {
@@ -90,8 +90,8 @@ impl Peers {
         Ok(from)
     }
 
-    /// Checks a node that asks to be admitted: its certificate, and that it belongs to no other cluster.
-    /// `FailedPrecondition` always means that this node is in no cluster that it could join.
+    /// Checks a node that asks to be admitted: its certificate, and that it belongs to no other cluster. The error
+    /// `FailedPrecondition` always means that the local node is not in a cluster yet, so there is nothing to join.
     pub(crate) fn authenticate_newcomer(&self, request: &Request<wire::Identity>) -> Result<NodeId, Status> {
         let (node, theirs) = (NodeId(request.get_ref().node), &request.get_ref().cluster);
         check_certificate(request, node)?;

@@ -37,8 +37,8 @@ pub(crate) type Answers = BoxStream<'static, Result<wire::CallResponse, Status>>
 /// A stream of calls to one node. Open until it is dropped or the connection ends.
 pub(crate) struct Line {
     calls: mpsc::Sender<wire::CallRequest>,
-    /// Number of the next call. The first is 0, because older programs send one answer per stream, which decodes with
-    /// that number.
+    /// Number of the next call. Numbering starts at 0, because an older program handles one call per stream and sends
+    /// no number with its answer, which decodes as 0.
     next: AtomicU64,
     callers: Arc<Callers>,
     /// Owns the task that delivers the answers to the callers.

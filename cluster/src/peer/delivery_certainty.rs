@@ -2,8 +2,8 @@
 
 use tonic::{Code, Status};
 
-/// Whether the request certainly never left this node, or was refused before it was handled. A time-out proves neither,
-/// unless it was the connection that was not opened in time.
+/// Whether the request certainly never left this node, or was refused before it was handled. A timeout does not prove
+/// that, unless it happened while connecting.
 pub(crate) fn never_sent(status: &tonic::Status) -> bool {
     let is_refused = |error: &(dyn std::error::Error + 'static)| {
         let kind = error.downcast_ref::<std::io::Error>().map(std::io::Error::kind);

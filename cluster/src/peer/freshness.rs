@@ -72,8 +72,8 @@ impl FreshnessReporter {
     }
 
     pub(super) fn word(&self, to: NodeId) -> wire::QuorumWord {
-        // Read the follower's timestamp first, so that the quorum's confirmation is as recent as possible in relation
-        // to it.
+        // Read the follower's timestamp before the quorum's last confirmation. The other order could pair a new
+        // timestamp with an outdated confirmation, and overstate the follower's staleness.
         let stamped = self.stamps.lock().get(&to).copied();
         let confirmed = self.metrics.get().and_then(|metrics| Confirmed::of(&metrics.borrow_watched()));
         word(stamped, confirmed)

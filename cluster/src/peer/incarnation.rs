@@ -27,8 +27,8 @@ pub(crate) struct Incarnation {
 }
 
 impl Incarnation {
-    /// Whether `other` was started from a later state of the disk. Equal numbers of starts occur only with copies of a
-    /// disk. In that case `other` wins, as the process that was seen first.
+    /// Whether `other` was started later than this process, going by the start count on the node's disk. Equal counts
+    /// occur only with copies of a disk. In that case `other` wins, as the process that was seen first.
     pub(super) fn is_superseded_by(self, other: Self) -> bool {
         self != other && self.start <= other.start
     }

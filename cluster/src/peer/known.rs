@@ -16,8 +16,8 @@ use crate::calendar::far_clocks;
 use crate::clock::to_micros;
 use crate::{DiskId, NodeId, ShardId, Term, Timestamp, wire};
 
-/// How long a reading of a peer's clock stays usable. Within this time, two clocks with slightly different speeds do
-/// not drift far enough apart to count as wrong.
+/// How long a reading of a peer's clock stays usable. Within this time, normal clock drift stays too small to make a
+/// correct clock look wrong.
 const CLOCK_KNOWN_FOR: Duration = Duration::from_hours(1);
 
 /// What this node knows about one peer.
@@ -103,7 +103,8 @@ impl Peers {
         led.max_by_key(|led| led.term).map_or(0, |led| led.bytes)
     }
 
-    /// Whether another `node` answers, and has the recent entries of `shard`. Older programs do not report that.
+    /// Whether the peer `node` is reachable, and has the recent log entries of `shard` that readers may still need.
+    /// Always false for older programs, which do not report this.
     pub(crate) fn has_recent_entries(&self, node: NodeId, shard: ShardId) -> bool {
         let known = self.known.read();
         known
@@ -131,8 +132,8 @@ impl Peers {
         known.get(&node).filter(|peer| peer.is_reachable()).and_then(|peer| *peer.round_trip.lock())
     }
 
-    /// Returns the current time on each node's clock, this node's own first. A peer's clock is still included for an
-    /// hour after its last answer, because with only two clocks left, nothing would show which one is wrong.
+    /// Returns the current time on each node's clock, this node's own first. A silent peer's clock is extrapolated for
+    /// an hour. Otherwise only two clocks might be left, and nothing would show which of them is wrong.
     fn clocks(&self) -> Vec<(NodeId, i64)> {
         // Lock only once: a second read lock would wait for a waiting writer, which waits for the first.
         let known = self.known.read();
@@ -171,8 +172,9 @@ impl Peers {
         far_clocks(&self.clocks_ahead()).contains(&self.own.node())
     }
 
-    /// Whether this node's clock has been checked well enough for it to begin leading a group with this many `voters`.
-    /// An election can end before the first probe, and timestamps of an unchecked clock would then get into the log.
+    /// Whether this node's clock has been compared with enough others for it to begin leading a group with this many
+    /// `voters`. An election can end before the first comparison, and a wrong clock would then put wrong timestamps
+    /// into the log.
     pub(crate) fn knows_time(&self, voters: usize) -> bool {
         let clocks = BTreeMap::from_iter(self.compare_clocks());
         clocks.len() >= voters.min(2) && !far_clocks(&clocks).contains(&self.own.node())

@@ -235,8 +235,10 @@ impl NetStreamAppend<Types> for PeerLink {
 }
 
 /// Polls `requests` in a separate task. Otherwise a congested connection could stop polling them in the middle of a log
-/// read, which the Raft library waits for. The library also waits for the answers to end, so the end of the requests is
-/// counted in `sent`, as if it were a request that needs an answer.
+/// read, which the Raft library waits for.
+///
+/// When the requests end, `sent` is incremented once more. The answer stream then looks as if an answer were missing,
+/// so it times out if the peer never closes it, and the library does not wait for ever.
 fn upload(
     requests: impl Stream<Item = wire::AppendRequest> + Send + 'static,
     sent: Arc<AtomicU64>,

@@ -36,8 +36,8 @@ pub(super) enum Refusal {
     Superseded,
     /// Another process of the same node runs, or did until a moment ago.
     Doubled,
-    /// The caller has an unexpected disk id, or belongs to another cluster. Two such nodes refuse each other in this
-    /// way.
+    /// The caller has an unexpected disk id, or belongs to another cluster. The two nodes then refuse each other, so
+    /// one such refusal does not show which of them is wrong.
     Stranger,
     /// The caller reached a different node, which now has the address. This does not mean that anything is wrong with
     /// the caller.
@@ -83,8 +83,8 @@ pub(crate) struct Standing {
     expelled: SetOnce<Expulsion>,
     /// Nodes that called with another cluster or another disk id, and when they last did.
     strangers: Mutex<BTreeMap<NodeId, Instant>>,
-    /// Since when, without a break, some peer has answered each round of probes with the report that another process
-    /// runs as this node.
+    /// The time since which peers have kept reporting that another process runs as this node. It is reset by a round of
+    /// probes without such a report.
     doubled_since: Mutex<Option<Instant>>,
 }
 
@@ -115,7 +115,8 @@ impl Standing {
         match Refusal::of(status) {
             Some(Refusal::Removed) => self.expel(Expulsion::Removed),
             Some(Refusal::Superseded) => self.expel(Expulsion::Refused { reason: status.message().to_owned() }),
-            // One such refusal proves nothing. They are evaluated over a whole round of probes.
+            // These refusals prove nothing when only one peer sends them. `on_probe_round` evaluates them across all
+            // peers.
             Some(Refusal::Stranger | Refusal::Doubled | Refusal::Elsewhere) | None => {}
         }
     }

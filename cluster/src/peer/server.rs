@@ -343,8 +343,8 @@ impl Peer for PeerService {
         if view.removed.contains_key(&node) {
             return Err(removed_status(node));
         }
-        // Answer a known member without the meta group's leader, since the group may be missing exactly this node's
-        // vote.
+        // A node that is already a member is answered from the local state. Asking the meta group's leader could wait
+        // for ever, since electing one may need this very node's vote.
         let member = view.nodes.values().find(|known| known.disk.0.to_be_bytes()[..] == disk[..]).map(|known| known.id);
         let node = match member.filter(|member| *member == node || !identity.name.is_empty()) {
             Some(member) => member,

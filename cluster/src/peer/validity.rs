@@ -1,4 +1,5 @@
-//! Accepts a certificate that is valid by this machine's clock, or else at the calendar's lower bound of the true time.
+//! Accepts a certificate that is valid by this machine's clock, or else at the earliest time that it can really be now,
+//! according to the cluster's records.
 //!
 //! Without this, a node whose clock is a year ahead would refuse all peers and clients, and so never learn that its
 //! clock is wrong. Everything but the choice of the time is left to rustls.

@@ -77,7 +77,8 @@ fn spread(layout: &Layout) -> Option<(ShardId, Vec<NodeId>)> {
     })
 }
 
-/// Moves a replica from a machine with several replicas of its shard to a node where fewer would fail together.
+/// Moves a replica off a machine that has several replicas of its shard, to a node that shares its zone or machine with
+/// fewer of them.
 fn separate(layout: &Layout) -> Option<(ShardId, Vec<NodeId>)> {
     layout.settled().find_map(|(shard, record)| {
         let crowding = |node: NodeId| layout.crowding(node, &record.replicas);
@@ -91,8 +92,8 @@ fn separate(layout: &Layout) -> Option<(ShardId, Vec<NodeId>)> {
     })
 }
 
-/// Moves a replica to a node that then still has a lower load than the source had, unless that puts two replicas into
-/// one zone or machine.
+/// Evens out the load: moves a replica to a node whose load then stays below the source's previous load. It never puts
+/// more replicas of a shard into one zone or machine.
 fn balance(layout: &Layout) -> Option<(ShardId, Vec<NodeId>)> {
     let mut pairs: Vec<(u64, NodeId, NodeId)> = Vec::new();
     for giver in layout.staying() {

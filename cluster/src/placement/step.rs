@@ -24,7 +24,7 @@ pub(crate) struct Goal {
     pub(crate) learners: BTreeSet<NodeId>,
 }
 
-/// One change of a group's membership. Each is safe by itself, and the group may stay between two of them for any time.
+/// One change of a group's membership. Each is safe by itself, so any amount of time may pass before the next.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Step {
     /// The group has its target membership.
@@ -44,8 +44,7 @@ pub(crate) enum Step {
 /// The next step from `group` to `goal`.
 ///
 /// A voter is removed only together with the addition of one that has caught up, or if the goal has fewer voters. So
-/// the number of reachable voters never falls below both its previous value and the goal, and a dead voter can be
-/// replaced.
+/// the number of reachable voters never shrinks, except down to the size of the goal, and a dead voter can be replaced.
 pub(crate) fn next_step(group: &Group, goal: &Goal) -> Step {
     let voters = match group.voters.as_slice() {
         [voters] => voters,

@@ -192,7 +192,7 @@ fn evict(tree: &sled::Tree, key: &[u8]) -> sled::Result<()> {
 /// Frees the old versions of the tree nodes that `sled` has changed, which take several times the memory of a batch. By
 /// itself `sled` frees them only during later calls, and there are none until the next checkpoint.
 fn collect_garbage(changes: usize) {
-    // The epoch-based collector can free an object only two rounds after it was retired.
+    // Crossbeam's epoch-based collector can free an object only two rounds after its deletion was requested.
     const ROUNDS_MIN: usize = 4;
     // A round of the collector frees up to 512 objects, and each change leaves a few behind.
     const CHANGES_PER_ROUND: usize = 16;

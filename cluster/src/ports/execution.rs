@@ -33,8 +33,8 @@ impl Execution {
                 // would wait for the same disk.
                 let processors = std::thread::available_parallelism().map_or(1, NonZero::get);
                 let threads = if processors < SEVERAL_THREADS_FROM { 1 } else { 2 };
-                // Without the LIFO slot, a woken task waits in the queue, and so handles more work at once when it
-                // runs.
+                // Disable tokio's LIFO slot, which runs a woken task at once. The task then waits in the queue, and
+                // finds a larger batch of work when it runs.
                 #[cfg(tokio_unstable)]
                 builder.disable_lifo_slot();
                 builder.worker_threads(threads).thread_name("raft");

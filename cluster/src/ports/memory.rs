@@ -130,7 +130,8 @@ impl MemoryStorage {
     pub fn make(&self, operation: Operation) -> io::Result<()> {
         let (hook, capacity) = {
             let settings = self.0.settings.lock();
-            // A process that must end counts as dead, so it meets no more faults.
+            // Skip the hook once the node has asked to exit: a real process would be gone by now, so no more faults are
+            // injected.
             (settings.hook.clone().filter(|_| settings.failed.is_none()), settings.capacity)
         };
         if let Some(hook) = hook {

@@ -64,14 +64,14 @@ pub trait Storage: Send + Sync + 'static {
     /// Free and total space of the disk with `directory`.
     fn space(&self, directory: &Path) -> io::Result<Space>;
 
-    /// Whether the syncs until now were really durable. A simulated disk still works after its power cut, for a process
-    /// that has not noticed yet. That process must not acknowledge anything any more, so it calls this after each sync.
+    /// Whether the syncs so far were really durable. This is false only after a simulated power cut, when the process
+    /// keeps running on its old disk. It must acknowledge nothing then, so it checks this after each sync.
     fn is_alive(&self) -> bool {
         true
     }
 
-    /// Ends the process, since the content of the disk is unknown and nothing may be acknowledged any more. A simulated
-    /// storage returns, and its owner ends the process.
+    /// Ends the process after a disk error, since the content of the disk is unknown and nothing may be acknowledged
+    /// any more. On a simulated disk this returns, and the test ends the process.
     fn fail(&self, reason: &str);
 }
 

@@ -65,7 +65,7 @@ struct Recent<S: StateMachine> {
     after: LogIndex,
 }
 
-/// Entries with their indexes, and the index up to which they are complete.
+/// Cached entries with their log indexes, and the index up to which none is missing.
 pub(crate) type Recents<S> = (Vec<(LogIndex, Arc<<S as StateMachine>::Entry>)>, LogIndex);
 
 impl<S: StateMachine> Content<S> {

@@ -29,7 +29,7 @@ fn snapshot_at(term: u64, index: u64) -> Snapshot {
     Position { last, ..Position::default() }.snapshot(Arc::new(state))
 }
 
-/// Applies the entry at `index`, but does not publish its index yet.
+/// Applies the entry at `index`, but does not yet announce the new applied index to readers.
 fn apply_unpublished(replica: &Replica, index: u64) {
     let entry = entry(1, index, b"a");
     let EntryPayload::Normal(payload) = &entry.payload else { unreachable!("it has a payload") };

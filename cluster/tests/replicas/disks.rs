@@ -150,8 +150,8 @@ async fn a_node_whose_disk_is_nearly_full_leads_nothing_until_space_is_freed() {
     let is_full = |cluster: &TestCluster, node: u64| cluster.node(node).disk().borrow().is_full;
     cluster.disk(leader).set_capacity(Some(cluster.disk(leader).used() * 100 / 96));
     eventually("another node leads", async || is_full(&cluster, leader) && !cluster.leads(leader, SHARD)).await;
-    // Peers may hand the leadership back until a probe shows them that the node is unfit. Publish a notice, which
-    // travels with the same probes, to see when that has happened.
+    // Peers may hand the leadership back until a probe shows them that the node's disk is full. Publish a notice, which
+    // travels with the same probes, so that the test can wait until they know.
     cluster.node(leader).set_notice("full".into());
     let has_notice = |node| cluster.node(node).notice(NodeId(leader)) == "full";
     eventually("the others have heard", async || others(leader).into_iter().all(has_notice)).await;
@@ -196,8 +196,8 @@ async fn the_meta_group_gets_its_checkpoints_on_a_full_disk() {
     let mut cluster = TestCluster::new(1, 1).with_capacity(CAPACITY).formed().await;
     let document = |bytes: usize| vec![("kinds/lamp".to_owned(), Some(Bytes::from(vec![b'x'; bytes])))];
     cluster.node(1).put_documents(document(1), None).await.unwrap();
-    // Write a checkpoint without purging the log. On a full disk, an ordinary shard would get no further checkpoint
-    // before that purge.
+    // Write a checkpoint without purging the log. On a full disk, an ordinary shard would then get no further
+    // checkpoint until its log is purged. The meta group must get one anyway.
     assert!(cluster.node(1).compact(ShardId::META, LogIndex(0)).await);
     // Another file leaves 4 % of the disk free.
     let file = Storage::create(cluster.disk(1), &cluster.data_directory(1).join("else")).unwrap();

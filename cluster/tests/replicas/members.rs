@@ -29,7 +29,7 @@ async fn at_rest(cluster: &TestCluster, node: u64) {
     .await;
 }
 
-/// Waits until `node` has as many replicas as the others, within one.
+/// Waits until `node` has joined, and the numbers of replicas on any two nodes differ by at most one.
 async fn is_loaded(cluster: &TestCluster, node: u64) {
     eventually("it has its share of the replicas", async || {
         let meta = cluster.node(node).meta();
@@ -293,7 +293,8 @@ async fn a_cluster_gets_its_version_when_the_first_leader_vanishes_just_after_fo
     cluster.network.delay(1, 2, Duration::from_millis(20));
     cluster.network.delay(1, 3, Duration::from_millis(20));
     let vanish = async {
-        // `eventually` would poll too rarely to act before the next entry.
+        // Poll every 10 ms, to cut the links before the leader sends its next entry. `eventually` polls too rarely for
+        // that.
         while !cluster.has_logged(2, &in_forming_entry) || !cluster.has_logged(3, &in_forming_entry) {
             tokio::time::sleep(Duration::from_millis(10)).await;
         }

@@ -117,8 +117,9 @@ async fn a_one_way_cut_stops_a_shard_only_temporarily() {
     assert_eq!(cluster.notes(others[0], SHARD), expected);
 }
 
-/// Waits until the cut-off `node` reports a staleness above `age`. Meanwhile the node must keep exactly the notes in
-/// `has`, and must report at least the time since this call, because it lacks what is committed by now.
+/// Waits until the cut-off `node` reports a staleness above `age`. Meanwhile it checks that the node has exactly the
+/// notes in `has`. The reported staleness must also be at least the time since this call, because the node lacks a
+/// write that was committed before it.
 async fn await_reported_age(cluster: &TestCluster, node: u64, has: &[String], age: Duration) {
     let committed = Instant::now();
     eventually("the age is told", async || {
@@ -188,8 +189,8 @@ async fn a_delayed_report_of_the_leader_does_not_make_a_replica_appear_fresh() {
     cluster.agrees(SHARD).await;
     eventually("it knows its age", async || cluster.shard(follower, SHARD).staleness().is_some()).await;
     let has = cluster.notes(follower, SHARD);
-    // The leader's messages are delayed until it gives up the connection. No new connection can be established, so
-    // later writes are not among them.
+    // Hold back the leader's messages until it gives up the connection, so that they arrive late. It cannot open a new
+    // connection, so the delayed messages do not include the later write.
     links.cut_one_way(leader, follower);
     await_reported_age(&cluster, follower, &has, Duration::from_secs(6)).await;
     cluster.propose_among(&[leader, 3], SHARD, "elsewhere").await;

@@ -87,8 +87,8 @@ pub(crate) struct TestCluster {
     authority: Authority,
     /// Nodes that are not initial members.
     joining: BTreeSet<u64>,
-    /// Whether the nodes have names and get their ids from the cluster. The test's node numbers then only form the
-    /// names.
+    /// Whether the nodes have names and get their ids from the cluster. A node's number in the test then determines
+    /// only its name, not its id.
     are_named: bool,
     shards: u32,
     restore_from: Option<PathBuf>,
@@ -275,7 +275,7 @@ impl TestCluster {
         self.try_start(node).await.unwrap();
     }
 
-    /// Starts all nodes at once, since forming waits for all of them.
+    /// Starts all nodes at once, since no node finishes starting until all of them have formed the cluster.
     pub(crate) async fn start_all(&mut self) {
         let started = futures::future::try_join_all(self.hosts.keys().map(|node| self.starting(*node))).await;
         self.running.extend(self.hosts.keys().copied().zip(started.unwrap()));
@@ -409,7 +409,8 @@ impl TestCluster {
         self.leader_among(&self.running.keys().copied().collect::<Vec<_>>(), shard).await
     }
 
-    /// The leader among `nodes`; a node that is cut off may also believe that it leads.
+    /// Waits until one of `nodes` leads `shard`, and returns it. Other nodes are ignored, since one that is cut off may
+    /// still believe that it leads.
     async fn leader_among(&self, nodes: &[u64], shard: ShardId) -> u64 {
         eventually("a leader", async || nodes.iter().copied().find(|node| self.leads(*node, shard))).await
     }

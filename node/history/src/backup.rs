@@ -19,8 +19,8 @@ impl Draft {
     }
 }
 
-/// Removes from a history file the rows that arrived after a given time. Rows do not record when they arrived, so this
-/// needs the entries of the log.
+/// Removes from a history file the rows that arrived after a given time, for a restore to that time. Rows do not record
+/// when they arrived, so this needs the entries of the log.
 pub struct Cut {
     until_us: i64,
     /// Readings that arrived after `until_us`, but have an earlier timestamp.
@@ -44,8 +44,8 @@ struct Reading {
 impl Cut {
     /// Prepares a cut at `until_us`. `earlier` and `later` have the rows of the log entries before and after that time.
     ///
-    /// A file stores a repeated reading only once, so a reading of `later` is kept if `earlier` has it too. If
-    /// `earlier` is not available, every reading that may be such a repetition is kept.
+    /// A reading that was sent both before and after that time is stored only once, and must stay. Without `earlier`
+    /// such repetitions cannot be identified, so every reading that might be one stays.
     pub fn new(until_us: i64, earlier: Option<&Draft>, later: &Draft, later_imports: BTreeSet<String>) -> Self {
         let mut cut = Self { until_us, late: BTreeSet::new(), later_imports };
         for row in later.sorted().into_iter().filter(|row| earlier.is_some() || !row.is_late) {
@@ -62,7 +62,7 @@ impl Cut {
         cut
     }
 
-    /// Returns the content of the file without the rows that arrived too late.
+    /// Returns the content of the file without the rows that arrived after `until_us`.
     pub fn apply(&self, content: Bytes) -> Result<Vec<u8>, ParquetError> {
         let reader = Reader::of(content)?;
         file::write(Footer { committed_us: self.until_us, ..reader.footer() }, |writer| {

@@ -13,12 +13,12 @@ use texts::Texts;
 
 use crate::row::{AFTER_GAP, Event, IMPORT_PREFIX, Row, Series, UNCERTAIN, Value};
 
-/// Number of leading zero bits that the hash of a log index would need to end an empty draft. Fuller drafts need
-/// proportionally fewer.
+/// A file ends at a log index whose hash has enough leading zero bits. The required number falls from this value to
+/// zero as the draft fills up.
 const RARE: usize = 16;
 
-/// Files also end at fixed log indexes, which under a steady load are one to two times this many full files apart. Each
-/// such end may leave a short file.
+/// The distance between the fixed log indexes at which all replicas end a file, measured in full files. Under a steady
+/// load it is up to twice this. Each such end may leave a short file.
 const FIXED_END_FILES: usize = 4;
 
 /// This many bytes of text count as one more row, so that long texts cannot exhaust a node's memory.
@@ -55,7 +55,8 @@ pub(crate) struct DraftSeries {
 pub(crate) struct DraftRow {
     pub(crate) series: u32,
     pub(crate) event: Event,
-    /// Whether the device's twin already had a newer value, so that an earlier file may have this reading too.
+    /// Whether the device had already reported a newer value when this reading arrived. If so, an earlier file may have
+    /// this reading too.
     pub(crate) is_late: bool,
     pub(crate) time_us: i64,
     pub(crate) value: DraftValue,
@@ -105,10 +106,9 @@ impl Draft {
 
     /// Whether the draft should be written now, so that the next entry, committed at `time_us`, begins a new file.
     ///
-    /// All replicas should end their files at the same entries, even those that began later, so that they can exchange
-    /// files. So a hash of the log index decides, and the fuller a draft is, the more indexes qualify. With large
-    /// entries, that alone can keep two replicas out of step for hundreds of files, so files also end at certain fixed
-    /// indexes.
+    /// Replicas can exchange files only if they end them at the same log entries, even if one replica began later. So a
+    /// hash of the log index decides where a file ends, and the fuller a draft is, the more indexes qualify. With large
+    /// entries, two replicas could still disagree for hundreds of files, so files also end at certain fixed indexes.
     pub fn is_full(&self, time_us: i64, rows_max: usize) -> bool {
         let is_other_hour = self.first_us.div_euclid(HOUR_US) != time_us.div_euclid(HOUR_US);
         let rows_left = rows_max.saturating_sub(self.rows.len() + self.texts.bytes() / ROW_TEXT_BYTES);
@@ -123,7 +123,8 @@ impl Draft {
         if self.last_entry_rows == 0 {
             return false;
         }
-        // Round the period to a power of two, so that entries of different sizes still lead to common indexes.
+        // Round the distance between file ends to a power of two, so that entries of different sizes still lead to the
+        // same ends.
         let period_entries = (FIXED_END_FILES * rows_max).div_ceil(self.last_entry_rows).next_power_of_two();
         self.last.is_multiple_of(period_entries as u64)
     }
@@ -187,7 +188,7 @@ impl Draft {
         self.rows.push(DraftRow { series, event, is_late: false, time_us, value, who, previous });
     }
 
-    /// Adds a reading. `is_late` marks one that is older than its twin's current value. A late reading is not written
+    /// Adds a reading. `is_late` marks one that is older than the device's current value. A late reading is not written
     /// if an earlier file already has it.
     pub fn push_reading(&mut self, series: u32, time_us: i64, value: &Value<Cow<'_, str>>, is_late: bool) {
         let place = self.rows.len();
@@ -207,8 +208,8 @@ impl Draft {
         self.rows.last_mut().expect("a reading was added").who = who;
     }
 
-    /// Marks the counter reading that was added last as following a gap: it omits the consumption since the previous
-    /// reading. If it belongs to an import, assign that first.
+    /// Marks the counter reading that was added last as following a gap: its value does not include what was consumed
+    /// since the previous reading. If it belongs to an import, call `assign_last_reading` first.
     pub fn put_gap_before_last_reading(&mut self) {
         let row = self.rows.last_mut().expect("a reading was added");
         let who = format!("{AFTER_GAP} {}", &self.texts[row.who]);

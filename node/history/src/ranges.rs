@@ -39,8 +39,8 @@ pub(crate) fn gaps(files: &[Entries], begin: u64, end: u64) -> Vec<Entries> {
 /// Returns the files of another replica (`others`) that add entries in `begin..end` to this replica's files (`own`).
 /// Both lists must be sorted.
 ///
-/// Replicas may have ended their files at different entries, so the files are returned in sets. Each set covers all
-/// entries of the own files that it overlaps, and replaces them.
+/// Replicas may have split the log into files at different entries, so the files are returned in sets. A set replaces
+/// the local files that it overlaps, and has all of their entries.
 pub(crate) fn lacking(own: &[Entries], others: &[Entries], begin: u64, end: u64) -> Vec<Vec<Entries>> {
     let mut all = [own, others].concat();
     all.sort_unstable();

@@ -1,4 +1,5 @@
-//! Decides which rows of each series remain when a file's readings expire into summaries or sums. Pure.
+//! Decides which rows of each series remain when a file's readings expire: hourly or daily summaries for devices, and
+//! daily sums for services. Pure.
 
 use std::sync::Arc;
 
@@ -11,9 +12,11 @@ pub(crate) struct Reduction<'a> {
     sums: Sums<'a>,
     /// The level of detail that the new file keeps.
     detail: Detail,
-    /// Returns the kind of the device that had a given name at the end of the old files.
+    /// Looks up a device's kind by its name, as of the end of the files that are being reduced. The name may belong to
+    /// another device by now.
     last_kind: &'a dyn Fn(&str) -> Option<String>,
-    /// The name and the retirement rows of the most recent device that had any.
+    /// The name and the retirement rows of the last device for which `keep` saw such rows. They are needed for that
+    /// device's readings, which `keep` gets next.
     retired: (String, Vec<Row>),
 }
 
@@ -25,8 +28,9 @@ impl<'a> Reduction<'a> {
         Self { sums, detail, last_kind, retired: Default::default() }
     }
 
-    /// Returns the rows of `series` to keep, sorted by time. Series must be passed in the order of their names, so that
-    /// a device's retirements come before its readings.
+    /// Returns the rows of `series` to keep, sorted by time. Pass the series sorted by device and attribute. A device's
+    /// retirements, which have an empty attribute, then come first; otherwise a summary could mix two devices that had
+    /// the same name.
     pub(crate) fn keep(&mut self, series: Series<'_>, sources: &Sources<'_>) -> Vec<Row> {
         if series.attribute.is_empty() {
             self.retired = (series.device.to_owned(), select(sources, |_, row| row.event == Event::Retired));
@@ -48,7 +52,8 @@ impl<'a> Reduction<'a> {
                 kept.extend(self.summarise(series, retirement, rows, sources));
             }
         } else {
-            // Rows that are already in a file of sums are all kept, even if their kind no longer exists.
+            // The current settings keep nothing of this series. Still keep the daily sums that were stored earlier,
+            // since the service's kind may just no longer exist.
             kept = select(sources, |detail, _| detail == Detail::Sums);
         }
         kept
@@ -80,8 +85,8 @@ impl<'a> Reduction<'a> {
         row.event == Event::Retired && (has_summaries || (self.sums.lasting)(series).is_some())
     }
 
-    /// Splits `rows` at the retirements of the device name, and returns each part with the retirement that ends it. No
-    /// summary may span two devices that had the same name.
+    /// Splits `rows` wherever a device of this name was retired, so that no summary mixes two devices that had the same
+    /// name. Returns each device's rows with its retirement, if it has one.
     fn by_twin<'r>(
         &'r self,
         series: Series<'_>,

@@ -13,7 +13,8 @@ pub(crate) const UNCERTAIN: &str = "uncertain";
 /// The prefix that marks an imported reading in the column `who`. The import's id follows it.
 pub(crate) const IMPORT_PREFIX: &str = "import:";
 
-/// The marker in the column `who` for a counter reading that omits the consumption since the previous reading.
+/// Marks, in the column `who`, a counter reading that follows a gap: its value does not include what was consumed since
+/// the previous reading.
 pub(crate) const AFTER_GAP: &str = "after_gap";
 
 /// The markers in the column `who` for rows that summarise several readings.
@@ -22,8 +23,8 @@ const MEAN_PREFIX: &str = "mean:";
 const MINIMUM: &str = "minimum";
 const MAXIMUM: &str = "maximum";
 
-/// The placeholder times: 1 January 2000 in UTC. A service has no time until its first reading, so its rows get the
-/// first moments of that day.
+/// The range of placeholder timestamps: 1 January 2000 in UTC. A service does not know the time until it gets its first
+/// reading, so its earlier rows are dated to the start of that day.
 const UNDATED_US: Range<i64> = 946_684_800_000_000..946_771_200_000_000;
 
 /// Whether a row's time is a real timestamp, and not a placeholder. Searches find undated rows like any others, but
@@ -45,7 +46,7 @@ pub enum Event {
     Reported,
     /// A person or a service has set this desired value.
     Desired,
-    /// A person or a service has released its desired value.
+    /// A person or a service has withdrawn its desired value.
     Released,
     /// A command was issued. The attribute column has its name, and the value has its arguments.
     Command,
@@ -100,8 +101,8 @@ pub struct Row {
     pub time_us: i64,
     pub event: Event,
     pub value: Value,
-    /// The author of the event. For a reading it is empty, `uncertain` or `import:{id}`, which a summary marker or
-    /// `after_gap` may precede.
+    /// The author of the event. Readings have none, and use this column for markers instead: `uncertain` or
+    /// `import:{id}`. A summary marker such as `mean:4`, or `after_gap`, may come before the import's id.
     pub who: Arc<str>,
 }
 
@@ -157,11 +158,13 @@ impl Row {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Role {
     Reading,
-    /// The last of this many readings of a counter. The omitted ones showed ordinary consumption.
+    /// A counter reading that stands for this many readings, of which it is the last. The others were dropped, since
+    /// they showed only ordinary consumption.
     Last(u64),
-    /// The mean of this many readings. It holds until the next row.
+    /// The mean of this many readings. It applies until the next row.
     Mean(u64),
-    /// The minimum and maximum of the readings behind the `Mean` row that follows with the same time.
+    /// The minimum and maximum of several readings. The `Mean` row of the same readings follows, with the same
+    /// timestamp.
     Minimum,
     Maximum,
 }
@@ -190,14 +193,14 @@ pub struct Series<'a> {
 }
 
 impl Series<'_> {
-    /// Returns the range of the `sorted` series to which a row with these names belongs. A retirement has no attribute,
-    /// and belongs to all series of its device.
+    /// Returns the indexes in `sorted` of the series to which a row with this device and attribute belongs. A
+    /// retirement has no attribute, and belongs to all series of its device.
     pub(crate) fn among(sorted: &[Self], (device, attribute): (&[u8], &[u8])) -> Range<usize> {
         let first = sorted.partition_point(|series| series.names() < (device, attribute));
         first..first + Self::leading(&sorted[first..], (device, attribute))
     }
 
-    /// Counts the series at the start of `sorted` to which a row with these names belongs.
+    /// Counts the series at the start of `sorted` to which a row with this device and attribute belongs.
     pub(crate) fn leading(sorted: &[Self], (device, attribute): (&[u8], &[u8])) -> usize {
         let has = |series: &&Self| {
             series.names() == (device, attribute) || attribute.is_empty() && series.names().0 == device

@@ -77,13 +77,14 @@ impl<'a> Search<'a> {
         self
     }
 
-    /// Sets whether the series stores a value only when it changes, as services do. A value then holds however old it
-    /// is, unless the series is a counter.
+    /// Sets whether the series stores a value only when it changes, as services do. The last value then still applies
+    /// however old it is, unless the series is a counter.
     pub fn of_changes(self, has_only_changes: bool) -> Self {
         Self { has_only_changes, ..self }
     }
 
-    /// Sets whether a counter is kept by a meter or by a program. The default is a program.
+    /// Sets whether a counter's values come from a meter, which may report false ones, or from a program. The default
+    /// is a program.
     pub fn counted_by(self, counted_by: Source) -> Self {
         Self { counted_by, ..self }
     }
@@ -158,8 +159,8 @@ impl<'a> Search<'a> {
 
     /// The last reading or retirement before the span.
     fn row_before(&self, query: Query) -> Result<Option<Row>, SearchError> {
-        // A service's cumulative gain may stay unchanged for a whole season, and its baseline for years, so their last
-        // value may be of any age.
+        // A service's total saving may stay unchanged for a whole season, and its baseline for years. For such series,
+        // look back without limit for the last value.
         let is_of_any_age = match query.aggregation {
             Aggregation::Balance => true,
             Aggregation::Counter => false,

@@ -33,9 +33,10 @@ const EIO: i32 = 5;
 #[derive(Clone, Copy, Debug)]
 pub struct Bounds {
     pub age: Duration,
-    /// The cluster's confirmed time. Ages are measured up to the newest file, but never beyond this time.
+    /// The latest time that enough nodes' clocks have confirmed. Ages are measured up to the newest file, but never
+    /// beyond this time, so that one wrong clock expires nothing.
     pub confirmed_us: i64,
-    /// Maximum total size of the shard's files with readings. Files with only summaries or sums do not count.
+    /// Maximum total size of the shard's files with readings. Files whose readings have expired do not count.
     pub bytes: u64,
 }
 
@@ -190,7 +191,8 @@ impl SegmentStore {
         self.segments.iter().filter(move |segment| segment.footer.detail == detail)
     }
 
-    /// Returns the gaps in the files before the log entry `draft_first`. Pruned files leave no gap.
+    /// Returns the ranges of log entries before `draft_first` that no file covers. Files that expired do not count as
+    /// gaps.
     pub fn gaps(&self, draft_first: u64) -> Vec<Gap> {
         let gap = |missing: Entries| {
             let (before, after) = self.segments.split_at(self.segments.partition_point(|it| it.entries.0 < missing.0));
@@ -235,7 +237,8 @@ impl SegmentStore {
         self.delete_replaced()
     }
 
-    /// Writes the rows of a draft. Nothing is lost by a crash: the file is complete, or it is written again from the log.
+    /// Writes the rows of a draft to a new file. A crash loses nothing: either the file is complete, or its rows are
+    /// read again from the log.
     pub fn add(&mut self, draft: &Draft) -> Result<(), HistoryError> {
         let name = name((draft.first, draft.last));
         let earlier = self.segments.partition_point(|segment| segment.entries.1 < draft.first);
@@ -329,8 +332,8 @@ impl Segment {
         })
     }
 
-    /// Describes a file that cannot be opened now. Its rows may have any time, so every search tries the file and
-    /// reports the error.
+    /// Returns a placeholder for a file that cannot be opened now. It claims to cover all times, so that every search
+    /// tries the file and reports the error.
     fn unreadable(path: &Path, entries: Entries) -> Result<Self, HistoryError> {
         let metadata = std::fs::metadata(path).map_err(HistoryError::at(path))?;
         let times = Times { first_us: 0, last_us: i64::MAX };

@@ -17,14 +17,15 @@ use crate::sums::Lasting;
 
 /// Number of rows that replace the readings of a period: their minimum, maximum and mean, and the last reading.
 const PERIOD_ROWS: usize = 4;
-/// A stored mean never spans a longer pause between readings than this, since a later upload may fill the pause.
+/// Readings that are further apart than this are not combined into one stored mean, since a later upload may add
+/// readings between them.
 const PAUSE_MAX_US: i64 = 3 * HOUR_US;
 
-/// How a series of a device is summarised and, for a counter, whether a meter or a program keeps it. `None` if the
-/// series gets no summaries.
+/// How a series of a device is summarised and, for a counter, whether its values come from a meter or from a program.
+/// `None` if the series gets no summaries.
 pub type Measured = Option<(Lasting, Source)>;
 
-/// Which summaries of devices are kept, and for how long.
+/// Which hourly and daily summaries replace the expired readings of devices, and how long they are kept.
 #[derive(Clone, Copy)]
 pub struct Summaries<'a> {
     /// Whether expiring readings are replaced by summaries at all.
@@ -36,8 +37,8 @@ pub struct Summaries<'a> {
     pub registration: &'a dyn Fn(&str) -> Option<(String, i64)>,
     /// Returns whether devices with the given name are excluded from summaries, whatever their kind.
     pub is_excluded: &'a dyn Fn(&str) -> bool,
-    /// Returns how a series is summarised for a device of the given kind. The empty attribute stands for the device's
-    /// retirements.
+    /// Returns how a series is summarised for a device of the given kind. To ask whether the device's retirement rows
+    /// are kept, pass a series with an empty attribute.
     pub measured: &'a dyn Fn(&str, Series<'_>) -> Measured,
     /// Maps a time to a number that identifies its hour in local time.
     pub hour_of: &'a dyn Fn(i64) -> i64,
@@ -62,7 +63,7 @@ impl Summaries<'_> {
     };
 }
 
-/// Reduces `readings` to a few rows per period. They must be trusted numeric readings of one device, sorted by time.
+/// Reduces `readings` to a few rows per hour or day. They must be valid numeric readings of one device, sorted by time.
 pub(crate) fn thin(
     readings: &[Row],
     aggregation: Aggregation,

@@ -17,22 +17,24 @@ pub(crate) use tally::{Tally, count};
 use crate::row::{Event, Role, Row, Value};
 use crate::search::SearchError;
 
-/// Limits for the number and the size of the events in an answer. The oldest events are dropped until both hold.
+/// Limits for the number and the total size of the events in an answer. The oldest events are dropped until the rest
+/// fit.
 const EVENTS_MAX: usize = 10_000;
 const EVENTS_BYTES_MAX: usize = 2 << 20;
 /// Limit for the texts of all points together. With the events, an answer then stays below the 16 MiB of a message
 /// between nodes.
 const TEXTS_BYTES_MAX: usize = 8 << 20;
 
-/// How the values of a part of the span are summarised.
+/// How the values within one point's time span are summarised.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Aggregation {
     /// The time-weighted mean.
     Mean,
     /// For levels in decibels: the time-weighted mean of their energy.
     Decibel,
-    /// For angles in degrees: the time-weighted circular mean. `minimum` is the attribute's lower limit. If it is -1,
-    /// that value marks an unknown direction. If it is lower, results start from it instead of from 0.
+    /// For angles in degrees: the time-weighted circular mean. `minimum` is the attribute's lower limit. A limit of -1
+    /// means that readings of -1 mark an unknown direction. With a lower limit, such as -180, the range of results
+    /// starts at that limit instead of at 0.
     Direction { minimum: f64 },
     /// For a counter: the mean, and also [`Point::increase`] and [`Point::marks`].
     Counter,
@@ -76,14 +78,14 @@ impl Query {
     }
 }
 
-/// One reading, or the summary of a part of the span.
+/// One point of a search result: a single reading, or the summary of the readings in a part of the queried time span.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Point {
     /// When the last reading was observed, and its value.
     pub time_us: i64,
     pub value: Value,
-    /// Minimum, mean and maximum include a value that still holds from before the part. They are 0 if there is no
-    /// numeric value.
+    /// The minimum, mean and maximum in the point's time span. They include the last value from before the span, which
+    /// applies until the first reading. They are 0 if there is no numeric value.
     pub minimum: f64,
     pub mean: f64,
     pub maximum: f64,
@@ -92,29 +94,31 @@ pub struct Point {
     /// The time span that the point summarises. For a counter, it is the span to which its increase belongs.
     pub from_us: i64,
     pub until_us: i64,
-    /// The change of a counter or a balance in this span. `None` for other series, or if the change is unknown.
+    /// The change of a counter or another running total in this span. `None` for other series, or if the change is
+    /// unknown.
     pub increase: Option<f64>,
     /// The anomalies of a counter in this span, such as a reset or an overflow.
     pub marks: BTreeSet<Mark>,
-    /// How long each value held, in the order of their first appearance. Empty for a single reading.
+    /// How long the series had each value, in the order in which the values first appeared. Empty for a single reading.
     pub states: Vec<State>,
     /// Whether the point is a single reading of uncertain quality.
     pub is_uncertain: bool,
     /// The id of the import to which the point belongs, if it is a single imported reading.
     pub import: Option<String>,
-    /// Whether the point is a single counter reading that omits the consumption since the previous reading.
+    /// Whether the point is a single counter reading that follows a gap: its value does not include what was consumed
+    /// since the previous reading.
     pub is_after_gap: bool,
 }
 
-/// How long a value held within a part.
+/// How long the series had one particular value within a point's time span.
 #[derive(Clone, Debug, PartialEq)]
 pub struct State {
-    /// The value that held. If there are too many different values, [`Value::None`] stands for all further ones.
+    /// The value. If a point has too many different values, [`Value::None`] stands for all further ones.
     pub value: Value,
     pub duration_us: i64,
 }
 
-/// What is known of a series in a span.
+/// The result of a search: the points and events of one series in a time span.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Found {
     /// The last reading before the span.
@@ -131,8 +135,8 @@ pub struct Found {
     pub uncertain: u64,
     /// The time at which the next page of readings begins, if there is one.
     pub next_us: Option<i64>,
-    /// Whether a search by periods found at least hourly detail everywhere, and no data that is only kept as a daily
-    /// summary.
+    /// Whether a search by periods found at least hourly detail throughout. It is false if some of the data survives
+    /// only as daily summaries.
     pub has_all_hours: bool,
 }
 
@@ -163,7 +167,7 @@ pub(crate) struct Summarizer {
     singles: Option<Points>,
     parts: Points,
     open: Option<Part>,
-    /// The end of the last closed part.
+    /// The end of the time span of the last finished point in `parts`.
     closed_us: i64,
     /// The latest reading, whose value holds until the next one.
     held: Option<Row>,
@@ -179,8 +183,8 @@ impl Summarizer {
         Self {
             query,
             found: Found { initial: initial.as_ref().map(Point::of), ..Found::default() },
-            // A query for one point always gets a summary of the whole span, including the value that holds from before
-            // it.
+            // A query for one point never returns a single reading. It gets a summary of the whole span, which also
+            // counts the last value from before the span.
             singles: (query.points_max > 1).then(Points::default),
             parts: Points::default(),
             open: None,
@@ -235,7 +239,8 @@ impl Summarizer {
         let open = self.open.get_or_insert_with(|| Part::around(&reading, query));
         if let Some(held) = &self.held {
             open.hold(held, reading.time_us);
-            // Earlier parts without readings have no point, so this part gets their share of the counter's increase.
+            // Time buckets without readings get no point, so this one also takes the counter's increase during the
+            // empty buckets just before it.
             open.cover_count(held.time_us.max(self.closed_us)..reading.time_us);
         }
         open.add(&reading, self.balance.change_to(&reading));

@@ -1,5 +1,5 @@
-//! Sums: what remains of selected series, those of services, after their file expires. Only the rows that give the same
-//! summary of each day are kept.
+//! Sums: the few rows per day that remain of a service's series, such as its energy saving, after the readings have
+//! expired. They give the same daily summary as the readings did.
 //!
 //! These are ordinary rows, so a search needs no separate code to summarise them. Reducing them again, alone or with
 //! later rows, changes no summary of a day.
@@ -10,10 +10,11 @@ use crate::row::{Event, Row, Series, UndoneImports, Value};
 use crate::summaries::Summaries;
 use crate::summary::Aggregation;
 
-/// Sums are kept for ten years after they were stored.
+/// Number of days for which sums (what remains of a service's expired readings) are kept: ten years.
 pub const SUMS_DAYS: u64 = 3_660;
 
-/// The marker in the column `who` for a row that replaces several readings. Its value is their mean until the next row.
+/// Marks, in the column `who`, a row that replaces several readings. The row's value is the mean of those readings, and
+/// applies until the next row.
 const MEAN: &str = "mean";
 
 /// How a series is summarised if it is kept beyond the retention of its readings.
@@ -24,11 +25,11 @@ pub struct Lasting {
     pub range: RangeInclusive<f64>,
 }
 
-/// The settings for what is kept after readings expire.
+/// The settings for what remains after readings expire: daily sums for services, and summaries for devices.
 #[derive(Clone, Copy)]
 pub struct Sums<'a> {
-    /// Returns how a series is reduced to daily sums, or `None` if it gets none. The empty attribute stands for the
-    /// retirements of the device.
+    /// Returns how a series is reduced to daily sums, or `None` if it gets none. To ask whether a device's retirement
+    /// rows are kept, pass a series with an empty attribute.
     pub lasting: &'a dyn Fn(Series<'_>) -> Option<Lasting>,
     /// Maps a time to a number that identifies its day in local time.
     pub day_of: &'a dyn Fn(i64) -> i64,
@@ -37,7 +38,7 @@ pub struct Sums<'a> {
 }
 
 impl Lasting {
-    /// Whether a row is a reading that counts in summaries.
+    /// Whether a row counts in summaries: it is a reading, its quality is not uncertain, and it is in the valid range.
     pub(crate) fn trusts(&self, row: &Row) -> bool {
         let is_in_range = row.value.number().is_none_or(|number| self.range.contains(&number));
         row.event == Event::Reported && !row.is_uncertain() && is_in_range
@@ -45,17 +46,18 @@ impl Lasting {
 }
 
 impl Sums<'_> {
-    /// Settings under which neither sums nor summaries are made.
+    /// Settings under which nothing remains of expiring readings: no sums of services, and no summaries of devices.
     pub const NONE: Self =
         Self { lasting: &|_| None, day_of: &|_| 0, undone_imports: UndoneImports::NONE, summaries: Summaries::NONE };
 
-    /// Reduces `readings` to the rows that give the same summary of each day. They must belong to one device, and be
-    /// sorted by time.
+    /// Reduces `readings` to a few rows per day, which give the same daily summary. The readings must belong to one
+    /// device, and be sorted by time.
     pub(crate) fn reduce(self, readings: &[Row], aggregation: Aggregation) -> Vec<Row> {
         let day = |row: &Row| (self.day_of)(row.time_us);
         let mut kept = Vec::new();
         for (index, of_day) in readings.chunk_by(|one, other| day(one) == day(other)).enumerate() {
-            // A balance counts from its first value, and then needs only the last one of each day.
+            // A balance (a total that may also fall) needs only its very first value and the last one of each day,
+            // since its daily change is the difference between those.
             if aggregation != Aggregation::Balance || index == 0 {
                 kept.extend(before_last(of_day, aggregation));
             }

@@ -4,8 +4,8 @@ use parquet::file::metadata::KeyValue;
 
 const COMMITTED_US: &str = "kvarter.committed_us";
 const FIRST_COMMITTED_US: &str = "kvarter.first_committed_us";
-/// This key is in every file whose readings have expired, even one with summaries, since programs of cluster version 10
-/// know no other marker.
+/// The key that marks a file whose readings have expired. Files with device summaries have it too, since programs of
+/// cluster version 10 know no other marker.
 const SUMS: &str = "kvarter.sums";
 const SUMMARIES: &str = "kvarter.summaries";
 const REVISION: &str = "kvarter.revision";
@@ -17,7 +17,7 @@ const DAY: &str = "day";
 /// first.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Detail {
-    /// The file has only the daily sums of services.
+    /// The file has only a few rows per day of the services' series (their daily sums), and nothing of devices.
     Sums,
     /// The file also has daily summaries of devices.
     Days,
@@ -39,7 +39,8 @@ pub struct Footer {
     /// For a merged file, the `committed_us` of the first file from which it was merged. `None` if it was not merged.
     pub first_committed_us: Option<i64>,
     pub(crate) detail: Detail,
-    /// The [`Summaries::revision`](crate::Summaries::revision) that was in force when the file's summaries were chosen.
+    /// The [`Summaries::revision`](crate::Summaries::revision) of the settings under which the file's summaries were
+    /// made.
     pub(crate) revision: u64,
 }
 

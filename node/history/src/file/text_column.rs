@@ -73,7 +73,8 @@ pub(super) fn write<W: Write + Send>(
         .set_data_page_offset(data_offset);
     if number == DEVICE || number == ATTRIBUTE {
         let names = present.iter().map(|(name, _)| *name);
-        // Rows are sorted by device, so the first and the last device are the bounds. Attributes have to be compared.
+        // Find the minimum and maximum for the column's statistics. Rows are sorted by device, so those are the first
+        // and the last device. Attributes have to be compared.
         let bounds = if number == DEVICE {
             [names.clone().next(), names.clone().next_back()]
         } else {

@@ -10,7 +10,7 @@ use super::{NEIGHBOUR_DISTANCE_MAX_US, Search, SearchError};
 use crate::row::{Event, Row};
 use crate::summary::{Aggregation, Query, Tally};
 
-/// The typical longest pause of a meter: most have risen at least once in the day before any reading.
+/// How long a meter typically stands still at most. Most meters rise at least once a day.
 pub(super) const TYPICAL_PAUSE_US: i64 = DAY_US;
 /// How far to read ahead at first, beyond the first reading after the span. Each further read covers twice as much
 /// time.
@@ -60,8 +60,8 @@ impl Search<'_> {
         Ok(Some(tally))
     }
 
-    /// Returns a tally that has been fed all earlier readings which the counter rule would remember at `before`, the
-    /// last reading before the span.
+    /// Returns a tally that has been fed the counter's past: all readings before the queried span that can affect the
+    /// detection of anomalies in it. `before` is the last reading before the span.
     fn tally_past<'b>(&self, query: Query, borders_us: &'b [i64], before: &Row) -> Result<Tally<'b>, SearchError> {
         let since = |risen_us: i64| {
             let mut tally = Tally::new(query, borders_us, self.counted_by);
@@ -72,8 +72,8 @@ impl Search<'_> {
         if tally.settled_until_us() >= Some(risen_us) && tally.has_risen() {
             return Ok(tally);
         }
-        // The counter rule remembers the days before the last rise, so a meter that has paused for longer must be read
-        // again from further back.
+        // The anomaly detection needs the days before the counter's last rise. No certain rise was found in the last
+        // day, so read again from further back.
         since(before.time_us.saturating_sub(NEIGHBOUR_DISTANCE_MAX_US))
     }
 
@@ -187,7 +187,7 @@ mod tests {
             for aggregation in [Aggregation::Counter, Aggregation::Mean, Aggregation::Balance] {
                 let query = Query { aggregation, ..query(borders_us[0], borders_us[2], 1) };
                 let mut joined = Vec::new();
-                // Split the rows as moving the device to a new name does, with one reading stored under both names.
+                // Split the rows as renaming the device does, with one reading stored under both names.
                 for mut of_name in [rows[moved..].to_vec(), rows[..=moved].to_vec()] {
                     let search = Search::of_excerpts(&mut of_name);
                     joined.extend(search.excerpt(search.needed_span(query).unwrap()).unwrap().events);

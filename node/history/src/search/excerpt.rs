@@ -43,8 +43,8 @@ impl<'a> Search<'a> {
         Ok(Found { events: rows.into(), next_us: (end_us < span.end).then_some(end_us), ..Found::default() })
     }
 
-    /// Returns the span of the rows that are needed to answer `query`. It extends across retirements, since a device's
-    /// move to a new name is stored as one.
+    /// Returns the time span of the rows that are needed to answer `query`. It does not stop at a retirement, since
+    /// renaming a device is stored as a retirement of the old name.
     pub fn needed_span(&self, query: Query) -> Result<Range<i64>, SearchError> {
         if query.aggregation == Aggregation::Counter {
             return Ok(self.counter_start_us(query)?..self.counter_end_us(query)?);
@@ -54,8 +54,8 @@ impl<'a> Search<'a> {
         Ok(before.map_or(query.from_us, |row| row.time_us)..query.until_us)
     }
 
-    /// Returns the time from which a counter's rows are needed. The counter rule compares each change with the days
-    /// before the last rise.
+    /// Returns the time from which a counter's rows are needed. To detect anomalies, each change is compared with the
+    /// days before the counter's last rise, so those days are included.
     fn counter_start_us(&self, query: Query) -> Result<i64, SearchError> {
         let until = |time_us: i64| time_us.saturating_sub(NEIGHBOUR_DISTANCE_MAX_US)..time_us;
         let Some(before) = self.last(until(query.from_us), |row| differs(row, None, query))? else {
@@ -66,8 +66,8 @@ impl<'a> Search<'a> {
         Ok(risen_us.min(before.time_us.saturating_sub(TYPICAL_PAUSE_US)).saturating_sub(MEMORY_US))
     }
 
-    /// Returns the time until which a counter's rows are needed. The counter rule decides on a doubtful value only
-    /// after a few further changes.
+    /// Returns the time until which a counter's rows are needed. Whether a suspicious value was false is decided only
+    /// after a few further changes, so those are included.
     fn counter_end_us(&self, query: Query) -> Result<i64, SearchError> {
         let latest_us = query.until_us.saturating_add(2 * NEIGHBOUR_DISTANCE_MAX_US);
         let mut end_us = query.until_us;
@@ -83,7 +83,7 @@ impl<'a> Search<'a> {
     }
 }
 
-/// Whether `row` is a trusted reading with another value than `other`.
+/// Whether `row` is a valid reading whose value differs from that of `other`.
 fn differs(row: &Row, other: Option<&Row>, query: Query) -> bool {
     row.event == Event::Reported && query.trusts(row) && other.is_none_or(|other| other.value != row.value)
 }

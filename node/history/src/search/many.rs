@@ -18,14 +18,14 @@ use crate::row::{Row, Series, UndoneImports};
 use crate::segment_store::SegmentStore;
 use crate::summary::Found;
 
-/// Memory limit for the rows that one pass loads, which is enough for about 1,400,000 numbers.
+/// Memory limit for the rows that one pass loads, which is enough for about 1,400,000 numeric readings.
 const BLOCK_BYTES_MAX: usize = if cfg!(test) { 64 << 10 } else { 32 << 20 };
 
-/// The margin that is loaded around a span at first. Even a device that reports only daily has a reading within this
-/// time.
+/// How much time around the queried span is loaded at first, to find the neighbouring readings. Even a device that
+/// reports only daily has a reading within this time.
 const MARGIN_US: i64 = 2 * TYPICAL_PAUSE_US;
-/// The margin for the second attempt. It covers all that a search reads outside of its span, except for values that
-/// hold indefinitely.
+/// How much time around the queried span is loaded for series for which the first margin was too short. Only a search
+/// for a last value of unlimited age needs more.
 const WIDE_MARGIN_US: i64 = 2 * NEIGHBOUR_DISTANCE_MAX_US + MEMORY_US;
 
 /// Which rows the searches will probably read.
@@ -54,10 +54,10 @@ pub struct ManySeries<'a> {
 type Find<'a> = &'a dyn Fn(usize, Search<'_>) -> Result<Found, SearchError>;
 
 impl ManySeries<'_> {
-    /// Runs `find` on the first series, and returns the results. It covers as many series as fit into memory, and at
-    /// least one.
+    /// Runs `find` on as many of the series as fit into memory, starting with the first, and returns the results. At
+    /// least one series is searched.
     pub fn search(&self, reach: &Reach, find: Find<'_>) -> Result<Vec<Found>, SearchError> {
-        // Load less for a plain span: all loaded rows then go into the answer, whose size is limited.
+        // Load less for a page of raw readings: all loaded rows then go into the answer, whose size is limited.
         let bytes_max = if matches!(reach, Reach::Span(_)) { PAGE_BYTES_MAX / 2 } else { BLOCK_BYTES_MAX };
         self.search_within(reach, bytes_max, find)
     }
@@ -84,8 +84,8 @@ impl ManySeries<'_> {
         Ok(found.into_iter().flatten().collect())
     }
 
-    /// Returns the span to load in the first pass. It has a narrow margin on each side, or a wide one if that needs no
-    /// additional file.
+    /// Returns the time span to load in the first pass: the queried span with a narrow margin. The margin is widened on
+    /// each side on which that needs no additional file.
     fn first_span(&self, reach: &Reach, wide: &Range<i64>) -> Range<i64> {
         let narrow = match reach {
             Reach::Span(span) => span.clone(),

@@ -10,9 +10,9 @@ use crate::file::{Reader, Times};
 use crate::row::{Row, Series, UndoneImports};
 use crate::segment_store::{HistoryError, SegmentStore};
 
-/// Memory limit for the rows of a batch, which is enough for about 300,000 numbers.
+/// Memory limit for the rows of a batch, which is enough for about 300,000 numeric readings.
 const BATCH_BYTES_MAX: usize = if cfg!(test) { 16 << 10 } else { 16 << 20 };
-/// Memory limit for the rows of a page, which is enough for about 37,000 numbers.
+/// Memory limit for the rows of one page of results, which is enough for about 37,000 numeric readings.
 pub(super) const PAGE_BYTES_MAX: usize = BATCH_BYTES_MAX / 8;
 
 pub(super) struct StoredRows<'a> {
@@ -40,7 +40,7 @@ impl StoredRows<'_> {
         Ok(())
     }
 
-    /// The first rows of a span, as many as fit into an answer, and the time before which they are complete.
+    /// Returns the first rows of a span, as many as fit into an answer, and the time at which the next page begins.
     pub(super) fn page(&self, span: &Range<i64>) -> Result<(Vec<Row>, i64), SearchError> {
         let batch = self.batch(span, PAGE_BYTES_MAX, &mut self.all_times())?;
         Ok((batch.rows, batch.span.end))
@@ -89,8 +89,8 @@ impl StoredRows<'_> {
         Ok(earliest)
     }
 
-    /// Returns the earliest rows of a span, sorted by time. For each source, `remaining` has the time range of the rows
-    /// that it may still contribute.
+    /// Returns the earliest rows of a span, sorted by time. `remaining` has the time range of the rows that each source
+    /// (a file, or memory) may still contribute, so that later batches can skip sources.
     fn batch(&self, span: &Range<i64>, bytes_max: usize, remaining: &mut [Times]) -> Result<Batch, SearchError> {
         let mut batch = Batch { rows: Vec::new(), bytes: 0, bytes_max, span: span.clone() };
         for (source, times) in remaining.iter_mut().enumerate() {

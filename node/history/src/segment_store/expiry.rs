@@ -1,5 +1,5 @@
-//! Expires the oldest files of a shard. Their summaries and sums remain, in files that cover the same entries of the
-//! log.
+//! Expires the oldest files of a shard. Each is replaced by a smaller file for the same log entries, which has only
+//! hourly or daily summaries of devices, and daily sums of services.
 
 use std::ops::RangeInclusive;
 use std::time::Duration;
@@ -11,9 +11,11 @@ use crate::file::{Detail, Footer};
 use crate::summaries::Summaries;
 use crate::sums::{SUMS_DAYS, Sums};
 
-/// The sums of each expiring file are added to the newest file of sums, until that has this size.
+/// When only the daily sums of services remain of a file, they are added to the newest file of such sums, until that
+/// file has this size.
 const SUMS_FILE_BYTES: u64 = 1 << 20;
-/// A file of sums also takes no more once it covers this much time, since a file can only be deleted as a whole.
+/// A new file for the daily sums of services is begun once the current one covers this much time, since a file can only
+/// be deleted as a whole.
 const SUMS_FILE_SPAN: Duration = Duration::from_hours(366 * 24);
 
 impl SegmentStore {
@@ -37,8 +39,9 @@ impl SegmentStore {
         has_ended_early && self.summary_bytes() >= summaries.bytes / 5 * 4
     }
 
-    /// Replaces the oldest files beyond the bounds with their summaries and sums, and reduces or deletes those in turn
-    /// when they are too old. Returns how many files expired early because of a size limit.
+    /// Applies the retention limits. The oldest readings become hourly summaries, then daily ones. Finally only the
+    /// daily sums of services remain, until those expire too. Returns how many files expired early because of a size
+    /// limit.
     pub fn prune(&mut self, bounds: Bounds, sums: Sums<'_>) -> Result<usize, HistoryError> {
         let Summaries { are_kept, hours_age, days_age, bytes, .. } = sums.summaries;
         let after_readings = if are_kept { Detail::Hours } else { Detail::Sums };
@@ -61,8 +64,9 @@ impl SegmentStore {
                 self.reduce(index, to, bounds, sums)?;
             }
         }
-        // Measure the age of sums from the newest sums. A clock that is wrong by years then deletes none of them at
-        // once, which leaves time to make a backup.
+        // Finally delete the daily sums of services that are too old. Their age is measured from the newest expired
+        // file, not from the present. So a clock that is wrong by years deletes none of them at once, which leaves time
+        // to make a backup.
         let newest_sums_us = self.expired_us().unwrap_or(0).min(bounds.confirmed_us);
         let oldest_sums_us = before(newest_sums_us, Duration::from_secs(SUMS_DAYS * DAY.as_secs()));
         while let [oldest, _, ..] = &self.segments[..]
@@ -74,8 +78,9 @@ impl SegmentStore {
         Ok(ended_early)
     }
 
-    /// Deletes the oldest files beyond the bounds without keeping their sums, as programs before cluster version 10 do.
-    /// Returns how many files were deleted early because of the size limit. The store must have no sums.
+    /// Deletes the oldest files that exceed `bounds` and keeps nothing of them, as programs before cluster version 10
+    /// do. Returns how many files were deleted early because of the size limit. The store must have no files with the
+    /// daily sums of services.
     pub fn prune_without_sums(&mut self, bounds: Bounds) -> Result<usize, HistoryError> {
         let oldest_us = self.oldest_kept_us(bounds.confirmed_us, bounds.age);
         let mut ended_early = 0;
@@ -91,16 +96,16 @@ impl SegmentStore {
         before(newest_us.min(confirmed_us), age)
     }
 
-    /// Returns the commit time of a file's last entry. If a wrong clock has dated the file in the future, it returns
-    /// the time of the next file that is not.
+    /// Returns the commit time of a file's last entry. If a wrong clock has dated the file in the future, returns that
+    /// of the first later file with a plausible time.
     fn committed_us(&self, index: usize, bounds: Bounds) -> i64 {
         let mut times_us = self.segments[index..].iter().map(|segment| segment.footer.committed_us);
         let own_us = self.segments[index].footer.committed_us;
         times_us.find(|time_us| *time_us <= bounds.confirmed_us).unwrap_or(own_us)
     }
 
-    /// Returns the time from which a file's age is measured. A merged file of readings is as old as its first part,
-    /// since merging must not keep a reading for longer.
+    /// Returns the time from which a file's age is measured. A merged file of readings is as old as the oldest file
+    /// that went into it, so that merging does not extend the retention of any reading.
     fn age_from_us(&self, index: usize, bounds: Bounds) -> i64 {
         let committed_us = self.committed_us(index, bounds);
         match self.segments[index].footer {
@@ -142,8 +147,8 @@ impl SegmentStore {
         self.segments.iter().position(|segment| segment.footer.detail == detail)
     }
 
-    /// Replaces a file with one that has less detail. If only sums remain, they are merged into the preceding file of
-    /// sums where possible.
+    /// Replaces a file with one that has less detail. If only the daily sums of services remain, they are added to the
+    /// preceding file of such sums where possible.
     fn reduce(&mut self, index: usize, detail: Detail, bounds: Bounds, sums: Sums<'_>) -> Result<(), HistoryError> {
         let committed_us = self.committed_us(index, bounds);
         let older_us = self.segments[..index].iter().nth_back(1).map_or(i64::MIN, |older| older.footer.committed_us);
@@ -159,11 +164,11 @@ impl SegmentStore {
 }
 
 impl Segment {
-    /// Whether the sums of the file `next`, which ends at `next_us`, may be added to this file. They may not if there
-    /// is a gap between the two, which must stay visible.
+    /// Whether the daily sums of services from the file `next`, which ends at `next_us`, may be added to this file.
+    /// They may not if log entries are missing between the two files, since merging would hide that gap.
     ///
-    /// `older_us` is the time at which the file before this one ends. It bounds this file's start, because replayed
-    /// rows are much older than their log entries.
+    /// `older_us` is the time at which the file before this one ends. This file counts as starting no earlier than
+    /// that, since rows from a replay of the past can be much older than the file itself.
     fn can_take(&self, next: &Self, next_us: i64, older_us: i64) -> bool {
         let begin_us = self.times.first_us.max(older_us);
         let has_capacity = self.bytes < SUMS_FILE_BYTES && begin_us > before(next_us, SUMS_FILE_SPAN);

@@ -17,7 +17,7 @@ use crate::ranges::{Entries, name};
 use crate::reduction::Reduction;
 use crate::sums::Sums;
 
-/// Summaries are merged within fixed periods of this length, which are the same on all replicas.
+/// Files of summaries are merged only within fixed periods of this length, so that all replicas merge the same files.
 const SUMMARIES_SPAN_US: i64 = 30 * DAY_US;
 
 /// Once this many files have accumulated, they are merged even if more files of their day or month may follow.
@@ -28,7 +28,8 @@ const FILES_MAX: usize = 64;
 const ROWS_MAX: usize = 2_000_000;
 /// Maximum size of a merged file, since backups and repairs hold a whole file in memory.
 const BYTES_MAX: u64 = 32 << 20;
-/// A merged file takes at most the size limit divided by this, since a file can only expire as a whole.
+/// A merged file takes at most the shard's size limit divided by this. A file can only expire as a whole, so a larger
+/// one would take too much history with it.
 const FILES_IN_CAPACITY: u64 = 16;
 
 /// Limits on which files of readings may be merged.
@@ -48,8 +49,8 @@ pub struct Merge {
 }
 
 impl SegmentStore {
-    /// Returns a merge that rewrites the oldest file whose summaries were chosen under an outdated revision, and so may
-    /// no longer be wanted.
+    /// Returns a merge that rewrites the oldest file whose summaries were made under earlier settings. The rewrite
+    /// drops the summaries that the current settings no longer keep.
     pub fn next_revision(&self, sums: Sums<'_>) -> Option<Merge> {
         let revision = sums.summaries.revision;
         let is_outdated = |segment: &&Segment| segment.footer.has_summaries() && segment.footer.revision < revision;
@@ -58,7 +59,7 @@ impl SegmentStore {
         Some(Merge { sources: vec![outdated.clone()], footer: Footer { detail, revision, ..outdated.footer } })
     }
 
-    /// Returns a merge of the oldest files that are due for one.
+    /// Plans the merge of the oldest files that are ready to be merged, if there are any.
     pub fn next_merge(&self, limits: MergeLimits, sums: Sums<'_>) -> Option<Merge> {
         let mut rest = &self.segments[..];
         while let Some(first) = rest.first() {
@@ -102,13 +103,14 @@ impl SegmentStore {
         let segment = Segment { path: self.dir.join(&file).into(), ..Segment::read(&staged, entries)? };
         std::fs::rename(&staged, &segment.path).map_err(HistoryError::at(&staged))?;
         File::open(&self.dir).and_then(|dir| dir.sync_all()).map_err(HistoryError::at(&self.dir))?;
-        // With a single source, the rename has overwritten the old file, so only its list entry is left to remove.
+        // A merge of a single file keeps its name, so the rename has already overwritten the old file. Remove it from
+        // the list too.
         Arc::make_mut(&mut self.segments).retain(|other| other.entries != entries);
         self.insert(segment);
         self.delete_merged()
     }
 
-    /// Deletes the files whose entries are all in a longer one, into which they were merged.
+    /// Deletes the source files of finished merges: those whose log entries are all covered by a merged file.
     pub(super) fn delete_merged(&mut self) -> Result<(), HistoryError> {
         let is_within = |part: &Segment, whole: &Segment| {
             let is_merged = whole.footer.detail != Detail::Readings || whole.footer.first_committed_us.is_some();
@@ -128,7 +130,8 @@ impl SegmentStore {
         Ok(())
     }
 
-    /// The kind that a device had when it was first retired after `entry`. Files that cannot be read are skipped.
+    /// Returns the kind of `device` from its first retirement row in the files that reach beyond the log index `entry`.
+    /// Files that cannot be read are skipped.
     fn retired_kind(&self, device: &str, entry: u64) -> Option<String> {
         let mut later = self.segments.iter().filter(|segment| segment.entries.1 > entry);
         later.find_map(|segment| segment.retirements()?.get(device).cloned())
@@ -189,7 +192,8 @@ fn run(segments: &[Segment], bytes_max: u64) -> (&[Segment], bool) {
     let first = &segments[0];
     let span_us = if first.footer.detail == Detail::Readings { DAY_US } else { SUMMARIES_SPAN_US };
     let period = |segment: &Segment| segment.footer.committed_us.div_euclid(span_us);
-    // Files of sums and large files are not merged further. A large file would be written again for each small one.
+    // Do not merge files that have only the daily sums of services, or large files. A large file would be rewritten for
+    // each small one that is added.
     if first.footer.detail == Detail::Sums || first.rows > ROWS_MAX / 2 || first.bytes > bytes_max / 2 {
         return (&segments[..1], true);
     }

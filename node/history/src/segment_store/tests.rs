@@ -137,8 +137,8 @@ fn an_out_of_range_value_before_a_span_is_not_carried_into_it() {
 #[test]
 fn undoing_an_import_keeps_equal_readings_from_a_gateway_or_another_import() {
     let (_dir, mut store) = store_with(0..0, 0);
-    // Each of four sources reports its own minute, and also the same reading at minute 0. A file ends after every
-    // second source.
+    // Each of four sources (three imports, and live data) has a reading at a minute of its own, and an identical one at
+    // minute 0. Two sources go into each file.
     let mut draft = Draft::after(0);
     for (own_minute, import) in [(1, "first"), (2, "second"), (3, ""), (4, "third")] {
         let series = draft.named_series(LAMP.device, LAMP.attribute);

@@ -1,9 +1,10 @@
 //! Thins out the readings of a counter, so that the counter rule (`kvarter_conventions::counter`) still finds the same
 //! consumption and the same anomalies. Pure.
 //!
-//! The rule's decisions are not stored, since they depend on readings before and after the file. Instead, this keeps
-//! every reading that the rule finds doubtful, and those that it remembers of each day. Only ordinary rises are
-//! combined. A rise that is ordinary without knowledge of the counter's past is also ordinary with it.
+//! The computed consumption is not stored, since it depends on readings before and after the file. Instead, this module
+//! keeps every reading that the rule finds doubtful, and the readings of each day with which the rule compares later
+//! ones. Only readings within ordinary rises are dropped. That is safe without the earlier files, because a rise that
+//! looks ordinary without the counter's past also looks ordinary with it.
 
 use kvarter_conventions::counter::{Counter, Source};
 use kvarter_conventions::time::{DAY_US, HOUR_US};
@@ -11,11 +12,12 @@ use kvarter_conventions::time::{DAY_US, HOUR_US};
 use crate::row::{Role, Row};
 use crate::summary::count;
 
-/// Both ends of a pause of at least this length are kept. It may turn out to be a standstill, or show that the counter
-/// is not in use all day.
+/// If a counter keeps its value for at least this long, the first and the last of those readings are kept. They may
+/// later show that the meter was stuck, or that it is not in use all day.
 const PAUSE_KEPT_US: i64 = 6 * HOUR_US;
 
-/// Returns the `readings` that must be kept. They must be trusted numeric readings, sorted by time.
+/// Returns those of a counter's `readings` that are needed to compute the same consumption per period. The input must
+/// be valid numeric readings, sorted by time.
 pub(super) fn thin(readings: &[Row], source: Source, period_of: &dyn Fn(i64) -> i64) -> Vec<Row> {
     let mut is_needed = vec![false; readings.len()];
     keep_borders(readings, period_of, &mut is_needed);
@@ -50,8 +52,9 @@ fn keep_borders(readings: &[Row], period_of: &dyn Fn(i64) -> i64, is_needed: &mu
     }
 }
 
-/// Keeps the first and the last reading of each run of equal values, unless the counter rule accepted the changes to
-/// and from that value at once as ordinary consumption.
+/// Keeps the readings around possible anomalies. Of consecutive readings with the same value, it keeps the first and
+/// the last, unless `Counter` immediately accepted both the change to that value and the change from it as ordinary
+/// consumption.
 fn keep_doubts(readings: &[Row], source: Source, is_needed: &mut [bool]) {
     let mut counter = Counter::new(source);
     let mut first = 0;
@@ -87,7 +90,8 @@ fn keep_ends(is_needed: &mut [bool]) {
     }
 }
 
-/// Keeps the largest rise of each day, since the counter rule compares later changes with it.
+/// Keeps the two readings of each day's largest rise, since the anomaly detection compares later changes with that
+/// rise.
 fn keep_largest_rises(readings: &[Row], is_needed: &mut [bool]) {
     let number = |index: usize| readings[index].value.number().unwrap_or(0.0);
     let rise = |index: &usize| number(*index) - number(index - 1);
@@ -95,8 +99,8 @@ fn keep_largest_rises(readings: &[Row], is_needed: &mut [bool]) {
     let rises: Vec<usize> = (1..readings.len()).filter(is_candidate).collect();
     let day = |index: &usize| readings[*index].time_us.div_euclid(DAY_US);
     for of_day in rises.chunk_by(|one, other| day(one) == day(other)) {
-        // Keep the largest of the rises that would be lost. The very largest may be a doubtful one, which is kept
-        // anyway but which the counter rule may ignore.
+        // Choose only among the rises that are not kept yet. The day's very largest rise may be an anomaly, which is
+        // kept already but may be ignored in later comparisons.
         let would_be_lost = of_day.iter().filter(|index| !is_needed[**index] || !is_needed[**index - 1]);
         if let Some(index) = would_be_lost.max_by(|one, other| rise(one).total_cmp(&rise(other))).copied() {
             is_needed[index - 1..=index].fill(true);

@@ -12,10 +12,10 @@ use crate::{Bounds, Draft, Event, Point, Query, Search, SegmentStore, Sums, Undo
 
 const QUARTER_US: i64 = 900_000_000;
 const DAYS: i64 = 16;
-/// The offset of the town's time zone from UTC.
+/// The offset of the test's local time zone from UTC.
 const OFFSET_US: i64 = -5 * HOUR_US;
 const METER: Series<'static> = Series { device: "quay/meter", attribute: "energy" };
-/// Bounds with a size limit of zero, so that all files but the newest expire.
+/// Retention limits with a size of zero, so that all files but the newest expire.
 const NO_CAPACITY: Bounds = Bounds { confirmed_us: i64::MAX, age: Duration::MAX, bytes: 0 };
 
 fn aggregation(attribute: &str) -> Aggregation {
@@ -124,8 +124,8 @@ fn assert_statistics_stay(series: Series<'_>, value: &dyn Fn(i64) -> f64) -> [us
     [hourly_rows, row_count(&store)]
 }
 
-/// Returns the meter count, by quarter of an hour, of lamps that use about 30 kWh per quarter for 14 hours a day. The
-/// meter has the given `fault` from the quarter `begin` on.
+/// Returns a function from the number of a quarter-hour to a meter's count. The meter's lamps use about 30 kWh per
+/// quarter-hour for 14 hours a day. It has the given `fault` from the quarter-hour `begin` on.
 fn cabinet(fault: u8, begin: i64, quarters: i64) -> impl Fn(i64) -> f64 {
     let used = |quarter: i64| if quarter % 96 < 56 { 30.0 + (quarter * 7_919 % 13) as f64 / 4.0 } else { 0.0 };
     let mut counts = vec![9e4];

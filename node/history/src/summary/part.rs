@@ -1,4 +1,5 @@
-//! Accumulates the statistics for one part of a span, with the arithmetic of each [`Aggregation`].
+//! Accumulates the statistics for one part (time bucket) of a queried span, with the arithmetic of each
+//! [`Aggregation`]. Each part becomes one point of the result.
 
 use std::ops::Range;
 
@@ -15,15 +16,15 @@ pub(super) struct Part {
     pub(super) span: Range<i64>,
     aggregation: Aggregation,
     point: Point,
-    /// The total time during which a numeric value held, and the integral of that value over time. A direction has two
-    /// integrals, of its cosine and its sine.
+    /// The total time during which the series had a numeric value, and the integral of the value over that time. A
+    /// direction has two integrals, of its cosine and its sine.
     weight_us: f64,
     integral: f64,
     sine_integral: f64,
 }
 
 impl Part {
-    /// Creates the part of the query's span in which `reading` lies. The reading is not added yet.
+    /// Creates the part (time bucket) of the query in which `reading` lies. The reading is not added yet.
     pub(super) fn around(reading: &Row, query: Query) -> Self {
         let width_us = u128::from(query.until_us.abs_diff(query.from_us));
         let parts = query.points_max as u128;
@@ -31,7 +32,8 @@ impl Part {
         Self::new(query.part_start_us(index)..query.part_start_us(index + 1), reading, query.aggregation)
     }
 
-    /// Creates a part for `span`. `reading` must lie in the span or hold at its start, and is not added yet.
+    /// Creates a part (time bucket) for `span`. `reading` must lie in the span or be the last one before it, and is not
+    /// added yet.
     pub(super) fn new(span: Range<i64>, reading: &Row, aggregation: Aggregation) -> Self {
         Self {
             span,
@@ -43,7 +45,7 @@ impl Part {
         }
     }
 
-    /// Adds a reading. For a balance, `change` is the difference from the previous value.
+    /// Adds a reading. For a balance (a total that may also fall), `change` is the difference from the previous value.
     pub(super) fn add(&mut self, reading: &Row, change: Option<f64>) {
         if let Some(change) = change {
             *self.point.increase.get_or_insert(0.0) += change;
@@ -55,7 +57,7 @@ impl Part {
         self.point.count += reading.role().readings();
     }
 
-    /// Adds the time in this part during which the value of `reading` held.
+    /// Counts the value of `reading` for the time until `until_us`, as far as that time lies in this part's span.
     pub(super) fn hold(&mut self, reading: &Row, until_us: i64) {
         let held = reading.time_us.max(self.span.start)..until_us.min(self.span.end);
         if held.is_empty() {
@@ -144,7 +146,7 @@ impl Balance {
         balance
     }
 
-    /// Updates the last value from a reading or a retirement. After a retirement, the next device of that name starts
+    /// Updates the last value from a reading or a retirement. A device that reuses the name of a retired one starts
     /// from 0.
     pub(super) fn set(&mut self, row: &Row) {
         if self.aggregation == Aggregation::Balance {
@@ -159,8 +161,8 @@ impl Balance {
     }
 }
 
-/// Converts `radians` to degrees in a circle that starts at 0, or at a negative `minimum` below -1. The result is
-/// rounded to tenths, so that north is 0 and not 359.999.
+/// Converts `radians` to degrees from 0 to 360. If the attribute's `minimum` is below -1, the range starts there
+/// instead, as in -180 to 180. The result is rounded to tenths, so that north is 0 and not 359.999.
 fn direction(radians: f64, minimum: f64) -> f64 {
     let first_tenths = if minimum < DIRECTION_UNKNOWN { minimum.max(-180.0) * 10.0 } else { 0.0 };
     let tenths = (radians.to_degrees() * 10.0).round();

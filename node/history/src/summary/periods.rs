@@ -1,7 +1,7 @@
 //! Summarises the rows of a series in given periods, such as the days of a time zone. Pure.
 //!
-//! Unlike with equal parts of a span, a period without readings gets a point too. That point has the value that still
-//! holds, and the period's own share of a counter's increase.
+//! Unlike in `summary.rs`, which divides the queried time evenly, a period without readings gets a point too. That
+//! point has the last value from before the period, and the period's share of a counter's increase.
 
 use kvarter_conventions::time::HOUR_US;
 
@@ -16,7 +16,7 @@ pub(crate) struct Periods {
     borders_us: Vec<i64>,
     /// The statistics of each period, or `None` if nothing is known about it.
     parts: Vec<Option<Part>>,
-    /// Index of the period that contains the last row.
+    /// Index of the period that contains the row that was pushed last.
     current: usize,
     /// The latest reading, whose value holds until the next one.
     held: Option<Row>,
@@ -74,8 +74,8 @@ impl Periods {
         Ok(Found { points: points.points, ..self.found })
     }
 
-    /// Clears `has_all_hours` if a stored summary covers more than an hour between the latest reading and `until_us`,
-    /// which is the time of the `next` row or the present.
+    /// Clears `has_all_hours` if the readings between the latest one and `until_us` were replaced by a summary of more
+    /// than an hour. `until_us` is the time of the `next` row, or else the present.
     fn note_summary(&mut self, until_us: i64, next: Option<&Row>) {
         if let Some(held) = &self.held
             && until_us - held.time_us > HOUR_US

@@ -1,5 +1,5 @@
-//! Runs the counter rule (`kvarter_conventions::counter`) over the rows in and around a span, and gives each point its
-//! share of the consumption. Pure.
+//! Turns the counter readings in and around a queried time span into consumption, with `kvarter_conventions::counter`,
+//! and gives each point of the result its share. Pure.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -10,13 +10,13 @@ use kvarter_conventions::time::DAY_US;
 use super::{Point, Query};
 use crate::row::{Event, Role, Row};
 
-/// A counter's pause or gap of more than a day is not routine: it can be interpreted only with the readings of the days
-/// before it.
+/// If a counter stands still or has no readings for longer than this, its consumption can be computed only with the
+/// readings of the days before.
 const PLAIN_STEP_MAX_US: i64 = DAY_US;
 
 pub(crate) struct Tally<'a> {
     query: Query,
-    /// The times at which points may begin, unless each reading is a point of its own.
+    /// The times that divide the queried span into points. They do not matter while each reading gets its own point.
     borders_us: &'a [i64],
     source: Source,
     counter: Counter,
@@ -24,22 +24,23 @@ pub(crate) struct Tally<'a> {
     course: Course,
 }
 
-/// Statistics about a counter's steps up to the end of the span. They show whether readings from further back must be
-/// read.
+/// Statistics about how a counter has changed up to the end of the queried span. They show whether older readings are
+/// needed to compute its consumption.
 #[derive(Clone, Copy, Default)]
 struct Course {
     rises: usize,
     fastest_per_us: f64,
     was_rising: bool,
-    /// Whether the counter rose in two consecutive steps before the span, which shows that its value is not just
-    /// updated rarely.
+    /// Whether the counter rose twice in a row before the queried span. That rules out a meter that reports often but
+    /// updates its value only rarely.
     has_risen_twice: bool,
     has_doubt: bool,
 }
 
 impl Course {
     fn add(&mut self, step: Step, query: Query) {
-        // Ignore steps after the span, except after a pause, which may belong to the rise that follows it.
+        // Ignore changes after the queried span, unless the counter was standing still: the next rise may then include
+        // consumption from within the span.
         if step.from_us >= query.until_us && self.was_rising {
             return;
         }
@@ -61,11 +62,11 @@ impl Course {
     }
 }
 
-/// Consecutive steps of a counter that are summed up, because no border between points separates them.
+/// Consecutive changes of a counter that belong to the same point of the result, and so are added up.
 struct Stretch {
     sum: Step,
     marks: BTreeSet<Mark>,
-    /// The first border between points after the start of this stretch.
+    /// The time at which the next point begins. No change that ends later is added to this stretch.
     border_us: i64,
 }
 
@@ -98,7 +99,7 @@ impl<'a> Tally<'a> {
         self.counter.settled_until_us()
     }
 
-    /// Whether the counter has a confirmed rise before the span.
+    /// Whether the counter has risen before the queried span, not counting changes that are still in doubt.
     pub(crate) fn has_risen(&self) -> bool {
         self.course.rises > 0
     }
@@ -111,7 +112,7 @@ impl<'a> Tally<'a> {
         course.rises > LOOKAHEAD && course.has_risen_twice && !course.has_doubt
     }
 
-    /// Sets the increase and the marks of each point, for the time that it covers.
+    /// Sets each point's consumption (`increase`) and anomalies (`marks`), for the time that the point covers.
     pub(crate) fn share_out(&mut self, points: &mut [Point]) {
         self.end_counter();
         for point in points.iter_mut().filter(|point| point.from_us < point.until_us) {
@@ -171,7 +172,8 @@ impl<'a> Tally<'a> {
     }
 }
 
-/// Passes a trusted reading to the counter rule, and returns the steps of consumption that are final as a result.
+/// Passes a valid reading to `counter`, and returns the amounts of consumption that later readings can no longer
+/// change.
 pub(crate) fn count(counter: &mut Counter, reading: &Row) -> Vec<Step> {
     match (reading.value.number(), reading.role()) {
         (Some(count), Role::Last(_)) => counter.push_last_of_several(reading.time_us, count),

@@ -20,7 +20,7 @@ fn query(end: i64, points_max: usize, aggregation: Aggregation) -> Query {
     Query { from_us: 0, until_us, now_us: until_us, points_max, aggregation, minimum: Some(-1e3), maximum: Some(5e3) }
 }
 
-/// The points of the periods that begin at minute 0 and at each of `splits`.
+/// Summarises `rows` by periods, which begin at minute 0 and at each minute in `splits`, and returns the points.
 fn periods(rows: &[Row], splits: &[i64], end: i64, aggregation: Aggregation) -> Vec<Point> {
     let query = query(end, 1, aggregation);
     let borders_us: Vec<i64> = [&[0], splits, &[end]].concat().iter().map(|minute| minute * MINUTE_US).collect();
@@ -39,7 +39,8 @@ fn counted(mut found: Found, rows: &[Row], query: Query, borders_us: &[i64]) -> 
     found
 }
 
-/// Summarises the minutes from 0 until `end`, which is the present. `rows` may reach beyond them.
+/// Summarises `rows` from minute 0 until minute `end`, which also counts as the present. Some rows may lie outside of
+/// that time.
 fn summarize(rows: &[Row], end: i64, points_max: usize, aggregation: Aggregation) -> Result<Found, SearchError> {
     let until_us = end * MINUTE_US;
     let query = query(end, points_max, aggregation);

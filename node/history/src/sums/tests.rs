@@ -1,4 +1,5 @@
-//! Days are summarised alike before and after their files expire, also across crashes and copies.
+//! Tests that a service's daily statistics stay the same when its readings expire, also after a crash or a copy from
+//! another replica.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -16,7 +17,7 @@ const SERVICE: &str = "quay/lighting";
 const LAMP: &str = "quay/lamp";
 const ATTRIBUTES: [(&str, Aggregation); 3] =
     [("gain", Aggregation::Balance), ("energy", Aggregation::Counter), ("share", Aggregation::Mean)];
-/// Bounds with a size limit of zero, so that all files but the newest expire.
+/// Retention limits with a size of zero, so that all files but the newest expire.
 const NO_CAPACITY: Bounds = Bounds { confirmed_us: i64::MAX, age: Duration::MAX, bytes: 0 };
 
 fn lasting(series: Series<'_>) -> Option<Lasting> {
@@ -87,8 +88,8 @@ fn a_value_that_is_stored_only_when_it_changes_holds_a_year_later() {
     assert_eq!([initial(false), initial(true)], [None, Some(19.0)]);
 }
 
-/// Returns three numbers for each attribute and day: the day's start, its last value, and its increase or else its
-/// mean.
+/// Returns three numbers for each attribute and day: when the day starts, its last value, and its increase. For an
+/// attribute without an increase, the third number is the mean.
 fn days(store: &SegmentStore) -> Vec<f64> {
     let borders_us: Vec<i64> = (0..=5).map(|day| day * DAY_US).collect();
     let mut statistics = Vec::new();

@@ -79,7 +79,8 @@ fn assert_same(
         for found in many.search(reach, &|index, search| find(done + index, search)).unwrap() {
             let alone = Search::new(store, draft.find(all[done]), all[done], &|| false).without_imports(undone_imports);
             let alone = find(done, alone).unwrap();
-            // The shared pass may return a longer page than the single search, so compare only the common part.
+            // Searching many series at once may return a longer page than searching one alone, so compare only the
+            // points that both have.
             let length = if alone.next_us.is_some() { alone.points.len().min(found.points.len()) } else { usize::MAX };
             assert!(found.points.iter().take(length).eq(alone.points.iter().take(length)), "{:?}", all[done]);
             assert_eq!(found.initial, alone.initial);

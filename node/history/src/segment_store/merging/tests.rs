@@ -79,8 +79,9 @@ fn a_crash_at_any_step_of_a_merge_neither_loses_nor_duplicates_rows() {
     let merge = whole.next_merge(ANY, Sums::NONE).unwrap();
     let content = merge.content(&whole, Sums::NONE).unwrap();
     let merged = name(merge.entries());
-    // `None` is a crash before the rename. After the rename, any subset of the old files may be deleted, since the
-    // directory is not synced. Each bit of the number stands for one file.
+    // Try each crash point. `None` is a crash before the merged file is renamed into place. After the rename, any
+    // subset of the old files may be gone, since the directory is not synced: each bit of `deleted` stands for one
+    // file.
     for deleted in [None].into_iter().chain((0..16).map(Some)) {
         let (dir, store) = store_with(20..25);
         store.stage(&merged, &content).unwrap();
