@@ -30,20 +30,21 @@ use kvarter_control::kinds::alarm::text;
 use kvarter_control::kinds::{self, alarm, alarms};
 use kvarter_control::{Correction, Kind as _, Reach, Scope, Service, Unstored, Value, record_name};
 
-/// The rule name of an overflow alarm. It summarises the conditions of one rule and severity that got no alarm of their
+/// The rule name of an overflow alarm. It summarises the problems of one rule and severity that got no alarm of their
 /// own because a limit was reached.
 const OVERFLOW: &str = "overflow";
 
 /// Once this many alarms are active, only a rule with fewer than [`RULE_ALARMS_MIN`] alarms raises more. This bounds
-/// the work of a run.
+/// the work of each periodic run of the alarm service.
 const ACTIVE_MAX: usize = 10_000;
 const RULE_ALARMS_MIN: usize = 100;
 
-/// Maximum number of alarms that one run raises, and separately of alarms that it changes. The rest wait for the next
-/// run.
+/// Maximum number of alarms that one periodic run of the alarm service raises. The same limit applies separately to the
+/// alarms that it changes. The rest wait for the next run.
 const CHANGES_MAX: usize = 1_000;
 
-/// Each this many bytes of text in an alarm count as one more change, so that a step stays within a few megabytes.
+/// A write to an alarm counts as one extra change against `CHANGES_MAX` for every this many bytes of text. This keeps
+/// the output of one run within a few megabytes.
 const CHANGE_BYTES: usize = 1_000;
 
 /// Delay before an acknowledged alarm is cleared. Its condition may come and go while somebody works on the problem.
@@ -57,10 +58,12 @@ pub(crate) struct Alarms {
     timers: Starts,
     #[prost(message, required, tag = "2")]
     more_timers: Unstored<Starts>,
-    /// The latest survey of conditions. The service's actor sets this before each decision.
+    /// The alarm conditions most recently collected from all shards and nodes. The service's actor sets this before
+    /// each call of `decide`.
     #[prost(message, required, tag = "3")]
     pub(crate) findings: Unstored<Findings>,
-    /// Case counts by condition key. Only a few conditions have them.
+    /// The previous counter values for alarms that cover several cases, such as overdue reports, by condition key. An
+    /// increase raises the alarm again.
     #[prost(btree_map = "string, message", tag = "8")]
     case_counts: BTreeMap<String, CaseCounts>,
     #[prost(message, required, tag = "9")]
@@ -94,8 +97,8 @@ impl Service for Alarms {
             raised: Vec::new(),
         };
 
-        // The delays of suspended conditions keep running while their device is out of service, so that a lasting fault
-        // is raised as soon as the device is back.
+        // Start or continue the raise delays even for devices that are out of service, so that a lasting fault raises
+        // its alarm as soon as the device is back.
         run.due(suspended);
         let (overflows, others): (Vec<Alarm<'_>>, Vec<Alarm<'_>>) =
             active.iter().partition(|alarm| alarm.0.rule() == Some(OVERFLOW));
@@ -124,7 +127,7 @@ impl Service for Alarms {
     }
 }
 
-/// One run of the service.
+/// The working data of one periodic run of the alarm service.
 struct Run<'a, 'r> {
     now_s: f64,
     escalate_s: f64,
@@ -132,7 +135,7 @@ struct Run<'a, 'r> {
     absences: BTreeMap<String, &'r Absence>,
     timers: Timers,
     records: Records<'a>,
-    /// The alarms raised in this run. They are written at its end, when their groups are known.
+    /// The alarms raised in this run. They are written at its end, once it is known which alarms share a cause.
     raised: Vec<Raised>,
 }
 
@@ -221,7 +224,8 @@ impl Run<'_, '_> {
         Some(absence.and_then(|absence| absence.clear_after_s).unwrap_or(default_s.into()))
     }
 
-    /// Runs the timers of `conditions`, and returns those that have lasted as long as their rules demand.
+    /// Starts or continues the raise delay of each alarm condition, and returns the conditions that have lasted as long
+    /// as their rules demand.
     fn due(&mut self, conditions: BTreeMap<String, Condition>) -> Vec<Condition> {
         let mut due = Vec::new();
         for (key, condition) in conditions {
@@ -241,8 +245,8 @@ impl Run<'_, '_> {
         due
     }
 
-    /// Raises alarms by severity, and within one severity first for the rules that have the fewest. Returns the
-    /// conditions that have to wait.
+    /// Raises alarms for the `due` conditions up to the limits: the most severe first, and within one severity first
+    /// for the rules with the fewest alarms. Returns the conditions that have to wait.
     fn raise_most_urgent(&mut self, active: &[Alarm<'_>], due: Vec<Condition>) -> Vec<Condition> {
         let mut counts: BTreeMap<(String, usize), usize> = BTreeMap::new();
         for alarm in active {
@@ -269,7 +273,7 @@ impl Run<'_, '_> {
         deferred
     }
 
-    /// Raises an alarm for `condition`, and returns how many changes that counts as.
+    /// Raises an alarm for `condition`, and returns its cost against the limit `CHANGES_MAX`.
     fn raise(&mut self, condition: Condition) -> usize {
         let (name, content) = self.records.raise(&condition, self.now_s);
         let cost = cost(&content);
@@ -278,7 +282,7 @@ impl Run<'_, '_> {
     }
 }
 
-/// Merges the parts of conditions that several shards have found.
+/// Indexes alarm conditions by rule and cause, and merges those that several shards have reported.
 fn by_key(parts: Vec<Condition>) -> BTreeMap<String, Condition> {
     let mut conditions: BTreeMap<String, Condition> = BTreeMap::new();
     for part in parts {
@@ -296,8 +300,8 @@ fn absences_by_key(absences: &[Absence]) -> BTreeMap<String, &Absence> {
     absences.iter().map(|absence| (key(&absence.rule, &absence.cause), absence)).collect()
 }
 
-/// Builds one overflow condition for each rule and severity among the `deferred` conditions, with their causes as its
-/// members.
+/// Summarises the `deferred` alarm conditions, which got no alarm because of a limit. There is one summary for each
+/// rule and severity, which lists their causes.
 fn overflow(deferred: Vec<Condition>) -> BTreeMap<String, Condition> {
     let text = text::TOO_MANY_ALARMS;
     let mut overflows = BTreeMap::new();
@@ -309,7 +313,7 @@ fn overflow(deferred: Vec<Condition>) -> BTreeMap<String, Condition> {
     overflows
 }
 
-/// How many changes the content counts as.
+/// The cost of writing `content` to an alarm, counted against the limit `CHANGES_MAX`. Long texts cost more.
 fn cost(content: &Content) -> usize {
     let bytes = content.iter().map(|(_, value)| if let Value::Text(text) = value { text.len() } else { 0 });
     1 + bytes.sum::<usize>() / CHANGE_BYTES

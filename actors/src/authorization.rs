@@ -17,7 +17,7 @@ use crate::message::{self, Failure, FailureReason, shard_request::Request};
 use crate::operations::{RecordWrite, is_of_operations};
 use crate::{Attribute, Catalog, Class, Kind, Priority, ShardState, TwinRef};
 
-/// The attributes of an alarm that people set when they handle it. The other attributes identify its condition.
+/// The attributes of an alarm that people set when they handle it. The other attributes describe the problem.
 const ALARM_HANDLING: [&str; 4] = ["status", "acknowledgedAt", "note", "shelvedUntil"];
 
 #[derive(Clone, Copy)]

@@ -37,8 +37,8 @@ impl<'a> TwinRef<'a> {
         self.availability()?.exclusion(service)
     }
 
-    /// Returns the request that repeats this device's out-of-service state, which a backup lists. `None` if the device
-    /// is in service.
+    /// Returns the request that would take this device out of service again after a restore. Backups list these
+    /// requests. Returns `None` if the device is in service.
     pub fn repair(self) -> Option<RepeatRepair> {
         let out = self.out_of_service()?;
         Some(RepeatRepair {
@@ -81,7 +81,8 @@ impl DesiredValue {
         self.priority == Priority::Emergency && self.holder.kind() == HolderKind::Repair
     }
 
-    /// If this value is kept during a repair, returns the emergency hold that it replaced, if any.
+    /// If this value is kept in force during a repair, returns the desired value of emergency priority that it
+    /// replaced, if any.
     pub(crate) fn replaced_by_kept(&self) -> Option<Self> {
         if !self.is_kept() {
             return None;

@@ -1,6 +1,6 @@
-//! Finds the problems (conditions) of a shard's devices, using the [rules](crate::kind::AlarmRule) of their kinds.
-//! [`Scan`] is pure, and [`Notes`] let it skip most twins. [`survey`] collects the results of all shards, and the
-//! `alarms` service raises alarms for them.
+//! Finds the alarm conditions (current problems) of a shard's devices, using the [rules](crate::kind::AlarmRule) of
+//! their kinds. [`Scan`] is pure, and [`Notes`] let it skip most twins. [`survey`] collects the results of all shards,
+//! and the `alarms` service raises alarms for them.
 //!
 //! A condition that is not found may still exist, for example behind a lost gateway. So a request lists the active
 //! alarms, and the response says which of them cannot be checked.
@@ -47,10 +47,10 @@ pub(crate) use notes::Notes;
 pub(crate) use rules::KindRules;
 pub(crate) use survey::{Findings, begin_survey, survey, survey_alone};
 
-/// Maximum total size of the member names that a condition lists. Further members are only counted.
+/// Maximum total size of the device names that one alarm condition lists. Further devices are only counted.
 const MEMBERS_BYTES_MAX: usize = 9_900;
 
-/// Maximum size of the conditions in one response: half of the largest message between nodes.
+/// Maximum size of the alarm conditions in one response: half of the largest message between nodes.
 const ANSWER_BYTES_MAX: usize = 8 << 20;
 
 /// A set of conditions or alarms, each identified by its rule and cause.
@@ -69,7 +69,7 @@ pub(crate) struct Scan<'a> {
     services_off: ServicesOff<'a>,
     /// The twins that should report regularly, in the order of their device numbers.
     expected: Vec<Expected>,
-    /// A measure of the scan's cost.
+    /// Number of twins that the scan has read, as a measure of its cost.
     pub(crate) twins_read: usize,
 }
 
@@ -93,7 +93,8 @@ impl<'a> Scan<'a> {
     }
 
     fn empty(state: &'a ShardState, catalog: &'a Catalog, now: Timestamp) -> Self {
-        // Parsing the rules of all kinds would take longer than checking a small shard.
+        // Parse the alarm rules only of the kinds that this shard uses. Parsing all would take longer than checking a
+        // small shard.
         let used = catalog.kinds().filter(|kind| state.header().is_some_and(|it| it.kind_index(&kind.name).is_some()));
         Self {
             state,
@@ -108,7 +109,8 @@ impl<'a> Scan<'a> {
         }
     }
 
-    /// Collects the conditions of one twin. A condition that is added here also needs a line in [`is_suspect`].
+    /// Collects the alarm conditions of one twin. A check that is added here must also be added to [`is_suspect`], or
+    /// incremental scans may skip the twin.
     fn check(&mut self, twin: TwinRef<'a>) {
         self.twins_read += 1;
         if !twin.counts_for_town() {
@@ -119,8 +121,8 @@ impl<'a> Scan<'a> {
             self.conditions.extend(repairs::overdue(twin, self.now));
             let delayed = rules.met_by(twin).into_iter().filter(|condition| condition.lasting_s > 0);
             self.conditions.extend(delayed.map(|condition| Condition { is_suspended: true, ..condition }));
-            // Only a gateway that cannot hand back control at all is reported during a repair. Other gateways deliver
-            // the release when the device's power returns.
+            // During a repair, report a missing hand-back to local control only if the gateway cannot hand back at all.
+            // Other gateways deliver the release notice when the device's power returns.
             if twin.hand_back() == message::HandBack::Impossible {
                 self.conditions.extend(releases::not_handed_back(rules.kind, twin, self.now));
             }
@@ -157,7 +159,7 @@ impl<'a> Scan<'a> {
         }
     }
 
-    /// Adds a condition for each device whose actor keeps failing on this node.
+    /// Adds an alarm condition for each device whose actor keeps failing on this node.
     pub(crate) fn add_quarantined(&mut self, devices: impl IntoIterator<Item = DeviceNumber>) {
         let twins = devices.into_iter().filter_map(|device| self.state.device(device));
         let twins = without_drills(twins).filter(|twin| !twin.is_out_of_service());
@@ -165,19 +167,20 @@ impl<'a> Scan<'a> {
         self.conditions.extend(twins.map(|twin| Condition::of_twin("quarantined", "high", twin, text)));
     }
 
-    /// Adds a condition that reports that the shard's scheduler is failing, so that none of its schedules work.
+    /// Adds an alarm condition that reports that the shard's scheduler is failing, so that none of its schedules work.
     pub(crate) fn add_failing_scheduler(&mut self, shard: ShardId, failure: &str) {
         let text = text::steps_fail(failure);
         self.conditions.push(Condition::with_numbers("schedule_problem", "high", &shard.to_string(), &text));
     }
 
-    /// Adds a condition for each capacity that is nearly used up. `records_max` is the limit on records per district.
+    /// Adds an alarm condition for each capacity that is nearly used up. `records_max` is the limit on records per
+    /// district.
     pub(crate) fn add_capacity_conditions(&mut self, catalog: &Catalog, records_max: u32) {
         self.conditions.extend(capacity::conditions(self.state, catalog, records_max as usize));
     }
 
-    /// Returns the conditions, the most severe first, and what is known about the `active` alarms whose conditions were
-    /// not found.
+    /// Returns the alarm conditions, the most severe first. For `active` alarms whose conditions were not found, the
+    /// result also says whether clearing them must wait.
     pub(crate) fn finish(mut self, active: &[ActiveAlarm]) -> message::ConditionsRead {
         let mut conditions = std::mem::take(&mut self.conditions);
         conditions.retain(|condition| !self.is_switched_off(&condition.rule, &condition.cause));
@@ -224,8 +227,8 @@ impl<'a> Scan<'a> {
         message::ConditionsRead { conditions, absences, omitted: omitted_keys.len() as u64 }
     }
 
-    /// Reduces the condition's labels to those that the members share with the causing twin, and to the limits on
-    /// labels. Dropping a label is safe, because it only makes the alarm visible to fewer callers.
+    /// Keeps only those labels of an alarm condition that its causing twin has too, and that are within the limits on
+    /// labels. Labels grant access to the alarm, so dropping one is safe: fewer callers can see the alarm.
     fn finish_labels(&self, condition: &mut Condition) {
         if let Some(cause) = self.state.device_named(&condition.cause) {
             condition.share_labels(cause);
@@ -257,7 +260,8 @@ impl<'a> Scan<'a> {
         Some(Silent { twin, kind: of_kind.kind, expectation, rules, last_us })
     }
 
-    /// The device of an alarm. For an alarm about a gateway or a group, this is its first member.
+    /// The device that an alarm is about. For an alarm about a gateway or a group, this is the first device that it
+    /// covers.
     fn twin_of(&self, alarm: &ActiveAlarm) -> Option<TwinRef<'a>> {
         let twin = self.state.device_named(&alarm.cause).or_else(|| self.state.device_named(&alarm.member));
         twin.filter(|twin| twin.counts_for_town() && !twin.is_out_of_service())
@@ -267,7 +271,8 @@ impl<'a> Scan<'a> {
         self.kinds.get(self.twin_of(alarm)?.kind())?.named(&alarm.rule)
     }
 
-    /// For an alarm whose condition was not found: whether its twin gives no evidence that the condition has ended.
+    /// Whether an active alarm must stay although the scan did not find its condition, because its twin does not show
+    /// that the problem has ended.
     fn lacks_evidence(&self, alarm: &ActiveAlarm) -> bool {
         let Some(twin) = self.twin_of(alarm) else { return false };
         // A node that has just started may not have the catalog yet.
@@ -294,8 +299,8 @@ impl<'a> Scan<'a> {
     }
 }
 
-/// Whether [`Scan::check`] finds a condition of this twin, or may find one later although the twin stays as it is.
-/// [`Notes`] track references, gateways and silence separately, so those are not considered here.
+/// Whether every scan must check this twin: it has an alarm condition now, or may get one without changing, for example
+/// as time passes. [`Notes`] track references, gateways and silence separately, so those are not considered here.
 fn is_suspect(twin: TwinRef<'_>, rules: &KindRules<'_>) -> bool {
     let kind = rules.kind;
     let may_be_met = |rule: &AlarmRule| match rules::evaluate(rule, kind, twin) {
@@ -323,7 +328,7 @@ fn is_suspect(twin: TwinRef<'_>, rules: &KindRules<'_>) -> bool {
     }
 }
 
-/// Sorts the conditions by severity, and returns those that do not fit into an answer.
+/// Sorts the alarm conditions by severity. Removes and returns the least severe ones if not all fit into one response.
 fn split_off_excess(conditions: &mut Vec<Condition>) -> Vec<Condition> {
     conditions.sort_by_key(|condition| (condition.is_suspended, Reverse(severity_rank(&condition.severity))));
     let mut bytes = 0;
@@ -340,7 +345,7 @@ fn keys(conditions: &[Condition]) -> Keys<'_> {
 }
 
 impl Condition {
-    /// Creates a condition whose text is fixed, with no reading in it.
+    /// Creates an alarm condition whose text is fixed and contains no measured value.
     pub(crate) fn new(rule: &str, severity: &str, cause: &str, text: &str) -> Self {
         Self {
             rule: rule.to_owned(),
@@ -352,7 +357,8 @@ impl Condition {
         }
     }
 
-    /// Creates a condition whose text may contain numbers that change. They are ignored when texts are compared.
+    /// Creates an alarm condition whose text may contain numbers that change. The numbers are ignored when the text is
+    /// compared with an alarm's description.
     pub(crate) fn with_numbers(rule: &str, severity: &str, cause: &str, text: &str) -> Self {
         let masked =
             |word: &'_ str| if word.contains(|sign: char| sign.is_ascii_digit()) { "*".into() } else { word.into() };
@@ -369,7 +375,8 @@ impl Condition {
         self.add_member(twin.name());
     }
 
-    /// Keeps the labels that `twin` has in common with the members so far.
+    /// Keeps only the labels that `twin` has in common with the devices already added. The first device provides the
+    /// initial labels.
     fn share_labels(&mut self, twin: TwinRef<'_>) {
         let target = twin.access_target();
         if self.member_count == 0 {
@@ -383,7 +390,7 @@ impl Condition {
         self.labels.retain(|key, value| other.labels.get(key) == Some(value));
     }
 
-    /// Counts another device with the same cause, and lists its name unless the list of members is full.
+    /// Counts another device that this alarm condition covers, and lists its name unless the list of names is full.
     pub(crate) fn add_member(&mut self, name: &str) {
         let has_named_all = self.members.len() == self.member_count as usize;
         self.member_count += 1;
@@ -392,7 +399,8 @@ impl Condition {
         }
     }
 
-    /// Adds the members and the severity of another part of this condition.
+    /// Merges `other`, which has the same rule and cause, into this alarm condition: adds its devices, and keeps the
+    /// higher severity.
     pub(crate) fn merge(&mut self, other: Self) {
         self.member_count += other.member_count;
         self.keep_labels_of(&other);

@@ -15,8 +15,8 @@ pub enum Criticality {
     Normal,
     /// Commands and desired values of services and integrators, and opening of streams.
     High,
-    /// Emergency and operator commands, the devices' answers to them, and lease renewals of parts. Callers cannot
-    /// request this level.
+    /// Emergency and operator commands, the devices' answers to them, and lease renewals of the parts of `kvarter
+    /// edge`. Callers cannot request this level.
     Vital,
 }
 

@@ -111,12 +111,12 @@ impl Default for Limits {
 /// An effect on device actors, once the entry is applied.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Effect {
-    /// The device has work for its actor: a command, desired values or a release to deliver.
+    /// The device's actor has something to deliver: a command, desired values, or a release to local control.
     Activate(DeviceNumber),
     /// A command ended and is not delivered any more.
     CommandEnded { device: DeviceNumber, id: String },
-    /// A release to send to a device once, without retries. Before cluster version 10, a twin cannot store pending
-    /// releases.
+    /// A release (hand-back to local control) to send to a device once, without retries. Used before cluster version
+    /// 10, when a twin cannot store pending releases.
     Released { device: DeviceNumber, release: message::Release },
     /// The device was retired.
     Retired(DeviceNumber),
@@ -161,8 +161,8 @@ pub struct Decider<'a> {
     catalog: &'a Catalog,
     limits: &'a Limits,
     now: Timestamp,
-    /// The latest time that is confirmed to have passed. Only what was due by then may be deleted, erased or counted,
-    /// so that a wrong clock destroys nothing.
+    /// The latest time that the cluster has confirmed by comparing its clocks. Only what was due by then may be
+    /// deleted, erased or counted, so that a wrong clock destroys nothing.
     pub(crate) confirmed: Timestamp,
     /// When this leadership began.
     pub(crate) led_since_us: i64,
@@ -180,7 +180,7 @@ pub struct Decider<'a> {
     pub(crate) traceparents: Vec<String>,
     /// The trace context of the current request, repeated once for each delivery that may still join the trace.
     delivery_traceparents: RepeatN<String>,
-    /// The subject whose request is being decided, or empty.
+    /// The authenticated caller of the request that is being decided, or empty.
     caller: String,
     effects: Vec<Effect>,
 }

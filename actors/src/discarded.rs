@@ -21,8 +21,8 @@ pub(crate) fn discarded<'a>(state: &'a ShardState, catalog: &Catalog, district: 
     records
 }
 
-/// Returns the district's records of a built-in `kind` that have one of `statuses`. Returns none if the town has
-/// defined its own kind with that name.
+/// Returns the district's records of a built-in `kind` that have one of `statuses`. Returns none if operators have
+/// defined their own kind with that name.
 pub(crate) fn with_status<'a>(
     state: &'a ShardState,
     catalog: &Catalog,

@@ -1,4 +1,4 @@
-//! Lets shards and the server pass their twins through [`kvarter_conventions::without_drills`].
+//! Implements the trait that [`kvarter_conventions::without_drills`] needs to filter out the twins of drill districts.
 
 use kvarter_conventions::InDistrict;
 

@@ -18,7 +18,7 @@ use crate::kind::{Class, Kind, Mode};
 use crate::state::desired_values::{Bound, DesiredValue};
 use crate::{Catalog, Priority, ShardState, TwinRef, message, setting};
 
-/// The facts about the town that a node needs to explain twins. They may be a few seconds old.
+/// The installation-wide settings and service states that a node needs to explain twins. They may be a few seconds old.
 #[derive(Clone, Debug)]
 pub struct Explainer {
     pub time_zone: TimeZone,
@@ -45,7 +45,8 @@ pub enum Standing {
     Replaced,
     /// The service is off or gone.
     Inactive,
-    /// The device keeps its last order, because its gateway cannot pass a release on to it.
+    /// The device still follows the last value that it was sent, because its gateway cannot hand it back to local
+    /// control.
     NotHandedBack,
     /// The device is out of service, or exempt from the service.
     Excluded(Exclusion),
@@ -68,8 +69,9 @@ impl Explainer {
         let is_inactive = self.is_inactive.get(reason.service).copied().unwrap_or(twin.lacks_service);
         let mut holdings = holdings(twin, kind, reason.service, catalog);
         let is_steering = !is_inactive && !reason.is_advice;
-        // A reason refers to the first attribute for which its service has a value. If the service has set no value,
-        // the reason explains why not.
+        // The stored reason is about the first attribute for which its service has set a value, so check who controls
+        // that attribute. If the service has set no value, the reason explains why not, and any value but the safe
+        // state replaces it.
         let is_replaced = match holdings.iter().find(|holding| holding.is_wanted) {
             Some(first) => first.origin != Origin::Own,
             None => holdings.iter().any(|holding| holding.origin != Origin::SafeState),

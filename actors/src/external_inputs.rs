@@ -23,7 +23,8 @@ const ANSWER_BYTES_MAX: usize = 2 << 20;
 pub(crate) struct Guard {
     /// The devices that the step must not steer, by name, with the attributes for which the service has values.
     released: BTreeMap<String, Vec<String>>,
-    /// The service items that have changed. They track devices that deviate from their desired values.
+    /// The per-device service data that the inspection has changed. It tracks devices that deviate from their desired
+    /// values.
     pub(crate) items: Vec<message::ServiceItem>,
     /// The new values of the service's attributes `fallback` and `problem`, including any text that the step itself
     /// reports in them.
@@ -67,7 +68,7 @@ impl Guard {
         Self { released: inspection.released.iter().map(with_attributes).collect(), items, texts }
     }
 
-    /// Refuses a desired value or a command for a released device.
+    /// Refuses a desired value or a command for a device that the input checks have released to its local control.
     pub(crate) fn check(&self, device: &str) -> Result<(), Failure> {
         if self.released.contains_key(device) {
             let text = format!("`{device}` is released to its local control: see the service's `fallback`");
@@ -81,7 +82,7 @@ impl Guard {
         self.released.keys().map(String::as_str)
     }
 
-    /// Returns patches that end the service's desired values on the released devices.
+    /// Returns patches that end the service's desired values on the devices that it must no longer control.
     pub(crate) fn releases(&self) -> impl Iterator<Item = message::PatchDesired> {
         let steered = self.released.iter().filter(|(_, attributes)| !attributes.is_empty());
         steered.map(|(name, clear)| message::PatchDesired {
@@ -171,8 +172,8 @@ fn members(state: &ShardState, kind: &Kind, service: &str) -> BTreeMap<String, B
     members
 }
 
-/// The kinds of a service's inputs, and the kinds of the devices that are released when an input fails. A kind may
-/// appear several times.
+/// The kinds of a service's inputs, and the kinds of the devices that return to local control when an input fails. A
+/// kind may appear several times.
 pub(crate) fn kinds_seen_by(service: &Kind) -> impl Iterator<Item = &str> {
     service.inputs.iter().flat_map(|input| {
         let released = input.releases.iter().map(|entry| entry.split_once('.').map_or(&**entry, |(kind, _)| kind));
@@ -180,7 +181,8 @@ pub(crate) fn kinds_seen_by(service: &Kind) -> impl Iterator<Item = &str> {
     })
 }
 
-/// Inspects the inputs of a service. Also returns the service items that the inspection has changed.
+/// Inspects the inputs of a service. Also returns the service's per-device data (items) that the inspection has
+/// changed.
 fn inspect<'a>(twins: &'a DistrictTwins<'_>, kind: &'a Kind, now: Time) -> (Inspection<'a>, Vec<message::ServiceItem>) {
     let mut inspection = Inspection::new(twins, &kind.inputs, now);
     let stored = |id: TwinId| twins.state.item(twins.service, DeviceNumber(id.0)).map_or(&[][..], |item| &item[..]);

@@ -90,6 +90,6 @@ pub mod message {
     include!(concat!(env!("OUT_DIR"), "/kvarter.city.v1.rs"));
 }
 
-/// Key of the document that defines which devices keep summaries of their history. It is created automatically only for
-/// a new town.
+/// Key of the stored cluster-wide document that defines which devices keep summaries of their history. It is created
+/// automatically only for a new installation.
 pub const SUMMARY_POLICY: &str = "summary-policy";

@@ -24,7 +24,7 @@ pub(crate) use self::playbook::read_playbook;
 pub use self::schedule::check_may_schedule;
 use crate::{Catalog, Kind, Priority, ShardState, TwinRef, message};
 
-/// Attributes that distinguish the built-in kinds from older kinds to which a town has given the same names.
+/// Attributes that only the built-in kinds have. They tell those kinds from older custom kinds with the same names.
 const PLAYBOOK: AttributeKey = kinds::playbook::DOCUMENT.key;
 const WARNING: AttributeKey = kinds::warning::MESSAGE_TYPE.key;
 const DATA_SET: AttributeKey = kinds::data_set::PUBLISHED_KIND.key;
@@ -124,8 +124,8 @@ impl<'a> RecordWrite<'a> {
             // A rota controls no device, so the permission to edit its record is enough.
             return Ok(());
         }
-        // A vendor's role does not count here, because incident steps and schedules override other callers' values, and
-        // hold their own for as long as they last.
+        // Ignore the caller's vendor role. A vendor may only set values for a limited time and not override others, but
+        // incident steps and schedules do both.
         let rights = rights.without_vendor();
         if self.kind.is_schedule() {
             return schedule::check_rights(self, &rights, state);

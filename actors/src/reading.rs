@@ -61,7 +61,8 @@ impl ReadingMark {
     const SHARED: u32 = 128;
     const WITHDRAWN: u32 = 256;
     const AFTER_GAP: u32 = 512;
-    /// If this flag is set, the highest byte of the mark holds the sensor's new [`SensorPace`].
+    /// If this flag is set, the highest byte of the mark holds the new [`SensorPace`]: how long the sensor may repeat a
+    /// value before it counts as frozen.
     const PACED: u32 = 1 << 23;
 
     pub fn new(is_in_range: bool, is_late: bool) -> Self {
@@ -128,12 +129,13 @@ impl ReadingMark {
         Self(self.0 | Self::REPEATED)
     }
 
-    /// Adds a new pace, which replicas store for the reading's sensor.
+    /// Adds the sensor's newly learned pace (how long it may repeat a value before it counts as frozen), for replicas
+    /// to store.
     pub(crate) fn with_pace(self, pace: SensorPace) -> Self {
         Self(self.0 | Self::PACED | u32::from_be_bytes([pace.to_bits(), 0, 0, 0]))
     }
 
-    /// The sensor's new pace, or `None` if the reading does not change it.
+    /// The sensor's newly learned pace (how long it may repeat a value), or `None` if the reading does not change it.
     pub(crate) fn pace(self) -> Option<SensorPace> {
         (self.0 & Self::PACED != 0).then(|| SensorPace::from_bits(self.0.to_be_bytes()[0]))
     }

@@ -3,16 +3,17 @@
 
 use kvarter_cluster::{MetaView, ShardId};
 
-/// Exists until somebody confirms the restore from which the cluster was started.
+/// Key of the document that exists until an operator confirms the restore from which the cluster was started.
 pub const RESTORE_WAITS: &str = "restore/waits";
-/// Exists while nothing may be sent to devices because the restore is not confirmed.
+/// Key of the document that exists while nothing may be sent to devices, because no operator has confirmed the restore
+/// yet.
 pub const ORDERS_HELD: &str = "restore/holds-orders";
-/// Lists the devices that a restored cluster has yet to take out of service again. While it exists, nothing is sent to
-/// any device.
+/// Key of the document that lists the devices that a restored cluster has yet to take out of service again. While it
+/// exists, nothing is sent to any device.
 pub const PENDING_REPAIRS: &str = "restore/repairs";
-/// Exists if the latest backup is incomplete, and lists the missing parts.
+/// Key of the document that exists if the latest backup is incomplete, and lists what is missing.
 pub const BACKUP_LACKS: &str = "backup/lacks";
-/// Exists from a failed backup until the next successful one.
+/// Key of the document that exists from a failed backup until the next successful one.
 pub const BACKUP_FAILED: &str = "backup/failed";
 
 const PENDING_MOVES_PREFIX: &str = "restore/moves/";

@@ -98,11 +98,12 @@ impl Request {
             Self::CountDevices(_) => RequestKind::Count.of(Normal).since(RETIREMENT_VERSION),
             Self::PatchDesired(patch) => {
                 let is_plain = matches!(patch.priority, 0 | 5) && patch.holder.is_empty() && patch.for_ms == 0;
-                // Lease renewals are vital: a part that cannot renew its lease stops, and its devices get no more
-                // orders.
+                // Lease renewals are vital: a part of `kvarter edge`, such as a connector, stops if it cannot renew its
+                // lease. Its devices then get no more commands.
                 let is_renewal = patch.if_version != 0 && patch.name.starts_with(part::RECORD_PREFIX);
                 let criticality = if is_urgent(patch.priority) || is_renewal { Vital } else { High };
-                // Releasing a value or renewing a lease adds no data, so both are accepted even when the disk is full.
+                // Clearing a desired value or renewing a lease adds no data, so both are accepted even when the disk is
+                // full.
                 let kind = if patch.set.is_empty() || is_renewal { RequestKind::Change } else { RequestKind::Intake };
                 let has_bounds = patch.set.iter().any(|named| named.bound > 0);
                 kind.of(criticality).since(match (has_bounds, is_plain) {

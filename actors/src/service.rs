@@ -62,7 +62,8 @@ struct ServiceContext<'a> {
     /// The city's time zone.
     time_zone: &'a TimeZone,
     forecast: &'a Forecast,
-    /// The confirmed time: what was due by then may be closed, counted or deleted. See [`kvarter_control::Context`].
+    /// The latest time that the cluster has confirmed by comparing its clocks. What was due by then may be closed,
+    /// counted or deleted. See [`kvarter_control::Context`].
     confirmed: Time,
 }
 

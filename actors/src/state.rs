@@ -88,7 +88,7 @@ impl ShardState {
         self.header().into_iter().flat_map(Header::districts)
     }
 
-    /// The latest issue time of expired streams, microseconds since 1970.
+    /// The latest time at which any of the expired streams was issued, in microseconds since 1970.
     pub fn streams_expired_us(&self) -> i64 {
         self.header().map_or(0, |header| header.streams_expired_us)
     }
@@ -129,7 +129,8 @@ impl ShardState {
         Some(self.twin(number)?.identity.labels())
     }
 
-    /// The retired twins whose names are still known, by name; the latest one of each name. Scans the pages that have any.
+    /// The retired twins whose names are still known, by name. If several had the same name, the latest one is
+    /// returned. Scans all pages that may have retired twins.
     pub(crate) fn retired(&self) -> BTreeMap<&str, Target<'_>> {
         let pages = self.twins.iter().filter(|(_, page)| page.due_us().is_some());
         let identities = pages.flat_map(|(_, page)| page.iter().map(|(_, twin)| &twin.identity));
@@ -245,8 +246,8 @@ impl ShardState {
         self.commands.iter().filter_map(|(_, page)| page.due_us()).min()
     }
 
-    /// The open commands whose deadline has passed at `now`, and the receipts that have expired at `confirmed`, with
-    /// their devices.
+    /// The open commands whose deadline has passed at `now`, and the receipts (ended commands) whose retention is over
+    /// at the time `confirmed`, with their devices.
     pub(crate) fn commands_due(
         &self,
         now: Timestamp,

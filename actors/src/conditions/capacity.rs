@@ -1,6 +1,7 @@
-//! Conditions for districts that are close to their limit on records, and for the portal's own limits.
+//! Alarm conditions for districts that are close to their limit on records, and for the citizen portal's own limits.
 //!
-//! Discarded records do not count, because they are retired when new records need the capacity.
+//! Discarded records, such as rejected reports, do not count, because they are retired when new records need the
+//! capacity.
 
 use kvarter_control::Kind as _;
 use kvarter_control::kinds::alarm::text;
@@ -14,7 +15,8 @@ use crate::{CITY, Catalog, Class, DeviceNumber, ShardState};
 
 const NEARLY_FULL_PERCENT: usize = 90;
 
-/// The conditions for all limits that are nearly reached. `records_max` is the limit on records per district.
+/// Returns an alarm condition for each limit that is nearly reached. `records_max` is the limit on records per
+/// district.
 pub(super) fn conditions(state: &ShardState, catalog: &Catalog, records_max: usize) -> Vec<Condition> {
     let Some(header) = state.header() else { return Vec::new() };
     let mut conditions = Vec::new();
@@ -26,7 +28,7 @@ pub(super) fn conditions(state: &ShardState, catalog: &Catalog, records_max: usi
             conditions.extend(condition("records_nearly_full", district, count, records_max, &text));
         }
     }
-    // Skip the portal's counts unless the total number of records is close to the lowest of its limits.
+    // Count the portal's reports and ideas only if there are enough records to come close to its lowest limit.
     if is_nearly_full(header.count_of(Class::Record, CITY) as usize, NEW_IDEAS_MAX) {
         conditions.extend(of_portal(state, catalog));
     }

@@ -25,28 +25,30 @@ pub(super) const SILENT: &str = "gateway_silent";
 /// A disconnected gateway counts as gone after this time, which gives it the chance to reconnect.
 const GONE_AFTER_US: i64 = 30_000_000;
 
-/// A device's backlog has ended after this time without a newer reading. A sender may pause for a minute to retry.
+/// A connector no longer counts as working off a device's backlog after this long without a newer reading. The time
+/// allows for a sender that pauses for a minute before it retries.
 const BACKLOG_PAUSE_MAX_US: i64 = 90_000_000;
 
-/// Maximum length of the client's name in the source of an alarm, which leaves space for the stream's id.
+/// Maximum length of the client's name in the source text of a gateway's alarm. It leaves space for the start of the
+/// stream's id.
 const CLIENT_BYTES_MAX: usize = TEXT_BYTES_MAX - 9;
 
 pub(super) struct Gateways<'a> {
     state: &'a ShardState,
     now: Timestamp,
     by_stream: BTreeMap<StreamId, Gateway<'a>>,
-    /// The conditions of moved devices that their gateways have not attached again. They are grouped by district,
-    /// because this shard does not know their streams.
+    /// The alarm conditions for devices that were moved to a new name and that their gateways have not attached again.
+    /// They are grouped by district, because this shard does not know their streams.
     unattached: BTreeMap<String, Condition>,
 }
 
 pub(super) struct Gateway<'a> {
     stream: &'a Stream,
-    /// The gateway's clock: the newest observation among its devices that report regularly.
+    /// The gateway's clock: the latest observation time among those of its devices that report regularly.
     clock_us: Option<i64>,
     /// The shortest silence timeout among the gateway's devices.
     silent_after_us: Option<i64>,
-    /// The gateway's condition if it is lost, with the affected devices as members.
+    /// The alarm condition if the gateway is lost (disconnected or silent). It lists the affected devices.
     lost: Option<Condition>,
     is_connector: bool,
 }
@@ -58,7 +60,7 @@ impl Gateway<'_> {
         is_sending && self.clock_us.is_some_and(|clock_us| clock_us < self.stream.issued_us)
     }
 
-    /// Adds a device to the condition of this lost gateway.
+    /// Adds a device to those that the alarm condition of this lost gateway covers.
     fn lose(&mut self, id: StreamId, twin: TwinRef<'_>, rules: &KindRules<'_>, since_us: i64, now: Timestamp) {
         let condition = self.lost.get_or_insert_with(|| lost(id, self.stream, since_us));
         add_member(condition, twin, rules, now.0.saturating_sub(since_us));
@@ -70,7 +72,8 @@ impl<'a> Gateways<'a> {
         Self { state, now, by_stream: BTreeMap::new(), unattached: BTreeMap::new() }
     }
 
-    /// Adds a device to its gateway. Returns whether that gateway is gone, or sends nothing.
+    /// Records that a device belongs to its gateway. Returns whether that gateway is lost: disconnected or silent for
+    /// too long.
     pub(super) fn add(&mut self, twin: TwinRef<'_>, rules: &KindRules<'_>, last_us: Option<i64>) -> bool {
         let silent_after_us = rules.silent_after_us(twin);
         let Some(id) = twin.session() else { return self.add_unattached(twin, rules) };
@@ -104,8 +107,8 @@ impl<'a> Gateways<'a> {
         true
     }
 
-    /// Adds devices to a gateway's clock without checking whether they have lost the gateway. `last_us` is their last
-    /// sign of life.
+    /// Records devices of the gateway `id` without checking whether the gateway is lost. `last_us` is their latest sign
+    /// of life, which advances the gateway's clock.
     pub(super) fn add_in_contact(
         &mut self,
         id: StreamId,
@@ -127,7 +130,7 @@ impl<'a> Gateways<'a> {
         Some(gateway)
     }
 
-    /// Whether [`Self::add`] may find that a device has lost this gateway.
+    /// Whether [`Self::add`] may find that the gateway `id` is lost, for a device with this silence timeout.
     pub(super) fn may_be_lost(&self, id: StreamId, silent_after_us: Option<i64>) -> bool {
         let Some(stream) = self.state.stream(id) else { return false };
         !stream.is_open || silent_after_us.is_some_and(|after_us| self.now.0.saturating_sub(stream.used_us) > after_us)
@@ -142,7 +145,7 @@ impl<'a> Gateways<'a> {
         (is_overdue && gateway.stream.is_open && !gateway.is_replaying()).then_some(since_us)
     }
 
-    /// Adds a device to the condition of its stalled gateway.
+    /// Adds a device to the alarm condition of its gateway, which is connected but sends no new readings.
     pub(super) fn add_stalled(&mut self, twin: TwinRef<'_>, rules: &KindRules<'_>, since_us: i64) {
         if let Some(id) = twin.session()
             && let Some(gateway) = self.by_stream.get_mut(&id)
@@ -177,8 +180,9 @@ impl<'a> Gateways<'a> {
         gateway.and_then(|id| self.by_stream.get(&id)?.clock_us).unwrap_or(self.now.0)
     }
 
-    /// The time against which a silent device's recovery is measured. A gateway's clock stops when all its devices are
-    /// silent, so it is used only during a replay.
+    /// The current time to use when checking whether a silent device has recovered. This is the shard's time, because a
+    /// gateway's clock (the time of its newest reading) stops when all its devices are silent. Only a gateway that
+    /// replays a recording uses its own clock.
     pub(super) fn strict_clock_us(&self, twin: TwinRef<'_>) -> i64 {
         if self.of(twin).is_some_and(Gateway::is_replaying) { self.clock_us(twin.session()) } else { self.now.0 }
     }
@@ -200,7 +204,8 @@ pub(super) fn is_connector(twin: TwinRef<'_>) -> bool {
     twin.kind() == kinds::Connector::NAME
 }
 
-/// Adds a device to a gateway's condition, and raises its severity to that of the silence rules which the device meets.
+/// Adds a device to a gateway's alarm condition. If the device has been silent for long enough to meet a more severe
+/// rule of its kind, the condition takes that severity.
 fn add_member(condition: &mut Condition, twin: TwinRef<'_>, rules: &KindRules<'_>, age_us: i64) {
     condition.add_twin(twin);
     for rule in rules.expectation(twin).into_iter().flat_map(|expectation| expectation.rules_met(age_us)) {
@@ -213,8 +218,8 @@ fn lost(id: StreamId, stream: &Stream, since_us: i64) -> Condition {
     Condition { since_us, ..Condition::new(rule, "high", &cause(id, stream), text) }
 }
 
-/// The cause of a gateway's condition. It includes the start of the stream's id, because one client may have several
-/// gateways.
+/// The text that names a gateway as the cause of an alarm condition. It includes the start of the stream's id, because
+/// one client may have several gateways.
 pub(super) fn cause(id: StreamId, stream: &Stream) -> String {
     format!("{} {:.8}", truncate(&stream.client, CLIENT_BYTES_MAX), id.to_string())
 }

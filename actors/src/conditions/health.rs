@@ -1,4 +1,5 @@
-//! Counts the parts, receivers, services and alarms of a shard by their state, for metrics. Pure.
+//! Counts the parts of `kvarter edge`, the alarm receivers, the services and the alarms of a shard by their state, for
+//! metrics. Pure.
 //!
 //! It uses the index by kind, so its cost does not grow with the number of devices. Only the count of alarms depends on
 //! the `alarms` service. The other counts show a fault even while that service is stopped or the alarm is shelved.
@@ -22,17 +23,18 @@ use crate::{Catalog, DeviceNumber, setting};
 /// Counts grouped by a name, and within each name by a state or a severity.
 pub type CountsByName = BTreeMap<String, BTreeMap<String, u64>>;
 
-/// The health counts of a town, summed over the districts that were added.
+/// The health metrics of the whole installation, summed over the districts passed to `add`.
 #[derive(Debug, Default)]
 pub struct TownHealth {
     pub parts: CountsByName,
-    /// Number of receivers in each state. They are not counted by name, because their names contain e-mail addresses.
+    /// Number of alarm receivers in each state. They are not counted by name, because their names contain e-mail
+    /// addresses.
     pub receivers: BTreeMap<&'static str, u64>,
     /// Number of services by kind and state.
     pub services: CountsByName,
     /// Number of active alarms that are not shelved, by rule and severity.
     pub alarms: CountsByName,
-    /// Number of members of the active alarms that are not shelved, by rule and severity.
+    /// Number of devices or other causes that the active, unshelved alarms cover, by rule and severity.
     pub alarm_members: CountsByName,
 }
 

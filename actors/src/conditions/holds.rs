@@ -1,4 +1,5 @@
-//! Conditions for people's holds that ended early because the clocks jumped ahead.
+//! Alarm conditions for holds (desired values that a person has set for a limited time) that expired too early because
+//! the clocks jumped ahead.
 
 use kvarter_cluster::Timestamp;
 use kvarter_control::kinds::alarm::text;
@@ -10,11 +11,12 @@ use crate::kind::Kind;
 use crate::message::Condition;
 use crate::state::TwinRef;
 
-/// The alarm ends after this time, or when a person sets the attribute again.
+/// How long the alarm about a desired value that expired too early lasts. It ends sooner if a person sets the attribute
+/// again.
 const SHOWN_US: i64 = DAY_US;
 
-/// The conditions for a twin's holds that ended early. All holds of one attribute in one district share an alarm, whose
-/// members are their devices.
+/// Returns an alarm condition for each desired value that a person set on `twin` and that expired too early because of
+/// a clock jump. There is one alarm per district and attribute, which lists the affected devices.
 pub(super) fn ended_early(kind: &Kind, twin: TwinRef<'_>, now: Timestamp) -> impl Iterator<Item = Condition> {
     let shown =
         twin.twin.expired_holds.early().filter(move |hold| now.0.saturating_sub(hold.found_early_us) < SHOWN_US);

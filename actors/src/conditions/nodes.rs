@@ -34,8 +34,8 @@ pub(super) fn conditions(cluster: &Cluster) -> Vec<Condition> {
         }
         cluster.complaints(*node).into_iter().for_each(|it| complaints.entry(it).or_default().push(node.to_string()));
     }
-    // A full history raises no alarm, because a town may intend the size limit to bound its history. The complaint is
-    // only displayed.
+    // Raise no alarm when the history has reached its size limit, because operators may rely on that limit to bound the
+    // history. The node's complaint about it is only displayed.
     complaints.remove(text::HISTORY_LACKS_ROOM);
     conditions.extend(complaints.into_iter().map(|(complaint, nodes)| {
         let cause = complaint.split([':', ',']).next().unwrap_or_default();
@@ -60,8 +60,8 @@ fn of_recovery(cluster: &Cluster) -> impl Iterator<Item = Condition> {
     present.map(|(_, rule, cause, text)| Condition::new(rule, "high", cause, text))
 }
 
-/// Whether an alarm is about a complaint of a node that does not answer. After a restart, this node does not know what
-/// such a node reported last.
+/// Whether an alarm is about a problem reported by a node that is now unreachable. Such an alarm must not be cleared:
+/// if this node has restarted, it does not know what the other node reported last.
 pub(super) fn is_unknown(cluster: &Cluster, rule: &str, description: &str) -> bool {
     if rule != COMPLAINT {
         return false;

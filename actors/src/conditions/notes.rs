@@ -1,5 +1,5 @@
-//! What a leader remembers of each twin between scans, so that a scan reads only twins that have changed or may have a
-//! condition. Start at [`Scan::with_notes`].
+//! What a leader remembers of each twin between scans for alarm conditions, so that a scan reads only twins that have
+//! changed or may have such a condition. Start at [`Scan::with_notes`].
 //!
 //! Notes only select which twins to read. [`Scan`] still finds the conditions, so the result is the same as that of a
 //! full scan. Silence needs no timers: a note takes 16 bytes, and each scan compares all notes with the clocks.
@@ -18,8 +18,8 @@ use crate::state::changes::devices_on;
 use crate::state::{ShardState, TwinRef};
 use crate::{Catalog, Class, DeviceNumber, Kind, StreamId};
 
-/// Number of scans, about an hour's worth, after which the notes are rebuilt. That drops the groups of gateways that
-/// are gone.
+/// Number of scans, about an hour's worth, after which the cached notes are rebuilt. Rebuilding frees the entries for
+/// gateways that no longer exist.
 const RENEWAL_SCANS: u32 = 720;
 
 #[derive(Default)]
@@ -33,11 +33,11 @@ pub(crate) struct Notes {
     pages: BTreeMap<u32, Box<[Note]>>,
     groups: Vec<Group>,
     group_indexes: FnvHashMap<Group, u32>,
-    /// The twins that other twins refer to. When one is retired, the referring twins get a condition without changing
-    /// themselves.
+    /// The twins that other twins refer to. When one is retired, the referring twins have a broken reference without
+    /// having changed, so the notes must be rebuilt.
     targets: BTreeSet<DeviceNumber>,
-    /// The streams of twins that have several, each with its last known state. These states decide which stream is a
-    /// twin's gateway.
+    /// The streams of those twins that are attached to several, each with whether it was open and since when. If that
+    /// changes, a twin may have another gateway, so the notes must be rebuilt.
     shared_streams: BTreeMap<StreamId, (bool, i64)>,
 }
 
@@ -51,14 +51,14 @@ struct Note {
     since_us: i64,
 }
 
-/// The part of a note that many twins share. The default group is for twins that can have no condition, and for empty
-/// slots.
+/// The fields of a twin's note that are equal for many twins, and so are stored only once. The default group is for
+/// twins that can have no alarm condition, and for empty slots.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Hash)]
 struct Group {
     /// Whether every scan has to check the twins of this group.
     is_suspect: bool,
     gateway: Option<StreamId>,
-    /// Whether the gateway has to stay connected for the twins of this group.
+    /// Whether it is an alarm condition for the twins of this group if their gateway is lost.
     needs_gateway: bool,
     has_reported: bool,
     is_learning: bool,
@@ -75,8 +75,8 @@ impl Group {
         silent_after_us: None,
     };
 
-    /// Whether the twin must be checked again because it has no interval of its own yet, and the intervals that its
-    /// peers have learned since its note may make it silent.
+    /// Whether a twin must be checked again although it has not changed. While its reporting interval is still being
+    /// learned, that of similar devices applies, and may have changed since the note was taken.
     fn depends_on_peers(&self, note: &Note, now: Timestamp) -> bool {
         self.is_learning && now.0.saturating_sub(note.since_us) > LEARNING_SILENT_MIN_US
     }
@@ -87,7 +87,7 @@ impl Group {
 }
 
 impl Notes {
-    /// Brings the notes up to date with `state`. Returns how many twin slots that had to read.
+    /// Brings the notes up to date with `state`. Returns the number of twin slots that were read.
     fn update(&mut self, state: &ShardState, catalog: &Catalog, kinds: &RulesByKind<'_>) -> usize {
         if self.is_outdated(state, catalog) {
             *self = Self {
@@ -139,7 +139,8 @@ impl Notes {
         Note { version: short_version(state, device), group: *index, since_us }
     }
 
-    /// A twin's group and [`Note::since_us`], or `None` if the twin can have no condition unless it changes.
+    /// Computes what to note about a twin: its group and [`Note::since_us`]. Returns `None` if the twin can have no
+    /// alarm condition until it changes.
     fn classify(&mut self, twin: TwinRef<'_>, kinds: &RulesByKind<'_>) -> Option<(Group, i64)> {
         if !twin.counts_for_town() {
             return None;
@@ -185,8 +186,8 @@ fn short_version(state: &ShardState, device: DeviceNumber) -> u32 {
 }
 
 impl<'a> Scan<'a> {
-    /// Finds the same conditions as [`Self::new`], and updates `notes`. The notes may come from any other state of this
-    /// shard.
+    /// Finds the same alarm conditions as [`Self::new`], but uses `notes` to skip twins, and updates them. The notes
+    /// may have been taken on an earlier or a later state of this shard.
     pub(crate) fn with_notes(state: &'a ShardState, catalog: &'a Catalog, now: Timestamp, notes: &mut Notes) -> Self {
         let mut scan = Self::empty(state, catalog, now);
         scan.twins_read = notes.update(state, catalog, &scan.kinds);
@@ -200,8 +201,8 @@ impl<'a> Scan<'a> {
         scan
     }
 
-    /// Checks the suspects, and the twins that may have lost their gateway. For each group, returns the latest
-    /// [`Note::since_us`] among the twins that were not checked.
+    /// Fully checks the twins that need a check in every scan, and those that may have lost their gateway. For each
+    /// group, returns the latest [`Note::since_us`] (last sign of life) among the twins that were skipped.
     fn check_suspects(&mut self, notes: &Notes) -> Vec<Option<i64>> {
         let may_be_lost = |group: &Group| {
             group.needed_gateway().is_some_and(|id| self.gateways.may_be_lost(id, group.silent_after_us))
@@ -219,8 +220,8 @@ impl<'a> Scan<'a> {
         newest_us
     }
 
-    /// Adds the unchecked twins that may be silent or have a stalled gateway to `expected`. The clocks of all gateways
-    /// must be known by now.
+    /// Adds those skipped twins to `expected` that may be silent, or whose gateway sends no new readings. Call this
+    /// after all devices have been added to their gateways, because silence is measured by the gateways' clocks.
     fn expect_overdue(&mut self, notes: &Notes, newest_us: &[Option<i64>]) {
         let groups = notes.groups.iter().zip(newest_us);
         let overdue_us: Vec<_> = groups.map(|(group, newest_us)| newest_us.and(self.overdue_us(group))).collect();
@@ -242,7 +243,8 @@ impl<'a> Scan<'a> {
         self.expected.sort_by_key(|expected| expected.device);
     }
 
-    /// The latest [`Note::since_us`] with which a twin of the group may be part of a condition.
+    /// The cut-off time for silence in this group: a twin may be part of an alarm condition if its [`Note::since_us`]
+    /// (last sign of life) is no later. Returns `None` if the twins need not report regularly.
     fn overdue_us(&self, group: &Group) -> Option<i64> {
         let after_us = group.silent_after_us?;
         if group.gateway.is_some_and(|id| self.gateways.stalled_since_us(id, after_us).is_some()) {

@@ -1,5 +1,5 @@
-//! Conditions of the records that `kvarter edge` keeps for its parts: a part runs nowhere, keeps failing, or needs a
-//! new certificate.
+//! Alarm conditions for the parts of `kvarter edge`, such as a connector or the portal, derived from their status
+//! records: a part runs nowhere, keeps failing, or needs a new certificate.
 
 use kvarter_cluster::Timestamp;
 use kvarter_control::kinds::alarm::text;
@@ -14,20 +14,21 @@ use crate::message::Condition;
 use crate::setting;
 use crate::state::TwinRef;
 
-/// Delay before a part counts as down. After an outage or a restore of the cluster, a part needs up to 20 s to take its
-/// lease again.
+/// Delay before a part of `kvarter edge` counts as down. After an outage or a restore of the cluster, a part needs up
+/// to 20 s to take its lease again.
 const DOWN_DELAY_S: u32 = 30;
-/// A part that recovers within this time raises no alarm.
+/// A failing part of `kvarter edge` raises no alarm if it recovers within this time.
 const FAILING_DELAY_S: u32 = 30;
-/// A part counts as recovered after this time without a failure. A shorter time would not do, because a part that fails
-/// at each start also runs briefly.
+/// A part of `kvarter edge` counts as recovered after this time without a failure. A shorter time would not do, because
+/// a part that fails at each start also runs briefly.
 const RECOVERY_S: i64 = 60;
 
 pub(super) fn is_part(kind: &Kind, record: TwinRef<'_>) -> bool {
     kind.has(part::RENEWED_AT.key) && record.name().starts_with(RECORD_PREFIX)
 }
 
-/// The condition of a part that is down or failing. Returns `None` for a part that runs, and for other records.
+/// Returns the alarm condition for a part of `kvarter edge` that is down or failing. Returns `None` for a part that
+/// runs, and for other records.
 pub(super) fn condition(kind: &Kind, record: TwinRef<'_>, now: Timestamp) -> Option<Condition> {
     if !is_part(kind, record) || setting::is_closed(kind, record) {
         return None;
@@ -51,7 +52,8 @@ pub(super) fn condition(kind: &Kind, record: TwinRef<'_>, now: Timestamp) -> Opt
     Some(Condition { lasting_s: FAILING_DELAY_S, is_easing: !is_failing, ..failing })
 }
 
-/// The condition of a part whose own certificate, such as the portal's, expires soon or has expired.
+/// Returns the alarm condition for a part of `kvarter edge`, such as the portal, whose certificate expires soon or has
+/// expired.
 pub(super) fn certificate(kind: &Kind, record: TwinRef<'_>, now: Timestamp) -> Option<Condition> {
     if !is_part(kind, record) || setting::is_closed(kind, record) {
         return None;

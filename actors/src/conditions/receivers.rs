@@ -1,5 +1,5 @@
-//! Conditions of the records that notifiers keep for their receivers. A failure to deliver alarms raises an alarm
-//! itself.
+//! Alarm conditions for receivers of alarm notifications, derived from the status records that notifiers keep. A
+//! failure to deliver alarms raises an alarm itself.
 
 use kvarter_cluster::Timestamp;
 use kvarter_control::kinds::alarm::text;
@@ -13,8 +13,8 @@ use kvarter_control::Value;
 
 const RECEIVER: &str = "receiver";
 
-/// A receiver is unserved if no notifier has renewed its lease for this long. That is twice the time after which a
-/// standby notifier takes over.
+/// A receiver of alarm notifications counts as unserved if no notifier has renewed its lease for this long. That is
+/// twice the time after which a standby notifier takes over.
 const UNSERVED_AFTER_S: i64 = 60;
 /// Time for notifiers to renew their leases after an outage of the cluster.
 const RENEWAL_DELAY_S: u32 = 30;
@@ -23,8 +23,8 @@ pub(super) fn is_receiver(kind: &Kind) -> bool {
     kind.name == RECEIVER
 }
 
-/// The condition of a receiver whose alarms are not being delivered. Returns `None` if they are, and for records of
-/// other kinds.
+/// Returns the alarm condition for a receiver whose notifications are not being delivered. Returns `None` if they are,
+/// and for records of other kinds.
 pub(super) fn undelivered(kind: &Kind, record: TwinRef<'_>, now: Timestamp) -> Option<Condition> {
     if !is_receiver(kind) || setting::is_closed(kind, record) {
         return None;

@@ -1,5 +1,5 @@
-//! Conditions for references that name no twin, or a twin of the wrong kind. All references to the same name form one
-//! condition.
+//! Alarm conditions for reference attributes that name no twin, or a twin of the wrong kind. All references to the same
+//! name form one condition.
 
 use std::collections::BTreeMap;
 

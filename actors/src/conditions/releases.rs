@@ -1,4 +1,4 @@
-//! Conditions for devices that have not been notified that Kvarter has stopped controlling them.
+//! Alarm conditions for devices that have not been notified that Kvarter has stopped controlling them.
 
 use kvarter_cluster::Timestamp;
 use kvarter_control::kinds::alarm::text;
@@ -9,15 +9,17 @@ use crate::kind::Kind;
 use crate::message::{Condition, HandBack, Release};
 use crate::state::TwinRef;
 
-/// How long a gateway has to confirm a release. The release is delivered several times within this time.
+/// How long a gateway has to confirm a release, the notice that hands a device back to its local control. The release
+/// is delivered several times within this time.
 const CONFIRMATION_TIMEOUT_US: i64 = 2 * MINUTE_US;
 
-/// How long the alarm lasts for a gateway that cannot hand devices back. It needs a time limit, because such a gateway
-/// never confirms.
+/// How long the alarm lasts if a gateway cannot hand devices back to their local control. The alarm needs a time limit,
+/// because such a gateway never sends the confirmation that would end it.
 const IMPOSSIBLE_ALARM_US: i64 = DAY_US;
 
-/// The condition of a device with an unconfirmed or undeliverable release. A disconnected gateway causes none: it has
-/// its own alarm, and gets the release when it returns.
+/// Returns the alarm condition for a device that was not handed back to its local control, because its gateway has not
+/// confirmed the release notice or cannot pass it on. A gateway that is merely disconnected has its own alarm instead,
+/// and gets the notice when it returns.
 pub(super) fn not_handed_back(kind: &Kind, twin: TwinRef<'_>, now: Timestamp) -> Option<Condition> {
     let age_us = |release: &Release| now.0.saturating_sub(release.end_us);
     let name = |release: &Release| Some(&kind.attribute(AttributeNumber::from_message(release.attribute)?)?.name);

@@ -8,7 +8,8 @@ use crate::state::{ShardState, TwinRef};
 
 const OVERDUE: &str = "repair_overdue";
 
-/// The condition of a device whose repair is overdue. The devices of a station share one alarm.
+/// Returns the alarm condition for a device whose repair is overdue. Devices that were taken out of service together as
+/// a station share one alarm.
 pub(super) fn overdue(twin: TwinRef<'_>, now: Timestamp) -> Option<Condition> {
     let out = twin.out_of_service().filter(|out| out.expected_end_us <= now.0)?;
     let mut condition = Condition::of_twin(OVERDUE, "high", twin, text::REPAIR_OVERDUE);

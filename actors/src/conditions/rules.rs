@@ -17,8 +17,8 @@ const IMPLAUSIBLE_S: u32 = 60;
 /// The text attribute that is quoted in the alarms of equality (`=`) rules, if the kind has it.
 const ERROR_CODE: &str = "errorCode";
 
-/// Metrics that count cases which each need attention. Each is paired with the metrics that increase when there is a
-/// new case.
+/// Service metrics that count cases which each need attention, such as overdue reports. Each is paired with the metrics
+/// that increase when there is a new case, so that its alarm can be raised again.
 const CASES: [(AttributeKey, &[AttributeKey]); 4] = [
     // The number of overdue reports alone can hide a new case, because one report may be closed while another becomes
     // overdue.
@@ -53,7 +53,7 @@ impl<'a> KindRules<'a> {
         self.of_values.iter().find(|rule| rule.name == name).or_else(|| self.of_silence.named(name))
     }
 
-    /// The rules that watch a twin, the most severe first and silence last.
+    /// The names of the alarm rules that apply to a twin: the most severe first, and the rule about silence last.
     pub(crate) fn names_for(&self, twin: TwinRef<'_>) -> Vec<String> {
         let mut rules: Vec<&AlarmRule> = self.of_values.iter().collect();
         rules.sort_by_key(|rule| std::cmp::Reverse(crate::kind::severity_rank(&rule.severity)));
@@ -76,7 +76,7 @@ impl<'a> KindRules<'a> {
         twin.expectation(self.kind, self.of_silence)
     }
 
-    /// The conditions that follow from a twin's values.
+    /// The alarm conditions that follow from a twin's values.
     pub(super) fn met_by(&self, twin: TwinRef<'_>) -> Vec<Condition> {
         let mut conditions = Vec::new();
         for rule in &self.of_values {
@@ -89,8 +89,8 @@ impl<'a> KindRules<'a> {
         conditions
     }
 
-    /// The condition of a sensor that reports an out-of-range value for an attribute with a limit rule. Such a value
-    /// disables that rule just as silence would.
+    /// Returns the alarm condition for a sensor that reports an out-of-range value for an attribute that a threshold
+    /// rule watches. That rule cannot be evaluated then, just as if the sensor were silent.
     pub(super) fn out_of_range(&self, twin: TwinRef<'_>) -> Option<Condition> {
         let attribute = self.of_values.iter().find_map(|rule| {
             let Trigger::Beyond { attribute, .. } = rule.trigger else { return None };
@@ -100,8 +100,8 @@ impl<'a> KindRules<'a> {
         Some(Condition { lasting_s: IMPLAUSIBLE_S, ..Condition::of_twin("out_of_range", "medium", twin, &text) })
     }
 
-    /// The condition of a sensor that reports an uncertain value for an attribute with a limit rule, unless the kind
-    /// has its own rule for that.
+    /// Returns the alarm condition for a sensor that reports an uncertain value for an attribute that a threshold rule
+    /// watches, unless the kind has its own rule about uncertain values.
     pub(super) fn uncertain(&self, twin: TwinRef<'_>) -> Option<Condition> {
         let has_rule = |attribute| self.of_values.iter().any(|rule| rule.trigger == Trigger::Uncertain { attribute });
         let attribute = self.of_values.iter().find_map(|rule| {
@@ -178,7 +178,8 @@ pub(super) fn evaluate(rule: &AlarmRule, kind: &Kind, twin: TwinRef<'_>) -> Verd
     }
 }
 
-/// The counts by which a new case of `metric` is recognised. Empty unless `metric` is one of [`CASES`].
+/// The current values of the counters that increase when `metric` gets a new case, such as another overdue report.
+/// Empty unless `metric` is one of [`CASES`].
 fn case_counts(kind: &Kind, metric: &str, twin: TwinRef<'_>) -> Vec<i64> {
     let count = |key: &AttributeKey| match kind
         .attribute_named(key.name)
@@ -200,7 +201,7 @@ fn is_uncertain(twin: TwinRef<'_>, attribute: AttributeNumber) -> bool {
     twin.reported_attribute(attribute).is_some_and(ReportedValue::is_uncertain)
 }
 
-/// The number that a rule's limit stands for. If the limit is an attribute, this is its desired value in force or its
+/// Resolves an alarm rule's threshold to a number. If the threshold is an attribute, this uses its desired value or
 /// property, else its reported value, else the kind's safe state. An uncertain reported value gives `None`.
 fn limit_in_force(limit: &Limit, kind: &Kind, twin: TwinRef<'_>) -> Option<f64> {
     let number = match limit {
@@ -215,7 +216,7 @@ fn limit_in_force(limit: &Limit, kind: &Kind, twin: TwinRef<'_>) -> Option<f64> 
     known.or_else(|| kind.safe_state.get(&attribute.name).map(TwinValue::from))?.as_ref().number()
 }
 
-/// Whether a limit may change with each reading.
+/// Whether an alarm rule's threshold is itself a measured attribute, and so may change with each reading.
 fn is_measured(limit: &Limit, kind: &Kind) -> bool {
     matches!(limit, Limit::Attribute(number) if kind.attribute(*number).is_some_and(|it| !it.writable && !it.property))
 }

@@ -1,4 +1,4 @@
-//! The condition of a schedule that cannot control its devices, as the scheduler has reported it.
+//! The alarm condition for a schedule that cannot control its devices, as the scheduler has reported it.
 
 use kvarter_control::kinds::schedule::PROBLEM;
 
@@ -10,7 +10,8 @@ use crate::state::TwinRef;
 /// created shortly before its devices.
 const PROBLEM_DELAY_S: u32 = 60;
 
-/// The condition of a schedule that reports a problem. Returns `None` for a schedule that works, and for other records.
+/// Returns the alarm condition for a schedule that reports a problem. Returns `None` for a schedule that works, and for
+/// other records.
 pub(super) fn problem(kind: &Kind, record: TwinRef<'_>) -> Option<Condition> {
     if !kind.is_schedule() {
         return None;

@@ -102,7 +102,8 @@ impl<'a> Scan<'a> {
         self.services_off.of_city.extend(kinds);
     }
 
-    /// Whether this rule of the twin `cause` is about a value of a service that is off.
+    /// Whether the alarm rule `rule` of the twin named `cause` watches a value that comes from a service that is
+    /// switched off.
     pub(super) fn is_switched_off(&self, rule: &str, cause: &str) -> bool {
         let Some(twin) = self.state.device_named(cause) else { return false };
         let Some(rules) = self.kinds.get(twin.kind()) else { return false };
@@ -110,7 +111,8 @@ impl<'a> Scan<'a> {
         let Some(Trigger::Beyond { attribute, .. } | Trigger::Is { attribute, .. }) = trigger else { return false };
         let Some(attribute) = rules.kind.attribute(*attribute) else { return false };
         if rules.kind.class == Class::Service {
-            // Rules about writable attributes stay active, because a town may want an alarm for the mode itself.
+            // Alarm rules about a service's writable attributes stay active, because operators may want an alarm about
+            // its mode being off.
             return !attribute.writable && is_off(rules.kind, twin);
         }
         is_derived_by_service(attribute) && self.services_off.include_source_of(rules.kind, attribute, twin)

@@ -1,7 +1,7 @@
 //! Groups silent devices by their cause.
 //!
-//! A silent device whose `upstream` device is silent too becomes part of that device's condition. Many devices of one
-//! kind and district that have never reported, or have no gateway, form one condition, because they are usually not
+//! A silent device whose `upstream` device is silent too becomes part of that device's alarm condition. Many devices of
+//! one kind and district that have never reported, or have no gateway, form one condition, because they are usually not
 //! installed yet.
 
 use std::collections::{BTreeMap, HashMap};
@@ -20,7 +20,7 @@ use crate::state::TwinRef;
 /// The reference to the device through which a device is connected or powered.
 const UPSTREAM: &str = "upstream";
 
-/// Minimum number of unconnected devices that are grouped into one condition. Fewer get one alarm each.
+/// Minimum number of unconnected devices that are grouped into one alarm. Fewer get one alarm each.
 const GROUP_MIN: usize = 10;
 
 pub(super) struct Silent<'a> {
@@ -42,8 +42,8 @@ impl Silent<'_> {
         self.twin.twin.identity.class == Class::Device && (self.last_us.is_none() || self.twin.session().is_none())
     }
 
-    /// Whether this device's silence explains that of the device `behind` it. If that one still reported after this one
-    /// had fallen silent, it has a fault of its own.
+    /// Whether this device's silence explains that of the downstream device `behind`. If `behind` still reported after
+    /// this device had fallen silent, it has a fault of its own.
     fn explains(&self, behind: &Self) -> bool {
         behind
             .last_us
@@ -87,8 +87,8 @@ fn interval_text(seconds: u32) -> String {
     }
 }
 
-/// Groups the silent devices into conditions. A device or group that already has an `active` alarm keeps it, however
-/// the number of unconnected devices changes.
+/// Groups the silent devices into alarm conditions. A device or group that already has an `active` alarm keeps it, even
+/// if the number of unconnected devices crosses the threshold for grouping.
 pub(super) fn by_cause(silent: &[Silent<'_>], active: &Keys<'_>) -> Vec<Condition> {
     let mut causes: BTreeMap<usize, Vec<&Silent<'_>>> = BTreeMap::new();
     for (index, root) in roots(&upstreams(silent)).into_iter().enumerate() {
@@ -145,8 +145,8 @@ fn upstreams(silent: &[Silent<'_>]) -> Vec<Option<usize>> {
     silent.iter().map(upstream).collect()
 }
 
-/// For each index, the end of its chain of `upstreams`. For a cycle, this is the member that is reached first. Takes
-/// linear time.
+/// Follows `upstreams` from each index, and returns the index at which each chain ends. A cycle ends at its first index
+/// that is reached. Takes linear time.
 fn roots(upstreams: &[Option<usize>]) -> Vec<usize> {
     let mut roots: Vec<usize> = (0..upstreams.len()).collect();
     let mut is_visited = vec![false; upstreams.len()];

@@ -1,4 +1,4 @@
-//! Determines the subjects of a condition: the devices, gateways or parts that it is about.
+//! Determines the subjects of an alarm condition: the devices, gateways or parts of `kvarter edge` that it is about.
 //!
 //! Only conditions that can share a cause with others get subjects: a loss of contact, an implausible sensor, or a
 //! consequence of these. The `alarms` service compares subjects to group alarms. The alarm of a condition without
@@ -21,8 +21,8 @@ use crate::{ReportedValue, TwinValue, station};
 
 const SOURCE_FAILING: &str = "source_failing";
 const UNREACHABLE: &str = "modbus_unreachable";
-/// The rules whose conditions have the device as their subject, in addition to the first silence rule of each kind.
-/// Later silence rules are reminders, and are not grouped.
+/// The alarm rules whose alarms can be grouped with others about the same device. The first silence rule of each kind
+/// is grouped too. Its later silence rules are reminders, and are not grouped.
 const DEVICE_RULES: [&str; 8] = [
     UNREACHABLE,
     "modbus_failing",
@@ -36,12 +36,13 @@ const DEVICE_RULES: [&str; 8] = [
 /// The attributes by which a gateway reports that it has lost a device.
 const OFFLINE: [&str; 2] = ["offline", "stationOffline"];
 
-/// The label on a connector's twin that holds the name of its part.
+/// The label on a connector's twin that holds the name under which `kvarter edge` runs the connector.
 const CONNECTOR_LABEL: &str = "connector";
-/// A link that all parts and notifiers share, because they run in the same processes.
+/// A name that links the alarms of all notifiers and parts of `kvarter edge`, so that they can be grouped. These run in
+/// the same processes, and so fail together.
 const EDGE: &str = "edge";
 
-/// A condition with more devices is too large to be explained by the alarms of single devices.
+/// An alarm that covers more devices than this is too large to be explained by the alarms of single devices.
 const STATION_DEVICES_MAX: u32 = 20;
 /// Maximum length of a chain of `upstream` references that is followed. This also ends a cycle.
 const UPSTREAM_DEPTH_MAX: usize = 4;
@@ -49,11 +50,11 @@ const UPSTREAM_DEPTH_MAX: usize = 4;
 /// A gateway may report the loss of a device up to this long after it happened. That report is not a sign of life of
 /// the device.
 const LOSS_REPORT_S: i64 = 120;
-/// How much later than a device its upstream device may have last reported, and still count as the common cause. This
-/// is the typical reporting interval of lamps and cabinets.
+/// An upstream device still counts as the cause of a device's silence if it last reported at most this much later than
+/// that device. This is the typical reporting interval of lamps and cabinets.
 const UPSTREAM_LEAD_S: i64 = 900;
-/// The time that a service gets to recover from a problem. It is longer than the period of any service that controls
-/// devices.
+/// How long a service's problem may last after its cause, such as a failed sensor, has ended. It is longer than the
+/// period of any service that controls devices.
 const SERVICE_RECOVERY_S: u32 = 1_200;
 
 impl<'a> Scan<'a> {
@@ -66,7 +67,8 @@ impl<'a> Scan<'a> {
                 condition.recovery_s = self.recovery_s(condition).unwrap_or_default();
             }
             if condition.rule == UNREACHABLE {
-                // A connector that reaches none of its devices has lost their network.
+                // If a connector reaches none of its devices, their network has failed. Link the devices to that
+                // connector, so that their alarms can be grouped.
                 for subject in &mut condition.subjects {
                     subject.links.extend(subject.needs.iter().filter(|it| failing.contains(*it)).cloned());
                 }
@@ -101,8 +103,8 @@ impl<'a> Scan<'a> {
         }
     }
 
-    /// How long a condition may need to end after its cause has ended, or `None` if the alarm service's minimum is
-    /// enough.
+    /// How many seconds an alarm condition may last after its cause has ended, for example until a device's next
+    /// report. Returns `None` if the alarm service's minimum is enough.
     fn recovery_s(&self, condition: &Condition) -> Option<u32> {
         if condition.rule == "service_problem" {
             return Some(SERVICE_RECOVERY_S);
@@ -120,7 +122,8 @@ impl<'a> Scan<'a> {
         self.kinds[twin.kind()].expectation(twin).is_some_and(|expectation| expectation.first_rule().name == rule)
     }
 
-    /// The subjects of a condition's members: one for each member if there are few, otherwise one for all.
+    /// Describes the devices that an alarm condition covers, for grouping alarms: one subject for each device if there
+    /// are few, otherwise one for all.
     fn of_members(&self, condition: &Condition) -> Vec<ConditionSubject> {
         let members: Vec<_> = condition.members.iter().filter_map(|name| self.twin_named(name)).collect();
         let mut subjects: Vec<ConditionSubject> = if condition.member_count <= STATION_DEVICES_MAX {
@@ -148,7 +151,8 @@ impl<'a> Scan<'a> {
         }
         let upstream = |(twin, kind): &(TwinRef<'a>, &'a Kind)| self.twin_named(&twin.target(kind, "upstream")?);
         let chain = std::iter::successors(Some((twin, kind)), upstream).skip(1).take(UPSTREAM_DEPTH_MAX);
-        // An upstream device that still reports, or that never reported, is not a common cause.
+        // Follow the chain only while the upstream devices have fallen silent too. One that still reports, or that
+        // never reported, cannot explain this device's silence.
         let stopped = chain.take_while(|(twin, kind)| {
             twin.last_sign_of_life_us(kind).is_some() && alive_s(*twin, kind) <= own_s + UPSTREAM_LEAD_S
         });
@@ -164,8 +168,8 @@ impl<'a> Scan<'a> {
         }
     }
 
-    /// The subjects for the devices that the problem text of a service or a schedule names. Returns `None` if a part of
-    /// the problem is about something else.
+    /// Describes the devices that the problem text of a service or a schedule names, for grouping alarms. Returns
+    /// `None` if the text also lists a problem that is not about a device.
     fn of_problem(&self, text: &str, owner: TwinRef<'_>, kind: &Kind) -> Option<Vec<ConditionSubject>> {
         let mut text = text.to_owned();
         for input in kind.inputs.iter().filter(|input| input.without.contains(';')) {
@@ -180,8 +184,8 @@ impl<'a> Scan<'a> {
         Some(subjects)
     }
 
-    /// The subject for a device that a problem names. A service also releases a healthy pump whose station has failed;
-    /// the subject is then that station.
+    /// Describes a device that a problem text names, for grouping alarms. A service also stops controlling a healthy
+    /// pump whose station (its level sensor or tank) has failed. The result then describes that station.
     fn of_input(&self, name: &str, owner: TwinRef<'_>) -> Option<ConditionSubject> {
         let Some((twin, kind)) = self.twin_named(&resolve(name, owner.name())) else {
             // A city-wide service may also name devices of other shards, which are known here only by name.
@@ -215,8 +219,8 @@ fn subject(name: &str, alive_s: i64) -> ConditionSubject {
 fn alive_s(twin: TwinRef<'_>, kind: &Kind) -> i64 {
     let last_s = twin.last_sign_of_life_us(kind).unwrap_or(twin.registered_us()) / SECOND_US;
     let is_offline = OFFLINE.iter().any(|name| value(twin, kind, name) == Some(ValueRef::Boolean(true)));
-    // The last report may only be the gateway reporting the loss. For example, the Modbus connector repeats a lost
-    // device's last values as uncertain.
+    // Move the time back if the last report may only be the gateway announcing that it has lost the device. For
+    // example, the Modbus connector repeats a lost device's last values as uncertain.
     if is_offline || twin.reported().any(ReportedValue::is_uncertain) { last_s - LOSS_REPORT_S } else { last_s }
 }
 

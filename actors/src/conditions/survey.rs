@@ -1,4 +1,4 @@
-//! Collects the conditions of all shards and nodes. A shard that does not answer does not delay the alarms of the
+//! Collects the alarm conditions of all shards and nodes. A shard that does not answer does not delay the alarms of the
 //! others.
 
 use std::collections::BTreeSet;
@@ -23,14 +23,15 @@ const UNCHECKED_S: u32 = 30;
 #[derive(Clone, Default)]
 pub(crate) struct Findings {
     pub(crate) conditions: Vec<Condition>,
-    /// Details about active alarms whose conditions were not found. A shard lists only those that are not simply over.
+    /// Details about active alarms whose conditions were not found. An alarm is listed only if its condition could not
+    /// be checked, or if its rule delays the clearing.
     pub(crate) absences: Vec<Absence>,
     /// Districts whose shards did not answer.
     pub(crate) unchecked: BTreeSet<String>,
 }
 
 impl Findings {
-    /// Whether this condition may be in a shard that did not answer.
+    /// Whether the alarm condition with this rule and cause may be in a shard that did not answer.
     pub(crate) fn is_unchecked(&self, rule: &str, cause: &str) -> bool {
         if rule == UNCHECKED || nodes::RULES.contains(&rule) {
             return false;
@@ -56,7 +57,8 @@ impl Findings {
     }
 }
 
-/// Returns the findings about nodes, and the active `alarms` about which the shards must be asked.
+/// Starts collecting alarm conditions. Returns those of the nodes, and the active `alarms` that the shards have to
+/// check.
 pub(crate) fn begin_survey(cluster: &Cluster, alarms: &ListedTwins<'_>) -> (Findings, Vec<ActiveAlarm>) {
     let mut findings = Findings { conditions: nodes::conditions(cluster), ..Findings::default() };
     let mut active = Vec::new();
@@ -75,7 +77,7 @@ pub(crate) fn begin_survey(cluster: &Cluster, alarms: &ListedTwins<'_>) -> (Find
     (findings, active)
 }
 
-/// The findings of a replay, which has one shard and no nodes.
+/// Collects the alarm conditions from a single shard's state, for a replay that runs without a cluster.
 pub(crate) fn survey_alone(
     state: &ShardState,
     catalog: &Catalog,
@@ -93,7 +95,8 @@ fn active_alarms<'a>(alarms: &'a ListedTwins<'_>) -> impl Iterator<Item = (Activ
     let active = alarms.of_kind("alarm").into_iter().filter(|alarm| alarms.content(*alarm, "status") == "active");
     active.map(move |alarm| {
         let text = |attribute| alarms.content(alarm, attribute);
-        // Take the first member from the JSON list. Splitting at quotes is enough, because names contain no escapes.
+        // Take the first name from the JSON list of the devices that the alarm covers. Splitting at quotes is enough,
+        // because names contain no escapes.
         let member = text("members").split('"').nth(1).unwrap_or_default().to_owned();
         (
             ActiveAlarm { rule: text("rule").to_owned(), cause: text("alertSource").to_owned(), member },
@@ -102,7 +105,8 @@ fn active_alarms<'a>(alarms: &'a ListedTwins<'_>) -> impl Iterator<Item = (Activ
     })
 }
 
-/// Asks all shards with `call` for their conditions and about the `active` alarms, and adds that to the `findings`.
+/// Uses `call` to ask every shard for its alarm conditions and to check the `active` alarms. Adds the answers to
+/// `findings`.
 pub(crate) async fn survey<Answer: Future<Output = Result<Reply, Failure>>>(
     cluster: &Cluster,
     mut findings: Findings,
@@ -139,8 +143,8 @@ pub(crate) async fn survey<Answer: Future<Output = Result<Reply, Failure>>>(
     findings
 }
 
-/// The district of a cause that is a twin's name. A gateway's cause contains a space and has no district, since a
-/// gateway may serve several shards.
+/// Returns the district if an alarm's `cause` is a twin's name. A cause that names a gateway contains a space and has
+/// no district, since a gateway may serve several shards.
 fn district_of(cause: &str) -> Option<&str> {
     cause.split_once('/').filter(|_| !cause.contains(' ')).map(|(district, _)| district)
 }

@@ -40,8 +40,8 @@ impl<'a> Decider<'a> {
         Ok(Reply::ArrivalsDecided(message::ArrivalsDecided { arrivals }))
     }
 
-    /// Accepts or refuses an arrival, or repeats the stored decision. Returns `None` if a later departure from the same
-    /// name is known, which means that this one is already settled.
+    /// Accepts or refuses a device that is moving to this shard, or repeats the stored decision. Returns `None` if a
+    /// later move from the same name is known, which means that this one is already complete.
     fn decide_arrival(&mut self, departure: &Departure) -> Option<Arrival> {
         match self.scratch.name_record(&departure.from).and_then(|record| record.arrival.as_ref()) {
             Some(known) if known.sequence() > departure.sequence() => return None,
@@ -137,7 +137,8 @@ impl<'a> Decider<'a> {
         self.attach_returned(device, streams);
     }
 
-    /// Copies all desired values, and then ends those of services normally, with a release or the safe state.
+    /// Copies a moved device's desired values to its new twin. Then ends those that services have set, so that the
+    /// device returns to local control or to its safe state.
     fn adopt_values(&mut self, device: DeviceNumber, values: &[message::DesiredAttribute]) {
         if values.is_empty() {
             return;

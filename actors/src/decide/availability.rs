@@ -1,7 +1,7 @@
 //! Takes devices out of service, puts them back, and exempts them from services.
 //!
-//! A hold that the caller chooses to keep during a repair becomes a value with emergency priority and no end. The
-//! values below it can then expire without affecting the device.
+//! The caller chooses for each hold (desired value in force) whether to keep it during the repair. A kept one becomes a
+//! value with emergency priority and no end. The values below it can then expire without affecting the device.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -24,7 +24,8 @@ const EXEMPTIONS_MAX: usize = 16;
 /// Maximum number of devices in a station that is taken out of service, which bounds the size of the log entry.
 const STATION_MEMBERS_MAX: usize = 1_000;
 
-/// The changes to one device's desired values that follow from the caller's choices to keep or hand back its holds.
+/// The changes to one device's desired values when it is taken out of service. The caller chooses for each value in
+/// force whether to keep it or to hand it back to local control.
 #[derive(Default)]
 struct HoldChanges {
     set: Vec<DesiredValue>,
@@ -68,8 +69,8 @@ impl Decider<'_> {
         Ok(reply)
     }
 
-    /// Takes a restored device out of service again, as a later backup recorded it. Holds that the backup does not list
-    /// as kept are handed back.
+    /// Takes a device out of service again after a restore, as a later backup recorded it. Desired values that the
+    /// backup does not list as kept during the repair are ended.
     pub(super) fn repeat_repair(&mut self, repair: &message::RepeatRepair) -> Result<Reply, Failure> {
         let twin = self.scratch.required(&repair.name)?;
         if twin.kind() != repair.kind {
@@ -111,7 +112,8 @@ impl Decider<'_> {
         for (device, mut desired_values) in devices {
             self.change_availability(device, |availability| availability.out_of_service = None);
             desired_values.iter().filter(|desired| desired.is_kept()).for_each(|kept| self.end_kept(device, kept));
-            // Set the bounds again so that they are applied. They had no effect on attributes that were handed back.
+            // Set the bounds again so that they take effect. During the repair, they did not apply to attributes that
+            // were under local control.
             desired_values.retain(|desired| desired.bound != Bound::Exact);
             if !desired_values.is_empty() {
                 self.change_desired(device, &desired_values, &[]);
@@ -221,8 +223,8 @@ impl Decider<'_> {
         Ok(Reply::AvailabilityChanged(message::AvailabilityChanged { devices }))
     }
 
-    /// Validates the caller's choices to keep or hand back holds. Handing back a value that is no longer held is not an
-    /// error, so that a request can be repeated.
+    /// Validates the caller's choices of which desired values to keep during the repair and which to end. Ending a
+    /// value that is no longer in force is not an error, so that a request can be repeated.
     fn check_choices(&self, choices: &[HoldChoice], twins: &[TwinRef<'_>]) -> Result<(), Failure> {
         for (index, HoldChoice { device, attribute, kept }) in choices.iter().enumerate() {
             let invalid = |problem: &str| Failure::invalid("holds", format!("`{attribute}` of `{device}` {problem}"));
@@ -302,8 +304,8 @@ impl Decider<'_> {
         }
     }
 
-    /// Ends a value that was kept during a repair. An emergency hold that it had replaced is restored, unless that hold
-    /// has expired.
+    /// Ends a desired value that was kept in force during a repair. If it had replaced another value of emergency
+    /// priority, that value is restored unless it has expired.
     fn end_kept(&mut self, device: DeviceNumber, kept: &DesiredValue) {
         if let Some(replaced) = kept.replaced_by_kept().filter(|replaced| !replaced.is_over(self.now.0)) {
             self.change_desired(device, &[replaced], &[]);
@@ -313,7 +315,7 @@ impl Decider<'_> {
     }
 }
 
-/// The values in force, except safe states.
+/// The twin's desired values that are in force, except safe states.
 fn holds(twin: TwinRef<'_>) -> impl Iterator<Item = &DesiredValue> {
     twin.desired().filter(|desired| desired.holder.kind() != HolderKind::SafeState)
 }

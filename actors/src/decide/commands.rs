@@ -24,16 +24,16 @@ pub const COMMAND_TIMEOUT_DEFAULT: Duration = Duration::from_secs(30);
 pub const COMMAND_TIMEOUT_MIN: Duration = Duration::from_secs(1);
 pub const COMMAND_TIMEOUT_MAX: Duration = Duration::from_hours(24);
 
-/// How long a command's values are held if neither the caller nor the kind specifies it.
+/// How long the values that a command sets stay in force, if neither the caller nor the kind specifies it.
 const HOLD_DEFAULT_S: u32 = 4 * HOUR_S;
 
 /// Maximum number of acknowledgements in one request, which bounds the size of the log entry.
 const ACKNOWLEDGEMENTS_MAX: usize = 1_000;
 
-/// Longest detail of a receipt, bytes.
+/// Maximum length in bytes of the detail text in a command's result.
 const DETAIL_BYTES_MAX: usize = 256;
 
-/// Maximum total size of the texts in a command's arguments. It is limited because receipts are stored in pages of
+/// Maximum total size of the texts in a command's arguments. It is limited because commands are stored in pages of
 /// bounded size.
 const ARGUMENT_BYTES_MAX: usize = 256;
 
@@ -154,7 +154,7 @@ impl Decider<'_> {
         let mut command = current(self).ok_or_else(|| Failure::command_not_found(&request.name, &request.id))?;
         if command.state == CommandState::Accepted.to_message() {
             self.end_command(number, &request.id, CommandState::Cancelled, "");
-            // The command is still found, because the newest receipt is never deleted.
+            // The cancelled command is still found, because a device's most recently ended command is never deleted.
             command = current(self).unwrap_or(command);
         }
         Ok(Reply::CommandRead(message::CommandRead { command: Some(command) }))
@@ -170,7 +170,7 @@ impl Decider<'_> {
         }
     }
 
-    /// Ends an open command, and deletes the device's oldest receipt when there are too many.
+    /// Ends an open command, and deletes the device's oldest receipt (ended command) when there are too many.
     pub(super) fn end_command(&mut self, number: DeviceNumber, id: &str, state: CommandState, detail: &str) {
         let command = self.scratch.device(number).and_then(|device| device.command(id));
         let Some(command) = command.filter(|command| command.is_open()) else { return };
@@ -196,7 +196,7 @@ impl Decider<'_> {
 
     /// Turns the values that a successful command has set into desired values of its issuer.
     fn hold_by_command(&mut self, number: DeviceNumber, command: &message::CommandRecord) {
-        // A service that was removed holds no values.
+        // If the service that issued the command has been removed, it must not get new desired values.
         if !command.service.is_empty() && self.scratch.service(&command.service).is_none() {
             return;
         }
@@ -227,9 +227,9 @@ impl Decider<'_> {
         }
     }
 
-    /// Sends a release for the attributes of a command whose answer is missing. The device may have executed the
-    /// command, and no hold exists whose end would undo that. Gateways that do not support releases are skipped,
-    /// because they might apply the value after the command's deadline.
+    /// Hands the attributes of an unanswered command back to the device's local control. The device may have executed
+    /// the command, and no desired value exists whose end would undo that. Gateways that do not support such a release
+    /// are skipped, because they might apply the value after the command's deadline.
     fn release_unanswered(&mut self, number: DeviceNumber, command: &message::CommandRecord) {
         let device = self.device_with_kind(number).filter(|(twin, _)| twin.hand_back() != HandBack::Unspecified);
         let Some((twin, kind)) = device else { return };
@@ -374,9 +374,9 @@ pub fn check_command(
     check_arguments(command, arguments).map_err(|text| Failure::invalid("arguments", text))
 }
 
-/// Returns how many milliseconds the values set by `action` are held, where 0 means until they are released. An
-/// `asked_ms` of zero selects the command's default time. Fails with `INVALID` if a hold time is given for a command
-/// that sets no attribute.
+/// Returns for how many milliseconds the values set by `action` stay in force, where 0 means until somebody clears
+/// them. An `asked_ms` of zero selects the command's default time. Fails with `INVALID` if a time is given for a
+/// command that sets no attribute.
 pub fn check_hold(kind: &Kind, action: &str, asked_ms: Option<u64>) -> Result<u64, Failure> {
     let command = kind.command(action).filter(|command| !command.sets.is_empty());
     match (asked_ms, command) {

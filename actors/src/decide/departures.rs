@@ -109,8 +109,8 @@ impl Decider<'_> {
         Reply::Done(message::Done { position: None })
     }
 
-    /// Repeats a departure that a restore has lost. A backup may contain this shard from before the departure, and the
-    /// destination from after the arrival.
+    /// Retires the old twin of a moved device again if a restore has brought it back. A backup may contain this shard
+    /// from before the move, and the destination shard from after it.
     fn repeat_lost_departure(&mut self, arrival: &Arrival) {
         let Some(twin) = self.scratch.device_named(&arrival.from) else { return };
         if twin.number().0 == arrival.device && !arrival.is_refused() {
@@ -174,8 +174,8 @@ fn check_can_leave(twin: TwinRef<'_>) -> Result<(), Failure> {
         let text = format!("`{name}` is out of service with its station: move it after the repair");
         return Err(Failure::new(FailureReason::Conflict, text));
     }
-    // Refuse the move while a command may still be answered. The answer would find no twin, so the command's values
-    // would be neither held nor handed back.
+    // Refuse the move while a command may still be answered. The answer would find no twin, so the values that the
+    // command set on the device would never be tracked or ended.
     let may_be_answered = |command: &&message::CommandRecord| {
         command.service.is_empty() || command.state == CommandState::Delivered.to_message() || twin.connectivity().0
     };

@@ -96,7 +96,8 @@ impl Decider<'_> {
         Ok(Reply::DesiredPatched(message::DesiredPatched { version, position, outranked_by, kind, erased }))
     }
 
-    /// The places of the desired values that `request.clear` ends. The values that succeed them are added to `set`.
+    /// Returns the priority array slots of the desired values that `request.clear` ends. The values that succeed them
+    /// are added to `set`.
     fn cleared(
         &self,
         device: TwinRef<'_>,
@@ -131,8 +132,8 @@ impl Decider<'_> {
             if let Some(desired) = exact {
                 check_is_not_scheduled(&request.name, name, desired)?;
                 ended.push(desired.place());
-                // Clearing the default priority normally leaves no desired value. The exception is a vendor's hold,
-                // which may have replaced the safe state and is therefore followed by it.
+                // Clearing the default priority normally leaves no desired value. The exception is a vendor's timed
+                // value, which may have replaced the safe state and is therefore followed by it.
                 let has_successor = priority != Priority::Default
                     || desired.until_us.is_some() && desired.holder.kind() != HolderKind::Unknown;
                 set.extend(has_successor.then(|| self.successor(device.number(), kind, desired)).flatten());
@@ -187,8 +188,8 @@ impl Decider<'_> {
         self.is_last(device, ended).then(|| ended.successor(kind, self.now.0)).flatten()
     }
 
-    /// Whether the given value is exact, and its attribute has no other exact value and no property. Limited values do
-    /// not count.
+    /// Whether `desired` is the last value of its attribute: it is an exact value rather than a bound, and there is no
+    /// other exact value or property. Values that the shard has derived from limits do not count.
     pub(super) fn is_last(&self, device: DeviceNumber, desired: &DesiredValue) -> bool {
         let desired_values = self.scratch.device(device).map_or(&[][..], |twin| twin.desired_values());
         let mut exact =
@@ -197,7 +198,8 @@ impl Decider<'_> {
     }
 
     /// Ends the desired values in `ended`, and sets those in `set`. An attribute that is left without any value is
-    /// released. A device that is out of service gets no new values from any source, except properties.
+    /// handed back to the device's local control. A device that is out of service gets no new values from any source,
+    /// except properties.
     pub(super) fn change_desired(
         &mut self,
         device: DeviceNumber,
@@ -211,8 +213,8 @@ impl Decider<'_> {
         self.write_desired(device, set, ended)
     }
 
-    /// Writes a change of desired values with the limits and releases that follow from it, even for a device that is
-    /// out of service.
+    /// Writes a change of desired values, with the limited values and the hand-backs to local control that follow from
+    /// it. Unlike `change_desired`, it also sets values on a device that is out of service.
     pub(super) fn write_desired(
         &mut self,
         device: DeviceNumber,
@@ -256,8 +258,8 @@ impl Decider<'_> {
             .is_some_and(|kind| setting::mode(kind, twin) == Mode::Automatic)
     }
 
-    /// Activates the devices that reported their desired values before these readings, and no longer do. `request`
-    /// identifies the request within the batch, as in `Latest`.
+    /// Wakes the actors of devices that matched their desired values before these readings and no longer do, so that
+    /// the values are sent again. `request` identifies the request within the batch, as in `Latest`.
     pub(super) fn activate_departed(&mut self, readings: &message::Readings, request: usize) {
         let has_departed = |device: DeviceNumber, attribute: u32| {
             let twin = self.scratch.device(device)?;
@@ -275,8 +277,9 @@ impl Decider<'_> {
     /// Whether the device's actor has work for a new connection, considering this batch's readings.
     pub(super) fn has_work(&self, number: DeviceNumber) -> bool {
         let Some(twin) = self.scratch.device(number) else { return false };
-        // A gateway that tracks holds must be sent a service's value, so that it can end the value in an outage. Only a
-        // new connection needs this; a new leader does not repeat it.
+        // Some gateways end desired values themselves when the cluster is unreachable. Such a gateway must be sent a
+        // service's value even if the device already reports it. Only a new connection needs this; a new leader does
+        // not repeat it.
         if twin.sessions_keeping_holds().next().is_some()
             && twin.desired().any(|desired| desired.priority == Priority::Service)
         {

@@ -100,7 +100,7 @@ impl Decider<'_> {
             ));
         }
         self.check_is_no_order(&kind.name).map_err(|failure| failure.message)?;
-        // Starting an order again must not reset its record.
+        // If an order (a command to many devices) is started again, its record must not be reset.
         if kind.name == ORDER_KIND && known.is_some() {
             return Ok(UNCHANGED);
         }
@@ -218,7 +218,7 @@ impl Decider<'_> {
         position
     }
 
-    /// When the name of a twin will be deleted if the twin is retired now.
+    /// The time until which the shard will remember the name of a twin that is retired now.
     pub(super) fn name_kept_until_us(&self) -> i64 {
         self.now.0.saturating_add(to_micros(self.limits.facts_age_max))
     }

@@ -21,7 +21,8 @@ const ERASED_MAX: usize = 1_000;
 /// A follower that was registered within this time after its report counts as the author. Earlier releases did not mark
 /// the author, but the portal registers the author right after the report.
 const AUTHOR_DELAY_MAX_US: i64 = 5_000_000;
-/// Minimum length of a text that counts as copied into a work order. A shorter one may appear there by chance.
+/// Minimum length of a citizen's text for it to count as copied into a work order. A shorter one may appear there by
+/// chance.
 const COPY_BYTES_MIN: usize = 20;
 
 const REPORT: &str = "report";
@@ -160,7 +161,7 @@ impl<'a> Stored<'a> {
 struct Search<'a> {
     state: &'a ShardState,
     catalog: &'a Catalog,
-    /// Followers and comments by the name of their report.
+    /// The follower and comment records of each citizen's report, by the report's name.
     additions: BTreeMap<String, Vec<TwinRef<'a>>>,
     clues: Vec<Stored<'a>>,
     followed: Vec<Stored<'a>>,
@@ -235,7 +236,8 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Adds what the author of `record` has written, and its copies.
+    /// Marks for erasure what the author of the report or idea `record` has written, including the copies in other
+    /// attributes and in its work order.
     fn add_record(&mut self, record: TwinRef<'a>) {
         self.followed.extend(self.written(record));
         let copies = self.values(record, copied(record.kind()));
@@ -261,8 +263,8 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Returns the values to erase, and the doubtful ones. The clues are erased last, so that a further request can
-    /// still find the rest if this one reaches its limit.
+    /// Returns the values to erase, and those that may not be the person's. The values with the person's name or
+    /// address come last, so that a further request can still find the rest through them if this one reaches its limit.
     fn finish(mut self) -> (Vec<Stored<'a>>, Vec<Stored<'a>>) {
         let mut seen = BTreeSet::new();
         for values in [&mut self.clues, &mut self.followed, &mut self.doubtful] {

@@ -14,19 +14,20 @@ use crate::kind::{Attribute, Kind, Mode, ValueType};
 use crate::message::{PatchDesired, RefusedPart, ServiceProgram, StepService};
 use crate::{DesiredValue, TwinRef};
 
-/// Amounts of gains, keyed by the metric names in [`GAIN_METRICS`].
+/// Amounts that a service has saved (gains), keyed by the metric names in [`GAIN_METRICS`].
 type Amounts = BTreeMap<String, f64>;
 
-/// Which parts of a step took effect, and so count for its gains.
+/// Which changes of a service's step took effect. Only the savings (gains) from those changes are counted.
 pub(super) struct Effect<'s> {
     /// The devices whose changes are refused, or overridden by a person.
     unsteered: BTreeSet<&'s str>,
-    /// Whether gains that name no device are left out, because they may stem from a change that did not take effect.
+    /// Whether savings that name no device are left out, because they may stem from a change that did not take effect.
     is_doubtful: bool,
 }
 
 impl Effect<'_> {
-    /// Whether a gain for `device` counts. An empty `device` means a gain of the step as a whole.
+    /// Whether a saving (gain) reported for `device` is counted. An empty `device` means a saving of the service's step
+    /// as a whole.
     fn counts(&self, device: &str) -> bool {
         if device.is_empty() { !self.is_doubtful } else { !self.unsteered.contains(device) }
     }
@@ -56,7 +57,8 @@ impl Decider<'_> {
         held.any(DesiredValue::is_order)
     }
 
-    /// Adds the step's gains to the service's totals, and appends the new totals to the metrics that the step reports.
+    /// Adds the savings (gains) that a step reports to the service's totals, and appends the new totals to the step's
+    /// metrics.
     pub(super) fn count_gains(
         &mut self,
         step: &StepService,
@@ -76,11 +78,12 @@ impl Decider<'_> {
             for (name, amount) in counted.flat_map(|gain| &gain.amounts) {
                 *amounts.entry(name.clone()).or_default() += amount;
             }
-            // The first step does not count as advice: it only registers the twin, whose mode could not be set earlier.
+            // Remember if the program only advised in this step, so that its next totals do not count as real savings.
+            // The first step is exempt: it only registers the twin, whose mode could not be set earlier.
             program.has_unreported_advice |= is_advice && program.step > 1;
         } else {
-            // If the program gave advice since its last totals, the whole increase counts as advice, because it cannot
-            // be split.
+            // If the program only advised in any step since it last reported totals, the whole increase counts as a
+            // possible saving and not a real one, because it cannot be split.
             is_advice |= program.has_unreported_advice;
             if !effect.is_doubtful {
                 amounts = increases(&claimed, &program, kind, twin);
@@ -102,7 +105,7 @@ impl Decider<'_> {
     }
 }
 
-/// Removes the program's own gain totals from the metrics that it reports, and returns them.
+/// Removes the program's own totals of savings (gains) from the metrics that it reports, and returns them.
 fn take_totals(kind: &Kind, metrics: &mut Metrics) -> Amounts {
     let mut totals = Amounts::new();
     for total in GAIN_METRICS.into_iter().filter_map(|name| kind.attribute_named(name)) {
@@ -119,8 +122,8 @@ fn increases(claimed: &Amounts, program: &ServiceProgram, kind: &Kind, twin: Twi
         // If no last total is recorded, use the twin's value: earlier releases stored a program's total there
         // unchanged.
         let last = program.totals.get(name).copied().unwrap_or(achieved);
-        // Detect a program whose total has restarted near zero. Treating that as a decrease would turn earlier advice
-        // into a loss.
+        // Detect a program that has restarted and counts from zero again. Its earlier total included savings that were
+        // only advised, so subtracting that total would record a loss.
         let has_restarted = last > achieved && (0.0..=RESTART_SHARE * last).contains(total);
         Some((name.clone(), if has_restarted { *total } else { total - last }))
     };

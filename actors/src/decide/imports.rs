@@ -25,7 +25,7 @@ const IMPORT_TITLE_BYTES_MAX: usize = 255;
 /// Maximum number of unreverted twins that the response to an undo lists.
 pub const KEPT_NAMED_MAX: usize = 20_000;
 
-/// Checked readings, with a mark for each.
+/// Validated readings, each with its mark (its quality and flags).
 #[derive(Default)]
 struct Accepted {
     readings: message::Readings,

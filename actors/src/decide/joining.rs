@@ -16,7 +16,8 @@ const PART_READINGS_MAX: usize = 32;
 /// Joins neighbouring facts with readings. The result has the same effect as `facts`.
 pub(super) fn join_readings(facts: Vec<message::Fact>) -> Vec<message::Fact> {
     let mut joined: Vec<message::Fact> = Vec::with_capacity(facts.len());
-    // The index of the last fact that is not the totals of a stream.
+    // The index of the fact that further readings may be appended to: the last one that does not just hold a stream's
+    // totals.
     let mut open = 0;
     for mut fact in facts {
         let follows_totals = open + 1 < joined.len();

@@ -106,8 +106,8 @@ fn limit(
     let before =
         twin.desired().find(|desired| desired.attribute == number).map(|desired| &desired.value).or(reported.as_ref());
     let wanted = desired_values.in_force().find(|desired| desired.attribute == number);
-    // Without a requested value the device is under local control, and only a bound that its reported value violates
-    // matters.
+    // Without a requested value the device is under local control. A limit is then needed only if its reported value
+    // violates a bound.
     let goal = wanted.map(|desired| &desired.value).or(reported.as_ref())?;
     let priority = wanted.map_or(Priority::Default, |desired| desired.priority);
     let mut bounded = bounded(attribute, goal, desired_values, priority);

@@ -20,10 +20,10 @@ use crate::decide::imports::{IMPORTS_MAX, check_id, check_title};
 use crate::message::{self, Failure, FailureReason, fact};
 use crate::{Class, ShardState};
 
-/// Maximum number of lists that a shard remembers, counting a list once per district. A further list replaces an old
-/// one.
+/// Maximum number of imported device lists that a shard remembers, counting a list once per district. A further list
+/// replaces an old one.
 const LISTS_MAX: u32 = 1_000;
-/// Maximum size of the recorded changes of all lists of a shard. Beyond it, old lists are dropped.
+/// Maximum size of the recorded changes of all imported device lists of a shard. Beyond it, old lists are dropped.
 const LISTS_BYTES_MAX: usize = 16 << 20;
 /// Maximum size of the recorded changes of one list in one district. Further changes are only counted.
 const LIST_BYTES_MAX: usize = 4 << 20;

@@ -19,17 +19,17 @@ use crate::state::desired_values::DesiredValue;
 use crate::{DeviceNumber, Priority};
 use kvarter_control::Value;
 
-/// Maximum number of consecutive orders for one attribute that can be undone. It is limited because twins are stored in
-/// pages of bounded size.
+/// Maximum number of consecutive orders (commands to many devices) for one attribute that can be undone. It is limited
+/// because twins are stored in pages of bounded size.
 const UNDO_DEPTH_MAX: usize = 4;
 
-/// How long an undo holds a device's earlier reported value, if the attribute has no other desired value and no safe
-/// state.
+/// How long an undo keeps a device's earlier reported value in force, if the attribute has no other desired value and
+/// no safe state.
 const RETURN_US: i64 = MINUTE_US;
 
 impl Decider<'_> {
-    /// Fails with `FORBIDDEN` if anyone but the cluster writes an order's record, because that record states with whose
-    /// permissions the order acts.
+    /// Fails with `FORBIDDEN` if anyone but the cluster writes the record of an order (a command to many devices),
+    /// because that record states with whose permissions the order acts.
     pub(super) fn check_is_no_order(&self, kind: &str) -> Result<(), Failure> {
         if kind != ORDER_KIND || self.caller.is_empty() {
             return Ok(());
@@ -64,7 +64,8 @@ impl Decider<'_> {
         earlier
     }
 
-    /// Ends the values that the command still holds, and restores what they replaced. A repeat changes nothing.
+    /// Ends the command's desired values that still exist, and restores what they replaced. Repeating the request
+    /// changes nothing.
     pub(super) fn undo_command(&mut self, request: &message::UndoCommand) -> Result<Reply, Failure> {
         let twin = self.scratch.required(&request.name)?;
         let number = twin.number();

@@ -13,10 +13,12 @@ use crate::decide::record_change::RecordChange;
 use crate::message;
 use crate::state::desired_values::DesiredValue;
 
-/// The attributes by which a lease write is recognised. In all releases, it sets one of them.
+/// The attributes that identify a patch as a lease write of the notifier or the edge. In every version of Kvarter, such
+/// a write sets one of them.
 const OF_LEASES: [AttributeKey; 2] = [receiver::DELIVERED.key, part::LEASE_HOLDER.key];
 
-/// The attributes that the edge may register when it enrols a part, even one that already exists.
+/// The attributes that `kvarter edge` may set when it registers the record of one of its parts, even if that record
+/// already exists.
 const OF_ENROLMENT: [AttributeKey; 3] = [part::STATUS.key, part::SORT.key, part::RENEWED_AT.key];
 
 /// The kinds of records that people may also create by hand, with any content.

@@ -28,9 +28,9 @@ impl Decider<'_> {
         message::DesiredAttribute { until_us, set_us: self.set_us(device, desired), ..desired.to_message() }
     }
 
-    /// Returns a stored value without the end time that its lifetime gave it, for comparison with a new value. An end
-    /// within half a lifetime from now is kept: it may belong to a timed hold, which a new value without an end must
-    /// replace.
+    /// Removes the end time that a stored personal value got from its retention period, so that it can be compared with
+    /// a new value. An end within half that period from now is kept: a caller may have chosen it, and a new value
+    /// without an end must then replace it.
     pub(super) fn without_lifetime<'w>(&self, kind: &Kind, desired: &'w DesiredValue) -> Cow<'w, DesiredValue> {
         match (desired.until_us, kind.personal_until_us(desired.attribute, self.now.0)) {
             (Some(until_us), Some(latest_us)) if until_us > self.now.0.midpoint(latest_us) => {

@@ -10,8 +10,8 @@ use crate::AttributeNumber;
 use crate::reading::ReadingMark;
 use crate::state::recent::{Observation, RecentPage, WITHDRAWN_S, still_unchanged_s};
 
-/// The state of a checked attribute after a reading of this batch. Replicas compute the same state in
-/// [`RecentPage::report`].
+/// What the plausibility check remembers about an attribute after a reading of this batch. Replicas compute the same
+/// state in [`RecentPage::report`].
 #[derive(Clone, Copy)]
 pub(super) struct Checked {
     pub(super) attribute: AttributeNumber,
@@ -31,9 +31,10 @@ pub(super) struct Candidate<'a> {
     pub(super) attribute: AttributeNumber,
     pub(super) number: f64,
     pub(super) observed_us: i64,
-    /// The reading's mark before the rule is applied.
+    /// The reading's mark (its quality and flags) before the rule is applied.
     pub(super) mark: ReadingMark,
-    /// Whether the cluster version is high enough for all replicas to store a sensor's pace.
+    /// Whether the cluster version is high enough for all replicas to store a sensor's pace: how long it may repeat a
+    /// value before it counts as frozen.
     pub(super) learns_pace: bool,
 }
 
@@ -100,8 +101,8 @@ impl Checked {
         checked.push(Self { attribute, number, observed_us, unchanged_s, is_uncertain: true, pace, trusted });
     }
 
-    /// Whether this state belongs to `reading`. It may not, because a later good reading of an attribute without a rule
-    /// does not replace it.
+    /// Whether this state was computed from `reading`. It can be from an older reading, because good readings do not
+    /// update the state of an attribute that has no plausibility rule.
     pub(super) fn is_about(self, reading: Observation) -> bool {
         let Observation { attribute, observed_us, fingerprint } = reading;
         let own = ValueRef::Number(self.number).fingerprint();
@@ -131,8 +132,8 @@ impl Checked {
 
     fn as_previous(self, next: Time) -> Previous {
         if self.is_withdrawn() {
-            // After a withdrawn value, the next one counts neither as a jump nor as frozen. A drop to zero is still
-            // suspect.
+            // The gateway marked the previous value as uncertain, so the next one counts neither as a jump nor as
+            // frozen. A drop to zero is still suspect.
             let value = self.trusted.unwrap_or(self.number);
             return Previous { value, observed: Time(0), unchanged_since: next, is_uncertain: false, pace: self.pace };
         }

@@ -19,8 +19,8 @@ use crate::{AttributeNumber, DeviceNumber, Priority, ShardState};
 /// After an outage, programs get this long to reach the new leader.
 const RECONNECTION_US: i64 = 30 * SECOND_US;
 
-/// Maximum number of renewals during one hold time. More frequent ones are skipped, so a hold may end up to a tenth of
-/// its time earlier than the last step asked.
+/// Maximum number of times that a service can renew a timed desired value within its duration. More frequent renewals
+/// are skipped, so the value may end up to a tenth of its duration earlier than the service last asked.
 const RENEWALS_PER_HOLD_MAX: i64 = 10;
 
 impl Decider<'_> {
@@ -66,8 +66,8 @@ impl Decider<'_> {
         patch.set.iter().all(is_held)
     }
 
-    /// Sets the generic "released" reason on those `released` devices that still have a reason from this service,
-    /// unless the step gives them a new one.
+    /// Replaces the service's explanation (the `reason` attribute) with the generic "released" text on the devices that
+    /// it has handed back to local control, unless the step gives them a new reason.
     pub(super) fn explain_releases<'n>(
         &self,
         service: &Kind,
@@ -89,7 +89,7 @@ impl Decider<'_> {
         }
     }
 
-    /// Marks the reasons among a step's derived values as advice.
+    /// Marks the explanations (`reason` attributes) among a step's derived values as advice that was not applied.
     pub(super) fn mark_advice(&self, reported: &mut [StepValue]) {
         for (device, number, value) in reported {
             if self.is_reason(*device, *number)
@@ -100,8 +100,8 @@ impl Decider<'_> {
         }
     }
 
-    /// Drops the new reason of each device whose new values were refused as invalid. The device keeps its old values,
-    /// and so keeps their reason.
+    /// Drops the new explanation (`reason` attribute) of each device whose new values were refused as invalid. The
+    /// device keeps its old values, and so keeps their explanation.
     pub(super) fn drop_refused_reasons(
         &self,
         step: &message::StepService,
@@ -148,7 +148,8 @@ impl Decider<'_> {
     }
 }
 
-/// The services whose last copy has failed, and that may still hold devices.
+/// The external services whose most recent program instance has failed, and that may still have desired values on
+/// devices.
 pub(super) fn failed_programs(
     state: &ShardState,
     now_us: i64,

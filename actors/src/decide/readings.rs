@@ -191,8 +191,8 @@ impl Decider<'_> {
         self.append_readings(accepted, marks);
     }
 
-    /// Stores a zero before the first value of each gain among a service's `metrics`, because the history counts a
-    /// total from its first value.
+    /// Stores a zero before the first value of each savings total (gain) among a service's `metrics`. The history only
+    /// counts a total's increases, so it would otherwise miss the first amount.
     pub(super) fn begin_gains(&mut self, service: DeviceNumber, kind: &Kind, metrics: &[StepValue], observed_us: i64) {
         let names = [GAIN_METRICS, POSSIBLE_GAIN_METRICS].into_iter().flatten();
         let mut zeros = Vec::new();
@@ -268,8 +268,9 @@ impl Decider<'_> {
         Ok((outcome, valid, mark))
     }
 
-    /// Checks a reading that its gateway has marked as uncertain, isolating panics. A value that a plausibility rule
-    /// had doubted stays doubted instead of counting as withdrawn.
+    /// Checks a reading that its gateway has marked as uncertain, isolating panics. It is normally marked as withdrawn
+    /// by the gateway. If a plausibility rule had already found the attribute's value uncertain, that finding stays
+    /// instead.
     #[cold]
     fn evaluate_uncertain<'r>(
         &mut self,

@@ -1,5 +1,6 @@
-//! Hands devices back to their local control. Twins store each release until their gateway confirms it. A service's
-//! values end when it asks for that, leaves automatic mode, is retired, or stops taking steps.
+//! Hands devices back to their local control, with a notice that is called a release. Twins store each release until
+//! their gateway confirms it. A service's values end when it asks for that, leaves automatic mode, is retired, or stops
+//! taking steps.
 
 use std::collections::BTreeMap;
 
@@ -23,8 +24,8 @@ use crate::{CITY, DeviceNumber, Priority, TwinRef};
 const RELEASED_MAX: usize = 100_000;
 
 impl Decider<'_> {
-    /// Returns a release for each attribute whose last value is among `ended`. A device that never had a gateway needs
-    /// none, because it never received a value.
+    /// Returns a release (hand-back to local control) for each attribute whose last desired value is among `ended`. A
+    /// device that never had a gateway needs none, because it never received a value.
     pub(super) fn releases_of(
         &self,
         device: DeviceNumber,
@@ -48,7 +49,8 @@ impl Decider<'_> {
         twin.desired().filter(|desired| !steered.contains(&desired.attribute)).map(release).collect()
     }
 
-    /// Deletes a pending release that the gateway has confirmed. A later release of the same attribute stays pending.
+    /// Deletes a pending release (hand-back to local control) that the gateway has confirmed. A later release of the
+    /// same attribute stays pending.
     pub(super) fn confirm_release(&mut self, device: DeviceNumber, release: &message::Release) {
         let pending = self.scratch.device(device).map_or(&[][..], TwinRef::releases);
         if pending.iter().any(|it| it.attribute == release.attribute && it.end_us == release.end_us) {
@@ -59,7 +61,8 @@ impl Decider<'_> {
     }
 
     /// Cancels the commands of a service that has left the mode `automatic`, and returns its devices to their local
-    /// control. Devices with a safe state keep the service's values until these count as abandoned.
+    /// control. Devices with a safe state keep the service's values until the kind's timeout for an inactive service
+    /// ends them.
     pub(super) fn stop_steering(&mut self, service: DeviceNumber) {
         let Some(service) = self.scratch.device(service).map(|twin| twin.name().to_owned()) else { return };
         self.cancel_orders_of(&service);
@@ -68,7 +71,8 @@ impl Decider<'_> {
             kind.is_some_and(|kind| kind.class == Class::Device && desired.safe_value(kind).is_none())
         };
         let twins = within_reach(&self.scratch, self.catalog, &service);
-        // More values would not fit into one log entry. The rest end later, as abandoned values.
+        // More values would not fit into one log entry. The rest end later, when the timeout for an inactive service
+        // has passed.
         let held = held_by(twins, &service).filter(has_local_control).take(RELEASED_MAX);
         let held: Vec<_> = held.map(|(twin, desired)| (twin.number(), desired.clone())).collect();
         for (device, desired) in held {
@@ -141,7 +145,10 @@ impl Decider<'_> {
 
     /// Ends the desired values of services that have been inactive for longer than their devices' kinds allow.
     /// Inactivity is counted at the earliest from `since_us`, the start of this leadership. If no other value is left,
-    /// the safe state applies. Also removes expired fences, and hands back the devices of failed programs.
+    /// the safe state applies.
+    ///
+    /// Also removes the expired records (fences) that order the changes from city-wide services, and hands the devices
+    /// of failed external programs back to local control.
     pub(crate) fn end_abandoned(&mut self, since_us: i64, facts_max: usize) -> Vec<Effect> {
         let fences: Vec<_> = expired_fences(&self.scratch, self.now.0).map(|fence| fence.name.to_string()).collect();
         for service in fences {
@@ -158,13 +165,13 @@ impl Decider<'_> {
     }
 }
 
-/// A cache of the services that may hold desired values which can be abandoned. As long as all of them are active, the
-/// twins need not be searched.
+/// A cache of the services whose desired values would end if the service became inactive. As long as all of them are
+/// active, the twins need not be searched.
 #[derive(Default)]
 pub(crate) struct Holders {
     seen: Option<LogIndex>,
     documents_version: u64,
-    /// For each service, the shortest inactivity in seconds after which one of its values is abandoned. A service may
+    /// For each service, the shortest inactivity in seconds after which one of its desired values ends. A service may
     /// be listed although it no longer has such a value.
     allowed_s: BTreeMap<Holder, u32>,
 }

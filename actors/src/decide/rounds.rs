@@ -17,7 +17,7 @@ use crate::state::desired_values::{Bound, DesiredValue, Place};
 use crate::version::HAND_BACK_VERSION;
 use crate::{Kind, Priority, TwinRef, TwinValue};
 
-/// Attributes that distinguish the built-in kinds from older kinds to which a town has given the same names.
+/// Attributes that only the built-in kinds have. They tell those kinds from older custom kinds with the same names.
 const ROUND: AttributeKey = idea_round::BALLOT_KEY.key;
 const BOX: AttributeKey = ballot_box::ENVELOPES.key;
 const IDEA: AttributeKey = idea::SUPPORTER_KEYS.key;
@@ -44,7 +44,8 @@ const STAGES: [&str; 4] = ["planned", "open", "closed", "counted"];
 /// The twin of the service `ideas`.
 const SERVICE: &str = "city/ideas";
 
-/// Maximum difference between the cancellation time that a portal writes and the cluster's confirmed time.
+/// Maximum difference between the cancellation time that a portal writes for a voting round and the time that the
+/// cluster's clocks have confirmed.
 const CANCELLATION_TOLERANCE_S: f64 = HOUR_S;
 
 impl Decider<'_> {
@@ -105,8 +106,8 @@ impl Decider<'_> {
         kind.has(key) && self.catalog.knows(HAND_BACK_VERSION)
     }
 
-    /// Checks a change of a round's status. Reviving a cancelled round returns its `cancelledAt` values to be ended, so
-    /// that a later cancellation gets its own 30 days.
+    /// Checks a change of a voting round's status. If the change revives a cancelled round, returns the slots of its
+    /// `cancelledAt` values. The caller ends those, so that a later cancellation again keeps the ballots for 30 days.
     fn check_status(&self, change: &RecordChange<'_>) -> Result<Vec<Place>, Failure> {
         let name = change.name;
         let after = change.text_after(STATUS);
@@ -132,7 +133,8 @@ impl Decider<'_> {
         Err(forbidden(format!("the round `{name}` {problem}")))
     }
 
-    /// The confirmed time in seconds. Only what was due by then may be counted or destroyed.
+    /// The latest time that the cluster's clocks have confirmed, in seconds. Only what was due by then may be counted
+    /// or destroyed.
     fn due_until_s(&self) -> i64 {
         self.confirmed.0 / SECOND_US
     }
@@ -152,8 +154,8 @@ impl Decider<'_> {
         Ok(())
     }
 
-    /// Checks that `cancelledAt` is close to the confirmed time. An earlier time would shorten the 30 days for which
-    /// the ballots are kept.
+    /// Checks that `cancelledAt` is close to the time that the cluster's clocks have confirmed. An earlier time would
+    /// shorten the 30 days for which the ballots are kept.
     fn check_cancellation_time(&self, change: &RecordChange<'_>) -> Result<(), Failure> {
         let number = change.kind.attribute_named(CANCELLED_AT.name).map(|attribute| attribute.number);
         let written = change.new_values().find(|desired| Some(desired.attribute) == number);

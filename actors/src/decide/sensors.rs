@@ -74,7 +74,8 @@ impl Decider<'_> {
     fn next_sensor(&self, twin: TwinRef<'_>, kind: &Kind, request: &ExchangeSensor) -> Result<Sensor, Failure> {
         let mut sensor = twin.sensor().cloned().unwrap_or_default();
         let id = RequestedId::of(request, twin);
-        // Until the new sensor reports, a further exchange corrects the last one.
+        // If the sensor from the last exchange has not reported yet, this request corrects that exchange and is not a
+        // new one.
         let is_correction = twin.sensor().is_some() && !kind.attributes.iter().any(|it| self.has_reported(twin, it));
         match id {
             RequestedId::Present if has_these_counts(&sensor, request) => return Ok(sensor),
@@ -154,7 +155,8 @@ impl Decider<'_> {
         self.trusted_number(device, attribute.number)
     }
 
-    /// Stores the starting counts of new and restarted meters. Returns whether any of these devices was ever exchanged.
+    /// Stores the starting counts of new and restarted meters. Returns whether any device in `readings` ever had its
+    /// sensor exchanged.
     pub(super) fn begin_counters(&mut self, readings: &message::Readings, rights: &Rights) -> bool {
         if readings.device.chunk_by(u32::eq).all(|run| self.sensor(DeviceNumber(run[0])).is_none()) {
             return false;

@@ -31,7 +31,7 @@ pub(crate) const SERVICE_GONE_US: i64 = MINUTE_US;
 /// A value that a service reports for its own twin or derives for another twin.
 pub(super) type StepValue = (DeviceNumber, AttributeNumber, Value);
 
-/// The values that a step gives the twin of its service.
+/// The values that a step reports on the service's own twin.
 pub(super) type Metrics = Vec<(AttributeNumber, Value)>;
 
 impl Decider<'_> {
@@ -114,16 +114,17 @@ impl Decider<'_> {
         Ok(Reply::ServiceStepTaken(message::ServiceStepTaken { steered, refused, step: step_number }))
     }
 
-    /// Applies a delivery of a city-wide service, unless the same or a later one was applied.
+    /// Applies the changes that a city-wide service has sent to this shard (a delivery), unless the same or a later
+    /// delivery was already applied.
     fn deliver(&mut self, delivery: &message::StepService) -> Result<Reply, Failure> {
         check_size(delivery)?;
-        // The fence orders the deliveries. It is a service record without a twin, whose state is the cursor of the last
-        // delivery.
+        // A "fence" record keeps an old delivery from overwriting a newer one. It is a service record without a twin,
+        // whose state is the log cursor of the last applied delivery.
         let record = format!("{}{}", delivery.name, ServiceRecord::FENCE_SUFFIX);
         let cursor = delivery.cursor.unwrap_or_default();
         let order = [&cursor.index.to_be_bytes()[..], &cursor.ordinal.to_be_bytes()].concat();
-        // The fence only holds for this long, which is longer than any call takes. After that, a lower cursor means
-        // that the service's shard was restored from a backup.
+        // Ignore older deliveries only for this long, which is longer than any call takes. After that, a lower cursor
+        // means that the service's shard was restored from a backup, and must be accepted.
         let is_recent = |stepped_us: i64| self.now.0.saturating_sub(stepped_us) < SERVICE_GONE_US;
         if self.scratch.service(&record).is_some_and(|last| *last.state >= *order && is_recent(last.stepped_us)) {
             return Ok(Reply::ServiceStepTaken(message::ServiceStepTaken::default()));
@@ -171,7 +172,7 @@ impl Decider<'_> {
         Some((kind.problem_attribute()?.number, step.problem.as_deref()?.into()))
     }
 
-    /// The derived values for devices, and refusals for the devices that do not exist.
+    /// Returns the values that the step has derived for devices, and a refusal for each device that does not exist.
     fn derived(&self, step: &message::StepService) -> Result<(Vec<StepValue>, Vec<message::RefusedPart>), Failure> {
         let (mut reported, mut unknown) = (Vec::new(), Vec::new());
         for (place, about) in (step.wishes.len() + step.commands.len() + step.records.len()..).zip(&step.derived) {

@@ -80,7 +80,8 @@ impl Decider<'_> {
         Ok(Reply::StreamOpened(totals))
     }
 
-    /// Whether a stream that is unknown to the shard has expired here, or may have.
+    /// Whether a stream that the shard does not know must be treated as expired rather than new, judging by the time at
+    /// which it was issued.
     fn has_expired(&self, request: &message::OpenStream) -> bool {
         let issued_us = request.issued_us;
         if is_of_no_clock(issued_us) {
@@ -130,7 +131,8 @@ impl Decider<'_> {
         self.scratch.stream(id).map(|stream| Arc::clone(&stream.devices)).unwrap_or_default()
     }
 
-    /// Activates these devices after a change of one of their streams: their pending deliveries now use another stream.
+    /// Wakes the actors of these devices after one of their streams has changed, because their pending deliveries now
+    /// use another stream.
     fn activate_attached(&mut self, devices: &BTreeSet<DeviceNumber>) {
         let is_reached =
             |number: &&DeviceNumber| self.scratch.device(**number).is_some_and(|twin| twin.connectivity().0);
@@ -201,7 +203,7 @@ impl Decider<'_> {
         let streams = self.scratch.streams().filter(|(_, stream)| stream.retired.contains(name));
         let streams = streams.filter(|(_, stream)| self.may_report(stream.rights(), DeviceNumber(device)));
         let mut streams: Vec<_> = streams.map(|(id, stream)| (stream.issued_us, id)).collect();
-        // The youngest stream comes last, which makes it the one for deliveries.
+        // Attach the most recently issued stream last, because deliveries use the stream that was attached last.
         streams.sort_unstable();
         for (_, stream) in streams {
             let (stream, device) = (stream.to_message(), vec![device]);
@@ -262,7 +264,8 @@ fn is_closed_by(stream: &Stream, request: &message::CloseStream) -> bool {
     if stream.connection == ConnectionNumber::UNCOUNTED {
         return stream.is_open && stream.node.0 == request.node;
     }
-    // The end of a connection may arrive before its opening. It is recorded as well, so that the opening is refused.
+    // A close request may overtake the open request of the same connection. It is recorded anyway, so that the late
+    // open request is refused.
     connection > stream.connection || (connection == stream.connection && stream.is_open)
 }
 

@@ -1,6 +1,7 @@
 //! The periodic sweep, which expires commands, receipts, desired values, records and streams.
 //!
-//! Commands and holds end by shard time. Deletions wait for the confirmed time, so that a wrong clock destroys no data.
+//! Commands and desired values end by the shard's time. Deletions wait until the cluster's clocks have confirmed that
+//! time, so that a wrong clock destroys no data.
 
 use crate::decide::{Decider, Effect};
 use crate::message::{self, fact};
@@ -22,7 +23,7 @@ impl Decider<'_> {
             if is_open {
                 self.end_command(device, &id, CommandState::Expired, "not executed before its deadline");
             } else if self.scratch.device(device).is_some_and(|device| device.command(&id).is_some()) {
-                // Expiring a command above may have forgotten this receipt already.
+                // Expiring a command above may already have deleted this ended command.
                 self.forget_command(device, id);
             }
         }

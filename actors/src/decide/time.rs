@@ -1,5 +1,6 @@
-//! Writes the fact that turns the shard's time back, and records the times of people's holds that such a correction
-//! needs. `apply/time.rs` explains the mechanism and applies the fact.
+//! Writes the fact that turns the shard's time back after a clock error. Also records when people's timed desired
+//! values (holds) were set and expired, which that correction needs. `apply/time.rs` explains the mechanism and applies
+//! the fact.
 
 use kvarter_cluster::Timestamp;
 use kvarter_conventions::time::MINUTE_US;
@@ -26,8 +27,8 @@ impl Decider<'_> {
         self.append(message::Fact { fact: Some(fact::Fact::TimeTurnedBack(turned)), ..Default::default() });
     }
 
-    /// The `set_us` to store for a value that is being set: the current time for a person's timed hold. A value that an
-    /// undo restores keeps its original time.
+    /// The `set_us` to store for a desired value that is being set. It is the current time if a person sets the value
+    /// for a limited time. A value that an undo restores keeps its original time.
     pub(super) fn set_us(&self, device: DeviceNumber, desired: &DesiredValue) -> i64 {
         let is_hold = desired.is_order() && desired.until_us.is_some() && !self.is_personal(device, desired);
         if is_hold && desired.set_us == 0 && self.catalog.knows(TURN_BACK_VERSION) {
@@ -37,8 +38,9 @@ impl Decider<'_> {
         }
     }
 
-    /// The records of people's holds among `ended` that have expired. An attribute whose last hold ended early gets no
-    /// new record, so that its alarm is not lost.
+    /// Builds a record for each expired value among `ended` that a person had set, so that a clock error can be
+    /// reported. An attribute that already has the record of a value that expired too early gets no new one, because
+    /// that would end its alarm.
     pub(super) fn expired_holds(&self, device: DeviceNumber, ended: &[&Place]) -> Vec<ExpiredHold> {
         let Some(twin) = self.with_noted_holds(device) else { return Vec::new() };
         let expired = ended.iter().filter_map(|place| twin.desired_values.at(place)?.expired(self.now.0));
@@ -47,8 +49,8 @@ impl Decider<'_> {
         new.map(|hold| ExpiredHold { found_early_us: found_early_us(&hold), ..hold }).collect()
     }
 
-    /// Whether the clocks have jumped over `time_us`. It lies in this leadership but is long past, although the leader
-    /// would have swept soon after it.
+    /// Whether the clocks have jumped over `time_us`. That is assumed if the time lies within this leadership but long
+    /// ago, because the leader's sweep would otherwise have handled it promptly.
     fn has_skipped(&self, time_us: i64) -> bool {
         (self.led_since_us..self.now.0.saturating_sub(SWEEP_DELAY_MAX_US)).contains(&time_us)
     }

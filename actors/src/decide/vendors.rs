@@ -1,6 +1,6 @@
 //! Restricts callers whose only permission to control a device comes from the role `vendor`. They cannot use the
-//! priority `emergency` or set bounds, their holds must have an end time, and they may end or replace only their own
-//! values and commands.
+//! priority `emergency` or set bounds, their desired values must have an end time, and they may end or replace only
+//! their own values and commands.
 //!
 //! Deliberately not here: whether a caller may control the device at all, which [`crate::authorization`] checks first.
 
@@ -63,8 +63,9 @@ impl Decider<'_> {
         }
     }
 
-    /// Whether a successful command may store its value as a hold. Since the command was issued, a schedule may have
-    /// taken the slot, or, for a vendor's command, any other holder.
+    /// Whether a successful command may store its value as a desired value. Since the command was issued, a schedule
+    /// may have set a value of the same priority, which must stay. For a vendor's command, so must any other holder's
+    /// value.
     pub(super) fn may_hold(
         &self,
         number: DeviceNumber,
@@ -176,7 +177,8 @@ fn check_priority(priority: Priority) -> Result<(), Failure> {
     Err(forbidden(text))
 }
 
-/// Checks a hold time against the vendor's maximum. `hold_ms` is 0 for a hold without an end, which is refused.
+/// Checks how long a vendor wants a value to stay in force. `hold_ms` is 0 for a value without an end, which is
+/// refused.
 fn check_hold_time(hold_ms: u64, hold_max: Duration) -> Result<(), Failure> {
     let hold = Duration::from_millis(hold_ms);
     let asked = match hold {
@@ -195,8 +197,8 @@ fn is_own(caller: &str, desired: &DesiredValue) -> bool {
     !caller.is_empty() && (desired.holder.is_named(caller) || desired.caller.as_deref() == Some(caller))
 }
 
-/// Whether a vendor may replace a value. Besides its own values, it may replace the safe state and the value that leads
-/// up to it, because no caller has set those. Both return when the vendor's value ends.
+/// Whether a vendor may replace a value. Besides its own values, it may replace those that no caller has set: the safe
+/// state, and an ended value that continues until the safe state applies. Both return when the vendor's value ends.
 fn may_replace(caller: &str, desired: &DesiredValue) -> bool {
     let precedes_safe_state = desired.priority == Priority::Default
         && desired.holder.kind() == HolderKind::Unknown

@@ -11,10 +11,10 @@ use crate::{DeviceNumber, message};
 
 pub(crate) const PER_PAGE: u32 = 4;
 
-/// A receipt is kept for this long after the end of its command, microseconds of shard time.
+/// How long a receipt (the record of an ended command) is kept, in microseconds of shard time.
 pub(crate) const RECEIPT_AGE_US: i64 = HOUR_US;
 
-/// Maximum number of receipts per device.
+/// Maximum number of receipts (records of ended commands) per device.
 pub(crate) const RECEIPTS_MAX: usize = 16;
 
 /// Maximum number of open commands per device.

@@ -1,4 +1,4 @@
-//! The traces of recent changes of desired values, so that any leader can continue them.
+//! The distributed-tracing contexts of recent changes of desired values, so that any leader can continue those traces.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -64,8 +64,8 @@ pub struct DesiredValue {
     pub caller: Option<Arc<str>>,
     /// When the value expires, in microseconds since 1970. `None` means that it lasts until it is released.
     pub until_us: Option<i64>,
-    /// When a person's timed hold was set, which is needed to correct it after a clock error. Zero for all other
-    /// values, and if the time is unknown.
+    /// When a person set this value for a limited time, which is needed to correct its end after a clock error. Zero
+    /// for all other values, and if the time is unknown.
     pub(crate) set_us: i64,
     /// How far a reported number may differ from this value and still count as meeting it.
     pub(crate) tolerance: f64,
@@ -125,12 +125,13 @@ impl DesiredValue {
     }
 
     /// Whether the gateway must be sent this value even if the device already reports it. That is the case if the value
-    /// has an end time to wait for, or is a person's order, which the device's local control must not undo.
+    /// has an end time that the gateway must know, or has operator or emergency priority, which the device's local
+    /// control must not override.
     pub(crate) fn must_be_known(&self) -> bool {
         self.until_us.is_some() || self.is_order()
     }
 
-    /// Whether the value has a priority that people use for orders: emergency or operator.
+    /// Whether the value has one of the priorities that people use: emergency or operator.
     pub fn is_order(&self) -> bool {
         matches!(self.priority, Priority::Emergency | Priority::Operator)
     }
@@ -139,7 +140,8 @@ impl DesiredValue {
         self.until_us.is_some_and(|until_us| until_us <= now_us)
     }
 
-    /// The record that the twin keeps of this value if it is a person's hold and has expired.
+    /// If a person set this value and it has expired, returns the record that the twin keeps of it in case the clock
+    /// was wrong.
     pub(crate) fn expired(&self, now_us: i64) -> Option<message::ExpiredHold> {
         (self.is_order() && self.is_over(now_us)).then_some(message::ExpiredHold {
             attribute: self.attribute.to_message(),

@@ -25,8 +25,8 @@ impl TwinRef<'_> {
         let observed = match cadence.interval_s() {
             Some(interval_s) => ObservedInterval::Seconds(interval_s),
             None if is_new || cadence.has_begun() => ObservedInterval::Pending,
-            // The device last reported before the cluster began to learn intervals. Zero lets it keep any silence alarm
-            // that it has.
+            // The device last reported before the cluster began to learn reporting intervals. Treat it as a frequent
+            // reporter and not as still learning, so that an existing silence alarm stays.
             None => ObservedInterval::Seconds(0),
         };
         let is_read = |service: &str, attribute: AttributeNumber| {

@@ -104,7 +104,7 @@ impl Departure {
         self.copy.is_some()
     }
 
-    /// Orders the departures from one name: a later departure has a higher sequence.
+    /// A key for ordering the moves away from one name: a later move has a higher key.
     pub(crate) fn sequence(&self) -> (u64, u32) {
         (self.epoch, self.device)
     }
@@ -137,7 +137,7 @@ impl Departure {
 }
 
 impl Arrival {
-    /// The sequence of the departure that this arrival belongs to.
+    /// The ordering key of the move that this arrival belongs to, equal to that of its departure.
     pub(crate) fn sequence(&self) -> (u64, u32) {
         (self.epoch, self.device)
     }

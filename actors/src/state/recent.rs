@@ -32,8 +32,8 @@ pub(crate) const PER_PAGE: u32 = 16;
 
 const SLOTS: usize = PER_PAGE as usize;
 
-/// A special value of `unchanged_s`: the gateway has withdrawn the value, so it is unknown how long it has been
-/// unchanged.
+/// A special value of `unchanged_s`: the gateway has marked the value as uncertain (withdrawn it), so it is unknown how
+/// long it has been unchanged.
 pub(crate) const WITHDRAWN_S: u32 = u32::MAX;
 
 /// The new [`ReportedValue::unchanged_s`] after a value last observed at `last_us` is observed again. It adds the

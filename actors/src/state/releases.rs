@@ -1,5 +1,5 @@
-//! What a twin keeps after a desired value has ended: releases that its gateway has not confirmed yet, and expired
-//! holds.
+//! What a twin keeps after a desired value has ended: the releases (hand-backs to local control) that its gateway has
+//! not confirmed yet, and records of expired values that people had set.
 
 use std::sync::Arc;
 
@@ -50,7 +50,7 @@ impl<T: OfAttribute> ByAttribute<T> {
 }
 
 impl ExpiredHolds {
-    /// The holds that turned out to have expired too early, because the shard's time was ahead.
+    /// The desired values that turned out to have expired too early, because the shard's time was ahead.
     pub(crate) fn early(&self) -> impl Iterator<Item = &ExpiredHold> {
         self.all().iter().filter(|hold| hold.found_early_us != 0)
     }

@@ -15,7 +15,7 @@ pub struct ReportedValue<'a> {
     /// How long the value had been unchanged at `observed_us`, in seconds, or [`crate::state::recent::WITHDRAWN_S`]. It
     /// is zero unless the attribute is checked for frozen values.
     pub(crate) unchanged_s: u32,
-    /// What the rule for frozen values has learnt about the sensor.
+    /// What the plausibility rule has learned about how long this sensor may repeat a value before it counts as frozen.
     pub(crate) pace: SensorPace,
     pub observed_us: i64,
     pub value: TwinValue<'a>,

@@ -39,11 +39,11 @@ pub struct ServiceRecord {
 }
 
 impl ServiceRecord {
-    /// The cursor index that marks a record as a fence (see `is_fence`). A fence does not read the log, so this value
-    /// keeps no entries from being deleted.
+    /// The cursor index of a record that only tracks a city-wide service's deliveries (see `is_fence`). Such a record
+    /// does not read the log, so it has the highest index, which does not block the deletion of old entries.
     pub(crate) const FENCE_INDEX: u64 = u64::MAX;
-    /// A fence's name is its service's name plus this suffix. It cannot collide with a twin's name, which has no
-    /// spaces.
+    /// A record that tracks a city-wide service's deliveries (a fence) is named after the service, plus this suffix. It
+    /// cannot collide with a twin's name, which has no spaces.
     pub(crate) const FENCE_SUFFIX: &str = " deliveries";
 
     /// The instance of the service's program that holds the lease, and so is the only one that may take a step now.

@@ -26,7 +26,7 @@ pub struct Stream {
     /// The client's permissions at its last connection, which decide for which devices it may report. `None` allows
     /// all.
     pub(crate) rights: Option<Arc<Rights>>,
-    /// Whether the gateway can pass releases on to devices, as it stated at its last connection.
+    /// Whether the gateway can hand devices back to their local control, as it stated at its last connection.
     pub(crate) hand_back: message::HandBack,
     /// The node with the stream's connection, or with the last one.
     pub node: NodeId,

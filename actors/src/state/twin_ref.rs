@@ -205,25 +205,25 @@ impl<'a> TwinRef<'a> {
         self.desired().filter(move |desired| !self.reports(desired))
     }
 
-    /// The requested value behind `in_force`: that value itself, or the one that it limits. Use this for end times,
-    /// because the end of a limited value only marks when the next change is allowed.
+    /// The value that a caller requested for the attribute of `in_force`, before any bound or rate limit was applied.
+    /// Use this for end times, because the end of a limited value only marks when the next change is allowed.
     pub(crate) fn wanted(self, in_force: &DesiredValue) -> Option<&'a DesiredValue> {
         self.twin.desired_values.wanted(in_force.attribute).next()
     }
 
-    /// Releases that the device's gateway has not confirmed.
+    /// The releases (hand-backs to local control) that the device's gateway has not confirmed yet.
     pub(crate) fn releases(self) -> &'a [message::Release] {
         self.twin.releases.all()
     }
 
-    /// The open streams whose gateways have declared how they handle releases. Such gateways track holds themselves,
-    /// and end them during an outage.
+    /// The open streams whose gateways have declared whether they can hand devices back to local control. Such gateways
+    /// track desired values themselves, and end them when the cluster is unreachable.
     pub(crate) fn sessions_keeping_holds(self) -> impl Iterator<Item = (StreamId, &'a Stream)> {
         self.open_sessions().filter(|(_, stream)| stream.hand_back != HandBack::Unspecified)
     }
 
-    /// How the device's gateway handles releases, or how its last gateway did. If several are connected, one that
-    /// confirms releases takes precedence.
+    /// Whether the device's gateway, or its last one, can hand it back to local control. If several are connected, one
+    /// that confirms hand-backs takes precedence.
     pub(crate) fn hand_back(self) -> HandBack {
         if self.open_sessions().any(|(_, stream)| stream.hand_back == HandBack::Confirmed) {
             return HandBack::Confirmed;
@@ -231,12 +231,12 @@ impl<'a> TwinRef<'a> {
         self.session().and_then(|id| self.state.stream(id)).map_or(HandBack::Unspecified, |stream| stream.hand_back)
     }
 
-    /// Whether the device has a release that must be resent until its gateway confirms it.
+    /// Whether the device has a release (hand-back to local control) that must be resent until its gateway confirms it.
     pub(crate) fn awaits_confirmation(self) -> bool {
         !self.releases().is_empty() && self.hand_back() != HandBack::Impossible
     }
 
-    /// Whether the device has yet to report a desired value, or to confirm a release.
+    /// Whether the device has yet to report a desired value, or to confirm a hand-back to local control.
     pub(crate) fn is_diverging(self) -> bool {
         self.awaits_confirmation() || self.diverging().next().is_some()
     }
@@ -246,7 +246,7 @@ impl<'a> TwinRef<'a> {
         reported.is_some_and(|reported| desired.is_met_by(reported.value.as_ref().fingerprint()))
     }
 
-    /// Commands and receipts in the order in which they were issued.
+    /// The open and the ended commands, in the order in which they were issued.
     pub fn commands(self) -> impl Iterator<Item = &'a message::CommandRecord> {
         let (number, slot) = page::place(self.number.0, commands::PER_PAGE);
         self.state.commands.page(number).into_iter().flat_map(move |page| page.of(slot))

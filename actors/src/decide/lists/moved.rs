@@ -14,8 +14,9 @@ use crate::state::imports::ImportPage;
 use crate::{Attribute, DeviceNumber, Kind, ValueRef};
 
 impl Decider<'_> {
-    /// Returns the changes and reference targets whose current names must be looked up, or `None` if no move can have
-    /// affected `changes`. A device that the list added and that has since moved is kept, so it is not looked up.
+    /// Returns the moved devices and the reference targets whose current names must be looked up before `changes` can
+    /// be undone, or `None` if there are none. Moved devices that the import itself added are left out, because the
+    /// undo does not retire them.
     pub(super) fn part_to_follow(&self, changes: &[ListChange]) -> Option<Box<ListPart>> {
         let mut moved = Vec::new();
         let mut targets = BTreeSet::new();
@@ -39,8 +40,8 @@ impl Decider<'_> {
         Some(Box::new(ListPart { moved, targets: targets.into_iter().collect() }))
     }
 
-    /// The kind of the device that has moved away from `name`, or that has the name after a move and so may have
-    /// returned to it.
+    /// Returns the kind of a moved device that had or has `name`. It has either moved away from that name, or got the
+    /// name by a move, possibly by returning to it.
     pub(super) fn kind_of_moved(&self, name: &str) -> Option<&str> {
         if let Some(departure) = self.scratch.departure(name) {
             return Some(departure.kind.as_str());

@@ -24,8 +24,8 @@ struct Reversal {
 }
 
 impl Decider<'_> {
-    /// Reverts the next part of the first import in `pages` that still has changes. If moves may have affected that
-    /// part, it first asks the caller to look up the new names.
+    /// Reverts the next batch of changes of the first import in `pages` that still has any. If devices in that batch
+    /// may have moved, it first asks the caller to look up their new names.
     pub(in crate::decide) fn revert_list_part(
         &mut self,
         pages: &[u32],
@@ -271,7 +271,7 @@ impl Decider<'_> {
     }
 }
 
-/// The next changes to revert. A part contains each twin at most once, so that all permissions can be checked
+/// The next batch of changes to revert. It contains each twin at most once, so that all permissions can be checked
 /// beforehand.
 fn next_part(page: &ImportPage) -> Vec<ListChange> {
     let mut part: Vec<ListChange> = Vec::new();

@@ -15,7 +15,8 @@ pub(super) fn taking_out(name: &str) -> TakeOutOfService {
     TakeOutOfService { name: name.into(), note: "impeller".into(), expected_ms: 3_600_000, ..Default::default() }
 }
 
-/// A request that takes the pump out of service, and either keeps its hold at `speed` or, for `None`, hands it back.
+/// A request that takes the pump out of service. It either keeps the pump at `speed` during the repair or, for `None`,
+/// hands it back to local control.
 fn choose(speed: Option<f64>) -> Request {
     let kept = speed.map(|speed| ValueRef::Number(speed).to_message());
     let holds = vec![HoldChoice { device: PUMP.into(), attribute: "speed".into(), kept }];

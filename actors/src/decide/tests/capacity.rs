@@ -1,4 +1,4 @@
-//! Tests that discarded records are retired for new ones, and that a nearly full district is a condition.
+//! Tests that discarded records are retired for new ones, and that a nearly full district raises an alarm.
 
 use super::rounds::record;
 use super::*;

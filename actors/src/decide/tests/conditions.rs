@@ -1,4 +1,4 @@
-//! Tests of the conditions that a scan finds in a shard, and of their grouping by cause.
+//! Tests of the alarm conditions that a scan finds in a shard, and of their grouping by cause.
 
 use kvarter_conventions::time::HOUR_US;
 

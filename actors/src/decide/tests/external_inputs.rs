@@ -63,7 +63,8 @@ fn text<'a>(shard: &'a Shard, attribute: &str) -> &'a str {
     shard.state.device_named("a/draining").unwrap().value(attribute).and_then(TwinValue::text).unwrap_or_default()
 }
 
-/// The service's inputs: each twin's name, the number of its trusted values, and whether it is released.
+/// The service's inputs: each twin's name, the number of its trusted values, and whether it is released to local
+/// control.
 fn inputs(shard: &Shard) -> Vec<(String, usize, bool)> {
     let request = message::ReadTrustedInputs { name: "a/draining".into(), kind: "draining".into(), replay_us: None };
     let read = external_inputs::read(&shard.state, &shard.catalog, shard.now, &request).unwrap();

@@ -1,4 +1,5 @@
-//! However the last desired value ends, the twin keeps a release until the gateway has confirmed it.
+//! Tests of handing devices back to local control. However the last desired value ends, the twin keeps a release notice
+//! until the gateway has confirmed it.
 
 use kvarter_conventions::time::SECOND_US;
 
@@ -72,7 +73,7 @@ fn number(delivered: &DeliveredValue) -> f64 {
     Value::from_message(delivered.value.as_ref().unwrap()).unwrap().as_ref().number().unwrap()
 }
 
-/// What the pump would be sent: each value, and whether it is released.
+/// What the pump would be sent: each value, and whether it comes with a hand-back to local control.
 pub(super) fn sent(shard: &Shard) -> Vec<(f64, bool)> {
     shard.pending(PUMP).desired.iter().map(|delivered| (number(delivered), delivered.is_released)).collect()
 }

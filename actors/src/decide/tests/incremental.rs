@@ -18,7 +18,7 @@ const DEVICES: u32 = 12;
 const GAP: u32 = 24;
 /// The device number at which the map's second page begins. It lies in the middle of a page of twins.
 const SECOND_PAGE: u32 = 100;
-/// The `value` of a `Step::Report` that stands for a reading which its gateway marks as uncertain.
+/// The `value` of a `ShardEvent::Report` that stands for a reading which its gateway marks as uncertain.
 const UNCERTAIN: u8 = 4;
 const SERVICE: &str = "a/lighting";
 
@@ -83,7 +83,8 @@ struct Watched {
     active: Vec<message::ActiveAlarm>,
     holders: Holders,
     lags_us: BTreeMap<u128, i64>,
-    /// The client's copy of each map page, by its first device number: the page's memo, and its row for each device.
+    /// The client's copy of each map page, by its first device number: the token (memo) for the next incremental read,
+    /// and a row for each device.
     map: BTreeMap<u32, (bytes::Bytes, Rows)>,
 }
 
@@ -249,7 +250,7 @@ impl Watched {
         let request = ReadMap { recorded, behind_us: self.lags_us.get(&3).copied().unwrap_or(0), ..ReadMap::default() };
         let reader = Reader { rights, ..self.shard.reader() };
         for (from, next) in [(0, Some(SECOND_PAGE)), (SECOND_PAGE, None)] {
-            // This memo matches no state, so it forces a full read. It only fixes where the page ends.
+            // This token (memo) matches no state, so it forces a full read. It only determines where the page ends.
             let outdated =
                 bytes::Bytes::from(MapMemo { applied: u64::MAX, next, ..MapMemo::default() }.encode_to_vec());
             let expected = read_map(&reader, ReadMap { from, memo: outdated.clone(), ..request.clone() });

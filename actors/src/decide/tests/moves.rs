@@ -1,4 +1,5 @@
-//! A device has one twin after a move, however its steps are repeated, delayed or restored.
+//! Tests that a device has exactly one twin after a move, even if the move's requests are repeated or delayed, or a
+//! shard is restored.
 
 use kvarter_conventions::time::{DAY, DAY_US, HOUR_US, SECOND_US};
 

@@ -1,4 +1,4 @@
-//! Undoing the commands of orders, and who may write the record of one.
+//! Tests of undoing orders (commands to many devices), and of who may write an order's record.
 
 use kvarter_access::ORDER_KIND;
 use kvarter_conventions::time::HOUR;

@@ -24,7 +24,7 @@ fn write(shard: &mut Shard, content: &str) {
     assert_eq!(shard.error_of_patch(BINS, &content), "");
 }
 
-/// Advances the time, and returns the rule of each condition together with its `is_easing` flag.
+/// Advances the time, and returns the rule of each alarm condition together with its `is_easing` flag.
 fn conditions_after(shard: &mut Shard, seconds: i64) -> Vec<String> {
     shard.now.0 += seconds * SECOND_US;
     let found = Scan::new(&shard.state, &shard.catalog, shard.now).finish(&[]).conditions;

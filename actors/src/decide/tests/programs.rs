@@ -1,5 +1,5 @@
-//! Tests of the programs of external services: only one copy takes steps, a failed program loses its devices, and
-//! advice does not count as a gain.
+//! Tests of the programs of external services: only one instance takes steps, a failed program loses control of its
+//! devices, and savings that were only advised do not count as achieved.
 
 use kvarter_cluster::Timestamp;
 use kvarter_conventions::time::SECOND_US;

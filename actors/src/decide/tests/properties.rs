@@ -28,7 +28,7 @@ fn release(name: &str, attribute: &str) -> Request {
     Request::PatchDesired(clearing(name, attribute, Priority::Operator))
 }
 
-/// The shard's conditions, each as its rule and cause.
+/// The shard's alarm conditions, each as its rule and cause.
 fn conditions(shard: &Shard) -> Vec<String> {
     super::conditions::found(shard).iter().map(|(rule, cause, _)| format!("{rule} {cause}")).collect()
 }

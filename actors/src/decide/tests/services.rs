@@ -89,8 +89,8 @@ fn refusals_for_a_held_or_recently_retired_device_are_transient() {
         let parts = taken(shard, asked).refused;
         parts.iter().map(|part| (part.place, part.transient)).collect::<Vec<_>>()
     };
-    // The desired value for the held lamp is accepted below the hold. The command for that lamp and the value for the
-    // retired lamp are refused as transient.
+    // An operator controls one lamp, so the service's desired value for it is stored at its lower priority. The command
+    // for that lamp and the value for the retired lamp are refused as transient.
     assert_eq!(ask(&mut shard, 2), [(1, true), (2, true)]);
     assert_eq!(refused(&shard), None);
     shard.now.0 += 60_000_000;

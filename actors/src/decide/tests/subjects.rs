@@ -1,4 +1,4 @@
-//! What conditions say about their devices, so that alarms with one cause can be grouped.
+//! Tests of how alarm conditions describe their devices, so that alarms with one cause can be grouped.
 
 use kvarter_control::kinds::alarm::text;
 

@@ -9,7 +9,7 @@ use crate::state::CommandState;
 const YEAR_US: i64 = 365 * DAY_US;
 
 impl Shard {
-    /// Moves the clock ahead without moving the confirmed time, and sweeps under a new leader.
+    /// Simulates a clock jump that the cluster has not confirmed, and then sweeps under a new leader.
     fn jump(&mut self, by_us: i64) {
         self.now.0 += by_us;
         self.commit(|decider| {

@@ -11,10 +11,12 @@ use kvarter_conventions::time::SECOND_US;
 /// twins into one group.
 const STEPS_MIN: [u32; 19] = [1, 2, 3, 5, 10, 15, 20, 30, 45, 60, 90, 120, 180, 240, 360, 480, 720, 1_080, 1_440];
 
-/// A pause may exceed its step by one part in this many, since the clocks of devices run slow.
+/// A pause between readings may exceed a learnable interval by this fraction (one sixth) and still count as that
+/// interval, since the clocks of devices run slow.
 const TOLERANCE_PARTS: u32 = 6;
 
-/// Number of rounds in the median. With seven, up to three unusual rounds do not affect it.
+/// Number of measurement periods (rounds) whose median gives the interval. With seven, up to three unusual rounds do
+/// not affect it.
 const ROUNDS: usize = 7;
 
 /// The length of a round in minutes, indexed by the number of completed rounds. The first rounds are short, to get an
@@ -22,7 +24,8 @@ const ROUNDS: usize = 7;
 /// jitter.
 const ROUNDS_MIN: [u32; ROUNDS + 1] = [58, 118, 178, 238, 298, 358, 358, 358];
 
-/// A pause of this many intervals ends its round at once, so that a device that was slowed down raises few alarms.
+/// A pause of this many reporting intervals ends the current measurement period (round) at once. So the new interval of
+/// a device that was slowed down is learned quickly, with few false alarms.
 const LONG_PAUSE_INTERVALS: u32 = 3;
 
 /// The learned reporting rhythm of one device. Times are in seconds since 1970. Pauses are stored as an index in
@@ -34,9 +37,9 @@ pub(crate) struct Cadence {
     /// When the shard received the newest reading.
     arrived_s: u32,
     round_began_s: u32,
-    /// The longest pause of the current round.
+    /// The longest pause between readings in the current measurement period (round).
     current: u8,
-    /// The longest pause of each completed round, the newest first.
+    /// The longest pause between readings in each completed measurement period, the newest first.
     earlier: [u8; ROUNDS],
 }
 

@@ -53,7 +53,7 @@ pub(super) enum Kept {
     Earlier(Observation),
 }
 
-/// An entry of a ring. It is 0 if empty, the number of a reported attribute, or [`Link::EARLIER`] plus an index in
+/// An entry of a ring. It is 0 if empty, the number of a reported attribute, or [`RingLink::EARLIER`] plus an index in
 /// [`PageRings::earlier`].
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 struct RingLink(u16);
@@ -70,7 +70,7 @@ impl RingLink {
 /// The rings of the devices of one page.
 #[derive(Clone, Default)]
 pub(super) struct PageRings {
-    /// The ring of each slot, oldest entry first. A ring that is not full begins with [`Link::NONE`].
+    /// The ring of each slot, oldest entry first. A ring that is not full begins with [`RingLink::NONE`].
     links: [[RingLink; LENGTH]; SLOTS],
     earlier: Vec<Observation>,
     /// A bit for each element of `earlier` that a ring links to. The other elements are zeroed, and are reused.

@@ -15,7 +15,8 @@ const SHARED_TEXT_BYTES: usize = 32;
 /// How many of a page's texts are searched for an equal one: four per device. This bounds the time to store a reading.
 const SEARCHED_TEXTS: usize = 4 * SLOTS;
 
-/// A quality is at most 3, which leaves six bits of its byte for the pace.
+/// Number of bits for a value's quality, which is at most 3. The other six bits of the byte hold the sensor's
+/// `SensorPace`.
 const QUALITY_BITS: u8 = 2;
 const QUALITY_MASK: u8 = (1 << QUALITY_BITS) - 1;
 
