@@ -1,4 +1,5 @@
-//! Some alarms cover several cases, such as overdue reports. Such an alarm is raised again when a new case is added.
+//! Some alarms cover several cases, such as all overdue reports. Such an alarm is raised again when a new case is
+//! added, so that operators notice it.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +10,7 @@ use super::records::Alarm;
 use super::{Alarms, Run};
 use crate::message::Condition;
 
-/// The `case_counts` that a condition had in the previous run.
+/// How many cases (such as overdue reports) an alarm condition covered when the alarm service last ran.
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct CaseCounts {
     #[prost(int64, repeated, tag = "1")]
@@ -17,8 +18,8 @@ pub(super) struct CaseCounts {
 }
 
 impl Run<'_, '_> {
-    /// Raises an active alarm again if one of its case counts has risen, and updates the `known` counts. Such an alarm
-    /// is written here and removed from `active` and `conditions`.
+    /// Raises an active alarm again if it covers more cases (such as overdue reports) than before, and updates the
+    /// `known` counts. The record of such an alarm is written here, so it is removed from `active` and `conditions`.
     pub(super) fn raise_further_cases(
         &self,
         city: &mut Scope<'_, Alarms>,

@@ -18,10 +18,11 @@ use crate::message::ConditionSubject;
 const RECOVERY_MIN_S: u32 = 120;
 /// Maximum time that a device gets to recover. It is long enough for a sensor that reports once a day.
 pub(super) const RECOVERY_MAX_S: u32 = 36 * HOUR_S;
-/// Recovery time of an alarm whose condition is no longer found. It is longer than typical delays for clearing an
-/// alarm.
+/// How long an alarm is given to clear by itself once its alarm condition is no longer detected. It is longer than the
+/// typical delays before an alarm is cleared.
 const CLEARING_S: u32 = 300;
-/// An alarm that is no longer explained stays in its group for its recovery time, but for at most this long.
+/// When no earlier alarm accounts for an alarm any more, it stays in its group of alarms with the same cause while its
+/// device may still recover, but for at most this long.
 const UNEXPLAINED_MAX_S: u32 = 1_200;
 
 /// Devices within this distance of each other count as being at the same site, such as one building or one pole.
@@ -35,18 +36,19 @@ pub(super) struct Candidate<'a> {
     pub(super) name: &'a str,
     pub(super) raised_s: f64,
     pub(super) cleared_s: Option<f64>,
-    /// Whether the alarm is raised in the current run.
+    /// Whether the alarm service is raising this alarm right now, rather than having raised it earlier.
     pub(super) is_new: bool,
-    /// Name of the first alarm of the group that this alarm has belonged to so far.
+    /// If this alarm was already grouped with others of the same cause, the name of that group's first alarm.
     pub(super) first: Option<&'a str>,
-    /// What the alarm is about, or `None` if its condition was not found.
+    /// The devices or other things that the alarm is about, or `None` if its alarm condition is no longer detected.
     pub(super) subjects: Option<&'a [ConditionSubject]>,
     pub(super) recovery_s: u32,
     /// The gateway and the devices that the alarm reports as out of contact.
     pub(super) lost: Vec<&'a str>,
     /// Whether the alarm represents a period in which the whole cluster was down.
     pub(super) explains_all: bool,
-    /// Whether the alarm may be due to a device not receiving orders, which happens until a restore is confirmed.
+    /// Whether the alarm may just mean that a device receives no commands or desired values. A restored cluster
+    /// withholds those until an operator confirms the restore.
     pub(super) needs_orders: bool,
 }
 
@@ -78,21 +80,23 @@ enum Dependency<'a> {
 #[derive(Clone, Copy)]
 struct Explanation<'a> {
     first: &'a str,
-    /// A subject that showed a sign of life after this time is not explained: it has a fault of its own.
+    /// The earlier alarm does not account for a device that showed a sign of life after this time. Such a device has a
+    /// fault of its own.
     until_s: f64,
     cleared_s: Option<f64>,
 }
 
-/// An index of the faults that the alarms processed so far can explain.
+/// An index of the alarms processed so far, used to find an earlier alarm that accounts for a later one.
 #[derive(Default)]
 struct Explanations<'a> {
-    /// Explanations by link. Only one is kept per alarm group, since a thousand alarms may share a link.
+    /// The earlier alarms, by the thing that has failed, such as a gateway or a station. Only one entry is kept per
+    /// alarm group, since a thousand alarms may share the same thing.
     by_link: BTreeMap<Dependency<'a>, Vec<Explanation<'a>>>,
     by_latitude: BTreeMap<i32, Vec<(Point, Explanation<'a>)>>,
 }
 
 impl<'a> Explanations<'a> {
-    /// Adds the explanations that `alarm` provides. `first` is the first alarm of its group, and was raised at
+    /// Records which later faults `alarm` can account for. `first` is the first alarm of its group, and was raised at
     /// `began_s`.
     fn add(&mut self, alarm: &Candidate<'a>, first: &'a str, began_s: f64) {
         let own = Explanation { first, until_s: alarm.raised_s, cleared_s: alarm.cleared_s };
@@ -111,8 +115,8 @@ impl<'a> Explanations<'a> {
                 continue;
             }
             self.insert(Dependency::Named(&subject.name), own);
-            // Shared links only explain subjects that have been silent since the group began. Otherwise a group could
-            // keep spreading from one neighbour to the next.
+            // Devices that share a link, such as a station or a Modbus server, only join the alarm group if they have
+            // been silent since the group began. Otherwise a group could keep spreading from one neighbour to the next.
             let shared = Explanation { until_s: began_s, ..own };
             subject.links.iter().for_each(|link| self.insert(Dependency::Named(link), shared));
             if first == alarm.name
@@ -131,7 +135,8 @@ impl<'a> Explanations<'a> {
         }
     }
 
-    /// Returns the group that explains the alarm's first subject, provided that all its subjects are explained.
+    /// Returns the first alarm of the group that `alarm` should join. Earlier alarms must account for every device that
+    /// it is about, and the first of those devices determines the group.
     fn group_of(&self, alarm: &Candidate<'a>, now_s: f64) -> Option<&'a str> {
         let mut groups = alarm.subjects?.iter().map(|subject| self.explain(alarm, subject, now_s));
         let first = groups.next()??;
@@ -146,8 +151,8 @@ impl<'a> Explanations<'a> {
         let linked = links.filter_map(|link| self.by_link.get(&link)).flatten().copied();
         let near = subject.location.into_iter().flat_map(|point| self.near(point.into()));
         let applies = |it: &Explanation<'a>| {
-            // A cleared alarm still explains new ones during their recovery time: after a gateway reconnects, its slow
-            // devices remain overdue until their next reports.
+            // A cleared alarm still counts as the cause of new ones while their devices may be recovering. For example,
+            // after a gateway reconnects, its slow devices remain overdue until their next reports.
             let is_current = it.cleared_s.is_none_or(|end_s| alarm.is_new && alarm.is_recovering(end_s, now_s));
             is_current && it.first != alarm.name && subject.alive_s as f64 <= it.until_s
         };
@@ -190,7 +195,8 @@ pub(super) fn first_alarms<'a>(
     firsts
 }
 
-/// Whether an alarm that is no longer explained stays in the group of `first`, because it may still clear by itself.
+/// Whether `alarm` stays in the group of `first` although no earlier alarm accounts for it any more. It stays as long
+/// as it may still clear by itself.
 fn stays_with(alarm: &Candidate<'_>, first: &Candidate<'_>, timers: &mut Timers, now_s: f64) -> bool {
     if alarm.subjects.is_some_and(<[_]>::is_empty) {
         return false;

@@ -14,16 +14,17 @@ use super::{Alarms, CHANGES_MAX, Run};
 use crate::kind::severity_rank;
 use crate::message::{Condition, ConditionSubject};
 
-/// Rules whose alarms mean that contact with the alarm's source and members is lost.
+/// The alarm rules which mean that contact is lost with the alarm's source, and with all devices that the alarm covers.
 const LOSS_RULES: [&str; 5] = ["gateway_gone", "gateway_silent", "silent", "offline", "modbus_unreachable"];
-/// Rules that healthy devices also trigger if they receive no orders.
+/// The alarm rules that even healthy devices trigger if they receive no commands or desired values.
 const ORDER_RULES: [&str; 3] = ["ignored", "not_handed_back", "service_problem"];
 const RESTORE_RULE: &str = "restore_waits";
 
-/// How often the stored time of the last run is updated. It is not updated on every run, so that most runs leave the
-/// stored state unchanged.
+/// How often the alarm service updates its stored time of last running. It does not do so every time it runs, so that
+/// its stored state mostly stays unchanged.
 const RENEWAL_S: f64 = 30.0;
-/// A gap of at least this length since the last recorded run counts as an outage rather than a leader change.
+/// If the alarm service has not run for at least this long, that counts as a cluster outage rather than a leader
+/// change.
 const OUTAGE_MIN_S: f64 = 90.0;
 
 /// Notices an outage of the cluster by a gap between the runs of the service. Times are seconds since 1970.
@@ -48,22 +49,22 @@ impl Uptime {
     }
 }
 
-/// The subjects and the recovery time (in seconds) of each condition, by condition key.
+/// For each alarm condition, by its key: the devices that it is about, and the seconds that they need to recover.
 pub(super) type Subjects = BTreeMap<String, (Vec<ConditionSubject>, u32)>;
 
 pub(super) fn take_subjects(conditions: &mut BTreeMap<String, Condition>) -> Subjects {
     conditions.iter_mut().map(|(key, it)| (key.clone(), (std::mem::take(&mut it.subjects), it.recovery_s))).collect()
 }
 
-/// An alarm that is raised in the current run.
+/// An alarm that the alarm service is raising right now, and has not yet written to its record.
 pub(super) struct Raised {
     pub(super) name: String,
     pub(super) content: Content,
     pub(super) condition: Condition,
 }
 
-/// Sort key for alarms raised at the same time: a restore comes first, then the most severe alarm, then the alarm with
-/// the most lost devices.
+/// Decides which of several alarms raised at the same time counts as the cause of the others. The alarm about an
+/// unconfirmed restore comes first, then the most severe alarm, then the one with the most unreachable devices.
 type Precedence = Reverse<(bool, usize, usize)>;
 
 impl Run<'_, '_> {
@@ -114,8 +115,8 @@ impl Run<'_, '_> {
         let mut all: Vec<(Precedence, Candidate<'c>)> = Vec::new();
         all.extend(uptime.outage_end_s.map(|end_s| ranked(Candidate::outage(end_s), 0)));
         for alarm in recent.filter(|alarm| !new.contains(alarm.name()) && !alarm.is_out_of_service()) {
-            // The members are a JSON list. Splitting at quotes is enough, since names contain nothing that needs
-            // escaping.
+            // The devices that the alarm covers (`members`) are stored as a JSON list. Splitting at quotes is enough,
+            // since names contain nothing that needs escaping.
             let members = alarm.0.members().unwrap_or_default().split('"').skip(1).step_by(2);
             let mut candidate = described(alarm.name(), alarm.rule(), alarm.cause(), members, subjects);
             candidate.raised_s = alarm.0.raised_at().unwrap_or(self.now_s);

@@ -12,8 +12,8 @@ use super::stages::first_stage;
 use crate::kind::severity_rank;
 use crate::message::Condition;
 
-/// If a condition returns within this time after its alarm was cleared, the old alarm continues instead of a new one
-/// being raised.
+/// If an alarm condition returns within this time after its alarm was cleared, the old alarm continues instead of a new
+/// one being raised.
 pub(super) const RETURN_S: u32 = 120;
 
 /// Maximum length of a description. It matches the limit in the definition of the alarm kind.
@@ -76,13 +76,14 @@ impl<'a> Alarm<'a> {
         is_ahead(self.0.acknowledged_at(), now_s)
     }
 
-    /// Returns the values that correct an active alarm which was raised or cleared while the clocks were ahead.
+    /// Returns the values that correct the timestamps of an active alarm, if it was raised or cleared while the
+    /// cluster's clocks were wrongly ahead.
     pub(super) fn corrected_times(self, now_s: f64) -> Option<Content> {
         let mut content = Content::new();
         if is_ahead(self.0.ordered(alarm::RAISED_AT), now_s) {
             if !self.is_acknowledged() && self.0.acknowledged_at() >= Some(now_s) {
-                // With a corrected time, an older acknowledgement would wrongly apply to this alarm. Clear the alarm
-                // instead, so that it is raised again in another record.
+                // If the raise time were moved back to now, an acknowledgement from before the alarm was raised would
+                // wrongly count for it. Clear the alarm instead, so that it is raised again in another record.
                 return Some(cleared(now_s));
             }
             content.push(alarm::RAISED_AT.with(now_s));
@@ -111,7 +112,8 @@ impl<'a> Alarm<'a> {
         age_s >= after_s && !self.is_acknowledged() && self.0.escalated() != Some(true)
     }
 
-    /// Returns the values to write so that the record describes `condition`. A new reading alone is not a change.
+    /// Returns the values to write so that the alarm record matches the alarm `condition`. A description that differs
+    /// only in the latest reading is not written again.
     pub(super) fn changes(self, condition: &Condition) -> Content {
         let mut content = Content::new();
         if self.severity() != condition.severity {
@@ -127,8 +129,8 @@ impl<'a> Alarm<'a> {
         content
     }
 
-    /// Returns the values that move this alarm to the stage of `condition`. If the severity rises, the alarm is raised
-    /// anew, so that it has to be acknowledged again.
+    /// Returns the values that move this flood alarm to the stage of `condition`, such as from `rising` to
+    /// `high_water`. If the severity rises, the alarm is raised anew, so that it has to be acknowledged again.
     pub(super) fn at_stage(self, condition: &Condition, now_s: f64) -> Content {
         let mut content = vec![alarm::RULE.with(&condition.rule), severity(condition), description(condition)];
         if severity_rank(&condition.severity) > self.severity_rank() {
@@ -142,7 +144,7 @@ fn is_ahead(event_s: Option<f64>, now_s: f64) -> bool {
     event_s.is_some_and(|event_s| Time::from_seconds(event_s).is_ahead_of(Time::from_seconds(now_s)))
 }
 
-/// All stages of an alarm share one record.
+/// Returns the key of an alarm's record. All stages of a flood alarm, from `rising` to `flood`, share one record.
 fn record_key(rule: &str, cause: &str) -> String {
     key(first_stage(rule), cause)
 }
@@ -163,8 +165,8 @@ impl<'a> Records<'a> {
         Self { cleared: cleared.collect(), names: filled.map(|alarm| alarm.name().to_owned()).collect() }
     }
 
-    /// Whether a person has overridden the status of this condition's alarm to cleared, so that the service cannot
-    /// raise it.
+    /// Whether a person has forced the alarm for this alarm condition to the status `cleared`, so that the service
+    /// cannot raise it.
     pub(super) fn is_held_cleared(&self, condition: &Condition) -> bool {
         let earlier = self.cleared.get(&record_key(&condition.rule, &condition.cause));
         earlier.is_some_and(|alarm| alarm.is_held() && alarm.rule() == condition.rule)

@@ -23,8 +23,8 @@ pub(super) fn first_stage(rule: &str) -> &str {
 }
 
 impl Run<'_, '_> {
-    /// Reduces `conditions` to at most one stage per cause. An alarm that changes its stage is written here and removed
-    /// from `active`.
+    /// Reduces the flood alarm conditions of each device to the highest stage that is met. If that changes the stage of
+    /// an active alarm, its record is written here, and it is removed from `active`.
     pub(super) fn change_stages(
         &mut self,
         city: &mut Scope<'_, Alarms>,
@@ -36,8 +36,8 @@ impl Run<'_, '_> {
         let alarms: BTreeMap<&str, Alarm<'_>> = staged.into_iter().map(|alarm| (alarm.cause(), alarm)).collect();
         let current = |condition: &Condition| alarms.get(&*condition.cause).and_then(|alarm| stage(alarm.rule()));
 
-        // Stages up to the one that the alarm has already reached apply at once. Only higher stages wait for their
-        // delay.
+        // A flood stage up to the one that the alarm has already reached applies at once. A higher stage applies only
+        // after it has lasted for the delay of its rule.
         let (reached, further): (BTreeMap<_, _>, BTreeMap<_, _>) = conditions
             .extract_if(.., |_, condition| stage(&condition.rule).is_some())
             .partition(|(_, condition)| stage(&condition.rule) <= current(condition));

@@ -1,4 +1,4 @@
-//! Tests how conditions become alarms, and when those alarms are cleared.
+//! Tests how detected faults (alarm conditions) become alarms, and when those alarms are cleared.
 
 mod causes;
 
@@ -10,7 +10,7 @@ use kvarter_control::{Attribute, Text, Type};
 use super::*;
 use crate::SERVICE_STATE_BYTES_MAX;
 
-/// The alarm service under test, and the findings that it gets about its city.
+/// The alarm service under test, and its input: the alarm conditions that were found in the city.
 struct City {
     harness: Harness,
     findings: Findings,
@@ -38,7 +38,7 @@ impl City {
         self.harness.set(name, alarm::ACKNOWLEDGED_AT, self.harness.now.seconds());
     }
 
-    /// Returns the number of values that the last run wrote.
+    /// Returns the number of values that the alarm service wrote when it last ran.
     fn changes(&self) -> usize {
         self.harness.decisions.desired.len()
     }
@@ -135,7 +135,8 @@ fn a_further_case_raises_an_acknowledged_alarm_again() {
     }
 }
 
-/// Returns conditions of one gauge for the given `rules`, with the severities and the delay of `flood_level`.
+/// Returns an alarm condition of one water gauge for each of `rules`, with the severities and the delay that the kind
+/// `flood_level` defines.
 fn water(rules: &[&str]) -> Vec<Condition> {
     let of_rule = |rule: &&str| match *rule {
         "rising" => Condition::new(rule, "medium", "a/gauge", "rises"),

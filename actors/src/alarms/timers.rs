@@ -19,7 +19,8 @@ const OVERHEAD_BYTES: usize = 17;
 /// The start time of each timer, in microseconds since 1970, by timer key.
 pub(super) type Starts = BTreeMap<String, i64>;
 
-/// The timers during one run of the service. A timer that the run does not continue is dropped.
+/// The delay timers for raising and clearing alarms, while the alarm service runs once. A timer that is not continued
+/// during that time is dropped.
 pub(super) struct Timers {
     now_us: i64,
     before: Starts,
@@ -59,7 +60,8 @@ impl Timers {
         due_us <= self.now_us
     }
 
-    /// Keeps the timers that `is_kept` selects, among those that this run has not continued yet.
+    /// Keeps the timers that `is_kept` selects, even if `run` was not called for them this time. They would otherwise
+    /// be dropped.
     pub(super) fn keep(&mut self, is_kept: impl Fn(&str) -> bool) {
         let kept = std::mem::take(&mut self.before).into_iter().filter(|(key, _)| is_kept(key));
         self.running.extend(kept.map(|(key, since_us)| Timer { key, since_us, due_us: i64::MAX, severity_rank: 0 }));

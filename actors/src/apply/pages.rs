@@ -1,5 +1,5 @@
-//! Deletes pages in which all twins are forgotten. Twin numbers are never reused, so such pages would otherwise pile
-//! up.
+//! Deletes the pages of a shard's state that only held twins which were retired and have since been forgotten. Twin
+//! numbers are never reused, so such pages would otherwise pile up.
 
 use kvarter_cluster::{PageContent, PageTable};
 

@@ -9,7 +9,8 @@ use crate::{AttributeNumber, ShardState, StreamId, message};
 impl ShardState {
     pub(super) fn apply_readings_reported(&mut self, moment: Moment, fact: &message::ReadingsReported) {
         let Some(readings) = &fact.readings else { return };
-        // Returns the slot and the mark of the reading in `row`, if that reading changes a twin in `page`.
+        // Returns the twin's index within `page` and the reading's flags (its mark), if the reading in `row` changes a
+        // twin in that page.
         let change = |page: &RecentPage, row: usize| {
             let (_, slot) = page::place(readings.device[row], recent::PER_PAGE);
             let mark = ReadingMark(*fact.mark.get(row)?);

@@ -10,7 +10,8 @@ use crate::state::{ServiceRecord, items};
 use crate::{DeviceNumber, ShardState, message};
 
 impl ShardState {
-    /// The first step of a service also creates its record.
+    /// Stores a service's state and log position after one of its steps. The first step also creates the service's
+    /// record.
     pub(super) fn apply_service_stepped(&mut self, moment: Moment, fact: &message::ServiceStepped) {
         if fact.is_removed {
             return self.forget_service(moment, &fact.service);
@@ -53,8 +54,8 @@ impl ShardState {
         }
     }
 
-    /// Removes the record and the items stored under `name`. This is used when a service's twin is retired, and to
-    /// remove a fence.
+    /// Removes the service record `name` and its per-device data (items). This is used when a service's twin is
+    /// retired, and to remove a fence, the record that keeps a city-wide service's deliveries in order.
     pub(super) fn forget_service(&mut self, moment: Moment, name: &str) {
         if let Some(number) = Arc::make_mut(&mut self.service_pages).remove(name) {
             self.services.page_mut(number, moment.index).service = None;

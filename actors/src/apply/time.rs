@@ -1,10 +1,10 @@
 //! Turns a shard's time back after clocks that were ahead have been corrected.
 //!
-//! Shard time is the time of the last log entry, and never decreases during a leadership. Deadlines, holds and the age
-//! of readings are all measured against it. If the clocks jump a year ahead and are then corrected, the shard would
-//! stay in the future, where its schedules are wrong and every new reading looks old. Resetting its time alone is not
-//! enough either: all the times stored in the meantime would then lie in the future, so holds and commands would not
-//! expire.
+//! Shard time is the time of the last log entry, and never decreases during a leadership. Deadlines, holds (desired
+//! values that someone keeps in force for a limited time) and the age of readings are all measured against it. If the
+//! clocks jump a year ahead and are then corrected, the shard would stay in the future, where its schedules are wrong
+//! and every new reading looks old. Resetting its time alone is not enough either: all the times stored in the meantime
+//! would then lie in the future, so holds and commands would not expire.
 //!
 //! A lead of up to 10 seconds needs no correction, because shard time runs at half speed until the cluster's time has
 //! caught up (`shard/time.rs`). With a larger lead, the leader restarts the shard's actors, whose timers are all wrong,
@@ -127,8 +127,8 @@ impl Correction {
             corrected.identity.describe(description);
         }
         if twin.identity.class == Class::Record {
-            // In a record, only holds are corrected. Other end times belong to personal values, which the sweep limits
-            // to their lifetime.
+            // In a record, only desired values that were set for a limited time (holds) are corrected. Other end times
+            // belong to personal data, which the regular sweep limits to its lifetime anyway.
             let holds = twin.desired_values.all().iter().filter(|desired| desired.set_us != 0);
             holds.for_each(|desired| corrected.desired_values.put(self.of_desired(desired.clone())));
             return corrected;
@@ -148,14 +148,15 @@ impl Correction {
         corrected
     }
 
-    /// Corrects a desired value. A hold that was set before the clocks went wrong and is still in force keeps its end
-    /// time. Other values keep their remaining duration.
+    /// Corrects the times of a desired value. If it was set for a limited time before the clocks went wrong, and is
+    /// still in force, it keeps its end time. Other values keep their remaining duration.
     fn of_desired(self, mut desired: DesiredValue) -> DesiredValue {
         if !(1..=self.now_us).contains(&desired.set_us) || desired.is_over(self.wrong_us) {
             desired.until_us = desired.until_us.map(|until_us| self.moved(until_us));
             desired.set_us = self.past(desired.set_us);
         }
-        // An undo must not bring back a value that has expired.
+        // Also correct the value that this one replaced. Otherwise, undoing the change could bring back a value that
+        // has expired.
         let replaced = desired.earlier.as_mut().and_then(|earlier| Arc::make_mut(earlier).replaced.as_mut());
         if let Some(replaced) = replaced.filter(|replaced| replaced.until_us != 0) {
             replaced.until_us = self.moved(replaced.until_us);
@@ -164,8 +165,8 @@ impl Correction {
         desired
     }
 
-    /// Returns the corrected `hold` if it ended early: it was set while the time was still right, and the wrong time
-    /// made it expire before its real end.
+    /// Returns the expired `hold` (a time-limited desired value) with corrected times, if it ended early. That is the
+    /// case if it was set while the clocks were right, and their jump ahead made it expire before its real end.
     fn if_early(self, hold: ExpiredHold) -> Option<ExpiredHold> {
         let ended_us = self.past(hold.ended_us);
         let is_early = hold.set_us <= self.now_us && ended_us < hold.until_us;

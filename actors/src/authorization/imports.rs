@@ -11,8 +11,8 @@ use crate::message::{self, Failure};
 use crate::state::imports::ImportPage;
 use crate::{DeviceNumber, TwinRef};
 
-/// The departures of moved devices, by former device number. The map is built on first use, since building it scans all
-/// names.
+/// The records of the devices that have moved away, by former device number. The map is built on first use, since
+/// building it scans all names.
 type Departures<'a> = OnceCell<BTreeMap<u32, &'a message::Departure>>;
 
 impl<'a> Authorization<'a> {

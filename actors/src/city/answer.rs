@@ -66,7 +66,7 @@ impl Inner {
         }
         let catalog_min = match &request.request {
             Some(Request::CountDevices(count)) => Some(count.documents_version),
-            // A newly formed cluster first has to get its first documents, the built-in kinds.
+            // Wait for catalog version 1, since a newly formed cluster has no kinds until the built-in ones are stored.
             Some(Request::RegisterDevices(_) | Request::EraseValues(_)) => Some(1),
             _ => None,
         };
@@ -96,8 +96,8 @@ impl Inner {
         }
     }
 
-    /// Waits until this node's catalog, against which registrations are checked, contains the meta group's documents of
-    /// at least `version`.
+    /// Waits until this node's catalog of kinds has caught up with the meta group, to at least `version`. Device
+    /// registrations are checked against that catalog.
     async fn catalog_reached(&self, version: u64, deadline: Instant) -> Result<(), Failure> {
         let mut catalog = self.catalog.clone();
         let reached = timeout_at(deadline, catalog.wait_for(|catalog| catalog.documents_version() >= version)).await;

@@ -99,8 +99,8 @@ impl Inner {
             }
             tokio::select! {
                 () = sleep(delay) => {}
-                // After a leader change, retry at once and reset the backoff, since the new leader may not be ready
-                // yet.
+                // After a leader change, retry at once. Also reset the backoff, since the new leader may need a few
+                // quick retries until it is ready.
                 () = next_change(leadership.as_mut()) => failures = 0,
             }
             if leader().is_some_and(|now| Some(now) != asked) {

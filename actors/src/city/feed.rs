@@ -71,7 +71,7 @@ pub struct CityFeed {
     position: LogIndex,
     /// The reader of the local replica, or `None` while another replica serves the feed.
     local: Option<FeedReader<ShardState>>,
-    /// The position after which the local log could not be read.
+    /// The log index after which reading this node's log has failed with a storage error, if it has.
     unreadable: Option<LogIndex>,
     /// Since when a majority of the replicas has been reporting that it lacks the next entries.
     gone_since: Option<Instant>,

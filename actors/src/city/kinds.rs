@@ -33,8 +33,9 @@ const SEEN_MAX: Duration = Duration::from_secs(5);
 /// one.
 const COUNT_MAX: Duration = Duration::from_secs(2);
 
-/// Writes new or extended built-in kinds to the meta group. Sends each cluster version to `loaded` once this node sees
-/// the kinds of that version there. Returns when no higher version would add any kinds, or when `stop` is cancelled.
+/// Writes new or extended built-in kinds to the meta group. Whenever this node sees that the kinds of a cluster version
+/// are stored, it sends that version to `loaded`. Returns when no higher version would add any kinds, or when `stop` is
+/// cancelled.
 pub(crate) async fn load_built_in(cluster: Arc<Cluster>, loaded: watch::Sender<u32>, stop: CancellationToken) {
     let built_in = Catalog::built_in();
     let mut changes = cluster.meta_changes();
@@ -82,8 +83,8 @@ fn log_refused(refused: &[DocumentError]) {
     }
 }
 
-/// Builds the catalog from the documents of the meta group. Returns `None` if a kind is damaged, so that the last valid
-/// catalog stays in use.
+/// Builds the catalog from the kinds that are stored as documents in the meta group. Returns `None` if a kind is
+/// damaged, so that the last valid catalog stays in use.
 pub(crate) fn compile(meta: &MetaView, before: &Catalog) -> Option<Arc<Catalog>> {
     match before.updated(&meta.documents) {
         Ok(catalog) => {
@@ -100,7 +101,7 @@ pub(crate) fn compile(meta: &MetaView, before: &Catalog) -> Option<Arc<Catalog>>
     }
 }
 
-/// Publishes the catalog whenever the documents or the cluster's version change.
+/// Publishes a new catalog of kinds whenever the meta group's stored documents or the cluster version change.
 pub(crate) async fn follow(
     mut meta: watch::Receiver<Arc<MetaView>>,
     published: watch::Sender<Arc<Catalog>>,
@@ -123,8 +124,8 @@ pub(crate) async fn follow(
     }
 }
 
-/// Replaces the kind `name` with the result of `changed`, which receives the stored kind. Returns the documents version
-/// that includes the change.
+/// Replaces the kind `name` with the result of `changed`, which receives the stored kind. Returns the version of the
+/// meta group's stored documents that includes the change.
 pub(super) async fn change(
     cluster: &Cluster,
     name: &str,
@@ -160,8 +161,8 @@ impl Inner {
         if entries.iter().all(|entry| (1..=known.documents_version()).contains(&entry.facts.documents_version)) {
             return Ok(known);
         }
-        // Wait for the current documents version rather than that of the entries: older releases record none, and a
-        // restore may have rolled it back.
+        // Wait for the newest version of the catalog, rather than for the version recorded in the entries. Older
+        // releases record none, and after a restore the recorded version may never be reached.
         let current = self.cluster.read_meta().await.map_err(|error| failure_of(&error))?.documents_version;
         let mut catalog = self.catalog.clone();
         match timeout(SEEN_MAX, catalog.wait_for(|catalog| catalog.documents_version() >= current)).await {
@@ -184,9 +185,11 @@ impl Inner {
             None => {}
         }
         let kind = Kind { is_retired: false, ..kind.check().map_err(invalid)? };
-        // Older releases can read a kind with inputs, but would not apply the guards to them.
+        // A kind that declares required inputs needs a newer cluster version. Older releases can read it, but would not
+        // check whether those inputs have failed.
         let needed = if kind.inputs.is_empty() { kind.since() } else { kind.since().max(GUARDS_VERSION) };
-        // Older releases would not hide personal data either.
+        // A kind with personal attributes also needs a newer cluster version, since older releases would not hide their
+        // values.
         let needed = if kind.has_personal() { needed.max(ACCESS_VERSION) } else { needed };
         self.require_version(needed)?;
         kind.check_inputs(&known).map_err(invalid)?;
@@ -249,7 +252,8 @@ impl Inner {
         outcome
     }
 
-    /// Retires the kind, then counts its devices in every shard, and restores it if there are any.
+    /// Removes a kind: marks it as retired, counts its devices in every shard, and undoes the retirement if there are
+    /// any.
     ///
     /// Danger: a node that has not yet seen the retirement may become a shard's leader after that shard was counted. It
     /// then registers devices of the kind until it sees the change. Also, a crash between the steps leaves the kind
@@ -265,7 +269,8 @@ impl Inner {
             Ok(Kind { is_retired: true, ..kind.clone() })
         })
         .await?;
-        // Counting may use three quarters of the deadline. The rest is reserved for restoring the kind.
+        // Counting the devices may use three quarters of the deadline. The rest is reserved for undoing the kind's
+        // retirement.
         let deadline = (context.deadline * 3 / 4).saturating_sub(began.elapsed());
         let context = CallContext { deadline, ..context };
         let counted = self.count_devices(name, retired_at, false, &context).await;
@@ -277,16 +282,16 @@ impl Inner {
                 let in_use = Failure::new(FailureReason::InUse, text);
                 (Err(in_use), change(&self.cluster, name, bring_back).await)
             }
-            // The kind was stored again in the meantime, so there is nothing to restore.
+            // Somebody has stored the kind again in the meantime, so its retirement need not be undone.
             (Err(failure), _) if failure.reason() == FailureReason::Conflict => return Err(failure),
             (Err(failure), Some(kind)) if !kind.is_retired => {
-                // Restoring the kind is conditional on an unchanged catalog, because a concurrent removal of the kind
-                // may have completed.
+                // Undo the retirement only if the catalog has not changed since, because a concurrent removal of the
+                // kind may have completed.
                 let document = (kind.document_key(), Some(kind.to_document()));
                 let brought_back = self.cluster.put_documents(vec![document], Some(retired_at)).await;
                 (Err(failure), brought_back.map_err(|error| failure_of(&error)))
             }
-            // The kind was already retired, perhaps long ago, so it is not restored.
+            // The kind was already retired before this call, perhaps long ago, so it stays retired.
             (Err(failure), _) => return Err(failure),
         };
         let version = changed.map_err(|error| {

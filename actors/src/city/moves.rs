@@ -71,11 +71,11 @@ impl City {
         })
     }
 
-    /// Frees a device's former name, so that another device can take it. Older names that forward to this name are
-    /// freed first.
+    /// Frees a device's former name, so that another device can take it. If the device had even older names, which
+    /// redirect to this one, those are freed first.
     ///
     /// Fails with `INVALID` if the device that had the name is not retired, since its gateway may still use the name
-    /// and would get the other device's orders.
+    /// and would get the other device's commands and desired values.
     pub fn free_name(&self, name: String, context: CallContext) -> BoxFuture<'_, Result<(), Failure>> {
         Box::pin(async move {
             let shard = self.shard_of(district_of_short(&name)).ok_or_else(|| Failure::device_not_found(&name))?;
@@ -129,8 +129,8 @@ impl City {
         }
     }
 
-    /// Follows the moves from `name`, and returns the last name with its twin, if there is one. The caller's rights
-    /// apply only to the first name.
+    /// Follows a device from `name` through all its moves, and returns its last name with its twin, if there is one.
+    /// The caller's rights are checked only for the first name.
     async fn follow_name(
         &self,
         name: &str,
@@ -172,8 +172,8 @@ impl City {
         batches
     }
 
-    /// Sends pending departures to the shard of `district`, and then settles them at the `source` shard. Returns the
-    /// destination's decisions.
+    /// Completes device moves that have begun: asks the shard of `district` to accept the departed devices, and then
+    /// reports its decisions to the `source` shard. Returns those decisions.
     async fn complete_moves(
         &self,
         source: ShardId,

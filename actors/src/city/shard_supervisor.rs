@@ -31,7 +31,8 @@ const INBOX_WAIT_MAX: Duration = Duration::from_secs(1);
 /// Time that a stopping shard actor gets to answer pending requests. The outcome of any that remain is unknown.
 const END_MAX: Duration = Duration::from_secs(3);
 
-/// Time that a shard's actors get to report their status. The reader actor can only answer between two of its turns.
+/// Time that a shard's actors get to report their status. The actor that reads the log for services can only answer
+/// between two rounds of reading.
 const INSPECT_MAX: Duration = Duration::from_millis(2_500);
 
 /// Delay before an actor that ended by itself is started again in the same leadership.
@@ -42,8 +43,8 @@ const RESTART_BACKOFF: Backoff = Backoff { first: Duration::from_millis(100), ma
 pub(crate) struct LedShard {
     pub(crate) inbox: Inbox,
     pub(crate) confirmations: Confirmations,
-    /// The cached notes of the last scan for conditions. A scan takes them out while it runs, so a scan that panics
-    /// leaves no half-updated notes.
+    /// What the last scan for alarm conditions has cached for the next one. A scan takes the cache out while it runs,
+    /// so a scan that panics leaves nothing half-updated.
     pub(crate) notes: Arc<Mutex<Notes>>,
     actor: ActorRef<ShardMessage>,
 }
@@ -152,7 +153,8 @@ impl Inner {
             stop: stop.clone(),
             _in_use: self.tasks.token(),
         });
-        // The pulse, which detects hangs, outlives the actor, since a hanging shutdown would block the next leadership.
+        // The heartbeat (pulse) that detects a hanging actor is kept until the actor has fully stopped, since a hanging
+        // shutdown would block the next leadership.
         let pulse = self.cluster.pulse(format!("the actor of {}", handle.id()));
         let (actor, mut ended) = match ShardActor::spawn(None, ShardActor(pulse.clone()), Arc::clone(&ctx)).await {
             Ok(spawned) => spawned,

@@ -1,5 +1,5 @@
-//! Handles the cluster version on this node: waits at startup for the version and its built-in kinds, holds an upgrade,
-//! and finishes it.
+//! Handles the cluster version on this node: waits at startup for the version and its built-in kinds, keeps the version
+//! from rising during an upgrade (a hold), and finishes the upgrade.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -36,13 +36,13 @@ impl City {
         })
     }
 
-    /// Ends the hold on the cluster version. If all members answer, waits until this node has the new version and its
-    /// kinds, but no longer than `deadline`. Idempotent.
+    /// Lets the cluster version rise again after `hold_upgrade`. If all nodes answer, waits until this node has the new
+    /// version and its kinds, but no longer than `deadline`. Idempotent.
     pub fn finish_upgrade(&self, deadline: Duration) -> BoxFuture<'_, Result<(), Failure>> {
         Box::pin(async move {
             let began = Instant::now();
-            // If an older release stored the hold, it is an ordinary kind, which could have devices. So it is removed
-            // like any other kind.
+            // An upgrade is held by storing a marker kind. If an older release stored it, it is an ordinary kind, which
+            // could have devices. So it is removed like any other kind.
             let is_current = self.inner.catalog.borrow().current(HOLD_KIND).is_some();
             if is_current {
                 self.delete_kind(HOLD_KIND, CallContext { deadline, ..CallContext::default() }).await?;
@@ -89,8 +89,8 @@ impl Inner {
     }
 }
 
-/// Returns the kind whose presence marks an upgrade as held. It is retired, so that no list shows it and no device can
-/// have it.
+/// Returns the marker kind whose presence keeps the cluster version from rising. It is retired, so that no list shows
+/// it and no device can have it.
 fn hold_kind() -> Kind {
     let yaml = format!("{{name: {HOLD_KIND}, description: '', source: '', attributes: []}}");
     Kind { is_retired: true, ..Kind::from_yaml(&yaml).expect("a kind needs only a name") }

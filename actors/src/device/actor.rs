@@ -1,4 +1,5 @@
-//! The ractor actor around [`DeviceState`]: receives events from its shard, and returns intents.
+//! The ractor actor around [`DeviceState`]: receives events from its shard, and replies with an intent, which says what
+//! to send to the device and when to wake up again.
 
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 
@@ -11,7 +12,7 @@ pub(crate) struct DeviceMessage {
     pub(crate) ctx: DeviceContext,
 }
 
-/// The message in which a device actor sends its intent to the shard's actor.
+/// The message in which a device actor asks the shard's actor to send deliveries, or to wake it later.
 pub(crate) struct DeviceReport {
     pub(crate) device: DeviceNumber,
     pub(crate) intent: Intent,

@@ -14,10 +14,11 @@ pub(crate) struct PendingDeliveries {
     pub(crate) sessions: Vec<Session>,
     /// Open commands, most urgent first.
     pub(crate) commands: Vec<message::CommandDelivery>,
-    /// The desired values in force, and the releases of values that have ended.
+    /// The desired values in force, and for each value that has ended, a release that hands the device back to its
+    /// local control.
     pub(crate) desired: Vec<DeliveredValue>,
-    /// Whether the device's reported values differ from some desired values, or a release is unconfirmed. If not, a
-    /// single delivery is enough.
+    /// Whether the device's reported values differ from some desired values, or it has not confirmed a hand-back to its
+    /// local control. If neither applies, a single delivery is enough.
     pub(crate) is_diverging: bool,
 }
 
@@ -59,8 +60,8 @@ fn command_delivery(command: &message::CommandRecord) -> message::CommandDeliver
     }
 }
 
-/// Builds the delivery of a value in force. It includes the values that follow it, so that the gateway can continue
-/// without the cluster.
+/// Builds the delivery of a desired value in force. It includes the values that take over when this one expires, so
+/// that the gateway can continue without the cluster.
 fn delivered(twin: TwinRef<'_>, kind: Option<&Kind>, in_force: &DesiredValue) -> DeliveredValue {
     let value = Some(in_force.value.to_message());
     let Some((kind, wanted)) = kind.zip(twin.wanted(in_force)) else {
@@ -71,7 +72,8 @@ fn delivered(twin: TwinRef<'_>, kind: Option<&Kind>, in_force: &DesiredValue) ->
     DeliveredValue { value, following, ..held(twin, kind, wanted) }
 }
 
-/// Returns the values that the shard would put in force after `wanted`, if no value were set or renewed.
+/// Returns the desired values that would take over, one after the other, once `wanted` expires, assuming that nobody
+/// sets or renews a value.
 fn following(twin: TwinRef<'_>, kind: &Kind, wanted: &DesiredValue) -> Vec<DesiredValue> {
     if wanted.is_kept() {
         return wanted.safe_value(kind).into_iter().collect();

@@ -33,8 +33,8 @@ pub(crate) struct Session {
 pub(crate) enum Subject {
     Command(String),
     Desired,
-    /// A release of the attribute with this number that is not stored in the twin. It is sent only once, bypassing the
-    /// device's actor.
+    /// A one-off notice that hands the attribute with this number back to the device's local control. It is not stored
+    /// in the twin, and is sent only once, bypassing the device's actor.
     Release(u32),
     /// A copy of the desired values for an additional stream of the device. It is not retried, whatever its outcome.
     Copy(StreamId),
@@ -55,18 +55,18 @@ pub(crate) enum Delivered {
 pub(crate) enum DeviceEvent {
     Observed(PendingDeliveries),
     Delivered(Subject, Delivered),
-    /// Used by drills: the twin has the special value that makes the device's actor panic.
+    /// Used by failure drills: the twin has the special value that makes the device's actor panic.
     Poisoned,
 }
 
-/// The time and randomness for one step. They are passed in so that the state stays pure.
+/// The time and randomness for handling one event. They are passed in so that the state stays pure.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct DeviceContext {
     pub(crate) now: Timestamp,
     pub(crate) random: u64,
 }
 
-/// What the device's actor asks its shard to do after a step.
+/// What the device's actor asks its shard to do after it has handled an event.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Intent {
     /// The session to which the deliveries are sent.

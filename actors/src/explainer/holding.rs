@@ -39,7 +39,7 @@ pub enum Origin {
     /// A schedule that a client runs itself.
     Schedule,
     Client,
-    /// The holder has released the value, and the safe state has not taken over yet.
+    /// Whoever set the value has given it up, and the device's safe state has not replaced it yet.
     Leftover,
     SafeState,
 }

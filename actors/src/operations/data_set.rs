@@ -17,8 +17,8 @@ pub(super) fn check_rights(rights: &Rights) -> Result<(), String> {
 
 pub(super) fn check(write: &RecordWrite<'_>, catalog: &Catalog) -> Result<(), String> {
     require(write.name.starts_with("city/data-"), "the name of a data set is `city/data-ID`")?;
-    // Other priorities and hold times are refused, since they would let another value take effect later without this
-    // check.
+    // Other priorities and time-limited values are refused, since they would let another value take effect later
+    // without this check.
     let is_plain = write.patch.is_none_or(|it| it.priority == Priority::Operator.to_message() && it.for_ms == 0);
     require(is_plain, "a data set is written with the priority `operator`, and without a hold time")?;
     let sets_derived = [FRESH.key, UPDATED_AT.key, COUNTS.key].iter().any(|key| write.value(key.name).is_some());

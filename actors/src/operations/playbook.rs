@@ -18,7 +18,8 @@ const MESSAGE_BYTES_MAX: usize = 800;
 /// The built-in kinds that a playbook may control without a person's approval. The other kinds affect people directly.
 const UNATTENDED: [&str; 3] = [kinds::Basin::NAME, kinds::Battery::NAME, kinds::Pump::NAME];
 
-/// Parses and checks a playbook. The error names the line, or the number of the faulty sign or step.
+/// Parses and checks an incident playbook. The error names the line, or the number of the faulty trigger (sign) or
+/// step.
 pub(crate) fn read_playbook(document: &str, catalog: &Catalog) -> Result<Playbook, String> {
     let mut playbook = parse_playbook(document)?;
     if catalog.knows(UNQUOTED_VERSION) {
@@ -55,7 +56,8 @@ fn check_sign(sign: &Sign, catalog: &Catalog) -> Result<(), String> {
             check_choice("alarm", rule, own.chain(common).chain([ANY_ALARM]))
         }
         (None, ..) if sign.kind.is_some() || sign.devices > 0 => Err("`kind` and `devices` need `alarm`".to_owned()),
-        // Only the length of a report category is checked, since categories are records and not part of the catalog.
+        // Only the length of a report's category is checked. Whether the category exists is unknown here, since
+        // categories are records and not part of the catalog.
         (None, Some(category), None) => check_text("report", category, kvarter_control::TEXT_BYTES_MAX),
         (None, None, Some(mm)) if mm > 0.0 => Ok(()),
         (None, None, Some(_)) => Err("`rain_mm` must be above 0".to_owned()),

@@ -36,8 +36,8 @@ pub(super) fn check(write: &RecordWrite<'_>, catalog: &Catalog) -> Result<(), St
     Ok(())
 }
 
-/// Checks the caller's rights for both the stored and the new document. A document that cannot be parsed is skipped,
-/// since it steers nothing and [`check`] refuses it.
+/// Checks the caller's rights for both the stored and the new definition (document) of a schedule. A document that
+/// cannot be parsed is skipped, since it steers nothing and [`check`] refuses it.
 pub(super) fn check_rights(write: &RecordWrite<'_>, rights: &Rights, state: &ShardState) -> Result<(), String> {
     let stored = write.stored(DOCUMENT.key.name).and_then(Value::text).and_then(|text| Document::parse(text).ok());
     let written = Document::parse(write.text(DOCUMENT.key.name)).ok();

@@ -14,7 +14,7 @@ pub(super) fn check(write: &RecordWrite<'_>, catalog: &Catalog, state: &ShardSta
     if !catalog.knows(TRIALS_VERSION) {
         return Err(catalog.refusal("trials", TRIALS_VERSION));
     }
-    // Other priorities and hold times are refused, since they would leave a value that comes into force later.
+    // Other priorities and time-limited values are refused, since they would let another value come into force later.
     if write.patch.is_some_and(|patch| patch.priority != Priority::Operator.to_message() || patch.for_ms > 0) {
         return Err("a trial is written with the priority `operator`, and without a hold time".to_owned());
     }

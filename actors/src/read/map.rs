@@ -83,10 +83,11 @@ impl Level<'_> {
 
 /// Reads one page of the map, starting at the device number `request.from`.
 pub(super) fn read(reader: &Reader<'_>, request: &ReadMap) -> MapRead {
-    // Empty bytes decode as a memo too, so that case is filtered out. Ignoring an invalid memo is safe: the caller just
-    // gets the full page.
+    // The memo describes the caller's previous answer. Empty bytes decode as a memo too, so that case is filtered out.
+    // Ignoring an invalid memo is safe: the caller just gets the full page.
     let memo = MapMemo::decode(request.memo.clone()).ok().filter(|memo| memo.applied > 0);
-    // A page must end where it ended before, or else the following pages would no longer match their memos.
+    // A page must end at the same device as in the previous answer. Otherwise the following pages would shift, and
+    // could no longer be sent as changes.
     let end = memo.as_ref().and_then(|memo| memo.next);
     let changes = memo.and_then(|memo| Walk::new(reader, request).read_changes(memo));
     changes.unwrap_or_else(|| Walk::new(reader, request).read_all(end))
@@ -98,7 +99,8 @@ struct Walk<'a> {
     request: &'a ReadMap,
     kinds: FnvHashMap<&'a str, Option<Shown<'a>>>,
     gateways: Gateways<'a>,
-    /// Whether a memo is enough to detect later changes of the twins shown. If not, the answer has no memo.
+    /// Whether the next request can be answered with only the changes. If not, the answer has no memo, which is the
+    /// summary that the caller sends back for that purpose.
     is_predictable: bool,
     read: MapRead,
 }
@@ -198,7 +200,8 @@ impl<'a> Walk<'a> {
             self.is_predictable &= gateway.observe(number, newest_us);
         }
         if kind.class == Class::Service {
-            // A service's steps count as signs of life but do not change its twin, so a memo would miss them.
+            // A service can go silent or come back without any change to its twin, so an answer with only the changed
+            // twins would miss that.
             self.is_predictable &= session.is_none() && shown.rules.silent_after_us(twin).is_none();
         }
         let value = |number: AttributeNumber| Some(twin.value(kind.attribute(number)?)?.as_ref());

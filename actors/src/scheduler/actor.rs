@@ -103,8 +103,9 @@ impl Scheduling {
         Ok(())
     }
 
-    /// Asks other shards the planner's questions, and passes on their answers. Waits for at most one turn, and not at
-    /// all while devices are still waiting for their scheduled values.
+    /// Requests the schedules, sensors and device counts that the planner needs from other shards, and passes on the
+    /// answers. Waits for at most one planning interval, and not at all while devices are still waiting for their
+    /// scheduled values.
     async fn poll_other_shards(&mut self) {
         if !has_schedules(&self.ctx.city.catalog.borrow()) {
             return;
@@ -165,8 +166,8 @@ impl Scheduling {
         match answer {
             Some(Answer::Reply(Reply::Failure(failure))) => return Err(failure.message),
             Some(Answer::Reply(_)) => {}
-            // The step may have been lost, so start over. If this node is still the leader, the new planner finds what
-            // is missing.
+            // The planned changes may not have been committed, so start over. If this node is still the leader, the new
+            // planner finds what is missing.
             Some(Answer::NotLed(_) | Answer::Unknown | Answer::Noted) | None => {
                 self.planner = Planner::default();
                 self.asking = None;

@@ -15,10 +15,10 @@ use kvarter_control::Time;
 use super::PlanContext;
 use crate::{Reader, TwinRef, message};
 
-/// Maximum age at which a copy is still used to evaluate conditions.
+/// Maximum age at which a copy of another shard's data is still used to evaluate the conditions of schedules.
 const AGE_MAX: Duration = Duration::from_secs(10);
 
-/// A sensor is no longer read when no condition has needed it for this long.
+/// A sensor in another shard is no longer polled when no schedule has needed it for this long.
 const UNUSED_MAX: Duration = Duration::from_mins(1);
 
 #[derive(Default)]

@@ -22,16 +22,17 @@ use super::selection::{Selection, SelectorIndex};
 use super::tracker::{Directive, Tracker};
 use crate::{CITY, DesiredValue, DeviceNumber, Kind, Priority, TwinRef, message};
 
-/// Maximum number of devices and reports in one step, and its approximate maximum size in bytes. Steps are kept small
-/// because the shard's other requests wait while one is decided.
+/// Maximum number of devices and schedule status reports in one step (one write request to the shard), and its
+/// approximate maximum size in bytes. Steps are kept small because the shard's other requests wait while one is
+/// decided.
 const STEP_PARTS_MAX: usize = 2_000;
 const STEP_BYTES_MAX: usize = 256 * 1024;
 
-/// Maximum number of renewals in one step. Each renewal starts a device actor, and enough actors must remain available
-/// for devices that have to switch.
+/// Maximum number of scheduled values whose end time is extended in one request. Each such renewal starts a device
+/// actor, and enough actors must remain available for devices that have to switch.
 const RENEWALS_MAX: usize = 500;
 
-/// A value that ends within this time is renewed as urgently as a value that has to change.
+/// If a scheduled value expires within this time, extending it is as urgent as changing a value.
 const RENEWAL_SLACK_US: i64 = 2 * MINUTE_US;
 
 #[derive(Default)]
@@ -45,12 +46,12 @@ pub(super) struct Planner {
     kinds: Vec<Arc<Kind>>,
     /// The log index of the last state that the planner has examined.
     seen: Option<LogIndex>,
-    /// The groups of devices that still have to be examined, each with the wanted values of its label. `unexamined`
-    /// holds single devices.
+    /// The groups of devices that still have to be compared with the schedules, each with the label values that select
+    /// its devices. `unexamined` holds single devices.
     unexamined_groups: BTreeMap<Group, BTreeSet<String>>,
     unexamined: Vec<DeviceNumber>,
-    /// The queues of work for the next steps, in order of precedence. Reports come first, so that a device never gets a
-    /// value before the state of the condition behind it is stored.
+    /// The queues of pending work, in order of precedence. The status reports of schedules come first, so that a device
+    /// never gets a value before the sensor condition that caused it is stored.
     reports: BTreeSet<Arc<str>>,
     switchings: BTreeSet<DeviceNumber>,
     renewals: BTreeSet<DeviceNumber>,
@@ -106,7 +107,8 @@ impl Planner {
         !self.reports.is_empty() || !self.switchings.is_empty()
     }
 
-    /// Returns the next step, or `None` if all twins already match the schedules.
+    /// Returns the next request with changes for the shard to commit, or `None` if all twins already match the
+    /// schedules.
     pub(super) fn plan(&mut self, ctx: &PlanContext<'_>) -> Option<message::StepSchedules> {
         self.follow_catalog(ctx);
         self.follow_state(ctx);
@@ -153,8 +155,8 @@ impl Planner {
         let had_records = self.copies.has_records();
         let Some(gone) = self.copies.note_records(&read, ctx.now) else { return };
         if self.copies.has_records() != had_records {
-            // Examine all devices again: only now that the city's schedules are known can the planner see that the
-            // schedule behind a value no longer exists.
+            // Examine all devices again. The city-wide schedules were unknown until now, so values from those that no
+            // longer exist could not be recognised.
             self.seen = None;
         }
         for name in gone {
@@ -275,8 +277,8 @@ impl Planner {
         names
     }
 
-    /// Returns the values that have to be set on the device, and the numbers of the attributes that have to be
-    /// released.
+    /// Returns the values that have to be set on the device, and the numbers of the attributes whose scheduled value
+    /// has to be withdrawn.
     fn difference(&self, device: TwinRef<'_>, ctx: &PlanContext<'_>) -> (Vec<DesiredValue>, Vec<u32>) {
         let mut set = self.ordered(device, ctx);
         let mut released = Vec::new();

@@ -18,8 +18,9 @@ pub(super) fn has_schedules(catalog: &Catalog) -> bool {
     catalog.kind(KIND).is_some_and(|kind| kind.is_schedule())
 }
 
-/// Extracts the content of a schedule record. The status and document, which people write, are taken only from desired
-/// values, since the shard has checked those. The conditions are taken only from reported values.
+/// Extracts the content of a schedule record. The status and definition (document), which people write, are taken only
+/// from desired values, since the shard has checked those. The states of the schedule's sensor conditions are taken
+/// only from reported values.
 pub(super) fn stored(record: TwinRef<'_>) -> message::ScheduleContent {
     let number = |key: AttributeKey| AttributeNumber::from_message(key.number).expect("a built-in attribute");
     let text = |value: Option<&Value>| value.and_then(Value::text).unwrap_or_default().to_owned();

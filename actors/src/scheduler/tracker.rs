@@ -13,17 +13,17 @@ use super::copies::Copies;
 use super::watch::Watch;
 use crate::{Catalog, message};
 
-/// A value is held this long past the next switching time, so that there is no gap if a leader change delays the next
-/// value.
+/// A scheduled value stays in force this long past the next switching time, so that there is no gap if a leader change
+/// delays the next value.
 const OVERLAP: Duration = Duration::from_mins(1);
 
-/// Values are renewed at these intervals, and are held for two intervals. `CONDITIONAL_RENEWAL` applies to values that
-/// depend on sensor readings.
+/// Scheduled values are renewed at these intervals, and each renewal lasts for two intervals. `CONDITIONAL_RENEWAL`
+/// applies to values that depend on sensor readings.
 const RENEWAL: Duration = Duration::from_hours(12);
 const CONDITIONAL_RENEWAL: Duration = Duration::from_mins(5);
 
-/// A condition is evaluated at this interval even without a new reading, since its last reading may have become too
-/// old.
+/// A schedule's sensor condition is evaluated at this interval even without a new reading, since the last reading may
+/// have become too old.
 const CONDITION_INTERVAL: Duration = Duration::from_secs(10);
 
 const NEVER: Time = Time(i64::MAX);
@@ -34,7 +34,8 @@ pub(super) enum Directive {
     /// The schedule's conditions cannot be evaluated at the moment. The current values stay until they expire.
     Undecided,
     HandBack,
-    /// Hold the values of the document's `set` (if `is_on`) or `else` section until the given time.
+    /// Keep the values of the schedule's `set` section (if `is_on`) or its `else` section in force until the given
+    /// time.
     Hold {
         is_on: bool,
         until: Time,
@@ -90,7 +91,7 @@ impl Tracker {
         }
     }
 
-    /// Adopts the states of the conditions from `record`, as stored by the shard that owns it.
+    /// Adopts the states of the schedule's sensor conditions from `record`, as stored by the shard that owns it.
     pub(super) fn follow(&mut self, record: message::ScheduleContent) {
         if let Some(schedule) = &self.schedule {
             self.watches = Watch::restore(&schedule.document.when, &record);
@@ -99,7 +100,8 @@ impl Tracker {
         self.due = Time(0);
     }
 
-    /// Recomputes the directive if it may have changed. Returns whether the schedule's report may have changed.
+    /// Recomputes what the schedule demands for its devices, if that may have changed. Returns whether the status to
+    /// report in its record may have changed.
     pub(super) fn advance(&mut self, copies: &mut Copies, ctx: &PlanContext<'_>) -> bool {
         let versions = self.watches.iter().map(|watch| copies.sensor_version(&watch.sensor, ctx));
         let sensor_versions = if self.is_own { versions.fold(0, u64::wrapping_add) } else { 0 };
@@ -136,8 +138,8 @@ impl Tracker {
         is_known
     }
 
-    /// Sets the directive, and the time at which it must be recomputed. `is_known` is whether the states of the
-    /// conditions are up to date.
+    /// Determines what the schedule demands for its devices, and when that must be recomputed. `is_known` is whether
+    /// the states of its sensor conditions are up to date.
     fn direct(&mut self, is_known: bool, now: Time) {
         let states = || self.watches.iter().filter_map(|watch| watch.stored);
         let is_known = is_known && states().count() == self.watches.len();
@@ -194,7 +196,7 @@ impl Tracker {
         }
     }
 
-    /// Returns why the schedule has handed its devices back although it is active, or an empty string if it has not.
+    /// Returns why an active schedule has stopped controlling its devices, or an empty string if it has not stopped.
     fn problem(&self) -> String {
         if !self.is_active() || self.directive != Directive::HandBack {
             return String::new();

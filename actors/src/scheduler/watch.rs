@@ -19,8 +19,8 @@ use crate::{AttributeNumber, Kind, message};
 /// After a change of the leader, gateways get this time to connect again before their readings count as too old.
 const RECONNECT_MAX: Duration = Duration::from_secs(30);
 
-/// A sensor is no longer trusted once its shard has not answered for this long. Values that depend on a sensor are held
-/// for at least this long.
+/// A sensor is no longer trusted once its shard has not answered for this long. Scheduled values that depend on a
+/// sensor stay in force for at least this long.
 const UNDECIDED_MAX: Duration = Duration::from_mins(4);
 
 pub(super) struct Watch {
@@ -44,8 +44,8 @@ pub(super) struct ConditionState {
 }
 
 impl Watch {
-    /// Creates a watch for each condition in `when`. A watch continues from the state that `record` has stored for the
-    /// same condition text.
+    /// Creates a `Watch` for each of a schedule's sensor conditions in `when`. Each continues from the state that
+    /// `record` has stored for the same condition text.
     pub(super) fn restore(when: &[String], record: &message::ScheduleContent) -> Vec<Self> {
         let cells: Vec<Json> = serde_json::from_str(&record.conditions).unwrap_or_default();
         let (rows, _) = cells.as_chunks::<4>();
@@ -68,7 +68,7 @@ impl Watch {
     pub(super) fn advance(&mut self, copies: &mut Copies, ctx: &PlanContext<'_>) -> bool {
         let before = self.stored.map(|state| state.latch).unwrap_or_default();
         let outcome = match copies.sensor(&self.sensor, ctx) {
-            // If the sensor is out of service, the schedule hands its devices back, but reports no fault.
+            // If the sensor is out of service, the schedule stops controlling its devices, but reports no fault.
             Sighting::Found(twin) if twin.availability.as_ref().is_some_and(|it| it.out_of_service.is_some()) => {
                 Some(Err(String::new()))
             }

@@ -38,20 +38,20 @@ use crate::state::desired_values::DesiredValue;
 use crate::version::{DELIVERIES_VERSION, PROBLEMS_VERSION, RECORDS_VERSION};
 use crate::{CITY, Catalog};
 
-/// Delay before the first run. It does not wait for a full period, so that a new cluster soon shows results.
+/// Delay before the service runs for the first time. It is not a full period, so that a new cluster soon shows results.
 const FIRST_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Calls to shards may fail for this long, for example during an election, before that is reported as a problem.
 const FAILING_MAX: Duration = Duration::from_secs(30);
 
-/// Time limit for reading the feed of one shard. Remaining entries are read in the next run.
+/// Time limit for reading the feed of one shard. Remaining entries are read the next time that the service runs.
 const READ_MAX: Duration = Duration::from_secs(10);
 
 /// Time limit for a service's computations between two decisions.
 const COMPUTATION_TIME_MAX: Duration = Duration::from_secs(10);
 
-/// Between two runs, the feeds of local replicas are read at this interval. It is short enough that even a busy shard
-/// still has the entries in memory.
+/// While the service waits for its next run, the feeds of local replicas are read at this interval. It is short enough
+/// that even a busy shard still has the entries in memory.
 const LISTEN_INTERVAL: Duration = Duration::from_millis(200);
 
 /// A service with a longer period than this checks for new settings at this interval, and runs at once if they have
@@ -60,7 +60,7 @@ const SETTINGS_INTERVAL: Duration = Duration::from_secs(15);
 
 pub(crate) struct CityActor;
 
-/// The message that the actor sends to itself to start the next turn.
+/// The message that the actor sends to itself to schedule the service's next run.
 pub(crate) struct NextTurn;
 
 /// The actor that reads the feeds for all city-wide services, or `None` while it is not running.
@@ -74,21 +74,21 @@ pub(crate) struct Running {
     name: String,
     interval: Duration,
     warnings: Warnings,
-    /// The start of the current series of failed runs, if the last run failed.
+    /// Since when every run of the service has failed, or `None` if the last one succeeded.
     failing_since: Option<Instant>,
-    /// If runs keep failing to set some desired values, when that began and the latest reason.
+    /// If the service's runs keep failing to set some desired values, when that began and the latest reason.
     undelivered: Option<(Instant, String)>,
     /// The service's state as stored at the position `stored`, plus the results of its computations since then.
     memory: CityMemory,
     stored: Option<message::LogPosition>,
     /// The time of the service's last decision.
     decided: Time,
-    /// Whether the next run skips the readings since the last step. This is set in quarantine, since one of them may
-    /// cause the failure.
+    /// Whether the service skips the readings since its last stored step. This is set after repeated crashes
+    /// (quarantine), since one of those readings may be the cause.
     skips_readings: bool,
     /// The twins whose readings the service processes, by shard, as found in the last run.
     sources: BTreeMap<ShardId, Arc<Sources>>,
-    /// The hash of the service's settings in the last run, used to detect changes.
+    /// The hash of the service's settings when it last ran, used to detect changes.
     settings_hash: u64,
 }
 
@@ -244,8 +244,8 @@ impl Running {
         let mut shard_sources = BTreeMap::new();
         let mut is_needed = false;
         let seen = self.service.seen_by(&*self.memory.controller);
-        // Only the kinds that the service itself declares must be the built-in ones. Additional kinds are chosen by the
-        // town, and may be the town's own.
+        // Skip a kind that the service declares if the town has defined its own kind under that name. Additional kinds
+        // that the town has chosen for the service are kept, since they may well be its own.
         let is_shadowed = |kind: &String| self.service.sees.contains(kind) && catalog.shadows_built_in(kind);
         let seen: Vec<&str> = seen.iter().filter(|kind| !is_shadowed(kind)).map(String::as_str).collect();
         for shard in city.cluster.meta().shards.keys() {
@@ -271,8 +271,8 @@ impl Running {
             let off = services_off(city, &catalog).await?;
             let found = survey(&city.cluster, of_nodes, active, off, |shard, request| call(city, shard, request)).await;
             is_needed |= !found.conditions.is_empty();
-            // A rota also starts the alarm service, since it needs the setting `escalateAfter` before the first alarm.
-            // If the check fails, the next run repeats it.
+            // An on-call rota also starts the alarm service, since the rota needs the service's setting `escalateAfter`
+            // before the first alarm. If the check fails, the service's next run repeats it.
             is_needed = is_needed || self.home_has(Rota::NAME).await.unwrap_or(false);
             findings = Some(found);
         }
@@ -354,7 +354,8 @@ impl Running {
         Mode::named(Some(ValueRef::Text(own.content(kvarter_control::TwinId(0), Mode::ATTRIBUTE))))
     }
 
-    /// Lets the service decide. Returns its step and its delivery, like [`CityMemory::decide`].
+    /// Lets the service decide. Returns the step to commit and the values to send to other districts, like
+    /// [`CityMemory::decide`].
     fn decide(
         &mut self,
         twins: &ListedTwins<'_>,
@@ -420,8 +421,8 @@ impl Running {
         // A new service starts at the current end of the feed. Entries that were already purged count as missed.
         let known = self.memory.positions.get(&shard.0).copied().unwrap_or(bounds.applied.0);
         let gone = if self.skips_readings { bounds.applied.0 } else { bounds.first.0.saturating_sub(1) };
-        // Missing entries before the actor's first step are no fault, since the log may begin with a snapshot or a
-        // backup.
+        // Missing log entries are not reported as a problem before this actor's first commit, since the log may begin
+        // with a snapshot or a backup.
         if known < gone && (self.stored.is_some() || self.skips_readings) {
             self.memory.problems.add_loss(text::MISSED_READINGS, self.ctx.now());
         }

@@ -128,7 +128,7 @@ pub(super) async fn call(city: &Inner, shard: ShardId, request: Request) -> Resu
     city.call(Box::new(message::ShardRequest::new(shard, request)), context).await
 }
 
-/// Returns the kinds of the city-wide services that are off, or whose last step was taken while they were off.
+/// Returns the kinds of the city-wide services that are switched off, or that were still off when they last ran.
 pub(super) async fn services_off(city: &Inner, catalog: &Catalog) -> Result<Vec<String>, Failure> {
     let Some(home) = city.cluster.meta().districts.get(CITY).copied() else { return Ok(Vec::new()) };
     let class = Class::Service as i32 + 1;
@@ -148,8 +148,9 @@ pub(super) fn unexpected(shard: ShardId) -> Failure {
     Failure::new(FailureReason::Unknown, format!("{shard} answered with the wrong type"))
 }
 
-/// Sends the desired and derived values of a committed step to their shards. If some were not set, returns the reason.
-/// A shard applies each part of a delivery atomically, at most once, and never after a part of a later step.
+/// Sends the desired and derived values that a city-wide service has decided to their shards. If some were not set,
+/// returns the reason. The values are split into requests of limited size. A shard applies each request atomically, at
+/// most once, and never after one from a later decision.
 pub(super) async fn deliver(city: &Inner, delivery: &message::StepService) -> Option<String> {
     let meta = city.cluster.meta();
     let mut by_shard = BTreeMap::new();
@@ -174,8 +175,8 @@ pub(super) async fn deliver(city: &Inner, delivery: &message::StepService) -> Op
     join_all(deliveries).await.into_iter().filter_map(Result::err).min()
 }
 
-/// Returns the last of a shard's `parts` of a delivery. Starts a new part first if there is none or the last one is
-/// full.
+/// Returns the request to which further values for a shard are added: the last of `parts`, or a new one if there is
+/// none or the last one is full.
 fn part_with_capacity<'a>(
     parts: &'a mut Vec<message::StepService>,
     delivery: &message::StepService,
@@ -205,8 +206,8 @@ async fn deliver_part(city: &Inner, shard: ShardId, part: message::StepService) 
     failures.find(is_lasting_refusal).map_or(Ok(()), |failure| Err(failure.message))
 }
 
-/// Sends desired values one by one. This is the fallback for clusters with older releases, which do not support
-/// deliveries.
+/// Sends desired values one by one. This is the fallback for clusters with older releases, which cannot receive a
+/// service's values in batches.
 async fn patch_each(city: &Inner, shard: ShardId, part: message::StepService) -> Result<(), String> {
     let set = async |patch: message::PatchDesired| {
         let name = patch.name.clone();

@@ -17,8 +17,8 @@ use crate::service::problems::Problems;
 use crate::service::{FIRST_SHARD, step};
 use crate::{CITY, Catalog, message};
 
-/// Maximum age of a delivery that is sent again. Older desired values are out of date, and shards can only recognise a
-/// repeated delivery for a minute.
+/// Maximum age at which a decision's desired values are sent to the shards again. Older values are out of date, and
+/// shards can only recognise a repeat for a minute.
 const DELIVERY_AGE_MAX: Duration = Duration::from_secs(50);
 
 #[derive(Clone, PartialEq, Message)]
@@ -29,10 +29,11 @@ struct StoredCityService {
     positions: BTreeMap<u32, u64>,
     #[prost(message, required, tag = "3")]
     problems: Problems,
-    /// The last step's delivery, if it may have to be sent again. Stored since cluster version 9.
+    /// The desired values of the last decision, if they may have to be sent to the shards again. Stored since cluster
+    /// version 9.
     #[prost(message, optional, tag = "4")]
     delivery: Option<message::StepService>,
-    /// Whether the service has run on a shard other than the first. Stored since cluster version 10.
+    /// Whether the service has ever run on a shard other than shard 1. Stored since cluster version 10.
     #[prost(bool, tag = "5")]
     has_moved: bool,
 }
@@ -42,9 +43,9 @@ pub(super) struct CityMemory {
     /// For each shard, the index of the last feed entry that the service has processed.
     pub(super) positions: BTreeMap<u32, u64>,
     pub(super) problems: Problems,
-    /// The desired values of the last step for other districts, unless they are known to have arrived.
+    /// The desired values of the last decision for other districts, unless they are known to have arrived.
     pub(super) delivery: Option<message::StepService>,
-    /// Whether the service has taken a step on a shard other than the first.
+    /// Whether the service has ever run on a shard other than shard 1.
     has_moved: bool,
 }
 
@@ -73,8 +74,8 @@ impl CityMemory {
         memory
     }
 
-    /// Encodes the state for storage. The delivery is left out if it does not fit. After a crash, the next decision
-    /// then produces the same values again.
+    /// Encodes the state for storage. The desired values that may have to be sent again are left out if they do not
+    /// fit. After a crash, the next decision then produces the same values again.
     pub(super) fn encode(&self) -> Vec<u8> {
         let mut stored = StoredCityService {
             service: self.controller.encode(),
@@ -96,16 +97,16 @@ impl CityMemory {
         shard != FIRST_SHARD || !self.has_moved
     }
 
-    /// Takes the delivery that may have to be sent again, unless it is too old.
+    /// Takes the desired values that may have to be sent to the shards again, unless they are too old.
     pub(super) fn take_delivery(&mut self, now: Timestamp) -> Option<message::StepService> {
         self.delivery
             .take()
             .filter(|delivery| Duration::from_micros(now.0.abs_diff(delivery.observed_us)) < DELIVERY_AGE_MAX)
     }
 
-    /// Lets the service decide. Returns its step, without cursors and state, and its delivery, which holds the desired
-    /// values for other districts and all derived values. `problem` is reported in addition to the service's own
-    /// problems.
+    /// Lets the service decide, and returns two requests. The first is the step to commit, still without log positions
+    /// and state. The second has the desired values for other districts and all derived values. `problem` is reported
+    /// in addition to the service's own problems.
     pub(super) fn decide(
         &mut self,
         kind: &str,
@@ -154,8 +155,8 @@ impl CityMemory {
         self.positions.insert(shard.0, batch.position.0);
         for one in &batch.readings {
             let reading = Reading::new(&one.device, one.key, one.value.as_ref(), one.observed);
-            // UTC will do here: only weekly profiles need the time zone, and they are kept in per-twin items, which are
-            // not used here.
+            // The time zone has no effect here. Only weekly profiles need it, and they are part of the per-twin data,
+            // which is not passed to the service here.
             self.controller.on_reading(None, &reading, &TimeZone::UTC);
         }
     }

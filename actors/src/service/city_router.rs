@@ -47,16 +47,16 @@ pub(super) struct CityReading {
 
 #[derive(Default)]
 pub(super) struct CityRouter {
-    /// The source twins of all routes, plus twins of the same kinds that were registered after the services listed
-    /// them.
+    /// The twins whose readings any service processes, plus twins of the same kinds that were registered after the
+    /// services listed theirs.
     sources: Sources,
-    /// One route per service, by the service's kind.
+    /// The buffered readings and log positions of each service, by the service's kind.
     routes: BTreeMap<&'static str, Route>,
 }
 
 struct Route {
     service: Definition,
-    /// The source twins as the service last listed them.
+    /// The twins whose readings the service processes, as it last listed them.
     listed: Arc<Sources>,
     /// The log index up to which the service has taken its readings. `readings` holds those after `taken`, up to
     /// `read`.

@@ -33,11 +33,12 @@ const CROWDED_PAUSE: Duration = Duration::from_millis(500);
 /// Maximum size of one step. A larger step could not be sent to other nodes.
 const STEP_BYTES_MAX: usize = 15 << 20;
 
-/// Only services with at least this period wait for the shard's permit to run. Faster ones, such as traffic signals,
-/// run at once.
+/// The services of a shard take turns to decide, but only those with at least this period wait for their turn. Faster
+/// ones, such as traffic signals, run at once.
 const WAITING_PERIOD_MIN: Duration = Duration::from_mins(1);
 
-/// Maximum wait for the permit to run, so that a hanging service delays the others by no more than this.
+/// Maximum time that a service waits for its turn to decide, so that a hanging service delays the others by no more
+/// than this.
 const TURN_WAIT_MAX: Duration = Duration::from_secs(5);
 
 pub(super) struct DistrictActor;
@@ -48,10 +49,10 @@ pub(super) struct Assignment {
     pub(super) definition: Definition,
     /// The name of the service's twin: `{district}/{service}`.
     pub(super) name: String,
-    /// The log entry after which the service starts reading if it has no stored cursor.
+    /// The log entry after which the service starts reading if it has no stored log position.
     pub(super) start: LogIndex,
-    /// Whether the service is quarantined. If so, it takes no step until it has made a decision, so that a service
-    /// whose decisions keep failing does not appear to be running.
+    /// Whether the service is quarantined after repeated crashes. If so, it commits nothing until it has made a
+    /// decision, so that a service whose decisions keep failing does not appear to be running.
     pub(super) is_quarantined: bool,
     /// Number of batches that were sent to the actor and are not yet processed.
     pub(super) mailbox: Arc<AtomicUsize>,
@@ -173,7 +174,8 @@ impl Running {
     }
 }
 
-/// Panics if a setting of the service has the poison value of a drill. See [`crate::CityConfig::poison`].
+/// Panics if a setting of the service has the special value with which a failure drill provokes a crash. See
+/// [`crate::CityConfig::poison`].
 fn panic_if_poisoned(ctx: ServiceContext<'_>, service: &str, poison: Option<f64>) {
     let Some(poison) = poison else { return };
     let Some(twin) = ctx.state.device_named(service) else { return };

@@ -14,8 +14,9 @@ const CATCH_UP: Duration = Duration::from_mins(15);
 /// replay old readings.
 const TURNED_BACK: Duration = Duration::from_hours(6);
 
-/// How long all observations must be older than `TURNED_BACK` before event time is reset. If event time is close to the
-/// clock, [`UNOBSERVED_MAX`] applies instead, since device clocks may be wrong and gateways may send buffered readings.
+/// Event time is reset once only very old readings (see `TURNED_BACK`) have arrived for this long. If event time is
+/// close to the clock, [`UNOBSERVED_MAX`] applies instead, since device clocks may be wrong and gateways may send
+/// buffered readings.
 const TURNED_BACK_FOR: Duration = Duration::from_mins(1);
 
 /// Readings that arrive with a longer delay than this are treated as a replay. In a replay, event time only advances
@@ -42,7 +43,8 @@ pub(super) struct EventTime {
     last_arrival: Time,
     /// The clock time since which all observations have been old enough to suggest that time was turned back.
     old_since: Option<Time>,
-    /// The size of an unconfirmed clock jump that the devices have not followed. Event time ignores it.
+    /// How far the cluster's clock has jumped ahead without the devices following, while that jump is still in doubt.
+    /// Event time ignores it.
     skipped: Duration,
 }
 
@@ -72,7 +74,7 @@ impl EventTime {
         time
     }
 
-    /// Whether a service that is behind has to decide before it processes this observation.
+    /// Whether a service that is catching up on old readings has to decide before it processes one made at `observed`.
     pub(super) fn completes_period(&self, observed: Time) -> bool {
         let begin = observed.floor(self.period);
         let is_new = self.observed.is_some_and(|known| begin > known.floor(self.period));
@@ -100,8 +102,8 @@ impl EventTime {
         }
     }
 
-    /// Advances event time with the clock if all live devices are silent. A clock jump is not followed until it is
-    /// confirmed.
+    /// Advances event time with the clock if all live devices are silent. A jump of the clock is not followed until the
+    /// cluster has confirmed that the new time is right.
     pub(super) fn pass_silence(&mut self, clock: Time, confirmed: Time) {
         let Some(delay) = self.live_delay else { return };
         if clock.since(self.last_arrival) < SILENCE_MAX {

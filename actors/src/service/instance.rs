@@ -33,7 +33,7 @@ const GUARD_INTERVAL: Duration = Duration::from_secs(10);
 /// once.
 const SETTINGS_WAIT_MAX: Duration = Duration::from_secs(10);
 
-/// What the next step commits.
+/// The results of a service that wait to be committed to the shard in its next step.
 #[derive(Default)]
 struct Pending {
     desired: Vec<DesiredChange>,
@@ -72,7 +72,8 @@ pub(super) struct Instance {
     is_importing: bool,
     /// Number of readings that the service has processed.
     readings: u64,
-    /// The cursor of the last committed step. The shard accepts the next step only if it still has this cursor.
+    /// The log position that the service's last committed step recorded. The shard accepts the next step only if it
+    /// still has this position, so an outdated actor cannot commit.
     stored: Option<LogPosition>,
     stored_at: Time,
     /// When the service's required inputs were last checked.
@@ -81,13 +82,14 @@ pub(super) struct Instance {
     seen: LogPosition,
     pending: Pending,
     problems: Problems,
-    /// Whether the last step failed, for example because the shard refused it.
+    /// Whether the service's last attempt to commit a step failed, for example because the shard refused it.
     has_failed: bool,
     /// Whether the service has reported its status since its devices last changed.
     has_current_status: bool,
     /// Hash of the settings with which the service last decided.
     settings_hash: Option<u64>,
-    /// Whether the last decision was in a baseline block of a trial, in which the previous control runs for comparison.
+    /// Whether the last decision was in a trial's baseline block: a stretch of time in which the devices run under
+    /// their previous control, for comparison.
     has_run_baseline: bool,
     trial: InstanceTrial,
 }
@@ -135,8 +137,8 @@ impl Instance {
             && self.mode(ctx) == Mode::Automatic
     }
 
-    /// Releases devices whose required inputs have failed, without waiting for the next decision. This only applies to
-    /// services with a period of more than a minute.
+    /// Stops controlling the devices whose required inputs have failed, without waiting for the next decision. This
+    /// only applies to services with a period of more than a minute.
     fn guard(&mut self, ctx: ServiceContext<'_>, clock: Time) {
         let Some(now) = self.time.live() else { return };
         if !self.is_guard_due(ctx, clock) {
@@ -144,7 +146,8 @@ impl Instance {
         }
         self.guarded_at = clock;
         let decisions = self.run(ctx, now, Duration::ZERO, |controller, ctx| controller.release_faulty(ctx));
-        // A service that has not steered yet has nothing to release, but its problem is reported at once, too.
+        // A service that controls no device yet has nothing to hand back, but its failed input is still reported at
+        // once.
         let has_first_problem = !decisions.problems.is_empty() && !self.problems.has_standing();
         if has_first_problem || !decisions.desired.is_empty() {
             self.problems.add_standing(&decisions.problems);

@@ -139,7 +139,8 @@ impl<'a> ListedTwins<'a> {
         Self { twins, catalog, service, by_name, by_kind }
     }
 
-    /// Returns the value of a record's text attribute, or its default, or an empty string if there is neither.
+    /// Returns the value of a text attribute of the record `id`, or the attribute's default, or an empty string if
+    /// there is neither.
     pub(crate) fn content(&self, id: TwinId, attribute: &str) -> &str {
         self.kind(id).map_or("", |kind| self.twin(id).content(kind, attribute))
     }

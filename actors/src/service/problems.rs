@@ -38,7 +38,7 @@ pub(super) struct Problems {
     /// The ongoing problems that the service reported in its last decision.
     #[prost(string, tag = "1")]
     standing: String,
-    /// The text of each loss, with the time until which it is reported, in microseconds since 1970.
+    /// A message for each loss of data, with the time until which it is reported, in microseconds since 1970.
     #[prost(btree_map = "string, sint64", tag = "2")]
     losses: BTreeMap<String, i64>,
 }
@@ -147,13 +147,13 @@ pub(crate) fn conditions(
     silence.into_iter().chain(problem).chain(refused.map(|text| condition("service_refused", "medium", text)))
 }
 
-/// The condition `service_failed`, if the twin of a service has it.
+/// Returns the alarm condition `service_failed`, if it applies to this twin of a service.
 pub(crate) fn failure(kind: &Kind, twin: TwinRef<'_>, now: Timestamp) -> Option<message::Condition> {
     conditions(kind, twin, now).next().filter(|condition| condition.rule == FAILED)
 }
 
-/// Returns the failure condition for an external service whose program has stopped taking steps. The severity is lower
-/// if the service only advises.
+/// Returns the alarm condition for an external service whose program has stopped committing steps. The severity is
+/// lower if the service only advises.
 fn silence(kind: &Kind, twin: TwinRef<'_>, now: Timestamp) -> Option<message::Condition> {
     let record = twin.state.service(twin.name())?;
     if !record.is_silent(now.0) || is_built_in_service(&kind.name) {

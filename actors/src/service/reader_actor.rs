@@ -31,7 +31,8 @@ use crate::supervision::{ActorStatus, Restarts};
 /// Maximum number of entries in one read of the feed.
 const ENTRIES_MAX: usize = 64;
 
-/// Maximum length of a turn. Each actor gets a batch at least this often, so that due steps are stored.
+/// Maximum time spent reading the feed before every service's actor gets a batch. A batch also prompts the actor to
+/// store its state, if that is due.
 const TURN_MAX: Duration = Duration::from_secs(1);
 
 /// If the feed returns no entry within this time, the current burst of entries has ended. It is long enough to read
@@ -71,7 +72,7 @@ pub(crate) struct Reading {
     children: BTreeMap<InstanceId, Child>,
     /// The permit that lets one service of the shard decide at a time. See [`Assignment`].
     turn: Arc<Semaphore>,
-    /// When an instance last entered a new period.
+    /// When any service instance last entered a new decision period.
     new_period: Instant,
     /// When all actors last got a batch.
     sent_to_all: Instant,
@@ -160,7 +161,8 @@ impl Actor for ReaderActor {
 }
 
 impl Reading {
-    /// Reads the feed for one turn. Returns `false` if the replica has stopped.
+    /// Reads the feed until no more entries arrive, or `TURN_MAX` has passed. Returns `false` if the replica has
+    /// stopped.
     async fn read(&mut self) -> bool {
         if self.router.backlog() >= BACKLOG_MAX {
             sleep(BURST_GAP).await;
@@ -255,8 +257,8 @@ impl Reading {
     fn skip(&mut self, error: &FeedError) {
         tracing::warn!(shard = %self.ctx.handle.id(), %error, "services skip unreadable entries");
         let (index, is_loss) = match error {
-            // Missing entries before the first read are no loss, since a log that was restored from a backup lacks the
-            // entries since the last step.
+            // Entries that are missing before the first read are not reported as lost. A log that was restored from a
+            // backup always lacks the entries since the services last stored their state.
             FeedError::Gone { first, .. } => (LogIndex(first.0 - 1), self.has_read),
             _ => (self.ctx.handle.applied(), true),
         };
@@ -344,8 +346,8 @@ impl Reading {
             child.restarts.on_failure(reason, self.ctx.now(), self.ctx.random());
             tracing::warn!(service = self.router.name(id), reason, "a service's actor failed");
         } else if !self.router.is_needed(id) {
-            // If the service is still needed, a new device has arrived meanwhile. Its entry then stays, so that the
-            // next turn restarts it.
+            // If the service is still needed, a new device has arrived meanwhile. The service then stays in `children`,
+            // so that the reader starts its actor again.
             self.children.remove(&id);
         }
     }

@@ -34,8 +34,8 @@ pub use program::{Advice, Program, Turn};
 /// by a wrong date, is then replayed quickly.
 const GAP_SHARE: f64 = 0.01;
 
-/// During a gap in the readings, a district service that counts no gain runs only this often, which is enough to notice
-/// that its inputs are stale.
+/// During a gap in the readings, a district service runs only this often, which is enough to notice that its inputs are
+/// stale. Services that count a saving (gain), such as energy, are not slowed down.
 const IDLE_PERIOD: Duration = Duration::from_hours(1);
 
 /// Maximum number of readings in one log entry. Even with the longest texts, this many stay below the size limit of an
@@ -60,7 +60,8 @@ pub struct Replay {
     city_services: Vec<CityService>,
     external: Option<ExternalService>,
     step: Duration,
-    /// The readings of the current step that are not yet submitted. Their `base_us` is the start of the step.
+    /// The readings of the current time step that are not yet submitted. Their `base_us` is the start of that time
+    /// step.
     waiting: message::Readings,
     journal: Journal,
 }
@@ -144,16 +145,16 @@ impl Replay {
         Ok(())
     }
 
-    /// Runs the steps in the gap before the `next` reading. The last step is just before that reading, so that an alarm
-    /// about the previous value gets the longest possible time for its delay.
+    /// Runs the services and alarms through the gap before the `next` reading. They run one last time just before that
+    /// reading, so that an alarm about the previous value gets the longest possible time for its delay to pass.
     fn wait_until(&mut self, next: Time) -> Result<(), Failure> {
         let gap_begin = self.shard.now;
         let end = Time(next.0 - 1);
         while next.since(self.shard.now) > self.step / 2 {
             let step = self.step.max(self.shard.now.since(gap_begin).mul_f64(GAP_SHARE));
             self.shard.now = self.shard.now.plus_seconds(step.as_secs_f64()).min(end);
-            // Skip the external program in the last step, since it would otherwise take two steps at almost the same
-            // time.
+            // Skip the external program in the final run just before the reading, since it would otherwise run twice at
+            // almost the same time.
             if self.shard.now == end { self.run_built_in()? } else { self.run()? }
         }
         Ok(())

@@ -52,7 +52,7 @@ pub(super) enum Event {
         observed: Time,
         is_imported: bool,
     },
-    /// A reading of good quality, of a counter that the service's trial measures.
+    /// A meter reading of good quality that is needed by a trial, which measures how much the service saves.
     Metered {
         device: DeviceNumber,
         attribute: &'static str,
@@ -94,8 +94,8 @@ struct District {
     members: Arc<Members>,
     /// The route to each service's instance in this district, indexed like the router's `services`.
     routes: Vec<Option<Route>>,
-    /// For each service, the log entry after which its instance starts if it has no stored cursor. That is the entry
-    /// that registered its first device or retired its twin.
+    /// For each service, the log entry after which its instance starts reading if it has no stored log position. That
+    /// is the entry that registered its first device or retired its twin.
     origins: Vec<LogIndex>,
 }
 
@@ -103,12 +103,13 @@ struct Route {
     /// The position up to which the instance already has the entries. Only later entries are routed to it.
     after: LogPosition,
     events: Vec<(LogIndex, Event)>,
-    /// The start of the period of the last [`Event::Observed`] in `events`.
+    /// The start of the service's decision period in which the last [`Event::Observed`] in `events` falls.
     listed_period: Option<Time>,
-    /// The start of the period of the last observation. Unlike `listed_period`, it is kept when the events are taken.
+    /// The start of the decision period in which the last routed reading falls. Unlike `listed_period`, it is kept when
+    /// the events are taken.
     last_period: Option<Time>,
-    /// Whether the instance may have to decide, because the route is new or `events` has an observation in a different
-    /// period than the previous one.
+    /// Whether the service instance may have to decide now. That is so if it has just started, or if `events` has a
+    /// reading from a different decision period than the reading before.
     may_decide: bool,
     latest_period: Time,
 }
@@ -216,8 +217,9 @@ impl Router {
         runs_with(self.definition(id), &self.districts[id.district].members)
     }
 
-    /// Whether the built-in service must not run, because the town has its own kind under the name of the service or
-    /// under the names of all kinds that would start it here.
+    /// Whether the built-in service must not run, because the town has defined its own kinds in place of built-in ones.
+    /// That applies if it has replaced the service's kind, or every device kind that would start the service in this
+    /// district.
     pub(super) fn has_only_own_kinds(&self, id: InstanceId, catalog: &Catalog) -> bool {
         let members = &self.districts[id.district].members;
         let mut kinds = self.definition(id).runs_with.iter().filter(|kind| members.contains_key(**kind));
@@ -240,12 +242,12 @@ impl Router {
         self.route_from_cursor(id, state, read);
     }
 
-    /// Starts routing at the instance's stored cursor. `read` is the index up to which the log has been read. An
-    /// instance that has been stalled for long starts there instead.
+    /// Starts routing entries to the instance from its stored log position. An instance that has been stalled for a
+    /// long time skips ahead to `read` instead, the index up to which the log has been read.
     fn route_from_cursor(&mut self, id: InstanceId, state: &ShardState, read: LogIndex) {
         self.suspend(id);
         let is_far_back = |index: u64| read.0.saturating_sub(index) > STALLED_ENTRIES_MAX;
-        // The record of a service whose first step has failed has no cursor yet.
+        // A service whose very first commit has failed has a record, but no log position (cursor) in it yet.
         let cursor = if let Some(record) = state.service(&self.name(id)).filter(|record| record.cursor.index > 0) {
             let idle = Time(state.time().0).since(Time(record.stepped_us));
             if record.stepped_us > 0 && idle > STALLED_AFTER && is_far_back(record.cursor.index) {

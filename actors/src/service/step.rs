@@ -1,4 +1,4 @@
-//! Turns the decisions of a service into the parts of a step.
+//! Turns the decisions of a service into a step, the request that commits them to the shard.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -60,7 +60,7 @@ pub(super) fn with_desired(changes: impl IntoIterator<Item = DesiredChange>) -> 
     step
 }
 
-/// Returns the last patch if it has the same twin and hold time, and otherwise appends a new one.
+/// Returns the last patch if it is for the same twin and has the same duration, and otherwise appends a new one.
 fn patch_of(patches: &mut Vec<PatchDesired>, name: String, for_ms: u64) -> &mut PatchDesired {
     if patches.last().is_none_or(|last| last.name != name || last.for_ms != for_ms) {
         patches.push(PatchDesired { name, for_ms, ..Default::default() });

@@ -1,5 +1,5 @@
-//! Runs the trial of one service instance: finds the trial's record, lets [`RunningTrial`] count each period, and
-//! reports the results to the record. Pure.
+//! Runs the trial of one service instance, which measures its saving against the previous control. Finds the trial's
+//! record, lets [`RunningTrial`] count each period, and reports the results to the record. Pure.
 //!
 //! The trial's ledger is part of the instance's stored state, so each period and each reading counts exactly once.
 
@@ -53,7 +53,8 @@ impl InstanceTrial {
         self.0.is_some()
     }
 
-    /// Whether `now` is in a baseline block, in which the previous control runs, and the trial has not been stopped.
+    /// Whether the trial lets the devices run under their previous control at `now`, for comparison. A stopped trial
+    /// never does.
     pub(super) fn runs_baseline(&self, now: Time, state: &ShardState) -> bool {
         let Some(trial) = &self.0 else { return false };
         trial.runs_baseline(now) && state.device_named(&trial.ledger.record).is_some_and(trials::is_active)
@@ -72,8 +73,8 @@ impl InstanceTrial {
         self.0.as_ref().map(|trial| trial.problems(decisions)).unwrap_or_default()
     }
 
-    /// Counts a period, starting or dropping the trial as needed. Returns the derived values that have to be written to
-    /// the trial's record.
+    /// Adds a decision period to the trial's results, starting or dropping the trial as needed. Returns the derived
+    /// values that have to be written to the trial's record.
     pub(super) fn count(&mut self, period: DecidedPeriod<'_>, ctx: ServiceContext<'_>) -> Derived {
         let known = self.0.take();
         self.0 = continued(known, period, ctx);
@@ -84,7 +85,7 @@ impl InstanceTrial {
     }
 }
 
-/// Counts `period` in the service's active trial, and returns that trial. Returns `None` if there is none.
+/// Adds `period` to the results of the service's active trial, and returns that trial. Returns `None` if there is none.
 fn continued(known: Option<RunningTrial>, period: DecidedPeriod<'_>, ctx: ServiceContext<'_>) -> Option<RunningTrial> {
     let ServiceContext { state, catalog, time_zone, forecast, confirmed } = ctx;
     let DecidedPeriod { service, definition, .. } = period;

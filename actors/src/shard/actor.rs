@@ -49,8 +49,8 @@ pub(crate) enum ShardMessage {
     },
 }
 
-/// The actor of a led shard. It beats its pulse on every message, including the regular sweeps, so that a hang can be
-/// detected.
+/// The actor of a shard that this node leads. It signals a heartbeat (pulse) on every message, including its regular
+/// timer messages, so that a hang can be detected.
 pub(crate) struct ShardActor(pub(crate) Pulse);
 
 pub(crate) struct Leading {
@@ -60,7 +60,7 @@ pub(crate) struct Leading {
     /// The timer that closes the open batch.
     linger: Option<AbortHandle>,
     time: ShardTime,
-    /// Counts sweeps that panicked.
+    /// Counts the panics during sweeps, the regular checks for what has expired, so that they are not all reported.
     recurrences: Recurrences,
     devices: Devices,
     services: Services,

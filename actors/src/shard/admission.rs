@@ -153,8 +153,8 @@ impl Admission {
     ) -> Option<Permit> {
         let permit = self.admit(criticality, bytes, now);
         if permit.is_none() && origin == RequestOrigin::Stream && criticality == Criticality::High {
-            // Let a stream's other requests use the share of readings too, since that share is useless to a stream that
-            // cannot reopen.
+            // Let a stream's control requests, such as opening it, also use the inbox capacity that is reserved for
+            // readings. That capacity is useless to a stream that cannot reopen.
             return self.admit(Criticality::Normal, bytes, now);
         }
         permit

@@ -58,7 +58,8 @@ impl Defect {
         Self { work, panic, devices: Vec::new(), recurs: false }
     }
 
-    /// Describes a panic in a sweep. Such a panic delays the expiry of commands and streams.
+    /// Describes a panic in a sweep, the regular check for what has expired. Such a panic delays the expiry of commands
+    /// and streams.
     pub(crate) fn of_sweep(panic: String) -> Self {
         Self { work: "the sweep of what is due".to_owned(), panic, devices: Vec::new(), recurs: true }
     }

@@ -36,8 +36,8 @@ impl ShardContext {
         }
         let is_held = self.city.catalog.borrow().holds_orders;
         let outcomes = if is_held {
-            // After a restore, orders are held and nothing is sent. The device actors keep retrying, so they deliver
-            // soon after the restore is confirmed.
+            // After a restore, nothing is sent to devices until an operator confirms the restore. The device actors
+            // keep retrying, so they deliver soon after that.
             Vec::new()
         } else {
             self.send_deliveries(node, deliveries).await

@@ -11,8 +11,8 @@ use kvarter_trace::{Span, SpanKind, is_sampled};
 
 use crate::{CommandState, DeviceNumber, ShardState, TwinRef, message};
 
-/// Up to this many spans of desired values are checked after every commit. If there are more, they are checked only at
-/// each sweep, so that they do not slow down commits.
+/// Up to this many open trace spans of desired values are checked for completion after every commit. If there are more,
+/// they are checked only on the shard's regular timer, so that they do not slow down commits.
 const CHECKED_AT_COMMIT_MAX: usize = 8;
 
 #[derive(Default)]

@@ -122,8 +122,8 @@ impl Devices {
         self.run(actions);
     }
 
-    /// Sends the release of a desired value once, without retries. If it is lost, the device keeps the value until the
-    /// end time that it was given.
+    /// Sends a release, the notice that a desired value has ended, once and without retries. If it is lost, the device
+    /// keeps the value until the end time that it was given.
     pub(crate) fn send_release(&mut self, device: DeviceNumber, release: message::Release) {
         let view = self.ctx.handle.view::<ShardState>();
         let Some(twin) = view.state.device(device) else { return };
@@ -212,8 +212,8 @@ impl Devices {
             if let message::delivery::Delivery::Desired(desired) = &mut delivery {
                 self.spans.desired_traceparent(device).clone_into(&mut desired.traceparent);
             }
-            // Also send the desired values to the device's other gateways that keep holds. Without these renewals, they
-            // would let the holds expire.
+            // Also send the desired values to those of the device's other gateways that track their end times
+            // themselves. Without these renewals, they would let the values expire.
             let twin = view.state.device(device).filter(|_| subject == Subject::Desired);
             let keeping = twin.into_iter().flat_map(TwinRef::sessions_keeping_holds);
             for (stream, record) in keeping.filter(|(stream, _)| *stream != session.stream) {

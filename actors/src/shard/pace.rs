@@ -15,12 +15,12 @@ use tokio::time::Instant;
 /// delay (linger).
 const REST_LINGERS: u32 = 5;
 
-/// Time between two ticks, as a multiple of the batching delay (linger). It equals two rests, which is how long the
-/// readings of a busy stream would wait without ticks.
+/// Time between two ticks (the moments at which busy gateway streams send their readings), as a multiple of the
+/// batching delay. It is twice `REST_LINGERS`, which is how long those readings would wait without ticks.
 const TICK_LINGERS: u32 = 2 * REST_LINGERS;
 
-/// After this many consecutive ticks, the shard expects another one. A simulation that runs in lock step stays below
-/// this number.
+/// Once readings have arrived on this many consecutive ticks, the shard expects more on the next tick. A simulation
+/// that runs in lock step with the cluster stays below this number.
 const STEADY_TICKS_MIN: u32 = 5;
 
 /// Returns the time between two ticks, at which busy gateway streams send their readings. Zero means that there are no
@@ -32,11 +32,13 @@ pub(crate) fn tick_period(linger: Duration) -> Duration {
 /// How long work may wait in an open batch. The most urgent work in a batch determines when it is closed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Urgency {
-    /// The work may wait for the next expected tick.
+    /// The work may wait for the next tick, when gateway streams are expected to send readings whose log entry it can
+    /// share.
     Background,
     /// The work may wait until the pause after the last batch has ended.
     Calm,
-    /// The work consists of readings sent on a tick, and waits only for the other readings of that tick.
+    /// The work consists of readings that a stream sent on a tick, the moment at which all busy streams send. It waits
+    /// only for the other readings of that tick.
     OnTick,
     /// The work waits only for the short batching delay that follows a busy batch.
     Urgent,
@@ -58,9 +60,9 @@ pub(super) struct Pace {
     pause: Option<(Pause, Instant)>,
     /// When to close the batch of the current tick, after its readings have had time to arrive.
     tick_closes: Option<Instant>,
-    /// The time after which the next tick counts as missed.
+    /// If no readings have arrived on a new tick by this time, the streams no longer count as sending regularly.
     tick_overdue: Option<Instant>,
-    /// Number of consecutive ticks so far.
+    /// Number of consecutive ticks on which readings have arrived so far.
     ticks: u32,
 }
 
@@ -70,7 +72,7 @@ impl Pace {
         Self { linger, pause: None, tick_closes: None, tick_overdue: None, ticks: 0 }
     }
 
-    /// Records that readings sent on a tick have arrived.
+    /// Records that readings have arrived which were sent on a tick, the moment at which all busy gateway streams send.
     pub(super) fn on_tick(&mut self, now: Instant) {
         if self.tick_closes.is_some() {
             return;

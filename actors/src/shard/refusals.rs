@@ -14,8 +14,8 @@ use crate::shard::admission::RequestOrigin;
 /// of this time.
 const INTERVAL: Duration = Duration::from_millis(1);
 
-/// Maximum retry delay on top of the minimum delay. When all slots within this time are taken, further retries get a
-/// random time within it.
+/// Maximum retry delay on top of the minimum delay. When all retry times within this span are assigned, further retries
+/// get a random time within it.
 const AWAY_MAX: Duration = Duration::from_secs(5);
 
 /// The refusals of a node since it started.

@@ -56,7 +56,7 @@ impl Services {
     /// shard.
     pub(crate) fn tick(&mut self) {
         let meta = self.ctx.city.cluster.meta();
-        // Nodes with older releases cannot apply the facts of a service's step.
+        // Start no service yet, since nodes with older releases could not apply the log entries that services write.
         if meta.version() < PRIORITY_ARRAYS_VERSION {
             return;
         }

@@ -25,8 +25,8 @@ use crate::supervision::ActorState;
 /// An actor without work is kept for this long, since work for a device often comes in pairs.
 const IDLE_MAX_US: i64 = 5 * SECOND_US;
 
-/// Maximum number of waiting devices that get an actor in one tick. Starting more would keep the node's threads from
-/// serving connections for too long.
+/// Maximum number of waiting devices that get an actor in one call of `tick`. Starting more would keep the node's
+/// threads from serving connections for too long.
 const TICK_ACTIVATIONS_MAX: usize = 2_500;
 
 const RESTART_BACKOFF: Backoff = Backoff { first: Duration::from_secs(1), max: Duration::from_secs(60) };

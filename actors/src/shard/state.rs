@@ -34,7 +34,7 @@ use batch::Batch;
 /// Delay before `LeadershipBegan` is proposed again after a proposal with an unknown outcome.
 const BEGIN_RETRY: Duration = Duration::from_millis(200);
 
-/// Maximum number of facts from one sweep, so that a batch of expiries stays small.
+/// Maximum number of facts from one sweep (the regular check for what has expired), so that its batch stays small.
 const SWEEP_FACTS_MAX: usize = 1_000;
 
 /// Interval of the search for devices whose service is gone, and for personal data that has no expiry time.
@@ -65,7 +65,8 @@ pub(crate) struct Submission<T> {
 #[derive(Debug)]
 pub(crate) enum Answer {
     Reply(Reply),
-    /// The answer to a record of deliveries, which needs no reply.
+    /// The answer to `Work::Delivered`, which records that commands have reached their devices' connections and needs
+    /// no reply.
     Noted,
     /// The work was certainly not applied, because this node is not the shard's leader or cannot commit. The work is
     /// handed back.
@@ -105,8 +106,8 @@ pub(crate) enum Action<T> {
     /// Propose `payload` as a log entry, and send `Committed` with the outcome.
     Propose {
         payload: Bytes,
-        /// Whether the entry holds the readings of a tick. Other shards then propose too, and it may wait to share a
-        /// disk sync with them.
+        /// Whether the entry holds readings that were sent on a tick, the moment at which all busy streams send. Other
+        /// shards then propose too, so the entry may wait to share a disk sync with theirs.
         is_on_tick: bool,
         /// The sampled traces that wait for the entry.
         traceparents: Vec<String>,
@@ -132,7 +133,8 @@ pub(crate) struct DecisionContext<'a> {
     pub(crate) limits: &'a Limits,
     /// The shard's current time. If the state's time is later, that is used instead.
     pub(crate) now: Timestamp,
-    /// The confirmed time, which ignores unconfirmed clock jumps. Only data that was due by this time may be deleted.
+    /// The current time, ignoring any jump of the clocks that is still in doubt. Only data that was due by this time
+    /// may be deleted.
     pub(crate) confirmed: Timestamp,
     /// The cluster's time, if the shard's time is ahead and must be turned back to it. That requires starting a new
     /// leadership.
@@ -175,10 +177,10 @@ pub(crate) struct WritePath<T> {
     /// Time of the last search for devices whose service is gone.
     searched_us: i64,
     holders: Holders,
-    /// Whether the last search for abandoned devices or unlimited personal data found something that no sweep has
-    /// handled yet. Sweeps repeat the search only then, since it may read all twins.
+    /// Whether the last search found devices whose service is gone, or personal data without an expiry time, that have
+    /// not been dealt with yet. The regular expiry sweep repeats the search only then, since it may read all twins.
     has_found: bool,
-    /// Whether the last sweep panicked.
+    /// Whether the last sweep for expired commands, values and streams panicked.
     has_sweep_failed: bool,
     is_deposed: bool,
     /// The actions collected during the current call of `step`.
@@ -217,7 +219,8 @@ impl<T> WritePath<T> {
             Event::GatherOver | Event::LingerOver => {}
             Event::Committed(outcome) => self.finish(outcome, ctx),
             Event::Confirmed(outcome) => {
-                // The batch had no facts, so after a failed confirmation it was certainly not applied.
+                // The batch wrote nothing to the log. So if the leadership could not be confirmed, its requests were
+                // certainly not applied.
                 let outcome = outcome.map(|()| LogIndex::default()).map_err(|_lost| Loss::NotLeader);
                 self.finish(outcome, ctx);
             }

@@ -1,5 +1,5 @@
-//! Backups of a whole town, and restores. Start at [`take`] and [`Recovery`]. The reasons are in
-//! `node/docs/decisions/backup.md`.
+//! Backups and restores of a whole town, which is one installation that keeps its id across restores. Start at [`take`]
+//! and [`Recovery`]. The reasons are in `node/docs/decisions/backup.md`.
 //!
 //! A backup is a `manifest` that refers to pieces of each shard's `state`, and to lists of `files`. The files are the
 //! history, the audit log, the portal's store and settings, and are copied from their `sources`. Everything is stored

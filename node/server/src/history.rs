@@ -75,7 +75,7 @@ struct Inner {
     long_joins: Semaphore,
     /// Since when all copies to the object store have been failing, or `None` if the last one succeeded.
     failing_since: Mutex<Option<Instant>>,
-    /// Whether the destination for copies of history belongs to another town.
+    /// Whether the store to which history files are copied belongs to another installation (town).
     is_place_foreign: std::sync::atomic::AtomicBool,
 }
 

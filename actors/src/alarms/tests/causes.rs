@@ -3,7 +3,7 @@
 use super::*;
 use crate::message::{ConditionSubject, Point};
 
-/// A condition about a `device` that was last alive at `alive_s`.
+/// Returns an alarm condition about a `device` whose last sign of life was `alive_s` seconds after the test's start.
 fn about(rule: &str, cause: &str, device: &str, alive_s: i64) -> Condition {
     let subject = ConditionSubject {
         name: device.to_owned(),

@@ -76,7 +76,7 @@ fn departures(state: &ShardState, after: Option<LogIndex>) -> impl Iterator<Item
 type Announced = BTreeSet<(u32, bytes::Bytes)>;
 
 /// Notifies gateways of the new names of moved devices. Without this notice, a device that is not reporting would get
-/// no orders until its next reading.
+/// no commands or desired values until its next reading.
 async fn announce(ctx: &ShardContext, epoch: u64, due: BTreeMap<NodeId, Vec<Delivery>>, announced: &mut Announced) {
     for (node, notices) in due {
         for notices in notices.chunks(STEP_DEVICES_MAX) {
@@ -114,8 +114,9 @@ fn notices(state: &ShardState, after: Option<LogIndex>, announced: &Announced) -
     notices
 }
 
-/// After a restore, settles this shard's arrivals at their source shards again, and then removes the shard's marker
-/// document from the meta group. Orders are held until every restored shard has done so.
+/// After a restore, notifies the source shards again of the devices that have moved to this shard, since their backups
+/// may be older. Then records in the meta group that this shard is done. No commands or desired values are sent until
+/// every restored shard has done so.
 async fn reconcile_restore(ctx: &ShardContext, city: &City) {
     let shard = ctx.handle.id();
     let key = recovery::pending_moves(shard);

@@ -29,8 +29,8 @@ impl<'a> Gateways<'a> {
         Self { state: reader.state, now_us: reader.now.0, lags_us, known: BTreeMap::new() }
     }
 
-    /// Loads the gateways of a memo. Returns `false` if a gateway has since changed in a way that affects the states of
-    /// its devices.
+    /// Loads the gateways as they were at the caller's previous read of the map. Returns `false` if a gateway has since
+    /// changed in a way that affects the states of its devices.
     pub(super) fn resume(&mut self, gateways: &[MapGateway]) -> bool {
         self.known = gateways.iter().map(|known| (StreamId::from_message(&known.stream), known.clone())).collect();
         self.known.iter().all(|(id, known)| {
@@ -95,7 +95,7 @@ impl MapGateway {
     }
 
     /// Returns whether the clock is past `deadline_us`, after which a device counts as silent. Also records the
-    /// deadline, so that the memo becomes invalid when the answer changes.
+    /// deadline, so that the whole map page is read again once this result changes.
     pub(super) fn has_passed(&mut self, deadline_us: i64, clock_us: i64) -> bool {
         let has_passed = clock_us > deadline_us;
         if has_passed {

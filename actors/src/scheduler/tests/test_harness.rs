@@ -110,8 +110,8 @@ impl Town {
         }
     }
 
-    /// Runs the shards' sweep first, as can happen in a real shard, and then commits the planners' steps until none is
-    /// left.
+    /// Lets the shards expire due values before the planners run, as can happen in a real shard. Then commits the
+    /// planners' changes until none is left.
     pub(super) fn settle(&mut self) {
         self.sweep();
         // Two rounds are needed: one planner asks for a sensor of the other shard, reads it, and then reports the

@@ -13,7 +13,7 @@ use crate::message::shard_request::Request;
 
 const DOWNTIMES_S: [f64; 4] = [3.0, 45.0, 600.0, 6.0 * 3_600.0];
 
-/// On average, a leader is killed once in this many turns. Most turns are close to a switching time.
+/// On average, a leader is killed once in this many runs of the planners. Most runs are close to a switching time.
 const TURNS_PER_KILL: u64 = 16;
 
 #[test]
@@ -32,7 +32,7 @@ struct Year<'a> {
     town: Town,
     /// The times at which the planners get a turn.
     turns: BTreeSet<Time>,
-    /// When the leader was killed, if no new leader has finished a turn since.
+    /// When the leader was killed, if no new leader has finished planning since.
     down_since: Option<Time>,
     found: Vec<Switching>,
     kills: u32,
@@ -48,7 +48,7 @@ impl<'a> Year<'a> {
         town.put(record, &expected.document.encode());
         assert_eq!(town.values, [Some(if expected.is_on_before { 100.0 } else { 0.0 })], "{}", expected.name);
 
-        // Add turns just before each expected switching time, so that switching too early is detected.
+        // Also run the planners just before each expected switching time, so that switching too early is detected.
         let offsets_s: &[f64] = if expected.document.uses_sun() { &[-61.0, -60.0, 0.0, 60.0] } else { &[-1.0, 0.0] };
         let mut turns: BTreeSet<Time> = (YEAR.start.0..YEAR.end.0).step_by(5 * 3_600_000_000).map(Time).collect();
         for switching in &expected.switchings {
@@ -69,7 +69,7 @@ impl<'a> Year<'a> {
         }
     }
 
-    /// Kills the leader. Its last step is either lost, or applied without the planner learning of it.
+    /// Kills the leader. Its last planned changes are either lost, or applied without the planner learning of it.
     fn kill(&mut self, random: u64) {
         let now = self.town.now;
         self.town.deliver_answers(QUAY);
@@ -95,7 +95,7 @@ impl<'a> Year<'a> {
         let down_since = self.down_since.take();
         if down_since.is_some() {
             self.town.fail_over();
-            // A new leader may sweep and plan before it has read the records of the city.
+            // A new leader may expire values and plan before it has read the city-wide schedules from the other shard.
             self.town.is_split = true;
             self.town.settle();
             self.town.is_split = false;
@@ -104,8 +104,8 @@ impl<'a> Year<'a> {
 
         let mut values = self.town.values.split_off(1);
         if down_since.is_some_and(|since| now.since(since).as_secs() >= 60) {
-            // Ignore releases after a downtime, since the value may have expired in the meantime, as it would in the
-            // gateway.
+            // After a downtime, ignore moments at which the device had no value. The value may have expired in the
+            // meantime, as it would in the gateway.
             values.retain(Option::is_some);
         }
         for value in values {

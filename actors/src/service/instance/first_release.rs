@@ -1,7 +1,7 @@
 //! Converts the state that the first release stored for its only service, `lighting`. Pure.
 //!
-//! Only the energy used is kept. The old value for energy saved was defined differently from today's gain, the mode is
-//! stored outside the state, and the rest is read from the twins or learnt again.
+//! Only the energy used is kept. The old value for energy saved was defined differently from today's counted saving
+//! (gain), the mode is stored outside the state, and the rest is read from the twins or learnt again.
 
 use prost::Message;
 

@@ -1,4 +1,5 @@
-//! Determines when a service instance commits a step and what the step contains, and handles its outcome. Pure.
+//! Determines when a service instance commits a step (one atomic write of its decisions and its state) and what the
+//! step contains, and handles its outcome. Pure.
 
 use std::time::Duration;
 
@@ -30,8 +31,8 @@ impl Instance {
             || self.stored.is_none()
             || (self.pending.is_state_changed && age >= CHANGE_INTERVAL)
             || age >= SIGN_INTERVAL;
-        // After a failure, wait for a new decision. A step without one would hide the failure and keep old desired
-        // values alive.
+        // After a failure, commit nothing until the service has decided again. An empty step would count as a sign of
+        // life, which hides the failure and keeps old desired values in force.
         let may_step = !self.has_failed || self.pending.has_period;
         (is_due && may_step).then(|| Request::StepService(Box::new(self.take_step(now))))
     }

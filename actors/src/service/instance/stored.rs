@@ -40,7 +40,8 @@ struct StoredInstance {
     settings_hash: Option<u64>,
     #[prost(message, optional, tag = "7")]
     trial: Option<Ledger>,
-    /// Whether the last decision was in a baseline block of a trial. See [`Instance`].
+    /// Whether the last decision was made while a trial let the devices run under their previous control. See
+    /// [`Instance`].
     #[prost(bool, tag = "8")]
     has_run_baseline: bool,
 }
@@ -64,8 +65,8 @@ pub(crate) fn has_new_settings(twin: TwinRef<'_>, state: &ShardState, catalog: &
 }
 
 impl Instance {
-    /// Restores an instance from the shard's state. If no cursor is stored, the instance starts reading after the log
-    /// entry `start`.
+    /// Restores an instance from the shard's state. If no log position is stored for it, it starts reading after the
+    /// log entry `start`.
     pub(in crate::service) fn new(
         definition: Definition,
         name: String,
@@ -96,7 +97,7 @@ impl Instance {
             problems.add_reset(text::STATE, &error, now);
         }
         let decided = (stored.decided_us != 0).then_some(Time(stored.decided_us));
-        // The record of a service whose first step has failed has no cursor yet.
+        // A service whose very first commit has failed has a record, but no log position (cursor) in it yet.
         let cursor = record.map(|record| record.cursor).filter(|cursor| cursor.index > 0);
         let mut instance = Self {
             time: EventTime::new(definition.period, decided, stored.live_delay_s.map(Duration::from_secs), Time(now.0)),
@@ -124,8 +125,8 @@ impl Instance {
         }
         instance.problems.correct_times(now);
         instance.pending.items.extend(instance.controller.correct_times(Time(now.0)));
-        // A state in the first release's format counts as changed, so that the step that creates the twin also rewrites
-        // the state.
+        // A state in the format of Kvarter's first release counts as changed, so that it is rewritten in the current
+        // format when the service's twin is created.
         instance.pending.is_state_changed =
             is_of_first_release || cursor.is_none() || instance.problems != stored.problems;
         instance
@@ -139,7 +140,8 @@ impl Instance {
             };
             if self.controller.restore_item(TwinId(device.0), item).is_err() {
                 damaged.push(last_part(twin.name()).to_owned());
-                // Mark the damaged item as changed, so that the next step overwrites it and it is reported only once.
+                // Mark the twin's damaged data as changed, so that the next commit overwrites it and the damage is
+                // reported only once.
                 self.pending.items.insert(TwinId(device.0));
             }
         }

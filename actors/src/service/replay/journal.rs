@@ -41,7 +41,7 @@ pub struct Journal {
     pub advice: Vec<Advice>,
     /// Number of readings that the shard rejected, such as those dated before the year 2000.
     pub rejected: usize,
-    /// For each record, the index of its last episode in `alarms` or `orders`.
+    /// For each record of an alarm or a work order, the index of its last episode in `alarms` or `orders`.
     last_of_record: BTreeMap<DeviceNumber, usize>,
     /// The index in `doubts` of each episode that has not ended, by device and attribute.
     open_doubts: BTreeMap<(DeviceNumber, u32), usize>,

@@ -24,7 +24,7 @@ pub struct Turn<'a> {
     pub name: &'a str,
     pub kind: &'a str,
     pub now: Time,
-    /// The log entries since the last turn, for all districts.
+    /// The log entries since the program last ran, for all districts.
     pub entries: &'a [FeedEntry],
     pub inputs: message::TrustedInputsRead,
     pub state: &'a ShardState,
@@ -66,8 +66,8 @@ impl ExternalService {
         Ok(Self { kind: kind.to_owned(), names, program, unread: Vec::new(), advised: BTreeMap::new() })
     }
 
-    /// Gives the service a turn in each district. Fails if the program fails, or if the shard refuses part of a step
-    /// because of a mistake in the program.
+    /// Runs the external program once for each district. Fails if the program fails, or if the shard refuses some of
+    /// its output because of a mistake in the program.
     pub(super) fn run(&mut self, shard: &mut Shard, advice: &mut Vec<Advice>) -> Result<(), Failure> {
         let entries = std::mem::take(&mut self.unread);
         for name in Arc::clone(&self.names).iter() {

@@ -1,4 +1,5 @@
-//! Routes the readings of meters to the instances whose trials measure them. Without a trial, no reading is examined.
+//! Routes meter readings to the service instances that have a trial, which measures their saving with those meters.
+//! Without a trial, no reading is examined.
 
 use std::collections::BTreeSet;
 

@@ -35,8 +35,8 @@ struct Level {
     level: f64,
 }
 
-/// On a reading of `FAULTY`, the test service releases the lamp. On `FAULTY_WITH_SAFE_STATE`, it also sets a different
-/// safe state.
+/// On a reading of `FAULTY`, the test service stops controlling the lamp. On `FAULTY_WITH_SAFE_STATE`, it also sets a
+/// different safe state.
 const FAULTY: f64 = -10.0;
 const FAULTY_WITH_SAFE_STATE: f64 = -11.0;
 

@@ -1,5 +1,5 @@
-//! A map from devices to times, which finds the earliest time without a scan. That matters because a shard may have
-//! 50,000 actors.
+//! A map from devices to times, which finds the earliest time without a scan. A scan would be too slow, since a shard
+//! may have 50,000 actors.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -27,14 +27,14 @@ pub(super) struct Decided {
 pub(super) struct Batch<T> {
     pub(super) decided: Vec<(T, Decided)>,
     sweeps: bool,
-    /// Whether the batch's sweep also searches for abandoned desired values, and for personal data without an expiry
-    /// time.
+    /// Whether this batch's sweep for expired things also searches for desired values whose service is gone, and for
+    /// personal data without an expiry time.
     pub(super) searches: bool,
-    /// Whether the searching sweep reached its limit of facts, so that more may be left to do.
+    /// Whether that search (see `searches`) reached its limit of facts, so that more may be left to do.
     pub(super) is_search_unfinished: bool,
     swept: Vec<Effect>,
     pub(super) begins: Option<Epoch>,
-    /// Whether the batch has the readings of a tick, and no urgent work.
+    /// Whether the batch has readings that were sent on a tick (when all busy streams send), and no urgent work.
     pub(super) is_on_tick: bool,
 }
 
@@ -46,8 +46,8 @@ impl Work {
     }
 
     /// Returns how long this work may wait for a larger batch. Readings of at most normal criticality may be delayed,
-    /// and so may steps that only store a service's state. If a tick is expected, steps of built-in services and
-    /// records of deliveries wait for it.
+    /// and so may requests that only store a service's state. If busy streams are about to send readings
+    /// (`expects_tick`), writes of built-in services and records of deliveries wait for them.
     pub(super) fn urgency(&self, expects_tick: bool) -> Urgency {
         let Self::Request(request) = self else {
             return if expects_tick { Urgency::Background } else { Urgency::Urgent };
@@ -122,8 +122,8 @@ impl<T> Default for Batch<T> {
 }
 
 impl<T> Batch<T> {
-    /// Adds a sweep to the batch. Returns `false` if the sweep panicked and was left out. The flag says whether the
-    /// previous sweep panicked too, in which case the panic hooks have already reported it.
+    /// Adds a sweep, which ends whatever has expired, to the batch. Returns `false` if the sweep panicked and was left
+    /// out. `is_reported` means that the previous sweep panicked too, so the panic hooks have already reported it.
     pub(super) fn sweep<'c>(
         &mut self,
         decider: &mut Decider<'c>,

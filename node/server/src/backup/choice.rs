@@ -1,7 +1,7 @@
 //! Chooses which of the backups in a vault a restore uses. Pure.
 //!
-//! A vault may contain backups of several clusters of one town, since each restore starts a new cluster. Backups taken
-//! by earlier releases may even belong to several towns.
+//! A vault may contain backups of several clusters of one installation (town), since each restore starts a new cluster.
+//! Backups taken by earlier releases may even belong to several towns.
 
 use std::collections::BTreeMap;
 
@@ -15,16 +15,16 @@ use super::{time, timeline};
 pub(super) struct Choice {
     /// For each shard, the backup from which its state is restored. All of them are backups of the same cluster.
     pub(super) shards: BTreeMap<u32, Manifest>,
-    /// That cluster's last backup before the one chosen for the meta group.
+    /// The backup that the same cluster took just before the one from which the meta group is restored.
     pub(super) earlier: Option<Manifest>,
-    /// The last backup of each of the town's clusters, if it is later than the one chosen for the meta group. Oldest
-    /// first.
+    /// Backups taken after the one from which the meta group is restored, oldest first. Each restore starts a new
+    /// cluster, and only the last backup of each cluster is included.
     pub(super) later: Vec<Manifest>,
 }
 
 impl Choice {
-    /// Chooses the backups for the state at `until_us`, or for the latest state. If `town` is not given, it is the town
-    /// of the last backup before that time.
+    /// Chooses the backups for the state at `until_us`, or for the latest state. `town` selects the installation to
+    /// restore, and defaults to that of the last backup before that time.
     pub(super) fn of(manifests: &[Manifest], town: Option<&str>, until_us: Option<i64>) -> anyhow::Result<Self> {
         ensure!(!manifests.is_empty(), "there is no backup");
         let is_of_town = |manifest: &&Manifest| town.is_none_or(|town| manifest.town().starts_with(town));
@@ -33,8 +33,8 @@ impl Choice {
             bail!("there is no backup of that town, only {}", towns(manifests))
         };
         let before = &of_town[..until_us.map_or(of_town.len(), |until_us| count_until(&of_town, until_us))];
-        // Prefer backups of clusters that have run the town. A cluster whose restore was never confirmed may have the
-        // wrong state.
+        // Prefer backups of clusters that have actually controlled the devices. A restored cluster that was still
+        // waiting for an operator's confirmation may have the wrong state.
         let Some(newest) = before.iter().rfind(|manifest| !manifest.holds_orders).or(before.last()) else {
             bail!("no backup reaches back that far: the oldest is of {}", time(oldest_us));
         };
@@ -61,8 +61,9 @@ impl Choice {
         &self.shards[&ShardId::META.0]
     }
 
-    /// Returns the earliest time to which any of the restores went back that separate the cluster of `other` from the
-    /// chosen cluster.
+    /// Returns the time at which the histories of the chosen cluster and the cluster of `other` diverge. Each restore
+    /// goes back to some time, and this is the earliest such time among the restores that only one of the two has been
+    /// through. Returns `None` if they have been through the same restores.
     pub(super) fn parted_us(&self, other: &Manifest) -> Option<i64> {
         let (own, others) = (&self.main().restored_to_us, &other.restored_to_us);
         let shared = own.iter().zip(others).take_while(|(own, other)| own == other).count();
@@ -82,7 +83,8 @@ fn count_until(manifests: &[&Manifest], until_us: i64) -> usize {
 
 /// Returns the first backup after `until_us` from which the shard's state at that time can be reconstructed.
 fn first_reaching<'a>(following: &[&'a Manifest], shard: u32, until_us: i64) -> Option<&'a Manifest> {
-    // The meta group only gains districts and kinds, so its next backup always has everything that the shards need.
+    // Any later backup will do for the meta group. Districts and kinds are only ever added to it, so it has everything
+    // that the shards need.
     let has_begun = |pieces: &Vec<Piece>| {
         shard == ShardId::META.0 || pieces.first().is_some_and(|state| state.began_us <= until_us)
     };
@@ -90,12 +92,12 @@ fn first_reaching<'a>(following: &[&'a Manifest], shard: u32, until_us: i64) -> 
     reaching.find(|manifest| manifest.shards.get(&shard).is_some_and(has_begun))
 }
 
-/// The last backup of each town.
+/// Returns the last backup of each installation (town), by its id.
 pub(super) fn last_of_each_town(manifests: &[Manifest]) -> BTreeMap<&str, &Manifest> {
     manifests.iter().map(|manifest| (manifest.town(), manifest)).collect()
 }
 
-/// Describes each town by the date and size of its last backup, to help an operator recognise it.
+/// Describes each installation (town) by the date and size of its last backup, to help an operator recognise it.
 pub(super) fn towns(manifests: &[Manifest]) -> String {
     let line = |(town, last): (&str, &Manifest)| {
         let bytes: u64 = last.pieces().map(|piece| piece.bytes).sum();

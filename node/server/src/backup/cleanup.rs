@@ -28,7 +28,8 @@ const UNKNOWN_NEEDS: &str = "warning: the files of expired backups stay until ea
 pub(super) enum Sweep {
     Nothing,
     /// Delete only unreferenced objects that were not written within a day of `store_us`, the time by the store's
-    /// clock. Newer ones may belong to a running backup of an earlier release, which sets no marker.
+    /// clock. Newer ones may belong to a running backup of an earlier release, which does not announce itself with a
+    /// marker object.
     Old {
         store_us: i64,
     },
@@ -40,7 +41,8 @@ pub(super) struct Cleanup<'a> {
     pub(super) retention: Retention,
     /// The number of the backup that was just taken. That backup is never deleted.
     pub(super) taken: i64,
-    /// The cluster's confirmed time, against which the age of backups is measured.
+    /// The time against which the age of backups is measured: the cluster's time, ignoring any clock jump that is still
+    /// in doubt.
     pub(super) confirmed_us: i64,
     pub(super) sweep: Sweep,
 }
@@ -84,8 +86,8 @@ impl Cleanup<'_> {
     async fn delete(&self, names: Vec<String>, known: &BTreeSet<i64>) -> anyhow::Result<bool> {
         let vault = self.objects.vault;
         for names in names.chunks(DELETIONS_AT_ONCE) {
-            // Check the markers before the manifests. A backup removes its marker only after writing its manifest, so
-            // it cannot be missed by both checks.
+            // Look for running backups first, and then for new manifests. A backup is marked as running until after it
+            // has written its manifest, so it cannot be missed by both checks.
             if running::is_any_running(vault).await? {
                 return Ok(false);
             }

@@ -1,4 +1,4 @@
-//! Describes what a backup contains and what it lacks, part by part. Pure.
+//! Describes what a backup contains and what it lacks, for each of its parts, such as the state or the history. Pure.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -14,12 +14,12 @@ use super::{Vault, time};
 #[derive(Clone, Debug)]
 pub struct Contents {
     pub town: String,
-    /// The time of the state, microseconds since 1970.
+    /// The point in time that the backed-up state represents, in microseconds since 1970.
     pub time_us: i64,
-    /// The time of the town's oldest backup.
+    /// The time of this installation's oldest backup.
     pub oldest_us: i64,
-    /// The other towns with backups in the same vault, each with the time of its last backup. These backups are never
-    /// deleted.
+    /// The other installations (towns) with backups in the same vault, each with the time of its last backup. These
+    /// backups are never deleted.
     pub other_towns: Vec<(String, i64)>,
     pub is_encrypted: bool,
     /// The size of all parts together.
@@ -30,7 +30,7 @@ pub struct Contents {
 #[derive(Clone, Debug, Serialize)]
 pub struct PartContents {
     pub name: &'static str,
-    /// Whether this part has everything that a restored town needs.
+    /// Whether this part of the backup, such as the history, has everything that a restore needs.
     #[serde(rename = "complete")]
     pub is_complete: bool,
     pub text: String,

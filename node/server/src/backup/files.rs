@@ -40,7 +40,8 @@ pub(super) struct FileList {
     /// The files in the portal's store that the cluster's state refers to.
     #[serde(default)]
     pub(super) named: Vec<String>,
-    /// Why this part could not be read. In that case, `files` are those of the previous backup.
+    /// Why these files could not be read when the backup was taken. In that case, `files` are those of the previous
+    /// backup.
     pub(super) failure: Option<String>,
 }
 
@@ -59,7 +60,7 @@ pub struct Progress {
     shown: Mutex<Instant>,
 }
 
-/// The objects of one town in a vault.
+/// The stored files of one installation (town) in a backup vault.
 #[derive(Clone, Copy)]
 pub(super) struct Objects<'a> {
     pub(super) vault: &'a Vault,
@@ -77,8 +78,8 @@ impl Part {
         }
     }
 
-    /// Returns the letter that identifies the part in object names. It must not change, since stored backups depend on
-    /// it.
+    /// Returns the letter that identifies this part of a backup in object names. It must not change, since stored
+    /// backups depend on it.
     fn key(self) -> &'static str {
         match self {
             Self::History => "h",
@@ -135,7 +136,8 @@ impl<'a> Objects<'a> {
         Ok(lengths.map(|(name, bytes)| (name, bytes.saturating_sub(SHA256_OUTPUT_LEN as u64))).collect())
     }
 
-    /// Whether any file list can be read. If so, the vault has backups of this town, and the key is correct.
+    /// Whether any file list can be read. If so, the vault has backups of this installation, and the encryption key is
+    /// correct.
     pub(super) async fn has_readable_list(self) -> anyhow::Result<bool> {
         for name in self.vault.list(&self.folder()).await?.iter().filter(|name| name.contains("/list-")) {
             if self.list(name).await.is_ok() {

@@ -12,12 +12,12 @@ use prost::Message as _;
 use super::later::Documents;
 use super::time;
 
-/// The document that changes when a new release extends the built-in kinds.
+/// The key of the meta group's stored document that changes when a new release extends the built-in kinds.
 const BUILT_IN: &str = "built-in-kinds";
 
-/// Undoes the changes of kinds after `until_us` in `documents`. `earlier` are the documents of the previous backup, and
-/// `between_us` is the time span between the two backups. Returns a warning for each kind that may differ from what it
-/// was at `until_us`.
+/// Undoes the changes to kinds that were made after `until_us`. `documents` are the meta group's stored documents from
+/// the first backup after that time, and `earlier` those from the backup before. `between_us` is the time span between
+/// the two backups. Returns a warning for each kind that may differ from what it was at `until_us`.
 pub(super) fn go_back(
     documents: &mut Documents,
     earlier: &Documents,
@@ -55,8 +55,9 @@ pub(super) fn go_back(
     Ok(sentences)
 }
 
-/// Returns a backup's `documents` without the changes of kinds that were made after `until_us` but while the backup was
-/// being copied. `copying_us` is the time span of that copying. The result serves as the earlier state for [`go_back`].
+/// Returns the meta group's `documents` from a backup, with the kinds as they were at `until_us`. A backup takes some
+/// time (`copying_us`), so it may include later changes, which are undone here. The result serves as the earlier state
+/// for [`go_back`].
 pub(super) fn baseline(documents: &Documents, copying_us: &RangeInclusive<i64>, until_us: i64) -> Documents {
     let mut baseline = documents.clone();
     let mut recorded = KindChanges::of(documents);
@@ -91,8 +92,8 @@ impl PastKind {
     }
 }
 
-/// Whether going back to the `past` kind would unmark a personal attribute. That must not happen, since later erasures
-/// are repeated only for personal attributes.
+/// Whether an attribute is marked as personal in the `later` version of a kind, but not in its `past` version. A
+/// restore must not remove that mark, since it repeats later erasures only for personal attributes.
 fn reveals_personal_data(key: &str, past: &[u8], later: &[u8]) -> anyhow::Result<bool> {
     let past = Kind::from_document(key, past)?;
     let later = Kind::from_document(key, later)?;

@@ -1,5 +1,5 @@
-//! Applies what a restore learns from other backups: later revocations and erasures stay in force, while later grants
-//! do not.
+//! Applies what a restore learns from other backups. Access that was revoked and personal data that was erased after
+//! the restored time stay revoked and erased, while access granted after that time is dropped.
 //!
 //! This is pure and deterministic, since each node computes it independently. The rules for roles are in
 //! `kvarter-access`.
@@ -19,7 +19,8 @@ use crate::api::timestamp;
 
 /// Maximum number of messages about individual roles and credentials in the restore plan.
 const LISTED_MAX: usize = 16;
-/// Upper bound for the time between recording an erasure and the shards carrying it out, including clock errors.
+/// Upper bound for the time between recording a request to erase personal data and the shards carrying it out,
+/// including clock errors.
 const ERASURE_MAX_US: i64 = 10 * MINUTE_US;
 
 const ADMIN_LOST: &str = "warning: no admin remains in the stored roles. Unless the nodes' settings have one, add \
@@ -29,17 +30,18 @@ const ADMIN_IN_SETTINGS: &str = "a restored town takes its admins from the nodes
 
 pub(crate) type Documents = BTreeMap<String, Bytes>;
 
-/// The meta group's documents in another backup of the same town.
+/// The meta group's stored documents, such as the roles, from a backup other than the one being restored.
 pub(super) struct OtherBackup {
     pub(super) began_us: i64,
-    /// If this backup's cluster was itself restored after the chosen time, the earliest time to which it went back.
+    /// The time at which the history of this backup's cluster diverges from that of the cluster being restored, if a
+    /// restore separates the two.
     pub(super) restored_to_us: Option<i64>,
     pub(super) documents: Documents,
 }
 
-/// Turns `documents` into the meta group's documents for the restored cluster. They must come from the first backup at
-/// or after `until_us`, or else from the last backup. `earlier` is the backup before that one. `later` has the last of
-/// the later backups of each cluster, oldest first.
+/// Prepares the roles and the list of erasures for a restored cluster, by updating the meta group's stored `documents`.
+/// These must come from the first backup at or after `until_us`, or else from the last backup. `earlier` is the backup
+/// before that one. `later` are backups taken after it, oldest first, with only the last one of each cluster.
 ///
 /// Returns messages for the plan that `kvarter restore` prints.
 pub(super) fn carry_over(
@@ -53,7 +55,8 @@ pub(super) fn carry_over(
     let mut erasures = read_erasures(documents)?;
     let mut erased = merge(&mut erasures, &mut policy, later)?;
     let mut sentences = Vec::new();
-    // Even a restore of the latest state can have later backups: those of a restore that was never confirmed.
+    // Even a restore of the latest state can have later backups. They come from a restored cluster that no operator
+    // confirmed, and whose state is therefore not used.
     if let Some(until_us) = until_us.or(later.first().map(|backup| backup.began_us)) {
         let earlier = earlier.map(|backup| read_policy(&backup.documents)).transpose()?;
         let later = later.iter().map(later_policy).collect::<anyhow::Result<Vec<_>>>()?;
@@ -66,8 +69,8 @@ pub(super) fn carry_over(
         sentences.push(format!("and {more} more: see `kvarter role list` and `kvarter client list` afterwards"));
     }
 
-    // Repeat the erasures since the previous backup, because shards are backed up before the meta group and may come
-    // from that backup.
+    // Repeat all erasures of personal data since the previous backup. A shard may still have that data, because it is
+    // copied before the meta group, and may even be restored from the previous backup.
     let applied_us = earlier.map_or(i64::MIN, |backup| backup.began_us - ERASURE_MAX_US);
     erasures.repeat_after_us = Some(erasures.repeat_after_us.map_or(applied_us, |after_us| after_us.min(applied_us)));
     sentences.extend(describe(&erasures, until_us));
@@ -87,8 +90,8 @@ pub(super) fn carry_over(
     Ok(sentences)
 }
 
-/// Corrects the dates of the roles in `documents` with the help of `saved`, the documents of `backup`. See
-/// [`Policy::correct_dates`].
+/// Corrects roles in `documents` that a wrong clock has dated after `backup`, although that backup already has them.
+/// `saved` are the meta group's documents in `backup`. See [`Policy::correct_dates`].
 pub(super) fn correct_dates(documents: &mut Documents, saved: &Documents, backup: &Manifest) -> anyhow::Result<()> {
     let saved = read_policy(saved)?;
     let before = read_policy(documents)?;
@@ -100,8 +103,9 @@ pub(super) fn correct_dates(documents: &mut Documents, saved: &Documents, backup
     Ok(())
 }
 
-/// Adds the erasures of the `later` backups, and erases the people concerned from `policy`. That is needed because a
-/// cluster that was restored to an earlier time may have known these people only by name.
+/// Adds the erasures of personal data that the `later` backups record, and erases the people concerned from the access
+/// `policy`. They are matched by name, because a cluster that was restored to an earlier time may not have had them in
+/// its own policy.
 fn merge(erasures: &mut Erasures, policy: &mut Policy, later: &[OtherBackup]) -> anyhow::Result<Vec<String>> {
     let mut sentences = Vec::new();
     for backup in later {

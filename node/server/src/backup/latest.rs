@@ -11,7 +11,8 @@ use prost_types::Timestamp;
 use crate::api::{microseconds, timestamp};
 
 /// The key of the meta group's document with the time of the latest backup. Like [`BACKUP_FAILED`], it holds a
-/// `google.protobuf.Timestamp`. [`BACKUP_LACKS`] holds one line per missing part.
+/// `google.protobuf.Timestamp`. [`BACKUP_LACKS`] holds one line for each part that the backup lacks, such as the
+/// history.
 const LATEST: &str = "backup/latest";
 /// The key of the document with the time at which a restore was last rehearsed, also as a timestamp.
 const REHEARSED: &str = "backup/rehearsed";
@@ -43,8 +44,8 @@ fn time_us(meta: &MetaView, document: &str) -> Option<i64> {
         .map(microseconds)
 }
 
-/// Records a rehearsal, or the outcome of a backup. A report that began before the latest backup is ignored, unless
-/// that backup is dated in the future. A start time in the future counts as now.
+/// Records the outcome of a backup or of a rehearsed restore. The outcome is ignored if it began before the latest
+/// known backup, unless that backup is dated in the future. A start time in the future counts as now.
 pub(crate) async fn note(cluster: &Cluster, outcome: &NoteBackupRequest) -> Result<(), MetaError> {
     let now_us = cluster.ports().clock.now().0;
     let began_us = outcome.begin_time.map_or(now_us, microseconds).min(now_us);

@@ -8,10 +8,11 @@ use super::manifest::Manifest;
 
 const DOCUMENT: &str = "revoked-links";
 
-/// Stores in `documents` the names of all links that any backup of the `town` records as revoked.
+/// Collects the access links that any backup of this installation (`town`) records as revoked, and stores their names
+/// in the meta group's `documents`.
 pub(super) fn store_revoked(manifests: &[Manifest], town: &str, documents: &mut Documents) {
-    // Ignore the backups of unconfirmed restores: a restore to the wrong time revokes links whose authors had no role
-    // yet at that time.
+    // Ignore the backups of restored clusters that no operator has confirmed. If such a restore went back to the wrong
+    // time, it has revoked valid links, because their authors had no role yet at that time.
     let trusted = manifests.iter().filter(|manifest| manifest.town() == town && !manifest.is_unconfirmed);
     let names: BTreeSet<&str> = trusted.flat_map(|manifest| &manifest.revoked_links).map(String::as_str).collect();
     documents.insert(DOCUMENT.to_owned(), Vec::from_iter(names).join("\n").into());

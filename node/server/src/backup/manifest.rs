@@ -31,15 +31,17 @@ pub(super) struct Manifest {
     pub(super) began_us: i64,
     /// The pieces of each shard: first its full state, then the log entries applied after that.
     pub(super) shards: BTreeMap<u32, Vec<Piece>>,
-    /// The id of the town. Earlier releases wrote none: see [`Manifest::town`].
+    /// The id of the installation (town), which stays the same across restores. Earlier releases wrote none: see
+    /// [`Manifest::town`].
     pub(super) town: Option<String>,
     /// For each restore that led to this cluster, the time to which it went back.
     #[serde(default)]
     pub(super) restored_to_us: Vec<i64>,
-    /// Whether the cluster's last restore was still unconfirmed when the backup was taken.
+    /// Whether the cluster had been restored, and no operator had confirmed that yet, when the backup was taken.
     #[serde(default)]
     pub(super) is_unconfirmed: bool,
-    /// Whether the cluster was holding all orders until its restore was confirmed, and so had not run the town yet.
+    /// Whether the restored cluster was sending nothing to devices until an operator confirmed the restore, and so had
+    /// not controlled them yet.
     #[serde(default)]
     pub(super) holds_orders: bool,
     pub(super) devices: Option<u64>,
@@ -53,7 +55,7 @@ pub(super) struct Manifest {
     /// expire.
     #[serde(default)]
     pub(super) certificate_uses: String,
-    /// The name of the object with the file list of each part.
+    /// For each part of the backup, such as the history or the audit log, the name of the object that lists its files.
     #[serde(default)]
     pub(super) lists: BTreeMap<Part, String>,
 }
@@ -110,7 +112,8 @@ impl Manifest {
     /// Creates a manifest without pieces and file lists, numbered after the backup with `last_number`.
     pub(super) fn new(status: &ClusterStatus, began_us: i64, last_number: Option<i64>) -> Self {
         let number = match last_number {
-            // Adding the microseconds gives different numbers to two backups that follow the same one.
+            // The clock is behind the last backup's number, so count on from that number. Adding the clock's
+            // microseconds keeps two concurrent backups from getting the same one.
             Some(last) if last >= began_us => last.saturating_add(1 + began_us.rem_euclid(SECOND_US)),
             _ => began_us,
         };

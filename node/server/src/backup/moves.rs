@@ -8,18 +8,20 @@ use kvarter_actors::recovery::has_pending_moves;
 use kvarter_cluster::Cluster;
 use tokio::time::timeout;
 
-/// How long to wait for moves to be reconciled. It is shorter than the default deadline of a call.
+/// How long to wait until a restored cluster's shards agree on where moved devices are. It is shorter than the default
+/// deadline of a call.
 const RECONCILIATION_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Waits until a restored cluster has reconciled its device moves. Returns `false` after a timeout.
+/// Waits until the shards of a restored cluster agree on where moved devices are. Returns `false` after a timeout.
 pub(crate) async fn wait_until_reconciled(cluster: &Cluster) -> bool {
     let mut changes = cluster.meta_changes();
     let reconciled = async { changes.wait_for(|meta| !has_pending_moves(meta)).await.is_ok() };
     timeout(RECONCILIATION_TIMEOUT, reconciled).await.unwrap_or(false)
 }
 
-/// Fails if a device that has moved again arrived during the backup. An arrival in the future is ignored, so that a
-/// wrong clock cannot block all backups.
+/// Fails if a device moved twice during the backup, which a restore could not reconcile. `arrival_us` is when a device
+/// completed a move that was followed by another one. A time in the future is ignored, so that a wrong clock cannot
+/// block all backups.
 pub(super) fn check_none_moved_twice(arrival_us: i64, began_us: i64, elapsed: Duration) -> anyhow::Result<()> {
     let after_begin = u64::try_from(arrival_us.saturating_sub(began_us)).map(Duration::from_micros);
     let is_during_backup = after_begin.is_ok_and(|after_begin| after_begin <= elapsed);

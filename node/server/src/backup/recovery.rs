@@ -36,10 +36,11 @@ use crate::{access, history};
 pub struct Wanted {
     /// The time to restore, in microseconds since 1970, or `None` for the latest state.
     pub until_us: Option<i64>,
-    /// A prefix of the town's id. With `None`, the town of the last backup before `until_us` is restored.
+    /// A prefix of the id of the installation (town) to restore. With `None`, it is that of the last backup before
+    /// `until_us`.
     pub town: Option<String>,
     pub holds_orders: bool,
-    /// A new town id, for restoring a copy that nothing in the real town should accept.
+    /// A new id for the installation, used to restore a copy that nothing in the real installation should accept.
     pub new_town: Option<String>,
 }
 
@@ -51,7 +52,8 @@ pub struct Recovery {
     choice: Choice,
     lists: BTreeMap<Part, FileList>,
     town: Town,
-    /// The encoded meta group as the new cluster will get it, except that `town` is not yet stored in it.
+    /// The encoded state of the meta group for the new cluster. It still lacks `town`, the record of the installation's
+    /// id and restores.
     meta: Bytes,
     catalog: Catalog,
     notes: Vec<String>,
@@ -148,7 +150,7 @@ impl Recovery {
         self.choice.later.last().unwrap_or(self.choice.main()).began_us
     }
 
-    /// Describes the towns in the vault, if it has backups of more than one.
+    /// Describes the installations (towns) in the vault, if it has backups of more than one.
     pub fn several_towns(&self) -> Option<String> {
         (choice::last_of_each_town(&self.manifests).len() > 1).then(|| choice::towns(&self.manifests))
     }
@@ -190,7 +192,7 @@ impl Recovery {
         self.lists.values().any(|list| list.failure.is_some())
     }
 
-    /// Whether the portal's store had any files besides the one that names its town.
+    /// Whether the portal's store had any files besides the one with the installation's id.
     pub fn has_portal_files(&self) -> bool {
         self.portal_files().iter().any(|file| file.path != TOWN)
     }
@@ -303,8 +305,8 @@ fn check_latest(inventory: &BackupInventory, wanted: &Wanted) -> anyhow::Result<
     Ok(())
 }
 
-/// Sets the kinds in `documents` back to `until_us`, and corrects the dates of the roles so that they can be set back
-/// too. Returns warnings.
+/// Sets the kinds in the meta group's `documents` back to how they were at `until_us`. Also corrects wrong dates of
+/// roles, so that the roles can be set back afterwards. Returns warnings.
 fn go_back(
     documents: &mut Documents,
     choice: &Choice,
@@ -351,8 +353,8 @@ async fn read_others(vault: &Vault, choice: &Choice) -> Result<(Option<OtherBack
     let later = others.split_off(usize::from(choice.earlier.is_some()));
     let mut earlier = others.pop();
     let following_us = later.iter().map(|later| later.began_us).fold(choice.main().began_us, i64::min);
-    // The earlier backup's date determines which erasures need not be repeated. If that date is evidently wrong, repeat
-    // them all.
+    // A restore repeats only the erasures of personal data since the earlier backup. If that backup is dated after the
+    // ones that follow it, its date is wrong, so repeat all erasures.
     if let Some(earlier) = earlier.as_mut().filter(|earlier| earlier.began_us > following_us) {
         earlier.began_us = 0;
     }
@@ -389,8 +391,8 @@ fn is_of_shard(file: &File, shard: u32) -> bool {
     Path::new(&file.path).starts_with(history::folder(ShardId(shard)))
 }
 
-/// Adds the audit log, the portal's store and the settings of a later backup, since these are not set back in time. A
-/// later copy also makes up for one that failed.
+/// Adds the audit log, the portal's store and the settings of a later backup, since a restore does not set these back
+/// in time. The later backup also fills in for any of them that the chosen backup failed to copy.
 fn add_later(lists: &mut BTreeMap<Part, FileList>, mut later: BTreeMap<Part, FileList>) {
     lists.extend(later.remove_entry(&Part::Settings).filter(|(_, settings)| settings.failure.is_none()));
     for part in [Part::Audit, Part::Portal] {

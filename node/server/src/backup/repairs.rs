@@ -1,6 +1,6 @@
 //! Keeps devices under repair out of service across a restore, since the repair continues in the real world. Each
-//! backup lists the devices that are out of service. Before a restored cluster sends any order, it takes the devices
-//! listed in the latest backup out of service again. It never puts a device back in service.
+//! backup lists the devices that are out of service. Before a restored cluster sends anything to devices, it takes the
+//! devices listed in the latest backup out of service again. It never puts a device back in service.
 
 use std::time::Duration;
 
@@ -48,8 +48,8 @@ fn decode(line: &str) -> Option<RepeatRepair> {
     RepeatRepair::decode(STANDARD.decode(line).ok()?.as_slice()).ok()
 }
 
-/// Adds the town's ongoing repairs to the documents of a restored cluster with this `version`. Returns messages for the
-/// restore plan.
+/// Records in the meta group's `documents` which devices the restored cluster must take out of service again, according
+/// to the latest backup. `version` is that cluster's version. Returns messages for the restore plan.
 pub(super) fn carry_over(manifests: &[Manifest], town: &str, version: u32, documents: &mut Documents) -> Vec<String> {
     documents.remove(PENDING_REPAIRS);
     // Skip backups without a device count: they failed to list the devices, and so do not know the repairs either.
@@ -98,8 +98,8 @@ pub(crate) async fn repeat_all(city: &City) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Takes one device out of service again. Tries all its names, oldest first, in order to wait for a move that the
-/// restore has interrupted.
+/// Takes one device out of service again. The restore may have interrupted a move of the device, so all its names are
+/// tried, oldest first.
 async fn repeat_one(city: &City, repair: &RepeatRepair) -> anyhow::Result<()> {
     let mut is_found = false;
     for name in names_of(repair) {

@@ -1,4 +1,4 @@
-//! Determines which backups have expired. The backups of other towns never expire. Pure.
+//! Determines which backups have expired. The backups of other installations (towns) never expire. Pure.
 
 use std::collections::BTreeSet;
 
@@ -14,18 +14,20 @@ const ALL_KEPT_US: i64 = 2 * DAY_US;
 pub struct Retention {
     /// Number of days for which backups are kept, and thus how far back the town can be restored.
     pub days: u32,
-    /// If set, only this many of the present cluster's backups are kept, whatever their age.
+    /// If set, only this many of the current cluster's backups are kept, whatever their age. Backups from before its
+    /// restore do not count.
     pub count: Option<usize>,
 }
 
 impl Retention {
-    /// Returns the numbers of the backups of `town` that have expired at the cluster's confirmed time.
+    /// Returns the numbers of the expired backups of the installation `town`. `confirmed_us` is the cluster's time,
+    /// ignoring any clock jump that is still in doubt.
     pub(super) fn expired(self, inventory: &BackupInventory, town: &str, confirmed_us: i64) -> BTreeSet<i64> {
         let of_town: Vec<_> = inventory.manifests.iter().filter(|manifest| manifest.town() == town).collect();
         let Some((newest, earlier)) = of_town.split_last() else { return BTreeSet::new() };
         let mut expired = self.expired_before(newest, earlier, confirmed_us);
-        // Damaged backups expire only if all readable ones belong to this town, since a damaged manifest does not
-        // reveal its town.
+        // A damaged manifest does not reveal which installation (town) it belongs to. So damaged backups expire only if
+        // all readable ones belong to this installation.
         if of_town.len() == inventory.manifests.len() && !newest.is_unconfirmed {
             let oldest = of_town.iter().find(|manifest| !expired.contains(&manifest.number())).unwrap_or(newest);
             let older = inventory.damaged.iter().map(|damaged| damaged.number).filter(|it| *it < oldest.number());
@@ -52,8 +54,8 @@ impl Retention {
             let is_last_of_day = seen_days.insert((&manifest.cluster, day(manifest)));
             let is_kept = match self.count {
                 Some(count) if is_own => own_count <= count,
-                // While a restore is unconfirmed, keep the backups of earlier clusters, since it may turn out to be the
-                // wrong restore.
+                // Until an operator confirms a restore, keep all backups from before it, since it may turn out to be
+                // the wrong restore.
                 _ if newest.is_unconfirmed && !is_own => true,
                 _ if self.is_beyond(date_us, confirmed_us) => {
                     beyond.extend((is_last_of_day && !is_ahead).then_some(*manifest));

@@ -1,4 +1,4 @@
-//! Copies the files of each part of a backup from their sources: the nodes, the portal's store, and the local machine.
+//! Copies the files of a backup from their sources: the nodes, the portal's store, and the local machine.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -95,14 +95,14 @@ impl Copier<'_> {
                 name: name.to_owned(),
                 ..ReadBackupFileRequest::default()
             };
-            // Read the unwritten rows before listing the files, so that there is no gap between them even if the hour
-            // ends in between.
+            // Read the rows that are still in memory before listing the files. In the opposite order, rows that are
+            // written to a new file in between would be missed.
             let (unwritten, rows) = read(&replicas[0], request("")).await?;
             let listed = replicas[0].backup_files(Some(*shard)).await?;
             let end = range(Path::new(&unwritten)).map_or(u64::MAX, |(first, _)| first);
             let mut files: Vec<_> = listed.files.into_iter().map(|file| (file.name, file.bytes)).collect();
-            // Start over if a summary file overlaps the unwritten rows, since leaving it out would lose all its earlier
-            // entries.
+            // Start over if a summary file now covers some of the rows that were read from memory. Such a file would be
+            // left out below, which would lose all its earlier entries.
             let is_split = |name: &str| range(Path::new(name)).is_some_and(|(first, last)| first < end && end <= last);
             if files.iter().any(|(name, _)| is_split(name)) {
                 continue;
@@ -186,7 +186,8 @@ impl Copier<'_> {
     }
 }
 
-/// Returns the id of the town to which a portal's store belongs, or `None` if the store does not record one.
+/// Returns the id of the installation (town) to which a portal's store belongs, or `None` if the store does not record
+/// one.
 pub(super) async fn town_of(store: &Vault) -> anyhow::Result<Option<String>> {
     Ok(store.get_if_present(TOWN).await?.map(|town| String::from_utf8_lossy(&town).trim().to_owned()))
 }

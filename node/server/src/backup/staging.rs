@@ -20,7 +20,8 @@ use crate::history;
 
 const WHOLE: &str = "restored";
 const UNFINISHED: &str = "restored.part";
-/// The name of the file that identifies the staged restore by its [`Town::origin`].
+/// The name of the file that records which restore is staged, as a digest of the chosen backups and time. See
+/// [`Town::origin`].
 const ORIGIN: &str = "origin";
 /// The names of the history and audit directories, both in the staging area and in the data directory.
 pub(super) const HISTORY: &str = "history";
@@ -146,7 +147,8 @@ pub(crate) async fn prepare(config: &Config) -> anyhow::Result<Option<PathBuf>> 
     } else if !whole.exists() {
         Box::pin(fetch(config)).await.context("`cluster.restore_from`")?;
     }
-    // Move the audit log and the certificate uses into place now, since they are opened before the cluster starts.
+    // Move the audit log and the record of used client certificates into place now, since they are opened before the
+    // cluster starts.
     for name in [AUDIT, Uses::FILE] {
         if whole.join(name).exists() && !data_dir.join(IDENTITY).exists() && !data_dir.join(name).exists() {
             fs::rename(whole.join(name), data_dir.join(name))?;

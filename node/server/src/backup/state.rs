@@ -21,10 +21,11 @@ use super::{Vault, time, timeline};
 use crate::history::rows;
 
 pub(super) const FOLDER_PREFIX: &str = "shard-";
-/// A full state is reused for at most a day, so that erased data eventually disappears from new backups.
+/// New backups build on an earlier full copy of the state for at most a day, so that erased data eventually disappears
+/// from them.
 const REUSED_MAX_US: i64 = DAY_US;
-/// Up to this many bytes of log entries are added to a full state without taking a new one, however small that state
-/// is.
+/// However small a shard's state is, backups may append this many bytes of log entries to a full copy of it before a
+/// new full copy is taken.
 const BEHIND_BYTES: u64 = 64 << 20;
 /// The time span of the entries in one history file, unless the file was merged.
 const FILE_SPAN_MAX_US: i64 = HOUR_US;
@@ -177,8 +178,8 @@ impl EntryDates {
 }
 
 impl State {
-    /// Returns the cut that removes the rows of entries after `until_us` from the history file that begins at the index
-    /// `first`.
+    /// Determines which rows a restore to `until_us` must remove from a history file, because they come from later log
+    /// entries. The file begins at the log index `first`.
     pub(super) fn cut_of_history(
         &self,
         until_us: i64,
@@ -188,9 +189,11 @@ impl State {
     ) -> anyhow::Result<Cut> {
         let begin_us = file.first_committed_us.unwrap_or(until_us).min(until_us) - FILE_SPAN_MAX_US;
         let times_us = begin_us..=file.committed_us.max(until_us + FILE_SPAN_MAX_US);
-        // The entries after `until_us` are not applied, since one of them may be the reason for the restore.
+        // Use the state at `until_us` to interpret the log entries. Later entries are not applied to it, since one of
+        // them may be the reason for the restore.
         let state: ShardState = backup_state(&self.bytes, self.shard)?;
-        // Adds the rows of the entries close to `until_us` to a draft, and returns the ids of the imports in `entries`.
+        // Returns the ids of the imports in `entries`. If a `draft` is given, also adds to it the history rows of the
+        // entries close to `until_us`.
         let scan = |entries: &Bytes, mut draft: Option<&mut Draft>| {
             let mut imports = BTreeSet::new();
             each_entry(entries, |facts| {

@@ -36,7 +36,7 @@ pub struct TakeOptions {
 pub struct Taken {
     pub contents: Contents,
     pub added: Added,
-    /// Whether a part that was asked for could not be read.
+    /// Whether some requested part of the backup, such as the history or the portal's store, could not be read.
     pub has_failed_part: bool,
     /// Messages about damaged and foreign files, and about what could not be deleted.
     pub notes: Vec<String>,
@@ -46,7 +46,7 @@ pub struct Taken {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Added {
     pub pieces: u64,
-    /// How many of the pieces are whole states.
+    /// How many of the added pieces are full copies of a shard's state, rather than log entries.
     pub states: u64,
     pub bytes: u64,
 }
@@ -57,7 +57,8 @@ struct StoredBackup {
     lists: BTreeMap<Part, FileList>,
     /// The backups that the vault had before this one.
     inventory: BackupInventory,
-    /// The cluster's confirmed time, against which the age of backups is measured.
+    /// The time against which the age of backups is measured: the cluster's time, ignoring any clock jump that is still
+    /// in doubt.
     confirmed_us: i64,
     added: Added,
     notes: Vec<String>,
@@ -163,8 +164,8 @@ async fn store(
     Ok(StoredBackup { manifest, lists, inventory, confirmed_us, added, notes })
 }
 
-/// Returns the latest readable file list of each part. Adds a warning to `notes` for each newer list that is
-/// unreadable.
+/// Returns the latest readable file list for each part of a backup, such as the history. Adds a warning to `notes` for
+/// each newer list that is unreadable.
 async fn earlier_lists(
     objects: Objects<'_>,
     manifests: &[Manifest],
@@ -175,8 +176,8 @@ async fn earlier_lists(
     let mut tried = BTreeSet::new();
     let of_town = manifests.iter().rev().filter(|manifest| manifest.town() == objects.town);
     let (own, others): (Vec<_>, Vec<_>) = of_town.partition(|manifest| manifest.cluster == cluster);
-    // A restored cluster inherits the portal's store of the previous cluster, even if the store has not been refilled
-    // yet.
+    // Also use the portal file lists from before a restore. A restored cluster inherits the portal's files, even if
+    // they have not been written back to the portal's store yet.
     let stores = others.iter().filter_map(|manifest| manifest.lists.get_key_value(&Part::Portal));
     for (part, name) in own.iter().flat_map(|manifest| &manifest.lists).chain(stores) {
         if lists.contains_key(part) || !tried.insert((part, name)) {
@@ -191,8 +192,8 @@ async fn earlier_lists(
     Ok(lists)
 }
 
-/// Checks that all objects of the backup still exist. A concurrent backup of an earlier release ignores markers, and
-/// may have deleted some.
+/// Checks that all objects of the backup still exist. A concurrent backup by an earlier release does not check for
+/// other running backups, and may have deleted some.
 async fn check_presence(
     objects: Objects<'_>,
     manifest: &Manifest,
@@ -236,8 +237,9 @@ fn check_place(vault: &Vault, manifests: &[Manifest], next: &Manifest) -> anyhow
     Ok(())
 }
 
-/// Copies the files of all parts, and returns their lists. A part that fails keeps its `earlier` files and does not
-/// stop the others. `shards` has the replicas of each shard, and `asked` is when the backup began.
+/// Copies the files of each part of the backup (history, audit log, portal store, settings), and returns their lists. A
+/// part that fails keeps its `earlier` files and does not stop the others. `shards` has the replicas of each shard, and
+/// `asked` is when the backup began.
 async fn copy_files(
     copier: &mut Copier<'_>,
     manifest: &mut Manifest,
@@ -306,8 +308,8 @@ fn with_gaps_filled(mut files: Vec<File>, earlier: &[File]) -> Vec<File> {
     files
 }
 
-/// Adds the `earlier` files of the portal's store that have vanished but that the state still refers to, and all
-/// earlier tombstones. The store may have been lost.
+/// Adds files from the `earlier` backup that have vanished from the portal's store although the state still refers to
+/// them, since the store may have been lost. Also adds all earlier tombstones, which mark deliberate deletions.
 fn with_vanished(mut files: Vec<File>, earlier: &[File], named: &[String]) -> Vec<File> {
     let named: BTreeSet<&str> = named.iter().map(String::as_str).collect();
     let present: BTreeSet<String> = files.iter().map(|file| file.path.clone()).collect();
@@ -320,7 +322,7 @@ fn with_vanished(mut files: Vec<File>, earlier: &[File], named: &[String]) -> Ve
     files
 }
 
-/// Deletes the sealed vote keys that a portal has destroyed from all backups.
+/// Once a portal has destroyed the sealed key of a vote, deletes that key from all backups too.
 async fn remove_destroyed_keys(objects: Objects<'_>, store: &FileList) -> anyhow::Result<()> {
     let erased = store.files.iter().filter_map(|file| portal_store::erased_by(&file.path));
     let keys = erased.filter(|path| portal_store::vote_extension(path) == Some(VOTE_SEALED_KEY));

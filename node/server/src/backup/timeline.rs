@@ -5,9 +5,9 @@ use kvarter_conventions::time::DAY_US;
 
 /// Returns how many of the events with these dates had happened at `until_us`.
 ///
-/// A clock that was set back passes the same time more than once. The last pass is used, since it has the corrected
-/// time. The exception is a pass whose date is more than a day before that of another pass, which means that the clocks
-/// were behind.
+/// If a clock was set back, the dates cross `until_us` more than once. The last crossing is used, since it has the
+/// corrected time. However, a crossing is skipped if the event before it is dated more than a day earlier than at
+/// another crossing, since the clocks were then wrongly behind.
 pub(super) fn count_until(dates_us: &[i64], until_us: i64) -> usize {
     let is_due = |index: usize| dates_us.get(index).is_some_and(|date_us| *date_us <= until_us);
     let mut passes = (0..dates_us.len()).filter(|index| is_due(*index) && !is_due(index + 1));

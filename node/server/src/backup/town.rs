@@ -1,5 +1,5 @@
-//! Records the town to which a cluster belongs, and the restores that led to the cluster. This is a document of the
-//! meta group, which only a restored cluster has.
+//! Records the town (the installation, which keeps its id across restores) to which a cluster belongs, and the restores
+//! that led to the cluster. The record is stored in the meta group, and only a restored cluster has it.
 
 use std::collections::BTreeMap;
 
@@ -13,8 +13,9 @@ use prost::Message;
 use crate::api::timestamp;
 
 const DOCUMENT: &str = "town";
-/// How much the first epoch grows per second of the restore's time. It exceeds the number of elections in a shard's
-/// lifetime, while epochs stay below 2^53, which JSON represents exactly.
+/// A restored cluster adds an offset to its leadership epochs: the time of the restore in seconds, times this factor.
+/// The factor exceeds the number of elections in a shard's lifetime, while epochs stay below 2^53, which JSON
+/// represents exactly.
 const EPOCHS_PER_SECOND: u64 = 1 << 20;
 
 #[derive(Clone, PartialEq, Message)]
@@ -56,7 +57,8 @@ impl Town {
         (latest_s + self.restores.len() as u64) * EPOCHS_PER_SECOND
     }
 
-    /// Stores this record in `documents`, and marks the cluster as waiting for the confirmation of its last restore.
+    /// Stores this record in the meta group's `documents`, and marks the cluster as waiting for an operator to confirm
+    /// its last restore.
     pub(super) fn store_in(&self, documents: &mut BTreeMap<String, Bytes>) {
         for of_earlier_cluster in [ORDERS_HELD, BACKUP_FAILED, BACKUP_LACKS, KindChanges::DOCUMENT] {
             documents.remove(of_earlier_cluster);
@@ -70,8 +72,8 @@ impl Town {
     }
 }
 
-/// Returns the town's id, which is the cluster's own id unless the cluster was restored. It is empty until the cluster
-/// is formed.
+/// Returns the id of the installation (town). It is the cluster's own id, unless the cluster was restored and has
+/// inherited it. It is empty until the cluster is formed.
 pub(crate) fn id(meta: &MetaView) -> String {
     let Town { id, .. } = Town::of(&meta.documents);
     match meta.cluster {
@@ -80,8 +82,8 @@ pub(crate) fn id(meta: &MetaView) -> String {
     }
 }
 
-/// Confirms a restore, so that the cluster stops waiting. Returns the last restore, or `None` if the cluster was never
-/// restored.
+/// Records that an operator has confirmed the restore, so that the cluster resumes normal operation. Returns the last
+/// restore, or `None` if the cluster was never restored.
 pub(crate) async fn confirm(cluster: &Cluster) -> Result<Option<Restore>, MetaError> {
     let meta = cluster.meta();
     let mut town = Town::of(&meta.documents);

@@ -30,8 +30,8 @@ pub(super) fn aggregation(attribute: Option<&Attribute>) -> Aggregation {
     }
 }
 
-/// Converts an attribute for the public API, with the summary that history actually uses, even if the kind leaves that
-/// to the default.
+/// Converts an attribute for the public API. The result always names how history aggregates its values, even if the
+/// kind leaves that to the default.
 pub(crate) fn with_summary(attribute: &Attribute) -> v1::Attribute {
     v1::Attribute { summary: attribute.summary().name().to_owned(), ..attribute_to_public(attribute) }
 }
@@ -51,7 +51,8 @@ pub(super) fn history(found: &Found, attribute: Option<&Attribute>, begins_us: O
     }
 }
 
-/// Adds readable sentences to each point in the history of a service's reason.
+/// Adds readable sentences to each point in the history of an attribute in which a service gives the reason for its
+/// decision.
 pub(super) fn add_sentences(history: &mut TwinHistory, found: &Found, catalog: &Catalog, wording: &Wording) {
     let points = history.initial.iter_mut().chain(&mut history.points);
     for (public, point) in points.zip(found.initial.iter().chain(&found.points)) {

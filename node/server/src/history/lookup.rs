@@ -55,7 +55,7 @@ pub(super) struct Subject<'a> {
     kind: Option<&'a Kind>,
     attribute: Option<&'a Attribute>,
     is_registered: bool,
-    /// Whether the series belongs to a service and is kept as daily sums after its readings expire.
+    /// Whether the series belongs to a service and is kept as one value per day after its readings expire.
     is_lasting: bool,
 }
 
@@ -110,8 +110,8 @@ impl<'a> Lookup<'a> {
         Ok(self.answers(&subjects, found))
     }
 
-    /// Returns the rows that moved twins have under one of their names. The rows that record the moves are left out,
-    /// and so are the rows of other twins that had that name.
+    /// Returns the rows that twins which have moved have under one of their names. A move is recorded as a retirement
+    /// of the old name, and those rows are left out. So are the rows of other twins that had the name.
     fn excerpts(&self) -> Result<LookupOutcome, SearchError> {
         let wanted = &self.query.many;
         let subjects: Vec<_> = wanted.iter().map(|series| Subject::of(series, &self.catalog)).collect();
@@ -166,7 +166,8 @@ impl<'a> Lookup<'a> {
     }
 
     /// Returns, for each series, the kinds of the twins with the same name that were retired during or after the
-    /// queried span. Finding them requires reading files, so series for which they cannot matter are skipped.
+    /// queried span. Finding them requires reading files, so a series is skipped if those kinds cannot affect its
+    /// answer or the caller's access to it.
     fn retired_kinds(&self, registered: &[Option<&Kind>]) -> Result<Vec<Vec<String>>, SearchError> {
         let personal: Vec<&str> = self
             .catalog
@@ -257,8 +258,9 @@ impl<'a> Lookup<'a> {
         let mut gaps = self.gaps.clone();
         if subject.is_lasting {
             if let Some(sums_us) = &extent.sums_us {
-                // Do not use the start of all history here: imported readings may be older than the sums, but do not
-                // show how far back a service's values go.
+                // A service's history begins with its oldest daily value, or with an even older point that was found.
+                // The start of the shard's whole history would be wrong here, since imported readings of devices may be
+                // much older.
                 let found_us = found.initial.iter().chain(&found.points).map(|point| point.time_us);
                 let dated_us = found_us.filter(|time_us| is_dated(*time_us));
                 history.first_time = Some(timestamp(dated_us.fold(*sums_us.start(), i64::min)));
@@ -269,8 +271,8 @@ impl<'a> Lookup<'a> {
             let starts_us = [&extent.hours_us, &extent.days_us].into_iter().flatten().map(|times_us| *times_us.start());
             history.first_time = starts_us.chain(begins_us).min().map(timestamp);
             history.hours_until_time = until(&extent.hours_us);
-            // Report that only daily values are left, unless the result has all hours. That happens for old readings
-            // that were imported recently, and so are not in the daily files.
+            // Report up to which time only daily values are left. Omit that if the result has every hour anyway, as
+            // happens for old readings that were imported recently and are not yet reduced to daily values.
             if !found.has_all_hours {
                 history.sums_until_time = until(&extent.days_us);
             }

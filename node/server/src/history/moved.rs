@@ -19,9 +19,11 @@ use super::{History, HistoryQuery, WantedSeries, answer, run_blocking};
 use crate::api::{microseconds, status, timestamp};
 use crate::wording::Wording;
 
-/// Maximum number of series whose excerpts are read together as one group.
+/// Maximum number of series whose rows are fetched together, as one group, from the shards of all their former and
+/// current names.
 const GROUP_SERIES_MAX: usize = 1_024;
-/// Memory limit for the first pages of a group's excerpts. If it is exceeded, the group is made smaller.
+/// Memory limit for the first pages of rows that are fetched for a group of series. If it is exceeded, the group is
+/// made smaller.
 const GROUP_BYTES_MAX: usize = 32 << 20;
 /// Memory limit for the rows of one series, which is enough for about 4,700,000 numbers.
 const SERIES_BYTES_MAX: usize = 256 << 20;
@@ -100,7 +102,7 @@ struct MovedSeries {
     city: City,
     query: HistoryQuery,
     waiting: VecDeque<WantedSeries>,
-    /// For the first few series in `waiting`, the first page of the excerpt under each of their names.
+    /// For the first few series in `waiting`, the first page of rows under each name that their device has had.
     begun: VecDeque<Vec<Excerpt>>,
     group_size: usize,
 }
@@ -237,8 +239,8 @@ impl MovedSeries {
     }
 }
 
-/// Answers a query from the excerpts of one series. If an excerpt has further pages, a raw answer ends where the
-/// earliest such excerpt ends.
+/// Answers a query for a moved device by joining its rows under each of its names (`excerpts`). If an excerpt is
+/// incomplete, an answer of raw readings ends at the earliest time from which rows are still missing.
 fn join(
     series: &WantedSeries,
     mut excerpts: Vec<Excerpt>,

@@ -1,5 +1,5 @@
-//! The policy for which devices keep summaries when their readings expire. It is stored as a document of the meta
-//! group.
+//! The policy for which devices keep hourly and daily summaries when their readings expire. It is stored as a document
+//! in the meta group.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,8 +10,9 @@ use kvarter_cluster::MetaView;
 use kvarter_conventions::{InDistrict as _, district_of_short};
 use prost::Message;
 
-/// Which devices keep summaries. A new town starts with an empty document, which enables them. An upgraded town has no
-/// document, and keeps no summaries until an admin enables them.
+/// Which devices keep hourly and daily summaries after their readings expire. A new installation stores an empty
+/// policy, which enables them. An upgraded one has no stored policy, and keeps no summaries until an admin enables
+/// them.
 #[derive(Clone, PartialEq, Message)]
 pub(crate) struct SummaryPolicy {
     #[prost(bool, tag = "1")]
@@ -20,8 +21,8 @@ pub(crate) struct SummaryPolicy {
     /// as `{district}/{device}`.
     #[prost(string, repeated, tag = "2")]
     pub(crate) devices: Vec<String>,
-    /// A counter that rises whenever summaries have to be deleted. Only such a rise deletes any, so a missing or
-    /// damaged document cannot.
+    /// A counter that rises whenever a change of the policy requires deleting summaries. Summaries are deleted only
+    /// when it rises, so a missing or damaged policy cannot cause their loss.
     #[prost(uint64, tag = "3")]
     pub(crate) revision: u64,
     /// The devices that an admin has excluded from summaries, sorted by name. They may be of any kind, since the kind

@@ -42,16 +42,17 @@ pub(crate) struct HistoryQuery {
     /// requested.
     #[prost(int64, repeated, tag = "7")]
     pub(crate) borders_us: Vec<i64>,
-    /// Whether the caller may read only the twin that has this name now, and perhaps not an earlier one. Since cluster
-    /// version 9.
+    /// Whether the caller's rights are only known to cover the twin that has this name now, and not retired twins that
+    /// had it before. Since cluster version 9.
     #[prost(bool, tag = "8")]
     pub(crate) is_only_for_current: bool,
     /// The series to read instead of `device` and `attribute`, sorted by name. Their answers have no events. Since
     /// cluster version 11.
     #[prost(message, repeated, tag = "9")]
     pub(crate) many: Vec<WantedSeries>,
-    /// If set, requests an excerpt: the rows of `many` that the answer needs, from this time on, returned as events. If
-    /// `device` is set too, the excerpt also includes the device's other events. Since cluster version 11.
+    /// If set, requests the stored rows of the series in `many` from this time on, so that the caller can join them
+    /// across the names of a moved device. They are returned as events. If `device` is set too, its other events are
+    /// included. Since cluster version 11.
     #[prost(int64, optional, tag = "20")]
     pub(crate) excerpt_from_us: Option<i64>,
 }
@@ -63,8 +64,9 @@ pub(crate) struct WantedSeries {
     pub(crate) device: String,
     #[prost(string, tag = "2")]
     pub(crate) attribute: String,
-    /// A time after which no twin of this name was retired, or `i64::MAX` if that is unknown. In a request for an
-    /// excerpt, it is when the twin first got this name, so that any later retirement is one of its moves.
+    /// A time after which no twin of this name was retired, or `i64::MAX` if that is unknown. When the rows of a moved
+    /// twin are requested, it is when the twin first got this name. Any later retirement of the name then marks a move
+    /// of that twin.
     #[prost(int64, tag = "3")]
     pub(crate) registered_us: i64,
     #[prost(string, tag = "20")]
@@ -72,7 +74,7 @@ pub(crate) struct WantedSeries {
     /// The names that the twin had before it moved, oldest first.
     #[prost(message, repeated, tag = "21")]
     pub(crate) former_names: Vec<Tenure>,
-    /// Whether an excerpt also includes the rows of retired twins that had this name before.
+    /// Whether the rows of a moved twin under this name also include those of retired twins that had the name before.
     #[prost(bool, tag = "22")]
     pub(crate) has_predecessors: bool,
 }

@@ -18,7 +18,8 @@ const READ_PAUSE: Duration = Duration::from_millis(100);
 pub(super) const BOUNDS_DEADLINE: Duration = Duration::from_secs(5);
 /// A shard without an entry for this long is idle.
 const IDLE: Duration = Duration::from_secs(20);
-/// An idle shard writes its file this long after the full hour. By then, all replicas have the hour's last entry.
+/// An idle shard writes its hourly history file this long after the full hour. By then, all replicas have the hour's
+/// last entry.
 const HOUR_DELAY_US: i64 = 10_000_000;
 
 impl History {
@@ -82,8 +83,8 @@ impl History {
             if replica.contents.lock().draft.is_full(entry.facts.time_us, self.0.settings.file_rows) {
                 self.write_file(replica).await?;
             }
-            // Take a new view for each entry. Holding one while a file is written would force copies of all pages that
-            // change meanwhile.
+            // Take a new view of the shard's state for each entry. The state is copy-on-write, so keeping one view
+            // while a file is written would force copies of all pages that change meanwhile.
             let view = replica.city.view(replica.shard)?;
             let mut contents = replica.contents.lock();
             rows::add(&mut contents.draft, &entry.facts, &view.state, &catalog);

@@ -70,7 +70,8 @@ async fn repair(replica: &Arc<Replica>) {
 /// Copies those of the files `names` from `node` that fill gaps in this replica's history.
 async fn copy_lacking(replica: &Arc<Replica>, node: NodeId, names: &[String]) -> anyhow::Result<()> {
     let draft_first = replica.contents.lock().draft_first();
-    // Copy the newest files first, so that an interrupted copy leaves only one gap.
+    // Copy the newest files first. They adjoin this replica's later history, so an interrupted copy shrinks the gap
+    // instead of splitting it.
     for set in replica.store().lacks(names, draft_first).into_iter().rev() {
         for name in set.clone() {
             let content = peers::fetch(&replica.city, node, replica.shard, &name).await;

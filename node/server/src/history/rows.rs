@@ -1,4 +1,5 @@
-//! Converts facts into history rows. Personal attributes and the lease renewals of edge parts are left out. Pure.
+//! Converts facts into history rows. Personal attributes are left out, and so are the lease renewals of edge parts (the
+//! components that `kvarter edge` runs, such as connectors). Pure.
 
 use std::borrow::Cow;
 
@@ -35,8 +36,8 @@ pub(crate) fn add(draft: &mut Draft, facts: &message::Facts, state: &ShardState,
                 }
             }
             Some(Logged::DesiredChanged(changed)) => {
-                // Check for personal attributes here too, since the draft may have created the series before its
-                // attribute became personal.
+                // Check for personal attributes here too, since the rows in memory may already have a series for an
+                // attribute that has only since become personal.
                 let kind = state.identity(DeviceNumber(changed.device)).and_then(|(_, kind)| catalog.kind(kind));
                 let set =
                     changed.set.iter().filter(|desired| !kind.is_some_and(|kind| kind.is_personal(desired.attribute)));

@@ -13,8 +13,8 @@ use super::policy::{SummaryPolicy, is_measured};
 
 const RETIREMENTS: Lasting = Lasting { aggregation: Aggregation::State, range: f64::MIN..=f64::MAX };
 
-/// Returns how a series of a service is kept as daily sums, or `None` if it is not. The service is recognised by its
-/// twin's name, so that retired services are included.
+/// Returns how a series of a service is reduced to one value per day when its readings expire, or `None` if it is just
+/// deleted. The service is recognised by its twin's name, so that retired services are included.
 pub(super) fn lasting(catalog: &Catalog, series: Series<'_>) -> Option<Lasting> {
     let (district, service) = series.device.split_once('/')?;
     let kind = catalog.kind(&service.replace('-', "_")).filter(|kind| kind.class == Class::Service)?;
@@ -31,7 +31,8 @@ pub(super) fn lasting(catalog: &Catalog, series: Series<'_>) -> Option<Lasting> 
     is_lasting.then(|| of_attribute(attribute))
 }
 
-/// Returns how a series of a device of this `kind` is summarised while summaries are enabled, or `None` if it is not.
+/// Returns how a device's series is reduced to hourly and daily summaries when its readings expire, or `None` if it
+/// gets none. This assumes that summaries are enabled.
 pub(super) fn measured(policy: &SummaryPolicy, kind: &Kind, series: Series<'_>) -> Measured {
     if !policy.includes(kind, series.device) {
         return None;

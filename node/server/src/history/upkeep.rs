@@ -43,8 +43,9 @@ impl History {
     pub(super) fn prune(&self, replica: &Replica, store: &mut SegmentStore) {
         let bounds = self.bounds(replica);
         let meta = replica.city.cluster().meta();
-        // While an upgrade is held, do not start writing sums, since an older release would read them as readings and
-        // delete them. Sums that already exist are continued.
+        // While an operator keeps the cluster at an old version, do not start reducing expired readings to daily sums.
+        // After a downgrade, the older release would take those files for readings and delete them. If such files
+        // already exist, they are continued.
         let is_held_before_sums = meta.is_version_held() && meta.version() < SUMS_VERSION;
         let pruned = if is_held_before_sums && store.expired_us().is_none() {
             Some(store.prune_without_sums(bounds))
@@ -62,9 +63,9 @@ impl History {
         }
     }
 
-    /// Returns the last log index whose readings may be merged. Readings are merged only after the log has purged them,
-    /// so that a restore seldom has to cut a merged file. They must also have been copied to `history.copy_to`, or a
-    /// merged file would duplicate part of what is there.
+    /// Returns the last log index up to which history files may be merged into larger ones. Files are merged only after
+    /// the log has purged their entries, so that a restore seldom has to cut a merged file. They must also have been
+    /// copied to `history.copy_to`, or a merged file would duplicate part of what is there.
     async fn last_to_merge(&self, replica: &Replica) -> u64 {
         let city = &replica.city;
         let unlimited = MergeLimits { entry: u64::MAX, bytes: self.0.settings.bytes };
@@ -103,8 +104,8 @@ impl History {
         Some(completed.is_ok())
     }
 
-    /// Calls `work` with the rules for the sums and summaries that outlive the replica's readings. Returns `None` if
-    /// the replica is gone.
+    /// Calls `work` with the rules for reducing the replica's expired readings: to daily sums for services, and to
+    /// hourly and daily summaries for devices. Returns `None` if the replica is gone.
     pub(super) fn with_sums<T>(&self, replica: &Replica, work: impl FnOnce(Sums<'_>) -> T) -> Option<T> {
         let city = &replica.city;
         let settings = &self.0.settings;
@@ -146,8 +147,9 @@ impl History {
     }
 }
 
-/// Returns how much of `total` is left by the `others`, none of which is counted with more than an equal share. So a
-/// busy shard can use the space that quiet shards do not need, and gives it back as they grow.
+/// Returns one shard's share of `total` bytes, given what the `others` use. Each other shard is counted with what it
+/// uses, but with no more than an equal share. So a busy shard can use the space that quiet shards do not need, and
+/// gives it back as they grow.
 fn share(total: u64, mut others: Vec<u64>) -> u64 {
     others.sort_unstable();
     let mut left = total;

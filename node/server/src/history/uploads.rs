@@ -2,7 +2,7 @@
 //! has each range of the log once, rather than once per replica.
 //!
 //! The names of the files in the store show where to continue, so no other state is needed. An empty file in the folder
-//! `towns` records which town the store belongs to.
+//! `towns` records which installation (town) the store belongs to.
 
 mod inherited;
 
@@ -26,7 +26,7 @@ use crate::backup::town::{self, Town};
 
 /// Pause between two checks for new files, and after a failure.
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
-/// Copying must fail for this long before that is reported. Shorter failures do not matter, since missing files are
+/// Copying must fail for this long before that is reported. Shorter failures lose no data, since missing files are
 /// copied later.
 const FAILING_MAX: Duration = Duration::from_secs(10 * 60);
 /// Time between two checks for duplicate files. They can appear because the cluster from which this one was restored
@@ -35,8 +35,8 @@ const SWEEP_PAUSE: Duration = Duration::from_hours(1);
 
 const TOWNS: &str = "towns";
 
-/// For each shard, the last log index that is in the store, with the term of this node's leadership in which that was
-/// determined.
+/// For each shard, the last log index whose history is in the store. It comes with the Raft term in which this node
+/// determined it, since another leader may have copied more since.
 type Copied = BTreeMap<ShardId, (Term, u64)>;
 
 impl History {
@@ -45,7 +45,8 @@ impl History {
         self.0.failing_since.lock().is_some_and(|since| since.elapsed() > FAILING_MAX)
     }
 
-    /// Returns the alarm text if this node copies no history because the destination belongs to another town.
+    /// Returns the alarm text if this node copies no history because the destination belongs to another installation
+    /// (town).
     pub(crate) fn refusal_to_copy(&self) -> Option<String> {
         self.0.is_place_foreign.load(Ordering::Relaxed).then(|| alarm_text::HISTORY_OF_OTHER_TOWN.to_owned())
     }
@@ -203,8 +204,8 @@ impl History {
     }
 }
 
-/// Stores a history file, unless it has summaries of devices. Those must remain deletable, and history in the store
-/// never expires.
+/// Stores a history file, unless it has hourly or daily summaries of devices. An admin must be able to delete those,
+/// but history in the store never expires.
 async fn put(store: &Vault, name: &str, content: Vec<u8>) -> anyhow::Result<()> {
     let content = Bytes::from(content);
     if footer_of(&content)?.has_summaries() {
@@ -241,8 +242,8 @@ async fn delete_replaced(store: &Vault, stored: &[String]) {
     }
 }
 
-/// Marks the store as belonging to `town`. Returns `false` if it belongs to another town. Earlier releases set no mark
-/// and could share a store, so a town that already has files there may always continue.
+/// Marks the store as belonging to the installation `town`. Returns `false` if it belongs to another one. Earlier
+/// releases set no mark and could share a store, so an installation that already has files there may always continue.
 async fn claim(store: &Vault, town: &str, cluster: &str) -> anyhow::Result<bool> {
     let mark = format!("{TOWNS}/{town}");
     let marks = store.list(TOWNS).await?;

@@ -1,4 +1,5 @@
-//! Readings that arrive on a tick become one entry, which other work may join.
+//! Tests that the readings sent on one tick (the moment at which all busy streams send) become one log entry, which
+//! other work may join.
 
 use super::*;
 

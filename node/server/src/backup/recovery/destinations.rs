@@ -78,8 +78,9 @@ impl Recovery {
         })
     }
 
-    /// Stages a shard's history files up to the end of the restored state. The last file is cut if necessary, and
-    /// renamed so that it reaches the entry at which the restored log begins.
+    /// Stages a shard's history files up to the end of the restored state. Later rows are cut from the last file. Its
+    /// name, which gives its range of log entries, is extended to where the restored log begins, so that no gap
+    /// appears.
     async fn stage_history(&mut self, staging: &Staging, shard: u32, state: &State) -> anyhow::Result<()> {
         let manifest = &self.choice.shards[&shard];
         let cut_us = self.wanted.until_us.filter(|until_us| *until_us <= manifest.began_us);
@@ -88,8 +89,8 @@ impl Recovery {
         let entries = |file: &File| range(Path::new(&file.path)).unwrap_or_default();
         let mut files = self.files(Part::History);
         files.retain(|file| is_of_shard(file, shard) && entries(file).0 <= state.end.0);
-        // If copying the history failed, the list comes from an older backup. Its last file is then not extended, since
-        // a real gap follows it.
+        // If the backup failed to copy the history, the file list comes from an older backup. The last file's range of
+        // entries is then not extended, since rows really are missing after it.
         let last = files.pop_if(|last| is_whole || entries(last).1 >= state.end.0);
         let path = |file: &File| format!("{HISTORY}/{}", file.path);
         files.retain(|file| !staging.has(&path(file)));
@@ -109,7 +110,7 @@ impl Recovery {
         .await
     }
 
-    /// Refuses a portal store that belongs to another town, unless it is empty or `replaces` is set.
+    /// Refuses a portal store that belongs to another installation (town), unless it is empty or `replaces` is set.
     pub async fn check_portal_store(&self, place: &str, replaces: bool) -> anyhow::Result<()> {
         if replaces || !(place.contains("://") || Path::new(place).exists()) {
             return Ok(());
