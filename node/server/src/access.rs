@@ -26,7 +26,8 @@ pub(crate) use self::uses::{SeenUses, Uses};
 
 /// Name of the policy's document in the meta group. If the document does not exist, the policy is [`Policy::initial`].
 pub(crate) const DOCUMENT: &str = "access/policy";
-/// Maximum number of attempts to change a document when concurrent changes to the meta group's documents conflict.
+/// Maximum number of attempts to change a document in the meta group. An attempt fails if any of its documents was
+/// changed concurrently.
 const CHANGE_ATTEMPTS_MAX: u32 = 10;
 /// Maximum wait until this node sees a change of the meta group.
 const SEEN_MAX: Duration = Duration::from_secs(2);
@@ -47,7 +48,7 @@ pub(crate) struct Access {
     cluster: Arc<Cluster>,
     /// Role bindings from the node's settings. They are added to the stored policy.
     configured: Arc<[Binding]>,
-    /// The current policy, and the version of the meta group's documents that it was read from.
+    /// The current policy, and the meta group's `documents_version` at the time when the policy was read.
     current: Arc<watch::Sender<(u64, Arc<Policy>)>>,
     uses: Uses,
 }
@@ -68,13 +69,14 @@ impl Access {
         }
     }
 
-    /// A new cluster has an initial binding that makes every client with a certificate an admin. An admin in the node's
-    /// settings disables that binding, and this function then removes it from the stored policy too. Otherwise a node
-    /// that starts without those settings would open the cluster again.
+    /// Removes the initial role binding from the stored policy once the node's settings name an admin.
+    ///
+    /// That binding makes every client with a certificate an admin of a new cluster. An admin in the settings only
+    /// hides it, so a node that starts without those settings would otherwise open the cluster again.
     pub(crate) async fn store_end_of_initial_binding(self) {
         let is_hidden =
             || read(&self.cluster.meta(), &[]).is_open_to_certificates() && !self.policy().is_open_to_certificates();
-        // The change fails until the cluster has version 9 and a leader, so it is retried.
+        // Storing the policy fails until the cluster has a leader and has reached cluster version 9, so keep retrying.
         while !self.configured.is_empty() && is_hidden() && self.change(|_, _| Ok(())).await.is_err() {
             sleep(SEEN_MAX).await;
         }
@@ -121,8 +123,8 @@ impl Access {
         self.cluster.ports().clock.now().0
     }
 
-    /// The time against which the expiry of certificates is checked. As in TLS, an unconfirmed clock jump does not
-    /// expire any certificate.
+    /// The time against which the expiry of certificates is checked. While the cluster doubts a jump of its clocks,
+    /// this is the last trusted time. As in TLS, a wrong clock therefore expires no certificate.
     pub(crate) fn certificate_time_us(&self) -> i64 {
         if self.cluster.calendar().jump().is_some() { self.confirmed_us() } else { self.now_us() }
     }
@@ -156,13 +158,14 @@ impl Access {
             let result = change(&mut policy, now_us)?;
             policy.note_page_key(&page_key, now_us);
             let stored = policy.without_configured();
-            // A node with an older release would drop a vendor's maximum hold time when it writes the policy.
+            // A node with an older release would drop a vendor's limit on how long its desired values stay in force
+            // (the maximum hold time) when it writes the policy.
             if meta.version() < VENDORS_VERSION && stored.bindings.iter().any(|binding| binding.hold_max().is_some()) {
                 let problem = upgrade::refusal("the role `vendor`", VENDORS_VERSION, meta.is_version_held());
                 return Err(ChangeError::Limit { problem }.into());
             }
-            // A node with an older release does not know the role `part`, and would refuse to renew the leases of edge
-            // parts.
+            // A node with an older release does not know the role `part`. It would refuse to renew the leases of edge
+            // parts, the programs beside the cluster that use this role.
             if meta.version() < PARTS_VERSION && stored.bindings.iter().any(|binding| binding.role == Role::PART) {
                 let problem = upgrade::refusal("the role `part`", PARTS_VERSION, meta.is_version_held());
                 return Err(ChangeError::Limit { problem }.into());

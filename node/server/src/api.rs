@@ -99,9 +99,11 @@ const CONNECTION_CALLS_MAX: u32 = 1_024;
 /// HTTP/2 flow-control window of one connection. It spans several stream windows, so that a gateway stream that is not
 /// being read does not block the others.
 const CONNECTION_WINDOW_BYTES: u32 = STREAMS_PER_CONNECTION * STREAM_WINDOW_BYTES;
-/// The connection window must be large enough for one small unread message per call. Otherwise h2 takes the client for
-/// an attacker and closes the connection with all its calls: h2 adds up how far each unread message falls short of 256
-/// bytes, and allows a total of half the window. An adaptive window starts too small for that.
+/// Checks that the connection window is large enough for one small unread message per call.
+///
+/// The h2 crate adds up how far each unread message falls short of 256 bytes. If the total exceeds half the window, it
+/// takes the client for an attacker and closes the connection with all its calls. This is also why the window is fixed:
+/// an adaptive one starts too small.
 const _: () = assert!(CONNECTION_CALLS_MAX * 256 <= CONNECTION_WINDOW_BYTES / 2);
 /// Pause after a connection could not be accepted.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
@@ -131,8 +133,10 @@ pub(crate) struct Parts {
     pub(crate) links: Option<Arc<Links>>,
 }
 
-/// Builds the router with all API methods behind the access boundary. `calls` measures and traces each call. Also
-/// starts the background tasks that carry out orders, revoke drivers' links and close orphaned streams.
+/// Builds the router with all API methods behind the access boundary. `calls` measures and traces each call.
+///
+/// Also starts the background tasks that carry out orders (bulk commands), revoke drivers' access links and close
+/// orphaned gateway streams.
 pub(crate) async fn router(parts: Parts, calls: CallMeter, lifetime: &Lifetime) -> Result<Router, ReflectionError> {
     let routes = routes(&parts, lifetime).await?;
     let boundary = Boundary::new(&parts, lifetime.clone());

@@ -33,7 +33,8 @@ pub(crate) const LOG_IN: &str = "LogIn";
 
 /// Pause between two writes of the audit log, so that a busy node syncs its files at most ten times a second.
 const WRITE_PAUSE: Duration = Duration::from_millis(100);
-/// How often the node fetches new entries from other nodes, deletes old files, and writes counts that are due.
+/// How often the node fetches new audit entries from other nodes, deletes old files, and writes the counts of repeated
+/// calls whose counting period has ended.
 const COPY_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a search waits for the newest entries of other nodes.
 const COPY_WAIT: Duration = Duration::from_secs(3);
@@ -52,8 +53,8 @@ impl Audit {
     }
 
     /// Adds `entry` with the current time and this node's id, without waiting for the disk. Repeated refusals and
-    /// denials are only counted, as are most calls of a fault drill. The entry must name people by pseudonym, and
-    /// contain no secret.
+    /// denials get no entries of their own but are counted, as are most calls of a fault drill. The entry must name
+    /// people by pseudonym, and contain no secret.
     pub(crate) fn record(&self, entry: Entry) {
         self.log.record(Entry { node: self.cluster.node().0, ..entry });
     }

@@ -16,8 +16,8 @@ use crate::history::History;
 use crate::{backup, memory};
 
 const INTERVAL: Duration = Duration::from_secs(1);
-/// The check interval once half of the memory is in use. It is short because 100,000 devices can be registered in a
-/// second.
+/// How often the node checks itself once half of its memory is in use. The interval is short because memory can run out
+/// quickly: 100,000 devices can be registered in a second.
 const INTERVAL_SHORT: Duration = Duration::from_millis(100);
 
 /// Checks the node periodically, publishes its complaints, and notifies `city` when memory is short. The disk counts as

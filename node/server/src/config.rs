@@ -25,8 +25,8 @@ pub use of_server::{address, settings_of_server};
 /// Every key with its meaning and default, as TOML.
 pub const SAMPLE: &str = include_str!("config/sample.toml");
 
-/// Upper limit on `city.linger_ms`. A shard that delayed readings for longer would refuse further ones as if it were
-/// overloaded.
+/// Upper limit on `city.linger_ms`, the time for which a shard delays readings in order to batch them. With a longer
+/// delay, the shard would take itself for overloaded and refuse further readings.
 const LINGER_MS_MAX: u64 = 50;
 
 /// Why settings are refused. The message names the key, its location in the file, and what is allowed.
@@ -234,7 +234,7 @@ pub struct Telemetry {
 /// Faults that the program injects into itself for drills.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Drill {
-    /// Code for a device panics while its twin reports exactly this number. With 0, this is off.
+    /// For drills: the code for a device panics while its twin reports exactly this number. 0 disables this fault.
     pub poison_number: f64,
     /// While this file exists, the API and all actors hang. If empty, this is off.
     pub hang_file: PathBuf,
@@ -356,8 +356,8 @@ impl Config {
             device_actors_max: self.city.device_actors_max,
             inbox_requests_max: self.city.inbox_requests_max,
             stream_age_max: Duration::from_secs(self.city.stream_age_max_hours * HOUR.as_secs()),
-            // The log keeps entries that a service has not read yet for twice the retention time, plus the time until
-            // the next retention check.
+            // This is how old unread log entries can get. The log keeps entries that a service has not read yet for
+            // twice the retention time, plus the time until the next retention check.
             facts_age_max: self.retention.age() * 5 / 2,
             // The fallback is never used, since the time zone was validated when the settings were read.
             time_zone: TimeZone::get(&self.city.time_zone).unwrap_or(TimeZone::UTC),

@@ -26,8 +26,8 @@ use crate::api::{Lifetime, status};
 
 /// Number of messages that a watcher may fall behind before its stream is ended.
 const BEHIND_MAX: usize = 16;
-/// A map is rebuilt once this many twins have left it. Watchers know rows by number, so rows cannot be freed
-/// individually.
+/// A map is rebuilt once this many of its twins have gone, for example by being retired. Clients refer to the map's
+/// rows by number, so single rows cannot be freed.
 const GONE_MAX: usize = 100_000;
 
 /// The maps that are currently being watched on this node.

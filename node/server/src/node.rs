@@ -270,7 +270,8 @@ impl Node {
         self.readiness.send_replace(Readiness::Draining);
         let Lifetime { drain, stop, tasks } = &self.api_lifetime;
         drain.cancel();
-        // Each stage has a fifth of the time, plus what earlier stages left.
+        // Each of the five stages of the drain gets a fifth of `drain_max`, plus any time that earlier stages did not
+        // use.
         let begun = Instant::now();
         let until = |stage: u32| begun + self.drain_max * stage / 5;
         self.cluster.transfer_leaders(self.drain_max / 5).await;
@@ -289,7 +290,7 @@ impl Node {
             tracing::warn!("the actors did not end in time");
         }
         if timeout_at(until(5), self.cluster.shutdown()).await.is_err() {
-            // Everything acknowledged is on disk, so a node may be stopped at any moment.
+            // A timeout here loses no data, because everything that was acknowledged is already on disk.
             tracing::warn!("the stores were not closed in time");
         }
         tracing::info!("stopped");

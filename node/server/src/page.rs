@@ -58,7 +58,8 @@ impl Nodes for Neighbours {
     }
 
     fn cookie_name(&self) -> String {
-        // Name the cookie after the town, not the cluster, so that browsers stay logged in after a restore.
+        // Name the cookie after the id of the installation (town), which survives a restore from a backup, unlike the
+        // cluster's id. Browsers then stay logged in.
         format!("kvarter-{:.8}", crate::backup::town::id(&self.cluster.meta()))
     }
 

@@ -91,8 +91,8 @@ impl TestNode {
         self.api.clone().layer(Extension(session))
     }
 
-    /// Returns the name and content of the file in which a backup receives the history rows that are still only in
-    /// memory.
+    /// Returns the history rows of `shard` that are still only in memory, as the name and content of the file that a
+    /// backup would store them in.
     pub async fn unwritten_history(&self, shard: ShardId) -> anyhow::Result<Option<(String, Vec<u8>)>> {
         self.history.unwritten(shard).await
     }

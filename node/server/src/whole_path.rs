@@ -4,7 +4,7 @@
 //! simulated time, so periodic work cancels out. Nothing here may depend on real time.
 //!
 //! `commands` tests the path of a command. `counts` measures the cost of readings on three nodes. `failover` tests
-//! readings, roles and the release of devices when a node fails.
+//! readings, roles and the hand-back of devices to local control when a node fails.
 
 mod backups;
 mod commands;
@@ -42,8 +42,8 @@ const GRANTS: [&str; 2] = ["admin=client:admin", "gateway=client:bins --district
 
 /// 2026-06-01 00:00 UTC. History writes a file at the first entry of an hour.
 const HOUR_END_US: i64 = 1_780_272_000_000_000;
-/// Observation time of the first round: five minutes before the hour ends, so that the service's period is over by
-/// then.
+/// Observation time of the first round of readings. It is five minutes before the end of the hour, so that the service
+/// that evaluates them has finished its period when the hour ends.
 const OBSERVED_US: i64 = HOUR_END_US - 300_000_000;
 /// The simulated time for each phase of a test: starting the cluster and its services, sending the rounds, and awaiting
 /// results.

@@ -92,8 +92,8 @@ impl Wording {
         let Some(templates) = service.reasons.get(reason.code) else { return Title::new() };
         let mut sentences = translated_title(templates, &service.name, self.languages);
         sentences.remove(STORED);
-        // Give each regional language its own entry, even with its parent's template, so that it formats numbers and
-        // times itself.
+        // Give each regional variant of a language its own sentence, even if it uses its parent language's template, so
+        // that numbers and times get the region's format.
         for language in self.languages.iter() {
             let template = language.own_text(&sentences).map(str::to_owned);
             sentences.extend(template.map(|template| (language.code().to_owned(), template)));
@@ -112,11 +112,12 @@ impl Wording {
         sentences
     }
 
-    /// Describes a value of a service's attribute `baseline` as a noun phrase in each language. A value without a
-    /// template, such as an empty one, gets the kind's default baseline.
+    /// Describes a service's baseline, the control method against which its savings are measured, as a noun phrase in
+    /// each language. If `stored` has no template, for example because it is empty, the kind's default baseline is
+    /// described.
     pub(crate) fn baseline(&self, stored: &str, kind: &Kind, catalog: &Catalog) -> Title {
-        // A baseline holds for many days, so pass 0 as the observation time, which makes all its times include their
-        // date.
+        // A baseline applies for many days, so any time in its text needs a date. Passing 0 as the observation time
+        // ensures that, because dates are left out only on the day of observation.
         let named = StoredReason::parse(stored).map(|reason| self.sentences(&reason, 0, catalog));
         named.filter(|sentences| !sentences.is_empty()).unwrap_or_else(|| {
             let mut sentences = translated_title(&kind.baseline, &kind.name, self.languages);

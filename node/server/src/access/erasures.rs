@@ -22,12 +22,13 @@ pub(crate) const DOCUMENT: &str = "access/erasures";
 /// How long an erasure stays on the list: three times the default retention of backups. Entries have to expire, because
 /// a digest could be used to confirm a guessed address.
 const KEPT_US: i64 = 90 * DAY_US;
-/// Limits on the length of the list, which is rewritten in full for every erasure. Digests and records have separate
-/// limits, so that erasures caused by visitors of the portal cannot displace digests.
+/// Limits on the length of the list of erasures, which is rewritten in full for every erasure. An entry has either the
+/// digest of an erased text or the name of a cleared record. Each sort has its own limit, so that visitors of the
+/// portal, who cause entries for records, cannot push out the digests.
 const DIGESTS_MAX: usize = 1_000;
 const RECORDS_MAX: usize = 5_000;
-/// Maximum number of erasures in one request to a shard. It is small because the shard hashes all its personal values
-/// once for each digest.
+/// Maximum number of past erasures that one request asks a shard to repeat. It is small because, for each erased text,
+/// the shard hashes all its personal values to compare them with that text's digest.
 const REQUEST_ERASURES_MAX: usize = 20;
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
 

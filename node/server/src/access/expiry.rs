@@ -19,15 +19,16 @@ use super::uses::Use;
 use super::{Uses, read};
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
-/// Maximum number of clients that get their own complaint; one further complaint covers the rest. The number is limited
-/// because complaints are sent in every report to peers.
+/// Maximum number of clients whose expiring certificate gets its own alarm message (complaint). One further message
+/// covers the rest. The number is limited because a node sends all its complaints in every report to its peers.
 const NAMED_CLIENTS_MAX: usize = 10;
 /// Maximum length of a certificate's common name, according to RFC 5280.
 const NAME_CHARS_MAX: usize = 64;
 /// Prefix of the subject of a certificate authority that `kvarter certs` created.
 const OWN_AUTHORITY: &str = "CN=kvarter authority ";
 
-/// The validity dates of the certificates in use, and the latest complaints about them. Clones share the same state.
+/// The validity dates of the certificates in use, and the latest alarm messages (complaints) about their expiry. Clones
+/// share the same state.
 #[derive(Clone, Default)]
 pub(crate) struct Expiry(Arc<Mutex<ExpiryState>>);
 
@@ -60,7 +61,8 @@ async fn watch(cluster: Arc<Cluster>, uses: Uses) {
             policy = read(&meta, &[]);
         }
         let clock_us = cluster.ports().clock.now().0;
-        // Use the clock even if a jump is unconfirmed: clients validate this node's certificate by their own clocks.
+        // Use this machine's clock even while the cluster doubts a jump of it: clients validate this node's certificate
+        // by their own clocks.
         let refusal = uses.expiry.0.lock().invalidity(clock_us / SECOND_US);
         if refusal != logged
             && let Some(cause) = &refusal
@@ -68,8 +70,8 @@ async fn watch(cluster: Arc<Cluster>, uses: Uses) {
             tracing::error!(cause, "if this machine's clock is right, clients refuse this node: see `kvarter certs`");
         }
         logged = refusal;
-        // During an unconfirmed clock jump, use the confirmed time. A complaint could otherwise prompt a renewal, and
-        // the new certificate could get wrong dates.
+        // While the cluster doubts a clock jump, check expiry against the last trusted time. A false alarm could
+        // otherwise prompt somebody to renew a certificate, and the new one could get wrong dates.
         let now_us = if cluster.calendar().jump().is_some() { cluster.confirmed_time().0 } else { clock_us };
         let mut complaints = uses.expiry.0.lock().check(now_us / SECOND_US);
         complaints.extend(uses.inspect(|seen| check_clients(seen, &policy, now_us)));
@@ -104,9 +106,11 @@ impl Expiry {
         self.0.lock().complaints.clone()
     }
 
-    /// Returns the newest certificate authority in DER, or nothing while it is unknown. In a file from `kvarter certs`,
-    /// that is the first authority, since the dates of the others may come from a wrong clock. In a file from another
-    /// program, it is the authority that expires last.
+    /// Returns the newest certificate authority in DER, or an empty vector while it is unknown.
+    ///
+    /// If `kvarter certs` wrote the CA file, the newest authority is the first in the file. Dates cannot decide that,
+    /// since older authorities may have been created with a wrong clock. In any other file, it is the authority that
+    /// expires last.
     pub(crate) fn newest_authority(&self) -> Vec<u8> {
         let state = self.0.lock();
         let own = state.authorities.first().filter(|first| first.subject.starts_with(OWN_AUTHORITY));
@@ -151,8 +155,8 @@ impl ExpiryState {
     }
 }
 
-/// Returns complaints about client certificates that expire soon or have expired. Only a client's certificate with the
-/// latest expiry is checked, and none if the client has switched to a token since using it.
+/// Returns alarm messages about client certificates that expire soon or have expired. For each client, only the
+/// certificate that expires last is checked. Clients that have since switched to a token are skipped.
 fn check_clients(seen: &BTreeMap<String, Use>, policy: &Policy, now_us: i64) -> Vec<String> {
     let admitted = || seen.values().filter(|used| policy.admit(&used.identity, now_us).is_ok());
     let mut last = BTreeMap::<&str, &Use>::new();

@@ -278,15 +278,16 @@ fn split(mut bytes: Bytes) -> impl Iterator<Item = Bytes> {
     iter::from_fn(move || Some(bytes.split_to(bytes.len().min(BACKUP_MESSAGE_BYTES))).filter(|part| !part.is_empty()))
 }
 
-/// The meta group holds no devices, so only index and hash are reported.
+/// Returns the status of this node's replica of the meta group. That group holds no devices, so only the applied index
+/// and the state hash are reported.
 fn meta_status(cluster: &Cluster, with_hash: bool) -> ReplicaStatus {
     let (applied, hash) = cluster.meta_hash();
     let state_hash = if with_hash { format!("{hash:032x}") } else { String::new() };
     ReplicaStatus { shard: ShardId::META.0, applied_index: applied.0, state_hash, ..ReplicaStatus::default() }
 }
 
-/// Returns the status of one replica. The applied index and the hash are consistent; the counters may be one entry
-/// newer.
+/// Returns the status of one replica. The state hash belongs to exactly the reported applied index, but the counters
+/// may be one log entry newer.
 fn replica_status(replica: &ShardHandle, with_hash: bool) -> ReplicaStatus {
     let (applied, state_hash) = if with_hash {
         let (applied, hash) = replica.state_hash();
@@ -312,7 +313,8 @@ fn replica_status(replica: &ShardHandle, with_hash: bool) -> ReplicaStatus {
     }
 }
 
-/// Names of the shard's devices that are in quarantine on this node.
+/// Names of the shard's devices that are in quarantine on this node. They get no commands or desired values while this
+/// node leads the shard.
 fn quarantined(city: &City, shard: ShardId) -> Vec<String> {
     let devices = city.quarantined(shard).into_iter().take(QUARANTINED_SHOWN_MAX);
     let names = devices.filter_map(|device| city.device_identity(shard, device));

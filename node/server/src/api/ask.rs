@@ -64,7 +64,8 @@ questions! {
     StepService => ServiceStepTaken,
 }
 
-/// Asks the leader of `shard`, here or one hop away. A failure becomes a status for the API's caller.
+/// Sends `question` to the leader of `shard`, which is this node or another one. A failure becomes a status for the
+/// API's caller.
 pub(crate) async fn ask<Q: Question>(
     city: &City,
     shard: ShardId,

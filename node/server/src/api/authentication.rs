@@ -111,8 +111,8 @@ pub(super) fn session_of(identity: &Identity, control: bool) -> Session {
     Session { client: identity.subject.clone(), control, identity: encoded, is_personal: false }
 }
 
-/// Creates the session of a person who has logged in with the credential of `identity`. Only the person's roles limit
-/// it.
+/// Creates the web page session of a person who has logged in with the credential of `identity`. The session is never
+/// read-only, so the person's roles alone decide what it may do.
 pub(crate) fn personal_session(identity: &Identity, login_us: i64) -> Session {
     Session { is_personal: true, ..session_of(&Identity { login_us, ..identity.clone() }, true) }
 }

@@ -81,7 +81,8 @@ fn choice_from_public(public: v1::HoldChoice) -> Result<message::HoldChoice, Sta
 }
 
 fn answer(caller: &Caller, changed: message::AvailabilityChanged, is_dry_run: bool) -> Response<AvailabilityChange> {
-    // The request does not name all devices of a station, so audit the affected devices instead of the request.
+    // Changing one device can affect others in its pumping station that the request does not name. So write audit
+    // entries for the affected devices instead of one for the request.
     caller.audit().mark_as_routine();
     if !is_dry_run {
         let items = caller.audit().items();

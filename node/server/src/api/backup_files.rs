@@ -78,7 +78,8 @@ fn portal_files(state: &ShardState, catalog: &Catalog) -> Vec<String> {
         let extensions: &[&str] = match text(round, "status", catalog) {
             _ if fingerprint.is_empty() => &[],
             "counted" => &[VOTE_BALLOTS, VOTE_OUTCOME],
-            // Earlier releases destroyed the key of a cancelled round immediately, so there is no file to back up.
+            // Earlier releases destroyed the ballot key of a cancelled voting round immediately, so there is no key
+            // file to back up.
             "cancelled" if text(round, "keyState", catalog).is_empty() => &[],
             _ => &[VOTE_SEALED_KEY],
         };

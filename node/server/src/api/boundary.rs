@@ -2,7 +2,8 @@
 //! HTTP.
 //!
 //! The boundary authenticates the caller, checks its rate limits and the permissions that the method needs, and gives
-//! the handler a [`Caller`]. Changes and denials go to the audit log. A call that is meant for another town is refused.
+//! the handler a [`Caller`]. Changes and denials go to the audit log. A call that is meant for another town (another
+//! installation of Kvarter) is refused.
 
 use std::sync::Arc;
 
@@ -51,8 +52,8 @@ impl Boundary {
     }
 
     pub(super) async fn admit(self, request: Request, next: Next) -> Response {
-        // Check the town before the token. Another town's token is unknown here, and an authentication error would make
-        // the client give up for good.
+        // Check that the call is meant for this installation (town) before checking its token. A token from another
+        // installation is unknown here, and an authentication error would make the client give up for good.
         if request.headers().get(TOWN_KEY).is_some_and(|meant| *meant != town::id(&self.cluster.meta())) {
             return status::other_town().into_http();
         }

@@ -31,8 +31,8 @@ use crate::history::{History, SummaryPolicy};
 use crate::map::Maps;
 use crate::wording::Wording;
 
-/// Kinds that only an admin may change. Shards protect the records of these kinds, and a different default, lifetime or
-/// command in the kind would bypass that protection.
+/// Kinds whose definitions only an admin may change. Shards enforce special rules on the records of these kinds, and
+/// changing a default, a lifetime or a command in the definition would bypass those rules.
 const KINDS_WITH_RULES: [&str; 3] = ["ballot_box", "idea_round", "link"];
 
 /// The components of the node that have unrestricted access to the whole city.
@@ -108,7 +108,7 @@ impl Caller {
         self.node.city.cluster().ports()
     }
 
-    /// How long data that was removed from the state can remain in this node's files.
+    /// How long erased data can remain in this node's files after it was removed from the replicated state.
     pub(crate) fn scrubbed_within(&self) -> Duration {
         self.node.city.cluster().scrubbed_within()
     }
@@ -224,7 +224,8 @@ impl Caller {
         }
     }
 
-    /// The shard of `district`, which is created on first use. Call [`Self::check_may_register`] before.
+    /// Returns the shard of `district`, creating the district if it is new. This checks no rights, so call
+    /// [`Self::check_may_register`] first.
     pub(crate) async fn assign_district(&self, district: &str) -> Result<ShardId, Failure> {
         self.node.city.assign_district(district).await
     }
@@ -241,14 +242,14 @@ impl Caller {
     }
 
     pub(crate) async fn free_name(&self, name: &DeviceName) -> Result<(), Status> {
-        // A hidden district must look like one that does not exist.
+        // Fail first if the caller may not see the district, with the same error as for a district that does not exist.
         self.shard_of(name.district()).await?;
         let freed = self.node.city.free_name(name.short(), self.context.clone()).await;
         freed.map_err(|failure| status::of_failure(&failure))
     }
 
-    /// Extends the policy for history summaries, which an admin has set, to the devices' new names. Call it only for
-    /// moves that have passed a dry run.
+    /// Adds the new names of moving devices to the policy that says which devices keep long-term history summaries. An
+    /// admin set that policy and no rights are checked here, so call this only for moves that have passed a dry run.
     pub(crate) async fn extend_summary_policy(&self, moves: &[message::DeviceMove]) -> Result<(), Status> {
         let cluster = self.node.city.cluster();
         let meta = cluster.read_meta().await.map_err(|error| status::of_meta_error(&error))?;
@@ -256,7 +257,7 @@ impl Caller {
         store_policy(cluster, &meta, &old.after_moves(moves)).await
     }
 
-    /// Asks the leader of `shard`, here or one hop away.
+    /// Sends `question` to the leader of `shard`, which is this node or another one, with the caller's rights.
     pub(crate) async fn ask<Q: Question>(&self, shard: ShardId, question: Q) -> Result<Q::Answer, Status> {
         ask::ask(&self.node.city, shard, question, self.context.clone()).await
     }

@@ -13,7 +13,8 @@ use kvarter_cluster::ShardId;
 pub(crate) use kvarter_records::conversion::{kind, microseconds, timestamp, value};
 use prost_types::Timestamp;
 
-/// The ordinal that stands for the position after all facts of a log entry.
+/// A feed position consists of a log index and an ordinal, the number of a fact within that entry. This ordinal means
+/// "after all facts of the entry".
 pub(crate) const ORDINAL_LAST: u32 = u32::MAX;
 
 /// Like [`timestamp`], but returns `None` for 0, which stands for an event that has not happened.

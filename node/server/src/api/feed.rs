@@ -78,7 +78,7 @@ impl Subscription {
     }
 }
 
-/// The shards in which a fact can pass the filter.
+/// Returns the shards to subscribe to: those of the filter's districts, or all shards if the filter names no district.
 async fn wanted(caller: &Caller, filter: &Filter) -> Result<Vec<ShardId>, Status> {
     let mut wanted = BTreeSet::new();
     for district in filter.districts() {

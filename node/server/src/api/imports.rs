@@ -129,8 +129,8 @@ async fn shards_of(caller: &Caller, parent: &str) -> Result<(String, Vec<ShardId
     Ok((district.unwrap_or_default(), shards))
 }
 
-/// Undoes an import in one shard. An imported list of devices is undone in parts, one request each, and the last answer
-/// covers the whole list.
+/// Undoes an import in one shard. An imported list of devices may take several requests, each of which undoes some of
+/// its devices. The answer to the last request covers the whole list.
 async fn undo_in(
     caller: &Caller,
     shard: ShardId,
@@ -162,9 +162,10 @@ async fn undo_part(
     Ok(undone)
 }
 
-/// Undoes the changes to those devices of `part` that have moved since, in their current shards. Returns the request
-/// that completes the part. The import's own shard keeps the changes on record until then, so a repeated undo continues
-/// after a failure.
+/// Undoes an import's changes to devices that have moved since, in the shards where they are now. `part` is the portion
+/// of the imported list that is being undone. Returns the request that finishes this portion in the import's own shard.
+///
+/// That shard remembers the changes until it gets the request, so an undo that fails here can be repeated.
 async fn follow_moves(
     caller: &Caller,
     undo: &message::UndoImport,
@@ -208,7 +209,8 @@ async fn present_names(caller: &Caller, names: BTreeSet<String>) -> Result<BTree
         open.retain(|name| !links.contains_key(name));
     }
     let with_last = |name: String| {
-        // Limit the chain's length: links that were read while a device moved back can form a cycle.
+        // Limit the length of the chain of moves. If a device moved back while its names were being read, the chain can
+        // form a cycle.
         let last = std::iter::successors(links.get(&name), |next| links.get(*next)).take(links.len()).last()?;
         Some((name, last.clone()))
     };

@@ -1,6 +1,7 @@
-//! Ties the access links of drivers and crews to their authors. The author is written into the link when it is
-//! registered. A link is revoked when its author would no longer be allowed to create it, or when a restore has undone
-//! its revocation. Links from earlier releases have no author.
+//! Ties the access links of drivers and crews to their authors, the callers that created them. The author is written
+//! into the link when it is registered. A link is revoked when its author would no longer be allowed to create it. It
+//! is also revoked again if a restore from a backup has undone its revocation. Links from earlier releases have no
+//! author.
 //!
 //! Deliberately not here: the rights that an author needs (see `kvarter-access`), and the rule that links cannot be
 //! changed (the shard enforces it).
@@ -51,7 +52,8 @@ pub(super) fn add_author(caller: &Caller, record: &mut message::DeviceRegistrati
     Ok(())
 }
 
-/// Classifies a link by the same rule as the portal: it is for a vehicle if it names one, and otherwise for a crew.
+/// Classifies an access link by the same rule as the portal: it is for a vehicle if it names one, and otherwise for a
+/// crew.
 fn sort_of(vehicle: Option<&message::Value>) -> LinkSort {
     match vehicle.and_then(ValueRef::from_message) {
         Some(ValueRef::Text(name)) if !name.trim().is_empty() => LinkSort::Vehicle,
@@ -59,7 +61,8 @@ fn sort_of(vehicle: Option<&message::Value>) -> LinkSort {
     }
 }
 
-/// Background task that revokes links. It is active only on the node that leads the shard with the links.
+/// Background task that revokes the access links of drivers and crews. It is active only on the node that leads the
+/// shard with the links' records.
 pub(super) struct Revoker {
     pub(super) city: City,
     pub(super) access: Access,

@@ -26,8 +26,8 @@ enum Need {
     Somewhere(&'static [Permission]),
     /// The caller needs one of these permissions for the whole city.
     Everywhere(&'static [Permission]),
-    /// The caller needs `steer` in any scope. This has its own error message, which does not suggest the role `vendor`,
-    /// because the handler refuses vendors.
+    /// The caller needs `steer` in any scope, to manage schedules. This is a separate variant so that its error message
+    /// does not suggest the role `vendor`, which has `steer` but may not manage schedules.
     Scheduling,
 }
 

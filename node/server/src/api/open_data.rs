@@ -144,7 +144,8 @@ impl Publication {
     }
 }
 
-/// Marks indicators whose completeness is 0 as stale, since an indicator keeps its last value when its data stops.
+/// Marks each indicator (a computed statistic) as stale if its completeness attribute is 0. An indicator keeps its last
+/// value when its input data stops, and would otherwise look current.
 fn mark_indicators_without_data(reported: &mut [ReportedAttribute]) {
     let zeros = reported.iter().filter(|one| one.value.as_ref().and_then(Value::number) == Some(0.0));
     let zeros: Vec<_> = zeros.map(|one| one.attribute.clone()).collect();

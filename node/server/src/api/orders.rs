@@ -28,10 +28,11 @@ pub(super) use self::runner::Runner;
 use crate::api::caller::Caller;
 use crate::api::{name, status};
 
-/// Maximum number of unfinished orders. Each of them watches a wave of commands, all on the same node.
+/// Maximum number of unfinished orders (bulk commands). One node runs all of them, and has to watch a group of commands
+/// for each.
 const ACTIVE_MAX: usize = 32;
-/// Maximum number of stored orders. Their records count towards the twin limit of the district that also holds the
-/// alarms.
+/// Maximum number of stored orders (bulk commands). Their records count towards the twin limit of the district `city`,
+/// which also needs space for alarms.
 const KEPT_MAX: usize = 2_000;
 
 const PAGE_SIZE_DEFAULT: u32 = 50;
@@ -165,8 +166,8 @@ fn is_author(caller: &Caller, record: &Record) -> bool {
     record.checkpoint.order.author == caller.identity().subject
 }
 
-/// Whether the caller has `permission` for the order. Its author needs the permission only in some scope, since the
-/// author may have selected devices from several scopes.
+/// Whether the caller has `permission` for the order (a bulk command). For the order's author, having the permission in
+/// any scope is enough, since the order may span several of the author's scopes.
 fn may(caller: &Caller, permission: Permission, record: &Record) -> bool {
     caller.rights().allows(permission, record.access_target())
         || is_author(caller, record) && caller.rights().allows_somewhere(permission)

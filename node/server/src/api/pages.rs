@@ -21,7 +21,8 @@ use crate::api::status;
 
 const VALID_FOR: Duration = Duration::from_secs(600);
 const VALID_MAX: Duration = Duration::from_hours(7 * 24);
-/// The session of a personal link ends after this time, so that a forgotten browser does not keep access forever.
+/// A web page session that was opened by a person's login link ends after this time, so that a forgotten browser does
+/// not keep access forever.
 const PERSONAL_SESSION_MAX: Duration = Duration::from_hours(180 * 24);
 
 pub(crate) struct Pages {
@@ -52,7 +53,8 @@ impl PageService for Pages {
         let valid_for = valid_for(valid_time)?;
         let links = self.links()?;
         let person = Subject::parse(&person).map_err(|error| status::invalid("person", error.to_string()))?;
-        // Store a random digest that matches no token, because the link is authenticated by its signature instead.
+        // A stored session needs the digest of a token, but a login link is authenticated by its signature and has no
+        // token. So store a random digest that matches none.
         let digest: [u8; DIGEST_BYTES] =
             generate(&SystemRandom::new()).expect("the system has random numbers").expose();
         let random = caller.ports().random.next_u64();

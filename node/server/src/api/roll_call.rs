@@ -10,8 +10,8 @@ use tokio::time::Instant;
 
 /// Time between two rounds of pings under steady load, and therefore how old a shared result can be.
 const INTERVAL: Duration = Duration::from_millis(250);
-/// Burst allowance: rounds of pings may run this far ahead of the steady rate, so that occasional calls each get a
-/// fresh one.
+/// Burst allowance: the rate limit on rounds of pings saves up at most this much unused time. Occasional calls
+/// therefore always get a fresh round.
 const LEAD_MAX: Duration = Duration::from_secs(10);
 
 #[derive(Default)]

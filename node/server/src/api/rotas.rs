@@ -147,8 +147,8 @@ fn require_kind(caller: &Caller) -> Result<(), Status> {
     }
 }
 
-/// Checks that each receiver newly added to a rota is known to a notifier. A receiver that is no longer configured may
-/// stay in the rota, so that it does not block a swap of shifts.
+/// Checks that each receiver (a recipient of alarm notifications) newly added to a rota is configured in a notifier. A
+/// receiver that is no longer configured may stay in the rota, so that it does not block a swap of shifts.
 async fn check_new_receivers(caller: &Caller, new: &RotaRecord) -> Result<(), Status> {
     let known: Vec<String> = receivers(caller).await?.into_iter().map(|it| it.name).collect();
     let old = stored(caller).await?.into_iter().find(|it| it.name == new.name);

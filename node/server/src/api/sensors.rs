@@ -1,5 +1,5 @@
-//! SensorService: records that a device's sensor was exchanged. The device's shard decides the exchange, after this
-//! module has checked that no other device has that sensor.
+//! SensorService: records that a device's physical sensor was replaced. This module checks that no other device has the
+//! new sensor, and the device's shard then validates and stores the change.
 
 use kvarter_access::{Permission, Scope, Target};
 use kvarter_actors::message;

@@ -1,5 +1,5 @@
-//! ServiceResults: checks the inputs of services, and lists their gains, such as energy saved. Both read only through
-//! the handlers for twins and history.
+//! ServiceResults: checks the inputs of services, and lists their gains (savings, such as energy). Both read only
+//! through the handlers for twins and history.
 
 mod gains;
 mod inputs;

@@ -1,5 +1,5 @@
-//! ServiceSteps: lets services that run outside the cluster read their inputs and commit steps, just as built-in
-//! services do.
+//! ServiceSteps: lets services that run outside the cluster read their inputs and commit steps (batches of decisions),
+//! just as built-in services do.
 
 use kvarter_actors::message;
 use kvarter_api::v1::service_steps_server::ServiceSteps;

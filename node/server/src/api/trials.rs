@@ -1,5 +1,5 @@
-//! TrialService. A trial measures a service's gain by alternating between the service and the previous control, in
-//! blocks of days.
+//! TrialService. A trial measures how much a service saves (its gain). In blocks of days, it alternates between the
+//! service and the way the devices were controlled before.
 //!
 //! `start` makes the plan, `meters` finds the meters to measure, `announcement` reads their history, `usage` checks
 //! that history, `record` reads and writes the trial's record, and `public` converts it. Deliberately not here: the

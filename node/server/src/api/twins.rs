@@ -91,14 +91,15 @@ pub(super) async fn get(caller: &Caller, request: GetTwinRequest) -> Result<GetT
     let shard = caller.shard_of(device.district()).await?;
     let consistency = Some(twin::consistency_from_public(consistency));
     let read = message::ReadTwin { name: device.short(), consistency };
-    // Shards give reads of an edge part's record the highest criticality. Lower it for callers that are not parts, so
-    // that they cannot crowd the parts out.
+    // Shards give reads of the record of an edge part (a program beside the cluster that keeps its lease there) the
+    // highest criticality. Lower it for all other callers, so that under overload they cannot keep edge parts from
+    // reading their leases.
     let is_onlooker = read.name.starts_with(parts::RECORD_PREFIX) && !has_role_part(caller);
     let capped = is_onlooker.then(|| caller.with_criticality_max(Criticality::Normal));
     let message::TwinRead { twin, index, age_ms } = capped.as_ref().unwrap_or(caller).ask(shard, read).await?;
     let found = twin.ok_or_else(|| ask::unexpected(shard))?;
     let catalog = caller.catalog();
-    // The twin reflects all facts of the log entry at `index`.
+    // The returned twin includes everything in the log entry at `index`, so its feed position is the end of that entry.
     let position = Some(Position { shard: shard.0, index, ordinal: conversion::ORDINAL_LAST });
     let twin = twin::to_public(found, &catalog, &caller.wording(), caller.now_s());
     Ok(GetTwinResponse { twin: Some(twin), position, age_ms })
@@ -116,8 +117,9 @@ pub(super) async fn patch(caller: &Caller, request: PatchDesiredRequest) -> Resu
     let name = device.short();
     let priority = command::priority_from_public(priority, "priority")?;
     let for_ms = twin::hold_time_from_public(hold_time, "hold_time")?;
-    // Older releases know neither priorities nor holders, so a request without a priority gets no holder and still
-    // works in a mixed cluster. A vendor's values always get one, since a vendor may change only its own.
+    // Decide whether to store the caller as the holder (owner) of these desired values. Older releases know neither
+    // priorities nor holders, so a request without a priority gets no holder and still works in a mixed cluster. A
+    // vendor's values always get one, since a vendor may change only its own.
     let has_holder = priority != Priority::Default.to_message() || caller.rights().is_vendor();
     let holder = if has_holder { caller.identity().subject.clone() } else { String::new() };
     let is_of_portal = has_role_portal(caller, &name) || as_portal && caller.rights().is_unrestricted;
@@ -127,8 +129,8 @@ pub(super) async fn patch(caller: &Caller, request: PatchDesiredRequest) -> Resu
     let is_routine = match &answer {
         Ok(patched) if patched.kind == LEASE_KIND => may_be_notifier(caller),
         Ok(patched) => may_be_renewal && patched.kind == Part::NAME,
-        // Failed lease renewals are routine too: the processes of an edge part often conflict, and each retries within
-        // seconds.
+        // Do not audit failed lease renewals either. The processes of an edge part (a program beside the cluster) often
+        // conflict over its lease, and each retries within seconds.
         Err(_) => may_be_renewal,
     };
     if is_routine {
@@ -151,8 +153,8 @@ fn has_role_portal(caller: &Caller, twin: &str) -> bool {
     Rights::of(bindings).allows(Permission::EditRecords, Target::without_labels(twin, ROUND_KIND))
 }
 
-/// Whether the caller may be a notifier: either it may edit only lease records, or it has all rights through a
-/// certificate, as notifiers of earlier releases do.
+/// Whether the caller may be a notifier, the program that sends alarm notifications. Either it may edit only lease
+/// records, or it has all rights through a certificate, as notifiers of earlier releases do.
 fn may_be_notifier(caller: &Caller) -> bool {
     let rights = caller.rights();
     let is_lease = |kinds: &[String]| kinds == [LEASE_KIND] || kinds == [Part::NAME];
@@ -160,8 +162,8 @@ fn may_be_notifier(caller: &Caller) -> bool {
     edits_only_leases || rights.is_unrestricted && caller.identity().proof() == Proof::Certificate
 }
 
-/// Whether the caller has the role `part` itself. An admin's rights do not count, so that an admin's writes to the
-/// record of an edge part are audited.
+/// Whether the caller was granted the role `part`, which edge parts (programs beside the cluster) use to renew their
+/// leases. An admin's rights do not count, so that an admin's writes to a lease record are still audited.
 fn has_role_part(caller: &Caller) -> bool {
     let policy = caller.access().policy();
     let bindings = policy.bindings_of(caller.identity(), caller.access().now_us());

@@ -9,16 +9,18 @@ use kvarter_conventions::time::SECOND_US;
 
 use super::{Entry, Outcome};
 
-/// The period for counting. Within it, identical attempts produce two entries: the first attempt, and a count of the
-/// rest.
+/// The period over which repeats of a refused or denied call are counted. Within it, identical calls produce two audit
+/// entries: the first call, and a count of the rest.
 pub(super) const PERIOD: Duration = Duration::from_secs(300);
-/// Maximum number of distinct attempts that are listed for one caller in a period. Further ones are only counted.
+/// Maximum number of distinct refused or denied calls (attempts) of one caller that get their own audit entries in a
+/// period. Further ones are only counted.
 pub(super) const CALLER_ATTEMPTS_MAX: usize = 50;
-/// Maximum number of distinct attempts that are listed for all callers together in a period.
+/// Maximum number of distinct refused or denied calls that get their own audit entries in a period, for all callers
+/// together.
 const ATTEMPTS_MAX: usize = 500;
 /// Maximum number of callers that are tracked separately in a period. Further ones are counted together.
 const CALLERS_MAX: usize = 200;
-/// Maximum number of objects that the entry for an attempt lists.
+/// Maximum number of objects, such as twins, that the audit entry for a refused or denied call lists.
 const OBJECTS_MAX: usize = 10;
 /// This many denials of one caller in a period raise an alarm. A person's honest mistakes cause fewer.
 pub(super) const ALARM_DENIALS_MIN: u64 = 20;
@@ -48,8 +50,8 @@ struct Tally {
 }
 
 impl Tally {
-    /// Counts a denial towards the alarm. Each unknown token counts only once: a client that awaits its enrolment
-    /// repeats one token, whereas guessing needs many.
+    /// Counts a denied call towards the alarm about many denials. Each unknown token counts only once: a client whose
+    /// token is not registered yet keeps sending the same one, whereas somebody who guesses tries many.
     fn count_denial(&mut self, unknown_token: Option<u64>) {
         if self.denials < ALARM_DENIALS_MIN && unknown_token.is_none_or(|token| self.unknown_tokens.insert(token)) {
             self.denials += 1;

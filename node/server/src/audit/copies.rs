@@ -33,8 +33,8 @@ struct Wanted {
     name: String,
     #[prost(uint64, tag = "2")]
     offset: u64,
-    /// Digest of the requesting node's own file lengths. A node with the same digest leaves the lengths out of its
-    /// reply.
+    /// Digest of the lengths of the requesting node's audit files. If the answering node's files have the same digest,
+    /// there is nothing to copy, and it leaves the lengths out of its reply.
     #[prost(fixed64, tag = "3")]
     digest: u64,
     /// Whether the request is for a search, so that the other node first writes all its pending entries.

@@ -13,7 +13,8 @@ use super::{Entry, Outcome};
 const PERIOD: Duration = Duration::from_secs(60);
 /// Number of calls per caller and method that get their own entries in a period. Further ones are only counted.
 pub(super) const LISTED_MAX: usize = 10;
-/// The methods that a drill calls for single devices. Counting them is safe, since none sets a route or a property.
+/// The methods that a fault drill calls for single devices. It is safe to count these calls instead of auditing each
+/// one, since none of them can change a device's route or properties.
 const METHODS: [&str; 3] = ["IssueCommand", "PatchDesired", "RetireDevice"];
 
 #[derive(Default)]

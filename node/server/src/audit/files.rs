@@ -113,9 +113,9 @@ impl Files {
         Ok(file.take(length.saturating_sub(offset)))
     }
 
-    /// Deletes the files from before `first_day`. While the rest are larger than `bytes_max`, also deletes the oldest
-    /// files of attempts from before `today`. Files of changes are never deleted early, because one caller could then
-    /// push out the entries of others.
+    /// Deletes the audit files from before `first_day`. While the rest are larger than `bytes_max`, also deletes the
+    /// oldest files of refused and denied calls from before `today`. Files that record changes are never deleted early,
+    /// because a caller could then erase other callers' entries by making many calls.
     pub(super) fn prune(&self, first_day: &str, today: &str, bytes_max: u64) -> io::Result<()> {
         let _changing = self.changing.lock();
         let is_expired = |name: &&String| day_of_file(name) < first_day;

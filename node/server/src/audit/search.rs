@@ -44,7 +44,8 @@ pub(crate) struct AuditPage {
 }
 
 impl AuditFilter {
-    /// Returns `entry` with only the requested objects, or `None` if it does not match the filter.
+    /// Returns `None` if `entry` does not match the filter. Otherwise returns it, with its objects reduced to the twins
+    /// or the district that the search asked for.
     fn apply(&self, mut entry: Entry) -> Option<Entry> {
         let is_about_objects = !self.twins.is_empty() || self.district.is_some();
         entry.objects.retain(|object| self.twins.is_empty() || self.twins.contains(object));

@@ -7,8 +7,8 @@ use kvarter_conventions::parse_duration;
 /// other means of granting their roles.
 const ROLES_WITH_SCOPE: [&str; 2] = ["gateway", Role::VENDOR];
 
-/// Parses `ROLE=SUBJECT`, optionally followed by the options of `kvarter role grant` for a scope and a maximum hold
-/// time.
+/// Parses `ROLE=SUBJECT`, optionally followed by options of `kvarter role grant`. They give a scope, or limit how long
+/// a vendor's desired values may stay in force.
 pub(super) fn parse(text: &str) -> Result<Binding, String> {
     let (grant, options) = text.split_at(text.find(" --").unwrap_or(text.len()));
     let mut binding = Binding::configured(grant).map_err(|error| error.to_string())?;

@@ -21,7 +21,8 @@ pub(super) struct Clocks {
 }
 
 impl Clocks {
-    /// Updates the lags from the reports in all pages of all shards. Returns whether any gateway's clock has jumped.
+    /// Updates how far each gateway's clock is behind, from what the shards have reported (`parts`). Returns whether
+    /// any gateway's clock has jumped.
     pub(super) fn update(&mut self, parts: &[GatewayClock]) -> bool {
         let mut lags: BTreeMap<&Bytes, Option<i64>> = BTreeMap::new();
         for part in parts {
@@ -60,7 +61,8 @@ impl Clocks {
         self.recorded.values().copied().min().unwrap_or(0)
     }
 
-    /// Returns the lag that applies to most devices: 0 in a live city, and otherwise the lag of the recorded data.
+    /// Returns how far the clock of most devices is behind: 0 if most are live, and otherwise the lag of the recorded
+    /// data.
     pub(super) fn city_behind_us(&self) -> i64 {
         if self.is_mostly_recorded { self.recorded_behind_us() } else { 0 }
     }

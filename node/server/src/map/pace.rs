@@ -8,10 +8,10 @@ const PAUSE_MIN: Duration = Duration::from_secs(1);
 const PAUSE_MAX: Duration = Duration::from_secs(5);
 /// A pause lasts at least this many times as long as the preceding poll took.
 const PAUSE_PER_READ: u32 = 10;
-/// A map with this many rows has the longest pause, since each read costs the nodes and all watchers more. The pause
-/// grows with the square of the rows, so half as many get 1.25 s.
+/// A map with this many rows waits the maximum time between two polls, since a larger map costs the nodes and all
+/// clients more. The pause grows with the square of the rows, so half as many rows give 1.25 s.
 const LARGE_MAP_ROWS: f64 = 1_000_000.0;
-/// An empty message is sent before watchers would have had no message for this long.
+/// If nothing changes, an empty keepalive message is sent, so that clients never go this long without a message.
 const QUIET_MAX: Duration = PAUSE_MAX.saturating_add(PAUSE_MIN);
 
 pub(super) struct Pace {

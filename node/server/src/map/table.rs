@@ -58,8 +58,9 @@ pub(super) struct Table {
 struct Shard {
     /// Each device's number in the shard, in ascending order, and the number of its row.
     rows: Vec<(u32, u32)>,
-    /// For each page, keyed by its first device number, the memo from the shard's last answer. Sending it back lets the
-    /// shard report only changes, so it is kept only while the rows match that answer.
+    /// The memo from the shard's last answer for each page of devices, keyed by the page's first device number. A memo
+    /// is an opaque token: sending it back makes the shard report only what has changed since. It is therefore kept
+    /// only while the rows still match that answer.
     memos: BTreeMap<u32, Bytes>,
     /// The lowest number of a device that the shard reported but that has no row yet. This happens when new labels
     /// bring an old device into the caller's scope.
@@ -69,7 +70,8 @@ struct Shard {
 }
 
 impl Shard {
-    /// Returns the device number from which on the shard must include names and kinds in its answer.
+    /// Returns the lowest device number for which the map still needs a name and kind. The shard includes those for all
+    /// devices from this number on.
     fn described_from(&self) -> u32 {
         self.undescribed.unwrap_or_else(|| self.rows.last().map_or(0, |(last, _)| last.saturating_add(1)))
     }
@@ -158,7 +160,8 @@ impl Table {
                 longitude: read.longitudes[place],
                 state: MapState::try_from(i32::try_from(read.states[place]).unwrap_or_default()).unwrap_or_default(),
                 level: u8::try_from(read.levels[place]).unwrap_or(NO_LEVEL),
-                // Older releases do not send `recorded`, so fall back to what holds for most of the city.
+                // Older releases do not say whether a device plays recorded data, so assume that it does if most of the
+                // city's devices do.
                 is_recorded: read.recorded.get(place).copied().unwrap_or(self.clocks.city_behind_us() > 0),
             };
             let identity = if number >= described_from { described.next() } else { None };

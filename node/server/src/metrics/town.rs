@@ -1,5 +1,5 @@
-//! Metrics about edge parts, notification receivers, services and alarms, read from the twins of the shards that this
-//! node leads.
+//! Metrics about edge parts (the programs that run beside the cluster), notification receivers, services and alarms.
+//! They are read from the twins of the shards that this node leads.
 //!
 //! Nodes report these metrics because a dead edge part cannot report its own failure. A leader that has lost its quorum
 //! reports nothing instead of old values, and `kvarter.shard.observed` distinguishes that from a town without faults.
@@ -17,7 +17,8 @@ use tokio::time::Instant;
 use super::by_any_shard;
 use super::instruments::{Instruments, Sample};
 
-/// Maximum number of distinct names per metric. With six states each, that stays below the SDK's limit of 2,000 series.
+/// Maximum number of distinct names, such as those of services, in one metric's labels. With six states for each name,
+/// that stays below the OpenTelemetry SDK's limit of 2,000 series.
 const NAMES_MAX: usize = 300;
 /// The label value that stands for all names beyond the limit.
 const OTHER: &str = "_OTHER";
@@ -25,8 +26,8 @@ const OTHER: &str = "_OTHER";
 /// How long a count of the twins is reused, so that the instruments of one scrape share it and frequent scrapes add no
 /// work.
 const CENSUS_AGE_MAX: Duration = Duration::from_secs(1);
-/// A leader that is staler than this reports nothing. It is well below the time after which an edge part that has not
-/// renewed its lease counts as down.
+/// A leader whose state is staler than this reports none of these metrics. Otherwise it could miss lease renewals and
+/// report a healthy program (an edge part) as down, so this is well below the time after which that happens.
 const STALENESS_MAX: Duration = Duration::from_secs(10);
 
 struct Census {

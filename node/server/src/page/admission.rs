@@ -128,7 +128,8 @@ impl Admission for PolicyAdmission {
             Evidence::Link(linked) => {
                 let linked = self.identity(&linked)?;
                 let replace = |policy: &mut Policy, now_us| {
-                    // An earlier attempt may already have replaced the link's session with the new one.
+                    // Logging in by link replaces the link's session with a new one. This closure may be retried, so
+                    // check whether an earlier attempt has already done that.
                     let replaced = policy.holder_of(session.digest).ok().filter(|it| it.subject == linked.subject);
                     let identity = match replaced {
                         Some(identity) if !policy.credentials.contains_key(&linked.credential) => identity,

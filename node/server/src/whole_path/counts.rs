@@ -44,7 +44,8 @@ const GATEWAY_METERS: u32 = 128;
 const ATTRIBUTES: [u32; 7] = [1, 2, 3, 4, 5, 6, 151];
 const GRANTS: [&str; 2] = ["admin=client:admin", "gateway=client:meters --kind electricity_meter"];
 
-/// Simulated duration of a sync, as on a fast disk. With instant syncs, no two entries would share one.
+/// Simulated duration of a disk sync, as on a fast disk. If syncs took no time, log entries would never be batched into
+/// one sync.
 const SYNC_TIME: Duration = Duration::from_millis(1);
 /// Pause before each load, so that earlier work has ended.
 const REST: Duration = Duration::from_secs(1);
@@ -190,7 +191,8 @@ fn count_syncs(node: &SimulatedNode, syncs: Arc<AtomicU64>) {
     });
 }
 
-/// Whether `node` sees each shard led by its first replica, the preferred leader to which any other one hands over.
+/// Whether, as far as `node` knows, each shard is led by its first replica. That replica is the preferred leader, so
+/// leadership will not move again.
 fn knows_final_leaders(node: &SimulatedNode) -> bool {
     let cluster = node.city.cluster();
     SHARDS.into_iter().all(|shard| {
@@ -210,8 +212,8 @@ fn meter(district: u32, alias: u32) -> Device {
     }
 }
 
-/// Returns a gateway's reading with this sequence number. All meters report one attribute, and then all report the
-/// next.
+/// Returns the reading that a gateway sends as its `number`th. All its meters report one attribute, and then all report
+/// the next.
 fn reading_of(number: u32) -> Reading {
     let attribute = ATTRIBUTES[(number / GATEWAY_METERS) as usize % ATTRIBUTES.len()];
     let value = match attribute {

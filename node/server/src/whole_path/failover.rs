@@ -1,5 +1,5 @@
-//! Tests of what API clients see when a leader loses power and later returns: readings, roles and the release of
-//! devices.
+//! Tests of what API clients see when a leader loses power and later returns: readings, roles and the hand-back of
+//! devices to local control.
 
 use std::time::Duration;
 
@@ -27,10 +27,10 @@ const GRANTS: [&str; 2] = ["admin=client:admin", "gateway=client:pumps --kind pu
 const PUMP: &str = "districts/quay/devices/pump";
 const OTHER_PUMP: &str = "districts/hill/devices/pump";
 const SPEED: u32 = 1;
-/// How long the test's desired value is held. It is longer than a failover takes.
+/// How long the test's desired value stays in force. It is longer than a failover takes.
 const HOLD: Duration = Duration::from_secs(5);
-/// How long to wait to be sure that a release is not repeated. It is longer than the pause before the second
-/// repetition.
+/// How long to wait to be sure that a hand-back notice (release) is not sent again. It is longer than the shard's pause
+/// before the second resend.
 const REPETITION_MAX: Duration = Duration::from_secs(15);
 
 /// Starts three nodes and registers both pumps. Also returns the shard of [`PUMP`].
@@ -53,7 +53,7 @@ async fn connect(node: &SimulatedNode, stream: String) -> (TestGateway, String) 
     }
 }
 
-/// Waits for the next delivered desired value or release that satisfies `is_awaited`.
+/// Waits for the next delivered desired value or hand-back notice (release) that satisfies `is_awaited`.
 async fn desired(gateway: &mut TestGateway, is_awaited: fn(&DesiredAttribute) -> bool) -> DesiredAttribute {
     eventually("a delivery", async || match gateway.response().await {
         connect_response::Message::Desired(state) => state.attributes.into_iter().find(is_awaited),

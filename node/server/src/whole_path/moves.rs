@@ -1,4 +1,5 @@
-//! Tests of device moves during which a colleague sets a hold, and of undoing an imported list after moves.
+//! Tests of device moves during which a colleague sets a hold (a desired value kept in force), and of undoing an
+//! imported list of devices after moves.
 
 use std::time::Duration;
 
@@ -51,7 +52,8 @@ impl Quay {
         twin.value("upstream").unwrap().clone()
     }
 
-    /// Previews the renaming of the lamp, and returns the request that confirms its holds.
+    /// Previews the renaming of the lamp. Returns the request for the actual move, which confirms the holds (desired
+    /// values kept in force) that the preview listed.
     async fn preview(&self) -> MoveDevicesRequest {
         let moves = vec![DeviceMove { name: LAMP.to_owned(), new_name: format!("{LAMP}-2") }];
         let dry_run = MoveDevicesRequest { moves: moves.clone(), dry_run: true, ..Default::default() };
@@ -68,7 +70,8 @@ impl Quay {
 #[tokio::test(start_paused = true)]
 async fn a_confirmation_covers_only_the_holds_of_its_preview() {
     let quay = Box::pin(Quay::start()).await;
-    // Both a new hold (the first round) and a changed one (the second) invalidate an earlier preview.
+    // Setting a desired value on the lamp invalidates an earlier preview of its move, whether the value is new (first
+    // round) or changed (second round).
     for level in [0.0, 50.0] {
         let outdated = quay.preview().await;
         quay.hold(level).await;

@@ -44,8 +44,9 @@ pub(super) async fn list(caller: &Caller, request: &ListCredentialsRequest) -> R
     })
 }
 
-/// Whether a valid session can no longer be used, because no node has the key that signed it. Only unused sessions are
-/// checked: each use lets a node sign the session again, after which its key is unknown.
+/// Whether a web page session that is otherwise valid can no longer be used, because no node has the key that signed
+/// it. Only sessions that were never used are checked. A node may sign a session again whenever it is used, so the
+/// stored key of a used session may be out of date.
 fn has_lost_its_key(credential: &v1::Credential, policy: &Policy, caller: &Caller) -> bool {
     let key = policy.credentials.get(&credential.id).map_or("", |stored| &stored.page_key);
     let is_unused = credential.state() == CredentialState::Valid && credential.last_use_time.is_none();
@@ -71,7 +72,8 @@ pub(super) async fn add(caller: &Caller, request: AddCredentialRequest) -> Resul
         if grace_us.is_some() {
             check_is_known(&subject, policy, uses)?;
         }
-        // Only tokens are checked for confusable names, since a certificate's name is already fixed.
+        // Refuse a name that differs only in case from another client's. This applies only to tokens, since the name in
+        // a certificate can no longer be changed.
         if proof == Proof::Token {
             check_is_distinct(&subject, policy, uses, now_us)?;
         }
@@ -98,7 +100,8 @@ pub(super) async fn revoke(
         let mut meant = known(policy, uses);
         meant.retain(|it| it.subject == subject && (request.id.is_empty() || it.credential == request.id));
         let valid: Vec<_> = meant.iter().filter(|identity| policy.admit(identity, now_us).is_ok()).cloned().collect();
-        // Revoke expired credentials too: one that expired only by an unconfirmed clock jump may become valid again.
+        // Revoke expired credentials too. If one expired only because the clocks jumped ahead, it would become valid
+        // again when they are corrected.
         let confirmed_us = caller.access().confirmed_us();
         for identity in &meant {
             if policy.admit(identity, now_us) == Err(Refusal::Expired) {
@@ -125,7 +128,8 @@ pub(super) fn known(policy: &Policy, uses: &SeenUses) -> Vec<Identity> {
     seen.chain(stored).collect::<BTreeMap<_, _>>().into_values().collect()
 }
 
-/// Returns a placeholder identity, without a credential id, for each revoked client that is not among `known`.
+/// Returns a placeholder identity, without a credential id, for each client whose certificates were revoked but that is
+/// not among the `known` identities.
 fn unseen_certificates(policy: &Policy, known: &[Identity]) -> Vec<Identity> {
     let known: BTreeSet<_> = known.iter().map(|identity| &identity.subject).collect();
     let unseen = policy.revoked_us.keys().filter(|subject| subject.starts_with("client:") && !known.contains(subject));

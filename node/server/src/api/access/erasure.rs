@@ -78,8 +78,9 @@ fn name(values: &[message::ErasedValue], named: &mut Vec<ErasedValue>) {
     }
 }
 
-/// Returns one entry per record for the erased values that differ from the text itself. After a restore, the digest of
-/// the text would not find those values again.
+/// Builds entries for the list of past erasures, for erased values that are not equal to the searched text. A restore
+/// repeats an erasure by the digest of that text, which would miss these values. So each entry names a record and its
+/// erased attributes instead.
 fn followed(values: &[message::ErasedValue], time_us: i64) -> Vec<PastErasure> {
     let followed: Vec<_> = values.iter().filter(|value| value.is_followed).collect();
     let of_record = |values: &[&message::ErasedValue]| PastErasure {

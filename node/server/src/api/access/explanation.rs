@@ -68,8 +68,8 @@ async fn read(caller: &Caller, twin: &str) -> Result<message::Twin, Status> {
     read.twin.ok_or_else(|| ask::unexpected(shard))
 }
 
-/// Returns the identity of `subject` with the credential that it used last. The credential matters because it
-/// determines the groups, and whether the binding for all certificates applies.
+/// Returns the identity of `subject` with the credential that it used last. Rights depend on the credential: it
+/// determines the subject's groups, and whether a role granted to all certificate holders applies.
 async fn identity_of(subject: &Subject, policy: &Policy, caller: &Caller) -> Identity {
     let stored = policy.resolve(subject).unwrap_or_default();
     let uses = caller.access().all_uses().await;
@@ -93,7 +93,8 @@ fn remedy(who: &str, permission: Permission, target: Option<Target<'_>>) -> Stri
         let rights = Rights::of([&binding]);
         target.map_or_else(|| rights.allows_everywhere(permission), |target| rights.allows(permission, target))
     };
-    // Fall back to a city-wide scope. The scope of an alarm is its device's district, not the district of its record.
+    // Suggest the smallest role in the twin's district, or else for the whole city. The fallback is needed for alarms,
+    // whose scope is their device's district and not the district in which their record is stored.
     let narrowest = [scope, Scope::default()].into_iter().find_map(|scope| {
         let role = Role::ALL.iter().filter(|role| gives(role, &scope)).min_by_key(|role| role.permissions().count())?;
         Some(format!("kvarter role grant {} {who} {scope}", role.name))

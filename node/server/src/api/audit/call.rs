@@ -86,7 +86,8 @@ pub(crate) struct AuditedCall {
 /// disconnects, the outcome is `unknown`.
 struct Running<'a> {
     call: &'a AuditedCall,
-    /// The policy from before the call, since the call may erase the person that its request names.
+    /// The access policy from before the call. The audit entry needs it to find the pseudonym of a person whom the call
+    /// itself erases.
     policy: Arc<Policy>,
     ending: Ending,
 }
@@ -117,7 +118,7 @@ impl AuditedCall {
     }
 
     /// Recreates the audit state of an earlier call to the method at `path`, whose work continues in the background.
-    /// Only its [`Self::items`] are recorded.
+    /// The call is not recorded again; only the per-twin outcomes from [`Self::items`] are.
     pub(crate) fn resume(auditor: &Arc<Auditor>, path: &str, message: &[u8]) -> Arc<Self> {
         let length = u32::try_from(message.len()).expect("a request is short").to_be_bytes();
         Arc::new(Self {
@@ -181,7 +182,7 @@ impl AuditedCall {
         self.is_handled.store(true, Ordering::Relaxed);
     }
 
-    /// From now on, only a denial of this call is recorded.
+    /// Marks the call as routine, so that it gets an audit entry only if it is denied.
     pub(crate) fn mark_as_routine(&self) {
         self.is_routine.store(true, Ordering::Relaxed);
     }

@@ -29,8 +29,8 @@ const NAMES: [&str; 6] = ["name", "names", "device", "parent", "add", "remove"];
 const SUBJECTS: [&str; 2] = ["subject", "person"];
 /// String fields that are safe to show in the log, because engineers choose their contents.
 const SHOWN: [&str; 7] = ["action", "attribute", "clear", "districts", "kind", "kinds", "labels"];
-/// String fields of a schedule or a rota that are safe to show. Receivers are left out, since they may be people's
-/// names.
+/// String fields of a schedule or an on-call rota that are safe to show in the audit log. A rota's receivers are left
+/// out, since they may be people's names.
 const SHOWN_TIMES: [&str; 8] = ["country", "days", "except", "first_day", "handover", "hours", "weekdays", "when"];
 /// Fields that are skipped because they do not describe the change.
 const IGNORED: [&str; 7] =
@@ -142,8 +142,8 @@ impl<'a> Summary<'a> {
                     self.objects.extend(names.filter_map(|name| DeviceName::from_short(&name).ok()).map(String::from));
                 }
                 ("otherwise", _) => {
-                    // Words are deduplicated, but a value of `else` may repeat one of `set`, so collect these
-                    // separately.
+                    // Collect the words for the schedule's `else` values separately. The summary drops duplicate words,
+                    // so a value that also occurs under `set` would otherwise be missing.
                     let mut words = std::mem::take(&mut self.words);
                     self.push_word("else".to_owned());
                     self.field(&field, field.name(), value);
@@ -153,8 +153,8 @@ impl<'a> Summary<'a> {
                 (name, _) => self.field(&field, name, value),
             }
         }
-        // Name the devices in the text too, because a search shows only the objects that it asked for. They come last,
-        // since they may fill the text.
+        // Name the devices in the summary text too, because a search of the audit log returns only those of an entry's
+        // objects that it asked for. The devices come last, since they may use up the text's maximum length.
         own_devices.retain(|device| DeviceName::from_short(&format!("{}/{device}", record.district())).is_ok());
         if !own_devices.is_empty() {
             self.push_word(format!("devices={}", own_devices.join(",")));
@@ -230,9 +230,9 @@ impl<'a> Summary<'a> {
         });
     }
 
-    /// Formats the value of the attribute or argument `name`. Returns `None` for a location or a free text; only free
-    /// texts can be personal data. A request does not state the twin's kind, so the enum values of all kinds are
-    /// accepted.
+    /// Formats the value of the attribute or command argument `name` for the audit log. Returns `None` for a location,
+    /// and for free text, which may be personal data. A request does not state the twin's kind, so a text is shown if
+    /// it is an enum value in any kind.
     fn value(&self, name: &str, value: v1::Value) -> Option<String> {
         let attributes = self
             .catalog

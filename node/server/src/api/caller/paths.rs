@@ -28,7 +28,8 @@ use crate::api::twins::batch::NAMES_MAX;
 use crate::api::{ask, cluster_status, status};
 use crate::history::{HistoryQuery, Tenure, WantedSeries};
 
-/// Capacity of the message buffer for a feed subscriber. Each message has a few thousand facts at most.
+/// Number of messages that are buffered for a feed subscriber. Each message has at most a few thousand facts (events
+/// from a shard's log).
 const FEED_MESSAGES_MAX: usize = 32;
 /// Capacity of the message buffer for a client that watches the map.
 const MAP_MESSAGES_MAX: usize = 4;
@@ -50,12 +51,14 @@ impl Caller {
         Ok(self.stream(MAP_MESSAGES_MAX, |messages| map.watch(messages)))
     }
 
-    /// Reads the history of one device, including the rows stored under its former names. History stores no kinds or
-    /// labels, so rights cannot be checked against it. A caller with a limited scope must therefore be able to read the
-    /// current twin, and gets no data of a retired twin with the same name.
+    /// Reads the history of one device, including the rows stored under its former names.
+    ///
+    /// History stores no kinds or labels, so rights are checked against the current twin instead. A caller with a
+    /// limited scope must be able to read that twin, and gets no data of a retired twin with the same name.
     pub(crate) async fn history(&self, device: &DeviceName, query: HistoryQuery) -> Result<TwinHistory, Status> {
         let shard = self.shard_of(device.district()).await?;
-        // Rights for the whole district are not enough, because an alarm is scoped by its device's district.
+        // Only city-wide read rights skip the check of the current twin. Rights for this district are not enough,
+        // because an alarm stored here may be about a device in another district.
         let is_only_for_current = !self.rights().allows_everywhere(Permission::Read);
         let twin = if is_only_for_current {
             self.ask(shard, message::ReadTwin { name: device.short(), consistency: None }).await?.twin
@@ -151,7 +154,7 @@ impl Caller {
         Ok(records)
     }
 
-    /// The shards that may have twins with a former name in `district`, by id.
+    /// Returns the shards that may hold twins that have moved away from `district`, sorted by id.
     pub(crate) async fn shards_reached_from(&self, district: &str) -> Result<Vec<ShardId>, Status> {
         if !self.catalog().knows(DEVICE_MOVES_VERSION) {
             return Ok(Vec::new());
@@ -169,8 +172,8 @@ impl Caller {
         Ok(Vec::from_iter(shards))
     }
 
-    /// Starts following a command. This does not check rights, so a shard must just have returned the command to the
-    /// caller.
+    /// Starts watching a command for changes. This does not check rights, so call it only with a command that a shard
+    /// has just returned to this caller.
     pub(crate) fn follow(&self, shard: ShardId, device: DeviceName, id: CommandId, current: message::Command) -> Watch {
         Watch { city: self.node.city.clone(), shard, device, id, current }
     }

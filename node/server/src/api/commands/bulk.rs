@@ -102,10 +102,11 @@ impl Bulk {
         let Page { twins, next_page_token, .. } = page;
         twins.iter().try_for_each(|twin| wave::check_vendor(&caller, twin, &self.order))?;
         let devices = twins.into_iter().filter_map(|twin| {
-            // This drops no device, because a shard holds no malformed names.
+            // Parsing cannot fail here, because a shard stores only well-formed device names.
             DeviceName::from_short(&twin.name).ok()
         });
-        // The wave's audit entry is written as soon as its last command is issued, long before the commands end.
+        // The wave's audit entry is written when the last clone of `audited` is dropped. That happens as soon as the
+        // last command is issued, long before the commands end.
         let audited = Arc::new(self.caller.audit().items());
         let outcomes = devices.zip(std::iter::repeat(audited)).map(async |(device, audited)| {
             let outcome = if self.is_dry_run { WaveOutcome::Dry } else { self.command(&device, audited).await? };

@@ -1,5 +1,5 @@
-//! Code that `IssueCommands` and orders share: validating the command template, issuing it to one device, and waiting
-//! for its outcome. Both command many devices in waves, one group of devices after another.
+//! Code shared by `IssueCommands` and orders (durable bulk commands): validating the command template, issuing it to
+//! one device, and waiting for its outcome. Both command many devices in waves, one group of devices after another.
 
 use std::time::Duration;
 
@@ -171,7 +171,7 @@ pub(crate) fn count(totals: &mut IssueCommandsTotals, outcome: &WaveOutcome) {
     }
 }
 
-/// Returns the number of commands that count towards the limit of failures.
+/// Returns the number of commands that count as failed when deciding whether to stop sending further waves.
 pub(crate) fn failures(totals: &IssueCommandsTotals) -> u64 {
     totals.failed + totals.expired + totals.refused
 }

@@ -57,8 +57,8 @@ pub(crate) fn timeout_from_public(timeout: Option<prost_types::Duration>, field:
     duration.map(milliseconds).ok_or_else(wrong)
 }
 
-/// Converts a command's hold time, for which it controls the attributes that it sets, to milliseconds. Zero means the
-/// default hold time of the device's kind.
+/// Converts a command's hold time to milliseconds. That is how long the values that the command sets stay in force.
+/// Zero selects the default of the device's kind.
 pub(crate) fn hold_time_from_public(time: Option<prost_types::Duration>, field: &str) -> Result<Option<u64>, Status> {
     match time {
         Some(time) if time == prost_types::Duration::default() => Ok(Some(0)),

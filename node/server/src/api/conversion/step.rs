@@ -1,4 +1,5 @@
-//! Converts the inputs and steps of external services. Used by the API and by replays.
+//! Converts the inputs and steps of services that run outside the cluster. A step is one batch of decisions that a
+//! service commits. Used by the API and by replays.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -17,10 +18,11 @@ use tonic::Status;
 use crate::api::conversion::{self, command, twin, value};
 use crate::api::{name, status};
 
-/// Default duration of an external service's lease. A standby instance that asks every few seconds then takes over in
-/// less than 30 s.
+/// Default duration of the lease that makes one instance of an external service the active one. If that instance dies,
+/// a standby that asks every few seconds takes over in less than 30 s.
 const LEASE_DEFAULT: Duration = Duration::from_secs(20);
-/// Maximum duration of a lease. It is shorter than the silence after which a service counts as failed.
+/// Maximum duration of an external service's lease. It is shorter than the time without activity after which a service
+/// counts as failed.
 const LEASE_MAX: Duration = Duration::from_secs(60);
 const HOLDER_BYTES_MAX: usize = 128;
 
@@ -48,7 +50,7 @@ pub fn inputs_to_public(read: message::TrustedInputsRead) -> ServiceInputs {
     }
 }
 
-/// Validates and converts a step of the external service `service`, which lives in `shard`.
+/// Validates and converts a step (one batch of decisions) of the external service `service`, which lives in `shard`.
 pub fn step_from_public(
     request: StepServiceRequest,
     service: &DeviceName,

@@ -49,7 +49,8 @@ pub(crate) fn to_public(twin: message::Twin, catalog: &Catalog, wording: &Wordin
             replaced_sentences,
         }
     };
-    // The first desired value of an attribute is the one in force.
+    // An attribute can have several desired values. The first in the list is in force, and the others are outranked by
+    // it.
     let mut last = None;
     let (desired, outranked): (Vec<_>, Vec<_>) = twin
         .desired
@@ -221,8 +222,8 @@ pub(crate) fn desired_from_public(
     values.into_iter().enumerate().map(from_public).collect()
 }
 
-/// Converts the hold time of a desired value to milliseconds. Returns 0 if there is none, so that the value never
-/// expires.
+/// Converts the time for which a desired value stays in force (its hold time) to milliseconds. Returns 0 if none is
+/// given, which means that the value never expires.
 pub(crate) fn hold_time_from_public(time: Option<prost_types::Duration>, field: &str) -> Result<u64, Status> {
     let Some(time) = time else { return Ok(0) };
     let duration = Duration::try_from(time).ok().filter(|duration| (HOLD_TIME_MIN..=HOLD_TIME_MAX).contains(duration));

@@ -10,7 +10,8 @@ use tonic::Status;
 
 use crate::api::{name, status};
 
-/// Passes facts about devices of certain districts, kinds and labels. An empty condition passes all.
+/// A subscriber's filter on the districts, kinds and labels of devices. An empty set of districts, kinds or labels
+/// matches every device.
 #[derive(Debug)]
 pub(crate) struct Filter {
     districts: BTreeSet<String>,
@@ -44,7 +45,7 @@ impl Filter {
         self.districts.iter().map(String::as_str)
     }
 
-    /// The conditions on labels, as a filter of twins.
+    /// Returns the labels that the subscriber requires as a `TwinFilter`, or `None` if it requires none.
     pub(crate) fn of_labels(&self) -> Option<message::TwinFilter> {
         let labels = self.labels.clone();
         (!labels.is_empty()).then(|| message::TwinFilter { labels, ..message::TwinFilter::default() })
@@ -60,7 +61,8 @@ impl Filter {
         self.rights.allows(Permission::ReadPersonal, device)
     }
 
-    /// Whether facts about the device `{district}/{device}` of this kind and with these labels pass.
+    /// Whether the subscriber gets facts about the device `name` (`{district}/{device}`), which has this kind and these
+    /// labels.
     pub(crate) fn passes(&self, name: &str, kind: &str, labels: &BTreeMap<String, String>) -> bool {
         (self.districts.is_empty() || self.districts.contains(district_of_short(name)))
             && (self.kinds.is_empty() || self.kinds.contains(kind))

@@ -148,9 +148,11 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
-    /// Looks up the devices that `entries` are about, including retired ones, and returns the devices of each gateway
-    /// stream in them. Asks the local replica if it is current, or else another one. If this fails, the entries cannot
-    /// be translated.
+    /// Looks up the names and kinds of the devices that `entries` mention, including retired ones. Returns the devices
+    /// of each gateway stream that opens or closes in the entries.
+    ///
+    /// Uses the local replica if it is up to date, and otherwise asks another one. The entries cannot be translated for
+    /// the subscriber until this succeeds.
     async fn learn(&mut self, entries: &[FeedEntry], through: LogIndex) -> Result<StreamDevices, Failure> {
         let catalog = self.city.catalog().borrow().clone();
         // A local replica that is behind the entries does not know all their devices.
@@ -194,8 +196,8 @@ impl<'a> Reader<'a> {
         Ok(streams)
     }
 
-    /// Asks a replica for the twins of a batch of `devices`. The lowest device number is always among the results if
-    /// that replica knows it.
+    /// Asks a replica for the twins of `devices`, or of the first of them if there are many. The answer includes at
+    /// least the lowest-numbered device, if the replica knows it.
     async fn ask_for_devices(&self, devices: &BTreeSet<u32>) -> Result<Vec<message::Twin>, Failure> {
         let stale = message::Consistency { staleness_max_ms: IDENTITY_STALENESS_MAX_MS };
         let list = message::ListTwins {
@@ -205,7 +207,8 @@ impl<'a> Reader<'a> {
             // A subscriber with a limited scope needs a consistent read: stale labels could reveal a device that has
             // left its scope.
             consistency: (!self.filter.is_scoped()).then_some(stale),
-            // Sending the label filter ensures that no node answers whose release is too old to report labels.
+            // Send the label filter too. It makes the request require a cluster version in which all nodes report
+            // labels, so that no older node answers without them.
             filter: self.filter.of_labels().map(Box::new),
             ..message::ListTwins::default()
         };
@@ -268,7 +271,8 @@ async fn checked(city: &City, shard: ShardId, cursor: Cursor) -> Result<Cursor, 
     if city.view(shard).is_some_and(|view| cursor.index <= view.applied) {
         return Ok(cursor);
     }
-    // Ask the leader, which has every entry. The local replica may just lag behind the one that the caller read before.
+    // Ask the leader for the end of the log. The local replica may just lag behind the one from which the subscriber
+    // got its cursor.
     let list = message::ListTwins { devices: vec![0], limit: 1, ..message::ListTwins::default() };
     let context = CallContext { deadline: BOUNDS_DEADLINE, ..CallContext::default() };
     match ask::try_ask(city, shard, list, context).await {

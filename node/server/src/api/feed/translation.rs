@@ -20,7 +20,8 @@ use super::identities::{Identities, Identity};
 use crate::api::conversion::{self, command, twin, value};
 use crate::api::name;
 
-/// A message is completed once it has this many facts. Facts with the same ordinal always stay in one message.
+/// A feed message is closed, and a new one begun, once it has this many facts. Facts that share one position in the log
+/// always stay in one message.
 const MESSAGE_FACTS_MAX: usize = 2_000;
 
 /// The devices of the streams that opened or closed in some entries, by stream id.
@@ -69,7 +70,8 @@ impl<'a> Translation<'a> {
                     self.fact(&place, other);
                     self.step(&mut place);
                 }
-                // A fact from a newer release, which this node cannot decode, still takes an ordinal.
+                // A fact from a newer release, which this node cannot decode, is skipped but still counts when the
+                // entry's facts are numbered.
                 None => self.step(&mut place),
             }
         }

@@ -5,9 +5,9 @@ use super::shard_session::ShardSessionId;
 /// Highest alias that a client may choose.
 pub(crate) const ALIAS_MAX: u32 = 1_048_575;
 
-/// In the device column of readings, marks an alias whose device was refused. Shards reject it as an unknown device,
-/// because device numbers count up from 0 and never get this high. It cannot be an alias either, since those end at
-/// [`ALIAS_MAX`].
+/// The device number that readings get when their alias has no attached device. Shards reject it as an unknown device,
+/// because real numbers count up from 0 and never get this high. It cannot be mistaken for an alias either, since those
+/// end at [`ALIAS_MAX`].
 pub(crate) const DEVICE_NONE: u32 = u32::MAX;
 
 const SESSION_NONE: u32 = u32::MAX;
@@ -35,7 +35,7 @@ struct Slot {
 const FREE: Slot = Slot { session: SESSION_NONE, device: DEVICE_NONE, is_refused: false };
 
 impl Aliases {
-    /// Claims `alias` for a device of `session` that is being attached; false if the alias is in use.
+    /// Reserves `alias` for a device that `session` is about to attach. Returns false if the alias is already in use.
     pub(crate) fn claim(&mut self, alias: u32, session: ShardSessionId) -> bool {
         assert!(alias <= ALIAS_MAX);
         let (page, position) = place(alias);
@@ -74,7 +74,7 @@ impl Aliases {
         self.slot(alias).is_none_or(|slot| slot.device == DEVICE_NONE && !slot.is_refused)
     }
 
-    /// The shard session of an alias that was ever claimed.
+    /// Returns the shard session that handles `alias`, or `None` if the client has never used that alias.
     #[inline]
     pub(crate) fn session(&self, alias: u32) -> Option<ShardSessionId> {
         self.slot(alias).filter(|slot| slot.session != SESSION_NONE).map(|slot| ShardSessionId(slot.session))

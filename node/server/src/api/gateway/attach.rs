@@ -43,7 +43,7 @@ impl AttachAnswers {
         self.first + self.answers.len() as u64 - 1
     }
 
-    /// Records the last sequence that a shard has accepted from earlier connections.
+    /// Records the highest batch sequence number that a shard has accepted from the stream's earlier connections.
     pub(crate) fn note_accepted(&mut self, sequence: u64) {
         self.accepted = self.accepted.max(sequence);
     }
@@ -56,8 +56,8 @@ impl AttachAnswers {
         }
     }
 
-    /// Records a shard's answer for its share of a request. `errors` has one entry per device, which is empty if the
-    /// device was attached.
+    /// Records a shard's answer for those devices of an attach request that belong to it (`share`). `errors` has one
+    /// entry per device, which is empty if the device was attached.
     pub(crate) fn answered(&mut self, share: &AttachShare, errors: Vec<String>, shard: ShardId) {
         let Some(answer) = self.answer(share.attach) else { return };
         answer.open_count -= share.devices.len();

@@ -22,8 +22,9 @@ impl Backlog {
         self.responses.is_empty()
     }
 
-    /// Whether the stream may accept further requests and deliveries. One response can acknowledge thousands of
-    /// readings, so those are limited too: a client that stops reading gets at most one more window of readings stored.
+    /// Whether the backlog is small enough for the stream to accept further requests and deliveries. Both the responses
+    /// and the readings that they acknowledge are limited, since one response can acknowledge thousands. A client that
+    /// stops reading therefore cannot keep storing readings.
     pub(super) fn has_capacity(&self) -> bool {
         self.responses.len() < RESPONSES_MAX && self.readings < READINGS_IN_FLIGHT_MAX
     }

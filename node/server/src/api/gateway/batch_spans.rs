@@ -30,8 +30,9 @@ impl BatchSpans {
         }
     }
 
-    /// Returns the `traceparent` for the request that submits the batches up to `sequence` to `shard`. The request
-    /// joins the trace of the first sampled batch, and the spans of the other batches get a link to that one.
+    /// Returns the `traceparent` for the request that submits the batches up to `sequence` to `shard`. A request can be
+    /// in only one trace, so it joins that of the first sampled batch. The other batches' spans get a link to that
+    /// batch's span.
     pub(super) fn on_submit(&self, shard: ShardId, sequence: u64) -> String {
         let mut submitted = self.0.range(..=sequence).filter(|(_, batch)| batch.shards.contains(&Some(shard)));
         let Some((_, first)) = submitted.next() else { return String::new() };

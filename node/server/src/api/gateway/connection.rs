@@ -53,7 +53,7 @@ const HINT_PAUSE_MAX: Duration = Duration::from_secs(30);
 /// Maximum pause, before jitter, between two refreshes of a stream in its shards. Refreshing keeps a shard from
 /// forgetting a connected stream that sends it nothing.
 const REFRESH_PAUSE_MAX: Duration = Duration::from_hours(1);
-/// The pause between refreshes is also at most the age at which shards forget a stream, divided by this number.
+/// A stream is refreshed in its shards at least this many times within the period after which they would forget it.
 const REFRESH_PART: u32 = 8;
 /// Maximum pause between two rounds of periodic checks, such as whether this node is cut off from the others.
 const CHECK_INTERVAL_MAX: Duration = Duration::from_secs(1);
@@ -82,7 +82,8 @@ pub(crate) struct Connection {
     refresh_at: Instant,
     /// When to check next whether this node can still serve the stream.
     check_at: Instant,
-    /// The time of the next tick, if readings are waiting for it.
+    /// The next tick, the common moment at which all nodes send readings to the shards. `None` if no readings are
+    /// waiting for one.
     tick_at: Option<Instant>,
     /// When the client was asked to move to another node.
     moving_since: Option<Instant>,
@@ -147,7 +148,7 @@ impl Connection {
         let (city, ticket, request) = (self.city.clone(), self.ticket, self.stream.close());
         // Drop the pending requests and the mailbox for deliveries before the shards learn that the stream has ended.
         drop(self);
-        // Leave the stream open in the shards if a newer connection took over, or if the shards cannot be reached.
+        // Close the stream in its shards, unless a newer connection has taken it over or the shards cannot be reached.
         if !matches!(end, End::Superseded | End::CutOff(_)) {
             tokio::select! {
                 () = claim.superseded.cancelled() => {}
@@ -242,7 +243,8 @@ impl Connection {
         }
     }
 
-    /// Passes a due tick to the stream, and plans the next one if readings wait for it.
+    /// Sends the waiting readings if their tick (the nodes' common sending time) has come. Schedules the next tick if
+    /// readings are still waiting.
     fn follow_ticks(&mut self) {
         if self.tick_at.take_if(|at| *at <= Instant::now()).is_some() {
             self.stream.tick();
@@ -253,8 +255,8 @@ impl Connection {
         }
     }
 
-    /// Does the periodic checks. Returns one of the stream's shards if this node is cut off from the other replicas of
-    /// all of them, so that the client can use another node.
+    /// Does the periodic checks. If this node is cut off from the other replicas in all of the stream's shards, returns
+    /// one of those shards. The connection then ends, so that the client can use another node.
     fn run_checks(&mut self) -> Option<ShardId> {
         let now = Instant::now();
         if self.check_at > now {
@@ -358,12 +360,12 @@ impl Connection {
                     };
                     self.respond(message);
                     if attached > 0 {
-                        // Send no hint after a request of the maximum size. The client then has more devices to attach,
-                        // and their leaders are not known yet.
+                        // Do not suggest a better node after an attach request of the maximum size. The client then has
+                        // more devices to attach, and which node leads their shards is not known yet.
                         if attached < ATTACH_DEVICES_MAX {
                             self.hint();
                         }
-                        // More devices may follow, so check again soon with a hint that covers all of them.
+                        // The client may attach more devices, so check again soon which node leads most of its shards.
                         self.hint_at = self.hint_at.min(about(CHECK_INTERVAL_MAX, &self.city));
                     }
                 }

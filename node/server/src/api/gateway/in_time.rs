@@ -14,7 +14,7 @@ use crate::api::conversion;
 use crate::api::response_stream::ResponseStream;
 
 /// Filters `responses`, removing the commands and desired values that have expired by the time the transport takes
-/// them. The shard ends those by itself.
+/// them. The shard need not be notified, because it detects their expiry itself.
 pub(crate) fn in_time(
     responses: ResponseStream<ConnectResponse>,
     clock: Arc<dyn Clock>,
@@ -40,13 +40,15 @@ fn has_passed(time: Option<prost_types::Timestamp>, now: prost_types::Timestamp)
     time.is_some_and(|time| (time.seconds, time.nanos) <= (now.seconds, now.nanos))
 }
 
-/// Removes expired desired values. They would take control of a device that its gateway has already released.
+/// Removes expired desired values. They would take control of a device that its gateway has already handed back to
+/// local control.
 ///
-/// They are not replaced with releases here, since they may have been renewed. The shard delivers the renewal, the next
-/// value or the release.
+/// They are not turned into hand-back notices (releases) here, since they may have been renewed. The shard itself
+/// delivers the renewal, the next value or the release.
 fn remove_ended(attributes: &mut Vec<DesiredAttribute>, now: prost_types::Timestamp) {
     for attribute in attributes.iter_mut().filter(|attribute| has_passed(attribute.until_time, now)) {
-        // A leader with an older release sends no priorities, and marks a release only by an end time in the past.
+        // A leader that runs an older version sends no priorities. It marks a hand-back to local control (a release)
+        // only by an end time in the past.
         attribute.released |= attribute.priority() == Priority::Unspecified;
     }
     attributes.retain(|attribute| attribute.released || !has_passed(attribute.until_time, now));

@@ -1,5 +1,5 @@
-//! Sends a gateway's acknowledgements of commands and releases to one shard, with at most one request in flight. This
-//! module does no I/O.
+//! Sends a gateway's acknowledgements to one shard, with at most one request in flight. They acknowledge commands, and
+//! releases (notices that hand a device back to its local control). This module does no I/O.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -14,7 +14,8 @@ use super::shard_session::{PAUSES, is_passing};
 /// Maximum number of acknowledgements in one request to the shard.
 const REQUEST_ACKNOWLEDGEMENTS_MAX: usize = 1_000;
 
-/// Builds the acknowledgement that confirms the release of `attribute`, whose desired value ended at `end_us`.
+/// Builds the acknowledgement that a device has returned to local control of `attribute`, after its desired value ended
+/// at `end_us`.
 pub(crate) fn confirmation(attribute: u32, end_us: i64) -> Acknowledgement {
     Acknowledgement { release: Some(Release { attribute, value: None, end_us }), ..Acknowledgement::default() }
 }

@@ -50,8 +50,8 @@ impl StreamRegistry {
         connection: ConnectionNumber,
     ) -> Result<StreamClaim, ClaimError> {
         let (mut claim, turn) = self.replace(stream, client, connection)?;
-        // Wait for the lock even if this claim is superseded too, so that the next claim also waits for all earlier
-        // ones.
+        // Wait for the stream's lock even if a newer connection has already superseded this one. The newer connection
+        // queues behind this one, and must also wait for all earlier ones to end.
         claim.turn = Some(turn.lock_owned().await);
         if claim.superseded.is_cancelled() { Err(ClaimError::Superseded { stream }) } else { Ok(claim) }
     }
@@ -87,7 +87,7 @@ impl StreamRegistry {
 impl Drop for StreamClaim {
     fn drop(&mut self) {
         let mut holders = self.registry.holders.lock().unwrap_or_else(PoisonError::into_inner);
-        // The entry of a superseded claim belongs to its successor.
+        // Remove the stream from the registry, unless a newer connection has taken over and now owns that entry.
         if !self.superseded.is_cancelled() {
             holders.remove(&self.stream);
         }

@@ -25,8 +25,8 @@ use crate::api::conversion::value;
 /// client batch that crosses the limit is still added whole, unless the total might exceed [`JOINED_BYTES_MAX`].
 pub(crate) const BATCH_BYTES_FULL: usize = 512 * 1024;
 
-/// Maximum size of a shard batch that joins several client batches. Only a single client batch can make a larger one,
-/// which leaders that support at most cluster version 8 refuse.
+/// Maximum size of a shard batch that joins several client batches. Leaders that support at most cluster version 8
+/// refuse anything larger. A single client batch cannot be split, so it may still exceed this size.
 const JOINED_BYTES_MAX: usize = 1_200 * 1024;
 
 const _: () = assert!(
@@ -202,7 +202,8 @@ impl ShardBatch {
         Ok(acknowledgements.collect())
     }
 
-    /// Removes the batches up to `through`, which the shard already has, and returns their acknowledgements.
+    /// Removes the client batches with sequence numbers up to `through`, which the shard has already accepted, and
+    /// returns their acknowledgements.
     pub(crate) fn trim(
         &mut self,
         shard: ShardId,
@@ -222,7 +223,8 @@ impl ShardBatch {
         });
         let acknowledgements = acknowledgements.collect();
         drop(indexes);
-        // The texts stay, because column `value` refers to them by position.
+        // Do not remove the texts of the trimmed readings, because the column `value` refers to the remaining texts by
+        // index.
         self.readings.device.drain(..readings);
         self.readings.attribute.drain(..readings);
         self.readings.offset_us.drain(..readings);
@@ -262,8 +264,9 @@ fn point_value(point: &Point) -> ValueRef<'static> {
     value::point_from_public(point).map_or(ValueRef::Number(f64::NAN), ValueRef::Point)
 }
 
-/// Returns the attribute's number plus [`UNCERTAIN_OFFSET`] if the gateway has marked the reading as uncertain, either
-/// by that offset or by the value's type.
+/// If the gateway has marked the reading as uncertain, returns its attribute number with [`UNCERTAIN_OFFSET`] added,
+/// which is how shards expect it. A gateway can mark a reading by adding that offset itself, or by sending an
+/// `Uncertain` value.
 fn uncertain_attribute(reading: &Reading) -> Option<u32> {
     match reading.value {
         _ if reading.attribute >= UNCERTAIN_OFFSET => Some(reading.attribute),

@@ -1,5 +1,5 @@
-//! A shard session is the part of a gateway stream that talks to one shard. It does no I/O, and has at most one request
-//! in flight, apart from that of its outbox.
+//! A shard session is the part of a gateway stream that talks to one shard. It does no I/O. It has at most one request
+//! in flight, plus one from its outbox, which forwards the acknowledgements of commands.
 //!
 //! A session opens the stream in its shard, then attaches devices, then submits shard batches. Readings that arrive
 //! meanwhile join the next shard batch. A request that fails without an answer is repeated unchanged, which is safe
@@ -49,21 +49,23 @@ pub(crate) struct ShardSession {
     totals: StreamTotals,
     attaches: VecDeque<AttachShare>,
     shard_batches: VecDeque<ShardBatch>,
-    /// When the last shard batch in the queue is sent. Earlier ones take no more readings, and never wait for a tick.
+    /// When to send the last of `shard_batches`: at once, or at the next tick (the nodes' common sending time). The
+    /// earlier ones take no more readings, so they never wait.
     departure: Departure,
     in_flight: InFlight,
     failures: u32,
     /// Number of consecutive answers to attach requests that reported a pending device move.
     move_waits: u32,
-    /// Highest epoch seen in a delivery from the shard.
+    /// The highest leader epoch seen in a delivery from the shard. Deliveries with a lower one come from a former
+    /// leader and are dropped.
     epoch: u64,
-    /// Commands for devices that are not attached yet, oldest first. The shard knows the devices of a resumed stream
-    /// before this connection does.
+    /// Commands for devices that are not attached yet, oldest first. After a stream is resumed, the shard delivers
+    /// commands at once, possibly before the client has attached its devices again.
     early: VecDeque<(u64, message::Delivery)>,
-    /// The latest desired values for each device that is not attached yet. They are kept because the shard does not
-    /// repeat all of them.
+    /// The latest delivery of desired values for each device that is not attached yet. These are never dropped, because
+    /// the shard does not send every such delivery again.
     early_desired: BTreeMap<u32, (u64, message::Delivery)>,
-    /// Acknowledgements of commands and releases that are on their way to the shard.
+    /// Acknowledgements on their way to the shard, of commands and of hand-backs to local control (releases).
     pub(crate) outbox: Outbox,
 }
 
@@ -80,8 +82,8 @@ pub(crate) struct AttachingDevice {
     pub(crate) alias: u32,
     /// The device's short name, `{district}/{device}`.
     pub(crate) name: String,
-    /// True if no earlier connection of the stream attached this device, and this connection has so far found a shard
-    /// for every device.
+    /// True if the device is certainly new to the stream: no earlier connection attached it, and this connection has so
+    /// far found a shard for every device. Used to decide whether the shard can already know the stream.
     pub(crate) is_first: bool,
 }
 
@@ -157,7 +159,7 @@ impl ShardSession {
         self.departure == Departure::NextTick && !self.shard_batches.is_empty()
     }
 
-    /// If readings are waiting for a tick, sets their sending time to `departure` instead.
+    /// If readings are waiting for the next tick (the nodes' common sending time), reschedules them to `departure`.
     pub(super) fn stop_waiting(&mut self, departure: Departure) {
         if self.awaits_tick() {
             self.departure = departure;
@@ -253,8 +255,8 @@ impl ShardSession {
         ctx.call(CallId::ShardSession(self.id), self.shard, request, pause);
     }
 
-    /// Whether it is certain that the shard never knew the stream. This relies on clients attaching the devices of
-    /// earlier connections before new ones.
+    /// Whether it is certain that this shard has never seen the stream, because all devices to attach there are new to
+    /// it. This relies on a resuming client attaching its earlier devices before any new ones.
     fn is_unused(&self) -> bool {
         !self.was_opened && self.attaches.iter().flat_map(|share| &share.devices).all(|device| device.is_first)
     }
@@ -402,10 +404,11 @@ impl ShardSession {
         };
         match failure.totals.as_deref().copied() {
             Some(totals) if totals.sequence > self.totals.sequence => self.totals = totals,
-            // The shard reports no more than it has already acknowledged, so it may have lost readings. Continuing
-            // would hide that.
+            // The shard rejected the sequence number, yet it is not ahead of what it has already acknowledged. It may
+            // have lost readings, so end the stream instead of hiding that.
             Some(_) => return Err(Ended::Refused(failure)),
-            // The failure does not include the totals, so open the stream again to get them.
+            // The failure does not say which sequence number the shard has reached, so open the stream again to find
+            // out.
             None => self.is_opened = false,
         }
         self.shard_batches.push_front(shard_batch);

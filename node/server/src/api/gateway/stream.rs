@@ -24,7 +24,8 @@ use crate::api::microseconds;
 /// Maximum number of unacknowledged readings. At this limit no further batch is read, but the last one read may exceed
 /// it.
 pub(crate) const READINGS_IN_FLIGHT_MAX: usize = 65_536;
-/// With this many unacknowledged readings, none waits for a tick, because the client would soon have to stop sending.
+/// With this many unacknowledged readings, they are sent at once instead of at the next tick (the nodes' common sending
+/// time). Waiting would soon force the client to stop sending.
 const TICK_READINGS_MAX: usize = READINGS_IN_FLIGHT_MAX / 2;
 /// Maximum number of readings in one batch.
 pub(crate) const BATCH_READINGS_MAX: usize = 4_096;
@@ -85,10 +86,11 @@ pub(crate) struct Stream {
     /// with unacknowledged readings are sent again.
     is_resumed: bool,
     sequence: u64,
-    /// Whether a shard was found for every device so far. If so, no device of an earlier connection can be in a shard
-    /// that this connection does not know.
+    /// Whether this connection has found a shard for every device so far. If not, an earlier connection may have
+    /// attached such a device in any shard, so no shard can be assumed to be new to the stream.
     is_placed: bool,
-    /// Detects whether the client pipelines its batches. If `None`, readings never wait for a tick.
+    /// Detects whether the client sends batches without awaiting acknowledgements. Only then do its readings wait for a
+    /// tick, the nodes' common sending time. `None` if ticks are disabled.
     pipelining: Option<Pipelining>,
 }
 
@@ -103,12 +105,12 @@ impl Stream {
         self.pipelining.get_or_insert_with(Pipelining::new);
     }
 
-    /// Whether readings wait for [`Self::tick`].
+    /// Whether any readings are being held back until the next call of [`Self::tick`].
     pub(crate) fn awaits_tick(&self) -> bool {
         self.sessions.iter().any(ShardSession::awaits_tick)
     }
 
-    /// Sends the readings that wait for the tick.
+    /// Sends the readings that were held back for the tick, the common moment at which all nodes send to the shards.
     pub(crate) fn tick(&mut self) {
         self.sessions.iter_mut().for_each(|session| session.stop_waiting(Departure::ThisTick));
         self.advance();
@@ -279,8 +281,8 @@ impl Stream {
         Ok(())
     }
 
-    /// Handles the client's confirmations that devices were released. They are forwarded like acknowledgements of
-    /// commands.
+    /// Handles the client's confirmations that devices have returned to local control. They are forwarded to the shards
+    /// like acknowledgements of commands.
     pub(crate) fn confirmations(&mut self, confirmations: &[ReleaseConfirmation]) -> Result<(), Ended> {
         if confirmations.len() > MESSAGE_ACKNOWLEDGEMENTS_MAX {
             let problem = format!("{} at once, at most {MESSAGE_ACKNOWLEDGEMENTS_MAX}", confirmations.len());
@@ -325,8 +327,9 @@ impl Stream {
         }
     }
 
-    /// Passes a delivery on to the client once its device is attached. A delivery from an outdated epoch is dropped;
-    /// the current leader repeats or ends it. The deadline is checked later, when the delivery is written.
+    /// Passes a command or desired values on to the client once the device is attached. A delivery from a former leader
+    /// is dropped, since the current leader will repeat it or let it end. Expiry is checked later, when the delivery is
+    /// written.
     pub(crate) fn deliver(&mut self, delivery: StreamDelivery) {
         let StreamDelivery { shard, epoch, delivery } = delivery;
         if let Some(session) = self.sessions.iter_mut().find(|session| session.shard == shard) {

@@ -168,7 +168,8 @@ fn batches_with_long_texts_are_sent_in_requests_within_the_shards_size_limit() {
 fn a_shard_batch_that_was_already_sent_takes_no_further_readings() {
     let mut test_harness = Chain::settled();
     test_harness.send(vec![3]);
-    // The failure lacks the shard's totals, so the stream is opened again while the shard batch waits.
+    // The failure does not say which sequence number the shard has reached. So the stream is opened again to find out,
+    // while the readings wait.
     let (call, shard, submit) = test_harness.calls.remove(0);
     let gap = Failure::new(FailureReason::SequenceGap, "without totals");
     test_harness.stream.answered(call, Err(gap)).expect("the stream goes on");
@@ -311,7 +312,8 @@ fn an_open_request_marks_the_stream_as_new_to_a_shard_only_if_that_is_certain() 
     stream.answered(call, Ok(Reply::DevicesAttached(attached))).expect("the stream goes on");
     stream.refresh();
     assert_eq!(openings(&mut stream), [(ShardId(2), false)], "by now the shard has something of it");
-    // No shard is found for a device of an earlier connection, so any further shard may already know the stream.
+    // A device from an earlier connection cannot be located. It could have been in any shard, so the next open request
+    // must not claim that the stream is new to its shard.
     let lost = Attaching { alias: 9, place: Err("there is no district".to_owned()), is_first: false };
     stream.attach(vec![lost, attaching(2, true)]).expect("a good request");
     assert_eq!(openings(&mut stream), [(ShardId(3), false)]);
@@ -387,7 +389,7 @@ fn deliveries_that_wait_for_an_attachment_are_bounded_and_fenced() {
     let mut test_harness = Chain::new();
     let open = test_harness.calls.iter().position(|(_, shard, _)| *shard == ShardId(1)).expect("the lane opens");
     test_harness.answer(open, Fate::Answered);
-    // Devices 0 and 1 of the shard will be d/0 and d/3.
+    // The first shard's device numbers 0 and 1 belong to d/0 and d/3, which are not attached yet.
     test_harness.deliver(0, 4);
     test_harness.deliver(1, 5);
     for _ in 0..300 {
@@ -406,8 +408,8 @@ fn a_release_waits_for_its_device_and_is_confirmed_for_a_gateway_that_confirms_n
         test_harness.calls.clear();
         test_harness.stream = Stream::new(super::stream::StreamIdentity { hand_back, ..identity() }, false);
         test_harness.attach(vec![attaching(0, 0)]);
-        // Device 0 of the shard will be d/0. The other devices are never attached, and their releases must not displace
-        // its own.
+        // The shard's device number 0 is d/0, which is attached later. The other devices are never attached, and their
+        // hand-back notices (releases) must not push the one for d/0 out of the buffer.
         for device in 0..300 {
             let release =
                 message::DeliveredValue { attribute: 1, until_us: 7, is_released: true, ..Default::default() };

@@ -81,7 +81,8 @@ pub(super) enum StreamEvent {
     /// The device is registered, perhaps again.
     Register(u32),
     Refresh,
-    /// A tick occurs. The first one also enables ticks for the current connection.
+    /// Time reaches a tick, at which held-back readings are sent. The first such event also enables ticks for the
+    /// current connection.
     Tick,
     Reconnect,
 }

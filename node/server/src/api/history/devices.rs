@@ -36,9 +36,10 @@ pub(super) struct DeviceReader<'a> {
     cursors: Vec<Cursor>,
 }
 
-/// The part of a series that has been read but not yet returned in a slice.
+/// The points of one attribute's history that have been read but not yet returned to the caller.
 struct Cursor {
-    /// The page's metadata, without its points. Its counts and warnings go into the next slice.
+    /// The metadata of the last history page that was read, without its points. Its counts and warnings go into the
+    /// next time slice of the response.
     remarks: TwinHistory,
     points: VecDeque<HistoryPoint>,
     /// The time at which the next page begins, if there is one.
@@ -125,7 +126,8 @@ impl Cursor {
         if periods.are_hours()
             && let Some(days_until_us) = page.sums_until_time.map(microseconds)
         {
-            // Drop the hours for which only daily sums remain, since their values would be interpolated.
+            // Drop the hours that are so old that history keeps only daily aggregates of them, since hourly values
+            // would be interpolated.
             points.retain(|point| point.begin_time.map(microseconds) > Some(days_until_us));
         }
         let next_us = page.next_time.take().map(microseconds).or((until_us < periods.end_us()).then_some(until_us));
@@ -180,7 +182,8 @@ fn is_informative(point: &HistoryPoint, attribute: &Attribute, device_s: u32) ->
     }
     match attribute.summary() {
         Summary::Counter => point.increase.is_some() || !point.marks.is_empty(),
-        // Without a reading, a total that did not change cannot be told from one whose service did not run.
+        // Without a reading in the period, it is unknown whether a service's running total stayed the same or the
+        // service did not run.
         Summary::Balance => false,
         _ => {
             let age_s = point.begin_time.unwrap_or_default().seconds - point.time.unwrap_or_default().seconds;

@@ -167,8 +167,8 @@ fn narrowed(kind: &kvarter_actors::Kind, request: &ReadHistoryRequest) -> kvarte
     kind
 }
 
-/// Reconstructs a kind for a retired device from the requested attributes that history has stored for it. History can
-/// be asked only for attributes by name. Returns `None` if it has none of them.
+/// Builds a stand-in kind for a retired device, whose real kind is no longer known. It has those of the requested
+/// attributes for which history has data; history cannot list attributes itself. Returns `None` if there are none.
 async fn retired_kind(
     caller: &Caller,
     device: &DeviceName,

@@ -37,8 +37,8 @@ pub(super) fn add(situation: &Situation<'_>, effects: &mut Effects) {
     }
 }
 
-/// Reports the holds that end because their devices are retired. Holds that move with a device are reported by its
-/// shard.
+/// Reports the holds (desired values with operator or emergency priority) that end because their devices are retired.
+/// For a device that only moves, its shard reports the holds.
 fn add_ended_holds(survey: &Survey, movers: &[Mover<'_>], effects: &mut Effects) {
     for mover in movers.iter().filter(|mover| mover.to.is_none()) {
         let Some(kind) = survey.kind_of(mover.twin).filter(|kind| kind.class == Class::Device) else { continue };
@@ -83,7 +83,8 @@ fn add_gateways(movers: &[Mover<'_>], effects: &mut Effects) {
     }
 }
 
-/// Reports pumps whose station changes. A pump that names no station serves the nearest level sensor in its district.
+/// Reports pumps that belong to a different pumping station after the move. A station is identified by its level
+/// sensor, and a pump that names none uses the nearest one in its district.
 fn add_stations(situation: &Situation<'_>, effects: &mut Effects) {
     let survey = situation.survey;
     let station = kinds::pump::STATION.key.name;

@@ -1,4 +1,5 @@
-//! Collects the effects of a move, and counts the devices that have the same one.
+//! Collects the consequences (effects) of a device move that are shown to the user, and counts the devices that share
+//! each one.
 
 use std::collections::BTreeMap;
 
@@ -47,8 +48,8 @@ impl Effects {
     }
 }
 
-/// Computes the id by which a caller confirms a hold. It ignores the hold's end time, which its holder may renew during
-/// a move.
+/// Computes the id by which a caller confirms that it has seen a hold (a desired value that somebody keeps in force on
+/// a moving device). The id ignores the end time, so that renewing the hold does not invalidate the confirmation.
 fn hold_id(device: &str, hold: &DesiredValue) -> String {
     let mut bytes = DesiredValue { until_time: None, ..hold.clone() }.encode_length_delimited_to_vec();
     bytes.extend_from_slice(device.as_bytes());

@@ -50,7 +50,8 @@ impl Situation<'_> {
 #[derive(Default)]
 pub(super) struct Plan {
     pub(super) effects: Effects,
-    /// New values for the references that the moving twins hold themselves, keyed by each twin's old name.
+    /// New values for attributes in which the moving twins themselves refer to other twins, keyed by each moving twin's
+    /// old name.
     pub(super) properties: BTreeMap<String, BTreeMap<String, message::Value>>,
     /// Patches that update the references of other twins to the moving ones.
     pub(super) patches: Vec<message::PatchDesired>,
@@ -59,10 +60,11 @@ pub(super) struct Plan {
     pub(super) schedules_before: Vec<Entry>,
     /// Schedules to write after the last device has moved.
     pub(super) schedules_after: Vec<Entry>,
-    /// The moving twins whose old names are replaced in other twins. They are moved first.
+    /// The moving twins whose old names are overwritten in references or schedules before they move. They are moved
+    /// first.
     pub(super) awaited: BTreeSet<String>,
-    /// Writes that revert a replaced name in a reference or, in the next field, in a schedule. Each is applied only if
-    /// all the twins listed with it are refused.
+    /// Writes that put old names back if moves are refused: this field for references, the next for schedules. Each
+    /// write is listed with the twins that caused the change, and is applied only if none of them has moved.
     pub(super) patches_undone: Vec<(Vec<String>, message::PatchDesired)>,
     pub(super) schedules_undone: Vec<(Vec<String>, Entry)>,
 }

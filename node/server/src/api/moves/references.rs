@@ -116,8 +116,8 @@ impl<'a> Reference<'a> {
         if is_moving {
             plan.properties.entry(name.to_owned()).or_default().insert(attribute.clone(), value);
         } else {
-            // Check the version only in a record's first patch. That patch raises the record's version, and a device's
-            // version rises with each reading.
+            // Make only the first patch to a record conditional on its version, because that patch itself raises the
+            // version. Patches to devices are never conditional, since a device's version rises with each reading.
             let is_guarded = is_record && plan.patches.last().is_none_or(|last| last.name != name);
             let if_version = if is_guarded { self.twin.version } else { 0 };
             plan.patches.push(message::PatchDesired { if_version, ..self.patch(&text, priority) });

@@ -26,10 +26,11 @@ use crate::audit::Outcome;
 
 const BATCH_DEVICES: usize = 250;
 const BATCH_PATCHES: usize = 64;
-/// A call returns with its progress after this time, unless its planning was slow.
+/// After this time, a call stops moving devices and returns its progress. It gets more time if planning the move was
+/// slow.
 const CALL_TIME: Duration = Duration::from_secs(2);
-/// A call runs for at least this many times its planning time, so that repeated planning does not make a large move
-/// take quadratic time.
+/// A call may move devices for this many times as long as its planning took. Each call plans again, so short calls
+/// would make a large move take quadratic time.
 const CALL_TIME_PER_PLANNING: u32 = 5;
 
 pub(super) struct Run {
@@ -57,7 +58,8 @@ impl Run {
         for (DeviceMove { from, to, .. }, outcome) in moves.iter().zip(&outcomes) {
             match survey.twins.get(if outcome.is_repeated { to } else { from }) {
                 Some(twin) => movers.push(Mover { twin, from, to: Some(to) }),
-                // The twin is either in transit, and the real run waits for it, or it has moved to another name.
+                // The twin was not found, which is expected in two cases: it is between two shards, and the actual move
+                // will wait for it, or it has moved to a different name.
                 None if outcome.is_repeated || outcome.failure.is_some() => {}
                 None => return Err(status::unknown(format!("`{from}` has changed meanwhile: repeat the move"))),
             }
@@ -103,8 +105,8 @@ impl Run {
         write_schedules(caller, &self.plan.schedules_before, audited).await
     }
 
-    /// Moves the devices in batches. Stops early if a device whose name was replaced in other twins is refused, or
-    /// after `call_time` if any device has moved.
+    /// Moves the devices in batches. Stops early once `call_time` has passed and at least one device has moved. Also
+    /// stops if a shard refuses a device whose new name is already written into other twins.
     async fn move_batches(
         &self,
         caller: &Caller,
@@ -126,8 +128,8 @@ impl Run {
         Ok(MoveProgress { unmoved, first_refusal })
     }
 
-    /// Ends the call. After a refusal it reverts writes, and after the last device it removes the old names from
-    /// schedules.
+    /// Cleans up at the end of a call. If a move was refused, reverts the references and schedules that were written
+    /// for it. If all devices have moved, removes their old names from schedules.
     async fn finish(
         &self,
         caller: &Caller,
@@ -166,8 +168,8 @@ fn response(effects: Vec<Effect>, remaining_count: usize) -> MoveDevicesResponse
     MoveDevicesResponse { effects, remaining_count: u32::try_from(remaining_count).expect("a request has few moves") }
 }
 
-/// Fails the call on any failure other than an obstacle that a person can remove. Such obstacles are reported as
-/// effects.
+/// Fails if a move was refused for a reason that the user cannot fix. Reasons that the user can fix, such as a name
+/// that is taken, are listed in the response instead.
 fn check_failures(outcomes: &[MoveOutcome]) -> Result<(), Status> {
     use FailureReason::{Conflict, Held, InUse, Invalid, Limit, NotFound};
     let is_obstacle = |failure: &Failure| match failure.reason() {
@@ -182,7 +184,8 @@ fn check_failures(outcomes: &[MoveOutcome]) -> Result<(), Status> {
 fn note_outcome(one: &DeviceMove, outcome: &MoveOutcome, survey: &Survey, plan: &mut Plan) {
     let effects = &mut plan.effects;
     if let Some(failure) = &outcome.failure {
-        // If the old shard has already agreed to release the device, a conflict can only be about the new name.
+        // If the old shard has already agreed to let the device go, a conflict can only mean that the new name is
+        // taken.
         let is_conflict = failure.reason() == FailureReason::Conflict;
         if survey.twins.contains_key(&one.to) || is_conflict && outcome.departure.is_some() {
             effects.add(EffectType::NameTaken, &one.to, "", &one.from);

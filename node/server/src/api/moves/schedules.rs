@@ -1,8 +1,8 @@
 //! Updates schedules so that they follow moved devices. This module does no I/O.
 //!
-//! A district's schedule cannot control devices in another district, so it is copied there, unless an equivalent
-//! schedule already selects them. Because of that rule, a repeated move also finds the copies that it made before. A
-//! copy never selects a device that its original did not.
+//! A district's schedule cannot control devices in another district. So when its devices move there, the schedule is
+//! copied, unless an equivalent schedule already selects them. That exception also keeps a repeated move from making a
+//! second copy. A copy never selects a device that its original did not.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -39,8 +39,8 @@ struct Planner<'a> {
     plan: &'a mut Plan,
     /// The existing schedules as they will be after the move, followed by the new copies.
     after: Vec<Entry>,
-    /// For each moving twin, maps the index of each schedule that selects it now to the index of the schedule that
-    /// takes over.
+    /// For each moving twin, maps each schedule that selects it now to the schedule that will control it after the
+    /// move. Schedules are given by their indexes.
     successors: BTreeMap<&'a str, BTreeMap<usize, usize>>,
 }
 
@@ -175,8 +175,9 @@ impl<'a> Planner<'a> {
         indexes.iter().copied().find(|index| self.after[*index].selects(mover.twin, to))
     }
 
-    /// Copies a schedule to `district`. The copy lists its devices by name, unless all devices of the original move and
-    /// the copy would select no others.
+    /// Copies a schedule to `district`, for the devices `arriving` there. The copy normally lists those devices by
+    /// name. It keeps the original's selection by kind and labels only if all of the original's devices move, and if
+    /// that selects no other device in `district`.
     fn copy(&mut self, original: &Entry, district: &str, arriving: &[Mover<'_>], is_emptied: bool) {
         let mut copy = original.clone();
         copy.rename_sensors(&mut |sensor| Some(relative(sensor, district).to_owned()));
@@ -249,7 +250,8 @@ impl<'a> Planner<'a> {
         }
     }
 
-    /// Reports changes of precedence: a copy that lists its devices can outrank a schedule that outranked its original.
+    /// Reports devices on which a different schedule wins after the move. A copy that lists its devices by name can
+    /// rank higher than its original did.
     fn note_precedence(&mut self, before: &[Entry]) {
         let read = |entry: &Entry| entry.read(self.situation.survey).ok();
         let old: Vec<_> = before.iter().map(read).collect();

@@ -17,14 +17,15 @@ use crate::api::twins::batch;
 use crate::api::twins::list::{self, Selection};
 
 const ALL_DISTRICTS: &str = "-";
-/// Kinds of records that contain a document which selects devices.
+/// Kinds of records whose stored definition (their `document`) selects devices, and which a move can therefore affect.
 const DOCUMENTS: [&str; 3] = [kinds::Schedule::NAME, kinds::Playbook::NAME, kinds::Trial::NAME];
 
 pub(super) struct Survey {
     pub(super) catalog: Arc<Catalog>,
     /// The twins that may be affected, by name. Closed records are left out.
     pub(super) twins: BTreeMap<String, message::Twin>,
-    /// Maps old to new names for devices that moved earlier, but whose old name a moving twin or a schedule still uses.
+    /// Maps old to new names of devices that have already moved, where a moving twin or a schedule still refers to the
+    /// old name.
     pub(super) links: BTreeMap<String, String>,
     pub(super) bindings: Vec<Binding>,
 }
@@ -44,7 +45,8 @@ impl Survey {
         if is_single {
             let filter = TwinFilter { refers_to: DeviceName::in_full(&names[0]), ..TwinFilter::default() };
             survey.list(caller, ALL_DISTRICTS, "", KindClass::Unspecified, Some(filter)).await?;
-            // Pumps and level sensors also form stations by distance, without any reference, so list them all.
+            // A pump can also belong to the nearest level sensor without referring to it, so list all pumps and level
+            // sensors of the district.
             for kind in [kinds::Pump::NAME, kinds::FloodLevel::NAME] {
                 survey.list(caller, district_of_short(&names[0]), kind, KindClass::Device, None).await?;
             }
@@ -94,8 +96,8 @@ impl Survey {
         missing.filter_map(|name| DeviceName::from_short(name).ok()).collect()
     }
 
-    /// Returns the kinds of records that can mention the twins. For a single twin, the search by reference has already
-    /// found everything except lists and documents.
+    /// Returns the kinds of records that must be listed because they may mention the twins `names`. If only one twin
+    /// moves, plain references to it were already found by a search, so only kinds with lists or documents remain.
     fn record_kinds(&self, names: &[String], is_single: bool) -> Vec<String> {
         let moved: BTreeSet<_> = names.iter().filter_map(|name| Some(&self.twins.get(name)?.kind)).collect();
         let may_refer = |kind: &Kind| {

@@ -89,7 +89,8 @@ fn a_pump_leaves_its_district_only_with_its_station() {
     let sump = ValueRef::Text("sump").to_message();
     assert_eq!(town.plan("a/pump>b/pump a/well>b/sump").properties["a/pump"]["station"], sump);
 
-    // Simulate an earlier attempt that failed after it had moved only the well.
+    // Simulate an earlier attempt at the move that failed after it had moved the level sensor `a/well`, but not the
+    // pump.
     town.0.twins.remove("a/well");
     town.0.links.insert("a/well".into(), "b/sump".into());
     assert_eq!(town.plan("a/pump>b/pump").properties["a/pump"]["station"], sump);

@@ -1,8 +1,8 @@
-//! The stored state of an order, and its transitions. This module does no I/O.
+//! The stored state of an order (a durable bulk command), and its transitions. This module does no I/O.
 //!
-//! A wave is stored as begun before its first request, and is then always sent in full, by whichever node is the
-//! leader. So halting and undoing only have to wait for that wave. An undo is a second pass of waves, over the devices
-//! on which the order's values are still set.
+//! An order is sent in waves, one group of devices at a time. A wave is stored as begun before its first request, and
+//! is then always sent in full, by whichever node is the leader. So halting and undoing only have to wait for that
+//! wave. An undo is a second pass of waves, over the devices on which the order's values are still set.
 
 use kvarter_access::Identity;
 use kvarter_api::v1::{CommandState, HaltCause, Order, OrderFailure, OrderPlan, OrderPreview, OrderState};
@@ -20,10 +20,11 @@ const DETAIL_BYTES_MAX: usize = 120;
 pub(super) struct Checkpoint {
     #[prost(message, required, tag = "1")]
     pub(super) order: Order,
-    /// The hash of the plan as its author sent it.
+    /// Hash of the order's plan as its author sent it, used to recognise a repeated request.
     #[prost(uint64, tag = "2")]
     pub(super) digest: u64,
-    /// The identity that started the order. As with `undoer`, its groups are not stored but looked up in the policy.
+    /// The identity that started the order. Its groups are not stored, here or in `undoer`, but looked up in the access
+    /// policy when needed.
     #[prost(message, required, tag = "3")]
     author: Identity,
     #[prost(message, required, tag = "4")]
@@ -31,7 +32,8 @@ pub(super) struct Checkpoint {
     /// Whether the current waves undo the order instead of sending its command.
     #[prost(bool, tag = "5")]
     pub(super) is_restoring: bool,
-    /// The devices that are next in line. The current wave is the front of this queue.
+    /// The devices that have not been commanded yet. The group that is being commanded now (the current wave) is the
+    /// front of this queue.
     #[prost(message, repeated, tag = "6")]
     queue: Vec<Queued>,
     /// The page token for listing further devices, or `None` if there are no more.
@@ -106,13 +108,13 @@ impl Checkpoint {
         if self.is_restoring { &self.undoer } else { &self.author }
     }
 
-    /// The token of the page that has to be listed for the next wave.
+    /// Returns the token of the next page of devices to list, if the queue is empty and more devices remain.
     pub(super) fn page_to_list(&self) -> Option<&str> {
         self.page_token.as_deref().filter(|_| self.queue.is_empty())
     }
 
-    /// Returns the number of devices per wave. An undo uses the maximum: it does not wait for devices, so small waves
-    /// would only delay it.
+    /// Returns how many devices are handled at a time (one wave). An undo uses the maximum: it does not wait for
+    /// devices to answer, so small waves would only delay it.
     pub(super) fn wave_size(&self) -> u32 {
         if self.is_restoring { wave::WAVE_MAX } else { self.plan().wave_size }
     }
@@ -188,7 +190,8 @@ impl Checkpoint {
         self.enter(OrderState::Halted, now_us);
     }
 
-    /// Performs any state transition that is due. Does nothing while a wave is open.
+    /// Moves the order to its next state if that is due, for example when no devices remain. Does nothing while a wave
+    /// of commands is in progress.
     fn settle(&mut self, now_us: i64) {
         if self.wave_begun_us.is_some() {
             return;

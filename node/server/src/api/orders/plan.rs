@@ -1,4 +1,5 @@
-//! Checks the plan of an order, and finds its devices.
+//! Validates the plan of an order (a durable bulk command), which says what to send to which devices, and finds those
+//! devices.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -24,7 +25,8 @@ const SELECTED_MAX: u32 = 20_000;
 pub(super) const LISTED_MAX: usize = 500;
 /// Maximum encoded size of a plan without its device list. The order's record has to store the plan too.
 pub(super) const PLAN_BYTES_MAX: usize = 2_048;
-/// Maximum timeout of an order's commands. A wave must end long before shards forget its commands.
+/// Maximum timeout of an order's commands. Each group of commands (a wave) must end long before shards forget them, or
+/// repeating the wave would issue them twice.
 const TIMEOUT_MAX: Duration = Duration::from_secs(600);
 
 const PAGE_SIZE: u32 = 1_000;
@@ -52,7 +54,8 @@ pub(super) async fn select(caller: &Caller, mut plan: OrderPlan) -> Result<Selec
     } else {
         return Err(status::invalid("devices", "give either devices, or `parent` and `filter`"));
     }
-    // Dropping labels that exceed the limits is safe, because fewer labels make the order visible to fewer people.
+    // Drop labels that exceed the limits of a record. That is safe: roles grant access by matching labels, so fewer
+    // labels make the order visible to fewer people.
     selected.labels.retain(|key, _| key.len() <= LABEL_KEY_BYTES_MAX);
     selected.labels = selected.labels.into_iter().take(LABELS_MAX).collect();
     let declared = wave::kind_named(&catalog, &plan.kind)?.command(&plan.action);

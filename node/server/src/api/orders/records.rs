@@ -38,7 +38,8 @@ pub(super) struct Record {
 
 impl Record {
     pub(super) fn access_target(&self) -> Target<'_> {
-        // The order's district is in its labels, so the record's own name is irrelevant for access checks.
+        // Access to an order is decided by its labels, which include the district of its devices. The record's own name
+        // plays no role.
         Target { name: CITY, kind: ORDER_KIND, labels: &self.labels }
     }
 }
@@ -157,7 +158,7 @@ impl Records {
         for (shard, devices) in by_shard {
             let listed =
                 ask::ask(&self.0, shard, message::ListTwins { devices, ..Default::default() }, own_context()).await?;
-            // This drops no device, because a shard holds no malformed names.
+            // Parsing cannot fail here, because a shard stores only well-formed device names.
             names
                 .extend(listed.twins.iter().filter_map(|twin| Some((shard, DeviceName::from_short(&twin.name).ok()?))));
         }
@@ -168,8 +169,10 @@ impl Records {
         self.0.assign_district(CITY).await.map_err(|failure| status::of_failure(&failure))
     }
 
-    /// Decodes an order's record, or returns `None` if `twin` is not one. Older releases let callers write such
-    /// records, but their values always have a holder, so only a value without one is trusted.
+    /// Decodes an order's record, or returns `None` if `twin` is not one.
+    ///
+    /// Older releases let API callers write such records, so a record could be forged. A caller's value always names
+    /// that caller as its `holder`, so only a value without a holder is trusted.
     fn decode(&self, twin: message::Twin) -> Option<Record> {
         let catalog = self.0.catalog().borrow().clone();
         let kind = catalog.kind(&twin.kind).filter(|kind| kind.name == ORDER_KIND)?;

@@ -1,8 +1,8 @@
 //! Carries out orders, on the node that leads the shard of their records. It keeps no state of its own.
 //!
-//! A deposed leader may repeat the requests of a wave. That changes nothing, because the commands have the order's id
-//! and are deduplicated. Nor can it begin a wave from outdated state, since that write is conditional on the version of
-//! the record that it has read.
+//! A deposed leader may still repeat the commands for a group of devices (a wave). That changes nothing, because the
+//! commands have the order's id and are deduplicated. It cannot begin a new wave from outdated state either: beginning
+//! one is a write that succeeds only if the order's record is unchanged.
 
 use std::collections::BTreeSet;
 use std::panic::AssertUnwindSafe;
@@ -36,10 +36,11 @@ use crate::api::commands::wave::{self, WaveOutcome};
 use crate::api::status;
 use crate::api::twins::list;
 
-/// How often the runner looks for active orders, which also retries failed steps, and how often a wave checks for a
-/// halt.
+/// How often the runner looks for unfinished orders, and so retries those that failed. A wave of commands in progress
+/// checks equally often whether its order was halted.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
-/// A wave that is older than this is not repeated: shards forget commands after an hour, and would issue them again.
+/// A wave of commands that began longer ago than this is not sent again. Shards forget commands after an hour, and
+/// would then issue them twice instead of deduplicating them.
 const WAVE_AGE_MAX_US: i64 = 45 * MINUTE_US;
 
 pub(in crate::api) struct Runner {
@@ -133,7 +134,8 @@ impl Runner {
         self.boundary.resume(checkpoint.actor(), &format!("/kvarter.v1.OrderService/{method}"), &request)
     }
 
-    /// Sends the open wave and waits for its end. An error means that the wave has to be sent again.
+    /// Sends the commands of the wave (group of devices) that has begun, and waits until they end. An error means that
+    /// the wave has to be sent again.
     async fn send_wave(&self, caller: &Caller, record: &Record, begun_us: i64) -> Result<WaveEnd, Status> {
         let is_restoring = record.checkpoint.is_restoring;
         if !is_restoring && caller.access().now_us().saturating_sub(begun_us) > WAVE_AGE_MAX_US {
@@ -197,7 +199,8 @@ async fn select_wave(caller: &Caller, record: &mut Record) -> Result<(), Status>
         plan = OrderPlan { parent: "districts/-".to_owned(), filter: Some(filter), ..plan };
     }
     let selection = plan::selection(&plan, &caller.catalog())?;
-    // An undo must find the order's values wherever they are, so it includes drill districts.
+    // An undo must find the order's values wherever they are, so it also searches the districts that are reserved for
+    // fault drills.
     let selection = if record.checkpoint.is_restoring { selection } else { selection.without_drills() };
     let page = list::page(caller, &selection, token, record.checkpoint.wave_size()).await?;
     let mut devices = Vec::new();

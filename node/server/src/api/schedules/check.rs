@@ -88,7 +88,8 @@ impl Check {
         schedule::to_public(self.name.clone(), self.is_paused, self.document.clone())
     }
 
-    /// Adds `error` to the list, unless it is a duplicate or a missing kind that merely results from an earlier error.
+    /// Adds `error` to the list, unless it is a duplicate. The error "no device kind" is also skipped after an unknown
+    /// device or district, since it merely follows from that.
     fn refuse(&mut self, error: &ScheduleError) {
         let error = of_error(error);
         let hides_kind = |known: &ScheduleFinding| matches!(known.code(), Code::UnknownDevice | Code::UnknownDistrict);

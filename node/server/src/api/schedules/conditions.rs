@@ -1,4 +1,4 @@
-//! Checks the conditions of a schedule against their sensors.
+//! Checks a schedule's `when` conditions, such as `speed > 50`, against the sensors that they name.
 
 use kvarter_actors::{Attribute, sensor_of};
 use kvarter_api::v1::{Comparison, ScheduleCondition, ScheduleFinding, ScheduleFindingCode as Code};
@@ -74,13 +74,15 @@ pub(super) async fn check(
     Ok(conditions)
 }
 
-/// Returns an error if no reading within the attribute's range could make the condition start, or stop.
+/// Returns an error if the schedule's condition could never become true, or never become false again, for any reading
+/// within the attribute's range.
 fn out_of_reach(condition: &ScheduleCondition, attribute: &Attribute, field: &str) -> Option<ScheduleFinding> {
     let start = condition.limit.as_ref()?.number()?;
     let stop = stop_limit(condition)?;
     let minimum = attribute.minimum.unwrap_or(f64::MIN);
     let maximum = attribute.maximum.unwrap_or(f64::MAX);
-    // Without hysteresis, the condition already stops at the limit itself, so the limit may equal the range's end.
+    // Without hysteresis, the condition becomes false as soon as a reading equals its limit. So the limit may be at the
+    // very end of the attribute's range.
     let has_hysteresis = condition.hysteresis > 0.0;
     let (code, value, side, bound) = match condition.comparison() {
         Comparison::Greater if start >= maximum => (Code::NeverStarts, start, "above", maximum),

@@ -1,5 +1,5 @@
-//! Finds the holders of higher-priority values that currently override schedules, with one search for each kind of
-//! device.
+//! Finds out who currently overrides schedules with higher-priority desired values. It makes one search for each kind
+//! of device.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -39,7 +39,8 @@ pub(super) async fn add(caller: &Caller, schedules: &mut [StoredSchedule]) {
     }
 }
 
-/// Returns the district to search for each kind of device: that of the kind's schedules, or `-` if they cover several.
+/// Returns the district to search for each kind of device. If all schedules for that kind are in one district, it is
+/// that one, and otherwise `-` (all districts).
 fn searches(schedules: &[StoredSchedule]) -> BTreeMap<String, String> {
     let mut searches = BTreeMap::new();
     for schedule in schedules.iter().filter_map(|stored| stored.schedule.as_ref()).filter(|it| !it.paused()) {

@@ -15,7 +15,8 @@ use kvarter_schedule::Schedule;
 
 use super::finding::{count, finding, first_of};
 
-/// Maximum number of schedules with shared devices that are compared, starting with the highest rank.
+/// Maximum number of other schedules that are checked for conflicts. Among those that share devices with this one, the
+/// highest-ranking are checked first.
 const RIVALS_MAX: usize = 20;
 /// How many days ahead the times of two schedules are compared.
 const COMPARED_DAYS: f64 = 366.0;

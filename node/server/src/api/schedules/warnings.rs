@@ -84,7 +84,7 @@ fn is_ever_off(schedule: &Schedule) -> bool {
 }
 
 /// Returns the schedules that could conflict with `schedule`, and whether that list is complete. If there are too many,
-/// it has the oldest ones and those that currently set values on `devices`.
+/// the list is limited to the oldest schedules and those that currently set values on `devices`.
 async fn others(
     caller: &Caller,
     schedule: &Schedule,
@@ -136,8 +136,9 @@ async fn within_reach(
     Ok(twins)
 }
 
-/// Warns about services that outrank the schedule: the first one that sets `attribute` now, or else each kind of
-/// service that is designed to set it.
+/// Warns about services whose values take precedence over the schedule. If a service sets `attribute` on these devices
+/// now, the warning names the first such service. Otherwise there is one for each kind of service that is designed to
+/// set it.
 async fn services(
     caller: &Caller,
     schedule: &Schedule,
@@ -220,7 +221,8 @@ fn held(attribute: &Attribute, devices: &[message::Twin]) -> Option<ScheduleFind
     Some(ScheduleFinding { device_count: count(held.len()), ..warning })
 }
 
-/// Warns if releasing `attribute` has a surprising result: the device enters its safe state, or keeps its last value.
+/// Warns if something surprising happens when the schedule stops setting `attribute`: instead of returning to local
+/// control, the device enters its safe state or keeps its last value.
 fn released(
     schedule: &Schedule,
     kind: &Kind,

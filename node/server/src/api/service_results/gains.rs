@@ -1,5 +1,5 @@
-//! Reads from history how the gain counters of services changed in each period. `kvarter_records::gain` converts the
-//! changes to money.
+//! Reads from history how much each service saved in each period. Services count their savings (gains, such as energy)
+//! in counter attributes. `kvarter_records::gain` converts the counters' changes to money.
 
 use std::collections::BTreeMap;
 
@@ -24,8 +24,8 @@ const PERIODS_MAX: usize = 400;
 /// Approximate limit on services × periods for the histories that are read in one pass.
 const PASS_PERIODS: usize = 10_000;
 
-/// Returns the gains of the requested services. The list may be cut short: no services are added after the time
-/// `enough`.
+/// Returns the savings (gains) of the requested services. The list may be cut short: no services are added after the
+/// time `enough`.
 pub(super) async fn list(
     caller: &Caller,
     request: &ListGainsRequest,
@@ -59,7 +59,7 @@ pub(super) async fn list(
     Ok(services)
 }
 
-/// Reads the metrics of the registered services in one pass.
+/// Reads the histories of the savings counters of all existing services in one query.
 async fn read_together(caller: &Caller, request: &ListGainsRequest, all: &mut [Counters<'_>]) -> Result<(), Status> {
     let readings = request.with_readings.then_some(READINGS_HEARD);
     let metrics = GAIN_METRICS.into_iter().chain(POSSIBLE_GAIN_METRICS).chain([BASELINE]).chain(readings);
@@ -70,8 +70,8 @@ async fn read_together(caller: &Caller, request: &ListGainsRequest, all: &mut [C
     let series: Vec<_> = wanted.iter().map(|(index, metric)| (all[*index].twin, *metric)).collect();
     let periods = GetTwinHistoryRequest { border_times: request.border_times.clone(), ..Default::default() };
     let histories = match history::of_twins(caller, &series, periods).await {
-        // One of the services has replaced a retired twin, whose history is denied. Each service is then read
-        // separately.
+        // One of the services has the name of a retired twin, whose history this caller may not read. Give up on the
+        // shared query; each service is then read separately.
         Err(denied) if denied.code() == Code::PermissionDenied => return Ok(()),
         histories => histories?,
     };
@@ -81,8 +81,8 @@ async fn read_together(caller: &Caller, request: &ListGainsRequest, all: &mut [C
     Ok(())
 }
 
-/// Finds out in one pass which of the missing services never existed in the periods. That is most of them, because a
-/// report asks for every kind of service in every district.
+/// For the requested services that have no twin now, finds out in one query which had none during the requested periods
+/// either. That is most of them, because a report asks for every kind of service in every district.
 async fn find_retired_together(
     caller: &Caller,
     request: &ListGainsRequest,
@@ -106,8 +106,8 @@ async fn find_retired_together(
     Ok(())
 }
 
-/// Builds a history request that probes for a retired service. The response has an attribute only if a twin with a gain
-/// was retired since the first period began.
+/// Builds a history request that tests whether a retired service existed. The response has its `attribute` set only if
+/// a twin that counted savings was retired after the first period began.
 fn retirement_probe(request: &ListGainsRequest) -> GetTwinHistoryRequest {
     let begin = request.border_times[0];
     GetTwinHistoryRequest {
@@ -135,7 +135,7 @@ fn check(request: &ListGainsRequest) -> Result<(), Status> {
     Ok(())
 }
 
-/// The gain counters of one service in one district.
+/// The counters of savings (gains) of one service in one district, while their history is being read.
 struct Counters<'a> {
     caller: &'a Caller,
     request: &'a ListGainsRequest,
@@ -159,7 +159,8 @@ impl Counters<'_> {
             for metric in metrics {
                 let Some(mut history) = self.search(metric).await? else { continue };
                 self.count_from_zero(metric, &mut history).await?;
-                // Money and CO2 are only ever reported together with the gain itself.
+                // The first metric is the saving itself. If it has no points, skip the others (money and CO2), which
+                // are only reported together with it.
                 let is_unused = metric == metrics[0] && history.points.is_empty();
                 self.add(metric, history, &mut changes, &mut gains);
                 if is_unused {
@@ -167,7 +168,8 @@ impl Counters<'_> {
                 }
             }
         }
-        // This counter rises whenever a district's service gets readings, also in a period without any gain.
+        // If some periods have no savings, also read the count of readings that the service received. It shows whether
+        // the service was running in those periods.
         if self.request.with_readings
             && changes.iter().any(Changes::is_empty)
             && let Some(history) = self.search(READINGS_HEARD).await?
@@ -194,8 +196,8 @@ impl Counters<'_> {
         Ok(gains)
     }
 
-    /// Whether a twin with this name and a gain was retired since the first period began. History knows the attribute
-    /// only in that case, and only a caller with a role for the whole city may ask.
+    /// Whether a service with this name counted savings, and was retired after the first period began. Only then does
+    /// history still know its savings attribute. Returns false unless the caller has a role for the whole city.
     async fn was_retired(&self) -> Result<bool, Status> {
         let request = GetTwinHistoryRequest { name: self.name.to_owned(), ..retirement_probe(self.request) };
         match history::get(self.caller, request).await {
@@ -272,8 +274,9 @@ impl Counters<'_> {
         gains.warnings.dedup();
     }
 
-    /// Corrects the first period's increase so that it counts from zero. History counts from the first value that it
-    /// has, but earlier releases stored no 0 before a twin's first gain.
+    /// Corrects the first period's increase of a savings counter so that it counts from zero. History measures
+    /// increases from the first value that it has. Earlier releases stored no initial 0, so a service's first saving
+    /// would be missed.
     async fn count_from_zero(&self, metric: &str, history: &mut TwinHistory) -> Result<(), Status> {
         if history.initial.is_some() || !covers_life(history, self.twin, self.caller.ports().clock.now().0) {
             return Ok(());
@@ -283,8 +286,8 @@ impl Counters<'_> {
         if total == first.increase {
             return Ok(());
         }
-        // A value from before the registration is either simulated or replayed, or belongs to a retired twin. Do not
-        // correct it in the last case.
+        // A value from before the twin was registered is either simulated or replayed data, or belongs to a retired
+        // twin of the same name. In the last case, leave the increase as it is.
         if first.time.map(microseconds) < self.twin.register_time.map(microseconds) {
             let request =
                 GetTwinHistoryRequest { begin_time: first.begin_time, points_max: 1, ..self.history_of(metric) };

@@ -1,5 +1,5 @@
 //! Reads the history of a trial's meters, with prices and weather. From that, `kvarter_trial::announce` computes the
-//! announcement: the smallest gain that the trial can detect.
+//! announcement: the smallest saving that the trial will be able to detect.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -21,8 +21,8 @@ use crate::api::conversion::{microseconds, timestamp};
 use crate::api::status;
 use crate::api::twins::{batch, history};
 
-/// Returns the trial's announcement, and each meter's recent consumption. If no announcement can be made, the reason is
-/// added to `warnings`.
+/// Returns the trial's announcement (the smallest saving that it can detect), and each meter's recent consumption. If
+/// that saving cannot be estimated, the reason is added to `warnings`.
 pub(super) async fn of(
     caller: &Caller,
     plan: &TrialPlan,
@@ -54,7 +54,8 @@ pub(super) async fn of(
 /// call's deadline.
 async fn read(caller: &Caller, plan: &TrialPlan, meters: &Meters) -> Result<Option<MeterHistory>, Status> {
     let enough = Instant::now() + caller.deadline() / 2;
-    // Read extra days: the estimate tries each day of a block as the start, and blocks begin at noon.
+    // Read extra days of history. The estimate simulates the trial's blocks of days starting on each day of the first
+    // block, and blocks begin at noon.
     let days = plan.history_days_max() + plan.block_days() + 1;
     let end = meters.latest_reading().plus_seconds(1.0);
     let search = Search { caller, span: end.plus_seconds(-f64::from(days) * DAY_S)..end, hours: 24 * days };

@@ -121,8 +121,8 @@ pub(super) struct Meters {
 }
 
 impl Meters {
-    /// Finds the counters of the plan's meters. Fails if none is reporting, since no block of the trial would then have
-    /// data.
+    /// Finds the counter attributes of the meters that the trial measures. Fails if none is reporting, since the trial
+    /// would then collect no data.
     pub(super) async fn of(
         caller: &Caller,
         service: &Definition,

@@ -39,9 +39,11 @@ pub(super) fn trial(record: &TrialRecord, caller: &Caller) -> v1::Trial {
     }
 }
 
-/// Returns the block of a running trial that is in effect now. A block stays open until its readings have arrived, so
-/// the clock may already be in one of the next two. If it is in neither, as in a simulated town, the first open block
-/// is returned.
+/// Returns the block of days that a running trial is in now.
+///
+/// A block stays open until its readings have arrived, so the clock may already be in the second or third open block.
+/// If it is in neither, the first open block is returned. That also covers a simulated town, whose time differs from
+/// the clock.
 fn present_block(trial: &Trial, clock: Time) -> Option<&Block> {
     if trial.state != TrialState::Running {
         return None;

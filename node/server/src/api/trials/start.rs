@@ -32,8 +32,8 @@ pub(super) async fn start(caller: &Caller, request: StartTrialRequest) -> Result
     let latest = TrialRecord::latest(caller, &service).await?;
     let active = latest.as_ref().filter(|latest| latest.is_active());
     let needed_days = needed_settling_days(&twin);
-    // Reuse the active trial's settling days, so that a repeated request yields the same plan even if the service's own
-    // estimate has changed since.
+    // If a trial is already active, reuse its number of settling days (the wait for devices to adjust after each
+    // switch). A repeated request then yields the same plan, even if the service's own estimate has changed since.
     let planned_days = active.map(|active| u32::from(active.trial.plan.settling_days));
     let settling_days = settling_days.or(planned_days).or(needed_days);
     let mut plan = match TrialPlan::new(&definition, name.district(), &asked.measures(), weeks, settling_days, seed) {
@@ -76,8 +76,8 @@ pub(super) async fn start(caller: &Caller, request: StartTrialRequest) -> Result
     Ok(StartTrialResponse { trial, started: !validate_only, warnings, meter_uses })
 }
 
-/// Waits until the service has taken a step with its current settings, so that its twin reports the baseline for those
-/// settings.
+/// Waits until the service has run once with its current settings. Only then does its twin report the matching
+/// baseline, the control method that the trial compares it with.
 async fn await_settings(caller: &Caller, name: &DeviceName) -> Result<(), Status> {
     let give_up = Instant::now() + caller.deadline() / 2;
     loop {
@@ -145,7 +145,8 @@ fn repeated(active: &TrialRecord, plan: &TrialPlan, caller: &Caller) -> Result<S
     Ok(StartTrialResponse { trial: Some(public::trial(active, caller)), ..StartTrialResponse::default() })
 }
 
-/// Returns how many days the service says it needs to settle after a switch, or `None` if it does not estimate that.
+/// Returns how many days the service says its devices need to settle after a trial switches it on or off. Returns
+/// `None` if the service does not estimate that.
 #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a small positive count")]
 fn needed_settling_days(service: &Twin) -> Option<u32> {
     service.value(SETTLING_DAYS.key.name).and_then(Value::number).map(|days| days as u32)

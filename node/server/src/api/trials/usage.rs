@@ -15,7 +15,8 @@ use super::meters::NAMED_TWINS;
 const RECENT: Duration = Duration::from_hours(14 * 24);
 /// A counter counts as stuck after this many days without a change. That is longer than a weekend without consumption.
 const STILL_DAYS_MIN: f64 = 4.0;
-/// A counter step of at least this many days is too coarse, because its consumption may belong to either of two blocks.
+/// A counter that changes only after this many days or more is too coarse for a trial. The consumption in such a jump
+/// cannot be assigned to the time before or after the trial switched the service.
 const COARSE_DAYS_MIN: f64 = 0.25;
 /// A meter that counts this many times as much as the median probably has the wrong unit. A counter in Wh shows 1,000
 /// times too much, and real meters of one service seldom differ by this factor.

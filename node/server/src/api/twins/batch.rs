@@ -39,8 +39,8 @@ pub(crate) async fn get(caller: &Caller, request: BatchGetTwinsRequest) -> Resul
     Ok(response)
 }
 
-/// Like [`get`], but a linearizable read also returns the current twins of missing devices that have moved. The caller
-/// needs no rights for the old names, since those twins list their former names anyway.
+/// Like [`get`], but if a requested device has moved, a linearizable read also returns its twin under the new name. The
+/// caller needs no rights for the old name, since that twin lists its former names anyway.
 pub(crate) async fn get_with_moved(
     caller: &Caller,
     request: BatchGetTwinsRequest,

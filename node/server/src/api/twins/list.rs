@@ -111,8 +111,8 @@ pub(crate) async fn page(caller: &Caller, selection: &Selection, page_token: &st
         if free_slots == 0 || bytes > PAGE_BYTES_MAX || Instant::now() > enough {
             break;
         }
-        // Once drill twins occur, fetch full batches. A nearly full page would otherwise need one call for each twin
-        // that it skips.
+        // Once twins of fault drills have been skipped, fetch full batches instead of only as many twins as the page
+        // still needs. A nearly full page would otherwise need one call for each skipped twin.
         let limit = if has_met_drill { PAGE_SIZE_MAX } else { free_slots };
         let list = message::ListTwins { from_device: at.device.0, limit, ..selection.request() };
         let remaining = until.saturating_duration_since(Instant::now());

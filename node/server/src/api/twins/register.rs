@@ -100,8 +100,8 @@ async fn assign(caller: &Caller, districts: BTreeSet<&str>) -> Result<BTreeMap<S
     Ok(assigned.await.map_err(|failure| status::of_failure(&failure))?.into_iter().collect())
 }
 
-/// Turns *certainly not applied* in one shard into *perhaps applied* if the same call also sent devices to other
-/// shards.
+/// Changes a failure that means "certainly not applied" into "outcome unknown" if the call was split over several
+/// shards, since the other shards may have registered their devices.
 fn perhaps_elsewhere(failure: Failure, is_split: bool) -> Failure {
     use FailureReason::{Defect, DiskFull, Limit, NotLeader, Overloaded};
     if is_split && matches!(failure.reason(), NotLeader | Overloaded | DiskFull | Limit | Defect) {

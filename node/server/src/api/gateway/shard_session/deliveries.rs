@@ -12,8 +12,8 @@ use crate::api::gateway::stream_context::StreamContext;
 const EARLY_MAX: usize = 256;
 
 impl ShardSession {
-    /// Passes on a delivery from the shard. Drops it if its epoch is outdated, and keeps it if its device is not
-    /// attached yet.
+    /// Passes a command or desired values from the shard on to the gateway. Drops the delivery if its `epoch` shows
+    /// that a former leader sent it, and keeps it for later if its device is not attached yet.
     pub(crate) fn deliver(&mut self, epoch: u64, delivery: message::Delivery, ctx: &mut StreamContext) {
         if epoch < self.epoch {
             return;
@@ -42,9 +42,10 @@ impl ShardSession {
         }
     }
 
-    /// Delivers desired values. An older gateway that does not know about releases applies the first end time in a
-    /// message to all its values. Such a gateway gets releases in a separate message, and this node confirms them on
-    /// its behalf.
+    /// Delivers desired values and releases (notices that hand a device back to its local control).
+    ///
+    /// An older gateway does not know releases, and applies the first end time in a message to all values in it. So it
+    /// gets releases in a separate message, and this node confirms them to the shard on its behalf.
     fn deliver_desired(&mut self, alias: u32, mut delivery: message::Delivery, ctx: &mut StreamContext) {
         let Some(message::delivery::Delivery::Desired(desired)) = &mut delivery.delivery else { return };
         let is_separate = ctx.identity.hand_back == HandBack::Unspecified;
