@@ -96,7 +96,7 @@ impl CommonArguments {
     }
 
     /// Returns the `gateway` role that the connector needs for its devices and its own twins. The role is not limited
-    /// by a label, because imported devices would lack that label.
+    /// to devices with the connector's label, because devices that were imported from a list would lack that label.
     pub(crate) fn gateway_grant(&self, description: &Description) -> Grant {
         let mut districts = BTreeSet::new();
         if !description.has_districts
@@ -106,8 +106,8 @@ impl CommonArguments {
             districts.extend(description.also_in.iter().map(String::as_str).map(name_part));
         }
         let mut kinds: BTreeSet<_> = description.served_kinds.iter().cloned().collect();
-        // If the connector registers no devices, the role is not limited to one kind. This lets a mapping serve
-        // imported devices of several kinds.
+        // If the connector registers no devices, the role is not limited to one device kind. This lets one mapping file
+        // serve imported devices of several kinds.
         if (description.has_fixed_kind || self.registers(description))
             && let Some(kind) = &description.kind
         {

@@ -1,5 +1,6 @@
-//! The trait that each connector implements, and the shared tasks (intake, health reports, order delivery) that run
-//! beside it. `part.rs` starts and stops a connector.
+//! The trait that each connector implements, and the shared tasks that run beside it: committing incoming messages,
+//! reporting health, and delivering orders (commands and desired values) for devices. `part.rs` starts and stops a
+//! connector.
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -44,9 +45,9 @@ pub(crate) trait Connector {
         Vec::new()
     }
 
-    /// Returns whether the connector can notify a device that a desired value was released. With
-    /// `Confirmation::Explicit`, the connector calls `Gateway::confirm_release` for each release that it has sent to a
-    /// device.
+    /// Returns whether the connector can send a release: the notice that a desired value has ended and that the device
+    /// is back under its local control. With `Confirmation::Explicit`, the connector calls `Gateway::confirm_release`
+    /// for each release that it has sent to a device.
     fn hand_back(&self) -> HandBackOptions {
         HandBackOptions { confirmation: Confirmation::Impossible, outage_max: None }
     }
@@ -95,8 +96,8 @@ pub(crate) struct Description {
     pub(crate) has_sensor_ids: bool,
     /// Whether messages can report that a device is offline.
     pub(crate) has_availability: bool,
-    /// Whether the connector returns devices to their own control when it stops. That needs neither the lease nor the
-    /// cluster.
+    /// Whether the connector returns devices to their local control when it stops. It can do that even if it has lost
+    /// its lease (the right to act as this connector) or cannot reach the cluster.
     pub(crate) releases_at_stop: bool,
     pub(crate) placement: Placement,
     pub(crate) listen: Option<SocketAddr>,
@@ -113,14 +114,15 @@ pub(crate) struct Kit<'a> {
     /// that commands fail with that reason. Other connectors must read it continuously, and keep each device's latest
     /// desired values until the device has received them.
     pub(crate) orders: mpsc::Receiver<Order>,
-    /// Cancelled when the connector should stop. A connector that detects a successor cancels the token itself, so that
-    /// its exit does not count as a failure.
+    /// Cancelled when the connector should stop. A connector that finds that another instance has taken over from it
+    /// cancels the token itself, so that its exit does not count as a failure.
     pub(crate) stop: CancellationToken,
     /// The lease that allows this server to run the connector. All writes to the cluster wait while it is not held.
     pub(crate) lease: &'a Lease,
 }
 
-/// A command, or desired values and releases, for the device at `address`.
+/// What the cluster wants sent to the device at `address`: a command, or desired values and releases (notices that a
+/// desired value has ended).
 pub(crate) struct Order {
     pub(crate) address: Address,
     pub(crate) delivery: Delivery,
@@ -177,8 +179,9 @@ pub(crate) async fn serve(
     Err(failed)
 }
 
-/// Forwards the cluster's deliveries to the connector as orders. Deliveries for a device that is still being attached
-/// are set aside. They must not delay other devices, because attaching can take as long as a cluster outage.
+/// Forwards commands and desired values from the cluster to the connector. Those for a device that is still being
+/// attached to the gateway session are set aside. They must not delay other devices, because attaching can take as long
+/// as a cluster outage.
 async fn pass_orders(
     mut deliveries: Deliveries,
     directory: &Directory<'_>,

@@ -22,8 +22,8 @@ use crate::senders::{Senders, spelt_for_topics};
 
 /// Maximum number of devices of one connector.
 const CONNECTOR_DEVICES_MAX: usize = 200_000;
-/// Maximum number of districts in which a connector registers devices in one run. The limit exists because a district
-/// can never be removed.
+/// Maximum number of districts in which a connector registers devices until it is restarted. The limit exists because a
+/// district can never be removed.
 const CONNECTOR_DISTRICTS_MAX: usize = 100;
 /// How long the connector remembers that a device is unregistered or refused, before it asks the cluster again.
 const ABSENCE_AGE_MAX: Duration = Duration::from_secs(5);
@@ -40,21 +40,21 @@ pub(crate) struct Directory<'a> {
     /// have reported a change.
     pub(crate) doubts_offline: bool,
     entries: Mutex<Entries>,
-    /// Locked while devices are being attached, because their deliveries can arrive before they are listed in
-    /// `members`.
+    /// Locked while devices are being attached to the gateway session. The cluster may send a device's commands and
+    /// desired values before the device is listed in `members`, and those then wait for this lock.
     attaching: tokio::sync::Mutex<()>,
 }
 
 struct Entries {
     members: HashMap<DeviceName, Member>,
-    /// The id of the cluster in which the members are registered.
+    /// The id of the cluster in which the attached devices are registered. It changes after a restore from a backup.
     cluster: String,
     /// The devices that could not be attached, each with the reason, or `None` if it is simply not registered.
     absent: HashMap<DeviceName, Option<Refusal>>,
     absent_since: Instant,
     districts_registered_in: HashSet<String>,
-    /// Controllable devices whose route must still be stored. Without it, a restarted connector would not find them, or
-    /// would use a different address.
+    /// Controllable devices whose address at the source (their route) must still be stored in their twins. Without it,
+    /// a restarted connector would not find them, or would use a different address.
     unrouted: BTreeMap<DeviceName, Address>,
 }
 
@@ -109,14 +109,15 @@ impl<'a> Directory<'a> {
         }
     }
 
-    /// Attaches the devices of earlier runs, so that they get their desired values before they next report.
-    /// With `skips_connected`, devices that another server has attached are skipped, so that server keeps their orders.
+    /// Attaches the devices that this connector served before it was restarted, so that they get their desired values
+    /// before they next report. With `skips_connected`, devices that another server has attached are skipped, so that
+    /// their commands and desired values keep going to that server.
     pub(crate) async fn attach_known(&self, naming: &Naming, skips_connected: bool) -> Result<(), ApiError> {
         self.adopt(naming.own_devices(self.client, skips_connected).await?, naming).await
     }
 
-    /// Attaches devices that are already registered. Orders may be sent to their stored addresses as soon as the caller
-    /// next yields.
+    /// Attaches devices that are already registered. As soon as the caller next yields, commands and desired values may
+    /// be sent to the addresses that are stored in their twins.
     async fn adopt(&self, mut candidates: BTreeMap<DeviceName, Candidate>, naming: &Naming) -> Result<(), ApiError> {
         self.claim(&mut candidates, naming).await?;
         let names: Vec<_> = candidates.keys().cloned().collect();
@@ -129,8 +130,8 @@ impl<'a> Directory<'a> {
         Ok(())
     }
 
-    /// Stores the route of each candidate that has a claim, which marks the device as served by this connector. Removes
-    /// the candidates for which that fails.
+    /// Marks devices as served by this connector, by storing each candidate's `claim` address as the route in its twin.
+    /// Candidates without a `claim` are skipped, and those whose route cannot be stored are removed.
     async fn claim(&self, candidates: &mut BTreeMap<DeviceName, Candidate>, naming: &Naming) -> Result<(), ApiError> {
         let claims = candidates.iter().filter(|(_, candidate)| candidate.claim.is_some());
         let names: Vec<_> = claims.map(|(name, _)| name.clone()).collect();
@@ -149,8 +150,9 @@ impl<'a> Directory<'a> {
         Ok(())
     }
 
-    /// Reads these twins and registers what `edit` makes of them. Returns each registration's error, empty on success.
-    /// After an outage the twins must be read again, since a late registration would undo what people have changed.
+    /// Reads these twins, and registers each again as changed by `edit`. Returns each registration's error, empty on
+    /// success. After an outage, retry the whole call: a registration built from an old read would undo what people
+    /// have changed since.
     async fn rewrite(
         &self,
         names: &[DeviceName],
@@ -166,8 +168,8 @@ impl<'a> Directory<'a> {
         Ok(names.into_iter().zip(errors).collect())
     }
 
-    /// Attaches the devices of these observations that are not attached yet. A new one is registered if its
-    /// observation confirms its kind.
+    /// Attaches the devices of these observations that are not attached yet. An unregistered device is registered
+    /// first, provided that its values show it to be of the expected kind.
     pub(crate) async fn prepare(&self, seen: &[(&DeviceName, &Observation)], naming: &Naming) -> Result<(), ApiError> {
         self.follow_restore().await?;
         let mut unknown = self.entries().unknown(seen, naming);
@@ -311,8 +313,8 @@ impl<'a> Directory<'a> {
         let admitted = Admitted { kind: Arc::clone(&member.kind), is_new: std::mem::take(&mut member.is_new) };
         let is_stored = member.is_own && member.address.includes(&observation.address);
         let is_steered = admitted.kind.attributes.iter().any(|attribute| attribute.writable);
-        // If the id is now spelled differently, orders may still be in force under the old spelling. Keep the address
-        // for now, and let `store_routes` decide.
+        // If the device now spells its id differently, a desired value that was sent under the old spelling may still
+        // be in force. Keep the old address for now; `store_routes` changes it if that is not the case.
         let is_respelt = is_steered && member.has_route && is_by_name && member.address.id != *id;
         if !is_respelt && member.address != observation.address {
             member.address = observation.address.clone();
@@ -324,7 +326,8 @@ impl<'a> Directory<'a> {
         Ok(admitted)
     }
 
-    /// Stores the routes that [`Directory::admit`] found to be missing from the twins.
+    /// Stores the devices' addresses at the source (their routes) in the twins where [`Directory::admit`] found them to
+    /// be missing.
     pub(crate) async fn store_routes(&self, naming: &Naming) {
         let unrouted = std::mem::take(&mut self.entries().unrouted);
         let names: Vec<_> = unrouted.keys().cloned().collect();
@@ -353,8 +356,9 @@ impl<'a> Directory<'a> {
         }
     }
 
-    /// Changes the address of an attached device. Returns `None` and keeps the old address if the id changes while the
-    /// device is held by a desired value, because the release must go to the address that received the order.
+    /// Changes the address of an attached device. Returns `None` and keeps the old address if the id changes while a
+    /// desired value is in force or is being ended (`is_held`). The message that ends a desired value must go to the
+    /// address that received the value.
     fn readdress(&self, name: &DeviceName, address: &Address, is_held: bool) -> Option<()> {
         let mut entries = self.entries();
         let member = entries.members.get_mut(name)?;
@@ -396,8 +400,8 @@ impl<'a> Directory<'a> {
         Some(Contact { address: address.clone(), last_seen_at: readings.last_seen_at, is_offline })
     }
 
-    /// Redirects the orders of devices whose hardware was replaced to the new hardware's id, even before that hardware
-    /// has reported.
+    /// Sends future commands and desired values of devices whose hardware was replaced to the new hardware's id, even
+    /// before that hardware has reported.
     pub(crate) fn follow_exchanges(&self, senders: &Senders) {
         let mut entries = self.entries();
         for (name, id) in senders.exchanged() {
@@ -454,8 +458,8 @@ impl Entries {
         unknown
     }
 
-    /// Records that these devices are not registered, and returns the registrations that stay within the limit on
-    /// districts.
+    /// Records that these devices are not registered, and returns the registrations to make for them. A registration is
+    /// left out if it would exceed the number of districts in which a connector may register devices.
     fn note_missing(&mut self, missing: BTreeMap<DeviceName, Option<Device>>) -> Vec<Device> {
         let mut devices = Vec::new();
         for (name, registration) in missing {

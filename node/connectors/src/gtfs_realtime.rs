@@ -149,8 +149,8 @@ impl Connector for GtfsRealtime {
         let district = naming.only_district().context("say where the timetable is: --district NAME")?;
         self.timetable = Some(Timetable::read(client.clone(), DistrictName::new(district)?).await?);
         self.fleet.is_by_name = naming.is_by_name();
-        // A dry run does not resume from the twins, so that it shows the whole recording even if the buses have
-        // reported newer positions.
+        // A dry run does not load the buses' last positions from their twins, so that it shows the whole recording even
+        // if the buses have reported newer positions.
         if self.server.is_none() {
             return Ok(());
         }

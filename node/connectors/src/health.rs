@@ -64,10 +64,10 @@ struct State {
     unused: usize,
     /// Whether the cluster's `connector` kind has the attribute for the count of unsent messages.
     counts_unsent: bool,
-    /// Whether an earlier run of this connector accepted any messages.
+    /// Whether this connector accepted any messages before it was last restarted.
     has_run_before: bool,
     last_accepted: Option<Timestamp>,
-    /// The latest refusal of each origin, newest first.
+    /// The latest refused message of each origin (such as a topic or a URL path), newest first.
     refusals: VecDeque<LastRefusal>,
     /// The id and the time of the last message of each sender that has no twin, newest first.
     unknown_senders: VecDeque<(String, Timestamp)>,

@@ -18,15 +18,17 @@ use crate::naming::Naming;
 use crate::observation::{Fitted, FittedValue, Message, OFFLINE, Observation, Refusal, listed};
 use crate::values::out_of_range;
 
-/// Maximum total size of the messages that have arrived but are not committed yet. At the limit, a transport waits or
-/// refuses.
+/// Maximum total size of the messages that have arrived but are not committed yet. At the limit, the connector waits or
+/// refuses further messages.
 const IN_FLIGHT_BYTES_MAX: usize = 16 << 20;
 /// Bytes that each message, or each element of a message, counts towards the in-flight limit in addition to its size.
 const MESSAGE_OVERHEAD_BYTES: usize = 1_024;
 const MESSAGES_MAX: usize = IN_FLIGHT_BYTES_MAX / MESSAGE_OVERHEAD_BYTES;
-/// Maximum number of messages in one round. The new devices of a round are registered together.
+/// Maximum number of messages that are processed in one batch (a round). The new devices of a batch are registered
+/// together.
 const ROUND_MESSAGES: usize = 1_000;
-/// If no message arrives for this long, an empty round runs anyway, so that orders are redirected to replaced hardware.
+/// If no message arrives for this long, an empty batch is processed anyway, so that the connector notices replaced
+/// hardware and sends commands to its new id.
 const ROUND_PAUSE: Duration = Duration::from_millis(250);
 /// A reading that is this much older than the twin's current value causes a notice that a clock may be wrong.
 const SUSPECT_LATENESS: SignedDuration = SignedDuration::from_hours(1);
@@ -213,8 +215,9 @@ fn name_all(
     message.observations.drain(..).map(|observation| observation.and_then(named)).collect()
 }
 
-/// Prefers the twin that the connector already serves under the sender's own name to a twin that was `found` by a
-/// label. The served twin has the history and the desired values.
+/// Chooses between two twins of one sender: the twin that was `found` by its `dev_eui` label, and a twin that is named
+/// after the sender's id. The latter wins if the connector already serves it, because it has the history and the
+/// desired values.
 fn keep_served_twin(
     found: DeviceName,
     observation: &Observation,

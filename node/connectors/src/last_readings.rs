@@ -4,8 +4,8 @@
 //! would discard the third reading as a duplicate of the first. So a value that differs from the last one with the same
 //! timestamp is stored one microsecond later.
 //!
-//! If a broker redelivers such a message, it gets the same shifted time again only while it is still the twin's latest
-//! value. [`LastReadings::follow`] ensures that.
+//! If a broker redelivers such a message, it must get the same shifted time again, or it would count as a new change.
+//! That works only while no later message of the device has been stored, which [`LastReadings::follow`] ensures.
 
 use std::hash::Hasher as _;
 use std::time::SystemTime;
@@ -22,7 +22,8 @@ pub(crate) struct LastReadings {
     readings: Vec<LastReading>,
     /// When the device's last message arrived, if one has since the connector started.
     pub(crate) last_seen_at: Option<Timestamp>,
-    /// The sequence number of the device's last message, and whether the time of one of its values was shifted.
+    /// The sequence number of the device's last message, and (below) whether one of its values was given a slightly
+    /// later time, to keep it apart from another value with the same timestamp.
     message: u64,
     is_shifted: bool,
 }
@@ -52,8 +53,8 @@ impl LastReadings {
             Some(LastReading {
                 attribute: hashed(reported.attribute.as_bytes()),
                 value: hashed(&reported.value.as_ref()?.encode_to_vec()),
-                // Round down to milliseconds, because an earlier run of the connector may have shifted the time by
-                // microseconds.
+                // Round down to milliseconds to recover the device's own timestamp, because the connector may have
+                // added microseconds to it before it was restarted.
                 stated_us: stored_us - stored_us.rem_euclid(1_000),
                 stored_us,
             })
@@ -74,12 +75,13 @@ impl LastReadings {
         self.readings.iter().any(is_earlier) && self.has(OFFLINE, &true.into())
     }
 
-    /// Records the device's next message, once the times of its values are decided. Returns the number of an earlier
-    /// message that must be acknowledged before this one is reported, if any.
+    /// Records the device's next message. Returns the number of an earlier message that must be acknowledged before
+    /// this one is reported, if any. `is_shifted` means that a value's time was increased to keep it apart from another
+    /// value with the same timestamp.
     ///
-    /// Before and after a message with a shifted time, a device has only one message in flight. A broker can then
-    /// redeliver only the message that was stored last, which is recognised as a duplicate. An earlier message would
-    /// count as another change.
+    /// Such a message waits for the previous one, and the next one waits for it. A broker can then redeliver only the
+    /// message that was stored last, which is recognised as a duplicate. A redelivered earlier message would count as
+    /// another change.
     pub(crate) fn follow(&mut self, message: u64, is_shifted: bool) -> Option<u64> {
         if message == self.message {
             self.is_shifted |= is_shifted;

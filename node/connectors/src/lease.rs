@@ -2,7 +2,8 @@
 
 use tokio::sync::watch;
 
-/// The right to write as the connector. A connector that runs standalone, or on every server, always holds it.
+/// The right to write to the cluster as this connector, which only one server has at a time. A connector that runs
+/// standalone, or on every server, always has it.
 pub(crate) struct Lease(pub(crate) watch::Receiver<bool>);
 
 impl Lease {

@@ -38,8 +38,8 @@ use crate::connector::Description;
 use crate::key_error::{at_key, require};
 use crate::observation::Message;
 
-/// Name of the address part and label that keep the `{device}` level of the topic, when the key `device` takes the id
-/// from the message instead.
+/// A mapping may take a device's id from the payload instead of from the topic. The topic's `{device}` level is then
+/// kept under this name, in the device's address and as a label, because messages to the device still need it.
 const TOPIC_DEVICE: &str = "topic_device";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum, Deserialize)]
@@ -92,7 +92,7 @@ pub(crate) struct MappingArguments {
     topic: Option<String>,
 }
 
-/// A format with the user's changes.
+/// A built-in message format, merged with the user's mapping file and command-line options.
 #[derive(Debug)]
 pub(crate) struct Mapping {
     format: Format,

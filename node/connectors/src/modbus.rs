@@ -150,7 +150,8 @@ impl Connector for Modbus {
         }
     }
 
-    /// Even a read-only connector confirms releases, because its devices never follow an order.
+    /// The connector confirms to the cluster when a device is back under local control. It does so even with read-only
+    /// mappings, whose devices never leave local control.
     fn hand_back(&self) -> HandBackOptions {
         let outage_max = self.mappings.iter().find_map(|mapping| mapping.outage_max);
         HandBackOptions { confirmation: Confirmation::Explicit, outage_max }

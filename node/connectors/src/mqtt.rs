@@ -1,4 +1,4 @@
-//! The MQTT connector: a client of the town's broker, with a persistent session.
+//! The MQTT connector: a client of the operator's MQTT broker, with a persistent session.
 //!
 //! `packet.rs` has the wire format of MQTT 3.1.1 and 5, `broker.rs` opens a connection, and `session.rs` runs it.
 //! `orders.rs` publishes the messages that `outbox.rs` keeps for devices. `succession.rs` handles the time in which the
@@ -135,8 +135,8 @@ impl Connector for Mqtt {
     }
 }
 
-/// Connects and reconnects to the broker until the connector is stopped. Stops the connector if a successor has taken
-/// over its session at the broker.
+/// Connects and reconnects to the broker until the connector is stopped. Stops the connector if another instance of it
+/// has taken over its session at the broker.
 async fn stay_connected(mut broker: Broker, twin: &DeviceName, lease: &Lease, session: &Session<'_>) {
     let Session { publisher, health, stop, .. } = *session;
     let mut had_session = health.has_run_before();
@@ -178,8 +178,9 @@ async fn stay_connected(mut broker: Broker, twin: &DeviceName, lease: &Lease, se
     }
 }
 
-/// Connects to the broker. Returns `None` if the lease is lost or regained in the meantime. Connecting disconnects any
-/// successor, which has the same client id, so without the lease it is only done as a last resort.
+/// Connects to the broker. Returns `None` if the connector's lease is lost or regained in the meantime. All instances
+/// of the connector have the same client id, so connecting disconnects any instance that has taken over. An instance
+/// without the lease therefore connects only as a last resort.
 async fn connect(
     broker: &mut Broker,
     twin: &DeviceName,

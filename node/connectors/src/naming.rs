@@ -38,8 +38,8 @@ pub(crate) struct Template {
 #[derive(Default)]
 pub(crate) struct Candidate {
     pub(crate) readings: LastReadings,
-    /// The address to store as the twin's route before attaching it. It is set if the twin has moved and was not yet
-    /// served under this name.
+    /// The address to store in the twin before attaching it, which records that this connector serves it under this
+    /// name. It is set if the twin has moved and was not yet served under this name.
     pub(crate) claim: Option<Address>,
 }
 
@@ -112,8 +112,9 @@ impl Naming {
         self.senders.find(&observation.address.id, district.as_deref().or(self.only_district()))
     }
 
-    /// Returns the name derived from the sender's id, if the sender was matched to the different twin `found` only by a
-    /// `dev_eui` label. Earlier releases registered a twin under that derived name.
+    /// Returns the name that a twin would have if it were named after the sender's id. Earlier versions of Kvarter
+    /// registered such twins. Returns `None` unless the sender was matched to a different twin, `found`, and only by
+    /// its `dev_eui` label.
     pub(crate) fn own_name(&self, observation: &Observation, found: &DeviceName) -> Option<DeviceName> {
         let id = &observation.address.id;
         if !self.is_by_name() || !self.senders.is_sensor_of(found, id) || self.senders.exchanged_id(found).is_some() {
@@ -163,8 +164,8 @@ impl Naming {
         self.district.as_deref().filter(|_| !self.has_districts)
     }
 
-    /// Returns why this connector must not attach a registered device, if there is a reason. This matters because
-    /// desired values go to the gateway that attached the device last.
+    /// Returns why this connector must not attach a registered device, if there is a reason. Attaching a device wrongly
+    /// would take it from its own connector, because desired values go to the gateway that attached it last.
     pub(crate) fn attach_refusal(&self, name: &DeviceName, twin: &Twin) -> Option<Refusal> {
         if let Some(refusal) = moves::attach_refusal(name, twin) {
             return Some(refusal);
@@ -192,8 +193,8 @@ impl Naming {
         self.template.labels.get(CONNECTOR_LABEL).map_or("", String::as_str)
     }
 
-    /// Returns whether the device belongs to this connector. Its route takes precedence over its label, because the
-    /// route is newer.
+    /// Returns whether the device belongs to this connector. The connector named in its stored route takes precedence
+    /// over the one in its label, because the label dates from the device's registration.
     pub(crate) fn is_own(&self, device: &Device) -> bool {
         let routed = device.route.as_ref().map(|route| &route.gateway);
         routed.or(device.labels.get(CONNECTOR_LABEL)).is_some_and(|name| name == self.connector())
@@ -245,8 +246,8 @@ impl Naming {
         }
         let readings = LastReadings::of(twin);
         if let Some(served) = moves::served_as(twin) {
-            // Skip a twin that was served under another name, because its address from there may belong to a different
-            // sender here.
+            // Skip a twin that was served under another of its names. Its stored address belongs to that name's
+            // district, and may mean a different sender in this one.
             return (served == name).then_some(Candidate { readings, claim: None });
         }
         let address = self.stored_address(&name, device);
@@ -354,8 +355,8 @@ fn is_connected(twin: &Twin) -> bool {
 /// Lists the devices of a district, or of the whole city, that pass `filter`, each with what `keep` extracts from its
 /// twin.
 ///
-/// A city-wide list excludes the copies that drills make of devices. A district's list includes the devices that have
-/// moved away. Names come from [`moves::name_for`], so a move changes nothing for the connector.
+/// A city-wide list excludes the copies of devices that are made for drills (rehearsals). A district's list includes
+/// the devices that have moved away. Names come from [`moves::name_for`], so a move changes nothing for the connector.
 pub(crate) async fn list<T>(
     client: &Client,
     district: Option<&str>,
@@ -412,8 +413,9 @@ async fn moved_away(client: &Client, district: &str, selection: &TwinSelection) 
     Ok(twins)
 }
 
-/// Returns whether the device is a drill's copy of a real device. A copy may have the labels of its original, but has
-/// no route. Drill districts also contain other devices, which belong to drills of connectors.
+/// Returns whether the device is a copy of a real device that was made for a drill (a rehearsal). A copy may have the
+/// labels of its original, but has no route. The district alone is not enough to tell, because drills of connectors
+/// register their own devices there.
 fn is_drill_copy(device: &Device) -> bool {
     is_in_drill_district(&device.name) && device.labels.contains_key(DRILL_LABEL) && device.route.is_none()
 }

@@ -14,8 +14,8 @@ use crate::values;
 const NAMES_SHOWN: usize = 8;
 /// Maximum length of a value or name from a message that a refusal quotes.
 const QUOTE_BYTES: usize = 60;
-/// Attributes that many kinds have. A value for one of them confirms a new device's kind only if it is the first
-/// attribute of that kind.
+/// Attributes that many kinds have. A value for one of them is no evidence that a new device is of a given kind, unless
+/// it is the first attribute of that kind.
 const COMMON_ATTRIBUTES: [&str; 4] = ["batteryLevel", "temperature", "voltage", OFFLINE];
 /// Fields that identify the device, its position or the time. The connector does not warn if they are not stored.
 const IDENTIFYING_FIELDS: [&str; 11] = [

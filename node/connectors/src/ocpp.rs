@@ -68,7 +68,8 @@ use crate::observation::{Message, Refusal};
 const CHARGER_KIND: &str = "ev_charger";
 /// Maximum number of open connections. Further stations wait until one is closed.
 const OCPP_CONNECTIONS_MAX: u32 = 20_000;
-/// Maximum number of command results and release confirmations that wait to be sent to the cluster.
+/// Maximum number of results that wait to be sent to the cluster: results of commands, and confirmations that a
+/// charging limit was lifted.
 const COMPLETIONS_QUEUED: usize = 1_024;
 
 const EXAMPLES: &str = "\
@@ -120,7 +121,8 @@ pub(crate) struct Ocpp {
     kind_safe_w: Option<f64>,
 }
 
-/// The result of an order to a station, to be reported to the cluster.
+/// A result to report to the cluster: a command has finished, or a charging limit that has ended was lifted at the
+/// station.
 enum Completion {
     Command(DeviceCommand, Result<(), Refusal>),
     Release(DesiredSetting),
@@ -130,7 +132,8 @@ enum Completion {
 struct Central {
     arguments: OcppArguments,
     gate: Gate,
-    /// The charging limit in the safe state of the kind `ev_charger`, in watts.
+    /// The default charging limit, in watts, to which an `ev_charger` falls back when no other limit applies (its safe
+    /// state).
     kind_safe_w: Option<f64>,
     stations: Stations,
     records: Records,
@@ -312,8 +315,9 @@ async fn pass_orders(
     }
 }
 
-/// Immediately confirms the releases of attributes other than the charging limit. A town may add writable attributes to
-/// the kind, but OCPP never sends them, so there is nothing to release.
+/// When a desired value of an attribute other than the charging limit ends, confirms that to the cluster at once. An
+/// operator may add writable attributes to the kind, but OCPP never sends them, so there is nothing to undo at the
+/// station.
 fn confirm_unsent(order: &Order, gateway: &Gateway) {
     if let Delivery::Desired { settings, .. } = &order.delivery {
         for setting in settings.iter().filter(|it| it.is_released && it.attribute != allowance::LIMIT) {

@@ -10,7 +10,7 @@ const FILES_RESERVED: u64 = 64;
 pub(crate) fn raise_limit_for(connections: u32) -> u64 {
     let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
     let wanted = (u64::from(connections) + FILES_RESERVED).min(maximum.unwrap_or(u64::MAX));
-    // Never lower the limit, because other parts of the process may need it.
+    // Never lower the limit, because other code in this process may need that many open files.
     let raised = current.map(|current| current.max(wanted));
     let files = match setrlimit(Resource::Nofile, Rlimit { current: raised, maximum }) {
         Ok(()) => wanted,

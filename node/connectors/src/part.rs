@@ -78,7 +78,8 @@ impl<C: Connector + 'static> Part for ConnectorPart<C> {
 }
 
 impl<C: Connector> ConnectorPart<C> {
-    /// Creates the part. `server` is ignored unless the connector runs on every server.
+    /// Wraps a connector so that it can be started and stopped. `server` is ignored unless the connector runs on every
+    /// server.
     pub(crate) fn new(connector: C, common: CommonArguments, server: Option<String>, keys: TableKeys) -> Self {
         let runs_everywhere = connector.describe().placement == Placement::Everywhere;
         Self { connector, common, server: if runs_everywhere { server } else { None }, keys }
@@ -157,7 +158,8 @@ impl<C: Connector> ConnectorPart<C> {
         log(format_args!("{}: {}; see `kvarter twin get {}`", twin.short(), description.source, twin.short()));
         has_started.set(true);
         let ended = Box::pin(serve(connector, &twin, &directory, naming, deliveries, context)).await;
-        // Report the stop only while holding the lease, because otherwise the twin may already belong to a successor.
+        // Report the stop only while holding the connector's lease, because otherwise another instance may already be
+        // reporting to the same twin.
         let may_write = *context.lease.borrow();
         if may_write {
             drop(timeout(STOP_TIMEOUT, health.report_stop(&gateway, ended.as_ref().err())).await);

@@ -13,15 +13,17 @@ use tokio::time::{Instant, timeout};
 use crate::naming::{list, missed_by, moves};
 use crate::observation::{Refusal, is_same_name, shortened};
 
-/// Minimum pause between two listings of the twins that unknown senders trigger.
+/// A message from an unknown sender makes the connector list the twins again, but no sooner than this after the last
+/// listing.
 const LISTING_PAUSE: Duration = Duration::from_secs(15);
-/// Maximum age of the listing, after which a label that has moved to another device is noticed.
+/// The twins are listed again after this time at the latest, so that the connector notices when an id label has moved
+/// to another device.
 const LISTING_AGE_MAX: Duration = Duration::from_secs(300);
 /// Timeout of the check for exchanged sensors. During an outage, messages of known senders wait this long and then
 /// continue without it.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(5);
-/// How far each check for exchanged sensors overlaps the previous one, because a log entry's time is earlier than its
-/// commit.
+/// How far each check for exchanged sensors overlaps the previous one. An exchange is dated before it is committed, so
+/// a check could otherwise miss it.
 const CHECK_OVERLAP: Duration = Duration::from_secs(15);
 
 #[derive(Debug, Default, PartialEq)]
@@ -141,8 +143,9 @@ impl Senders {
         }
     }
 
-    /// Returns the device that has the sensor `id`. An EUI matches a device outside the sender's `district` only if
-    /// that device has moved or its sensor was exchanged.
+    /// Returns the device that has the sensor `id`. Without `--id-label`, a device outside the sender's `district`
+    /// matches only if `id` is an EUI (a globally unique hardware id), and the device has moved or its sensor was
+    /// exchanged.
     pub(crate) fn find(&self, id: &str, district: Option<&str>) -> Result<Option<&DeviceName>, Refusal> {
         if self.devices.is_empty() {
             return Ok(None);

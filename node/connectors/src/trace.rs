@@ -1,13 +1,14 @@
-//! Traces where an order spends its time: a `queue` span, followed by one span for each request to the device.
+//! Traces where an order (a command or desired values for a device) spends its time: a `queue` span, followed by one
+//! span for each request to the device.
 
 use kvarter_trace::{Span, SpanKind};
 
-/// Maximum number of requests of one order that get a span. A device may be polled for hours before it follows an
-/// order.
+/// Maximum number of requests to a device that get a span in one trace. A device may be polled for hours before it
+/// follows a desired value.
 const TRACED_REQUESTS_MAX: u32 = 100;
 
-/// The trace spans of one order. For desired values, dropping this ends the delivery span. For a command, the gateway
-/// ends that span and sets its error.
+/// The trace spans of one command, or of one delivery of desired values. For desired values, dropping this ends the
+/// delivery span. For a command, the gateway ends that span and sets its error.
 #[derive(Default)]
 pub(crate) struct OrderTrace {
     queue: Span,

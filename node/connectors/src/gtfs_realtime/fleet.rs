@@ -33,7 +33,7 @@ const SECONDS_MAX: i64 = 100_000_000_000;
 /// Trips with these schedule relationships are ignored. An extra trip may reuse the id of the planned trip that it
 /// copies, which would make the planned trip seem late.
 const OFF_TIMETABLE: [i32; 4] = [ADDED, CANCELED, DUPLICATED, DELETED];
-/// Name prefix for vehicles without an id. They get numbered twins, which later trips reuse.
+/// Name prefix for vehicles that have no id in the feed. Their twins are numbered, and are reused for later trips.
 const UNNAMED: &str = "unnamed-bus-";
 
 #[derive(Clone)]
@@ -168,8 +168,8 @@ impl Fleet {
             let (origin, reason) = cause.texts();
             messages.push(Message::refused(origin, format!("{reason}: {}", listed(ids.iter().copied()))));
         }
-        // A single implausible position is not a problem of the feed: the last bus of the day may keep its trip on the
-        // way to the depot.
+        // One bus with an implausible position does not mean that the feed is faulty: the last bus of the day may still
+        // report its trip on the way to the depot.
         let cause = refused.iter().find(|(cause, ids)| **cause <= Cause::UnknownTrip || ids.len() > 1);
         Changes { messages, problem: self.problem(cause.map(|(cause, _)| *cause), feed_s, now_s) }
     }
@@ -276,7 +276,8 @@ impl Track {
         Some(Self { trip, at_s, place, sequence, is_under_way: true, matches: Vec::new(), listed_s: at_s })
     }
 
-    /// Returns the matches of the bus's last position on `runs`. The result is empty if the bus was on another trip.
+    /// Returns where on `runs` (the dated departures of a trip) the bus may have been at its last position. The result
+    /// is empty if the bus was on another trip.
     fn matches_on(&self, runs: &[Run<'_>]) -> Vec<Match> {
         let Some(run) = runs.iter().find(|run| run.name == self.trip) else { return Vec::new() };
         if !self.matches.is_empty() {

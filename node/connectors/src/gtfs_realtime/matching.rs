@@ -29,7 +29,7 @@ const COST_EARLY_S: f64 = 200.0;
 const OPPOSITE_BEARING_COST: f64 = 1.0;
 /// Maximum cost of assuming that a bus is on its way to its first stop, wherever it is.
 const APPROACH_COST: f64 = 3.0;
-/// Cost of disregarding the earlier positions of the bus and starting the match afresh.
+/// The cost that is added to a candidate position (a match) if it does not continue from the bus's earlier positions.
 const RESTART_COST: f64 = 6.0;
 const MATCHES_KEPT: usize = 8;
 const METRES_PER_DEGREE: f64 = 111_195.0;
@@ -46,10 +46,10 @@ pub(super) struct Sighting<'a> {
     pub(super) is_standing: Option<bool>,
 }
 
-/// A point of a run at which a bus may be.
+/// A candidate for where a bus is along a run, which is one trip on a certain day.
 #[derive(Clone, Copy)]
 pub(super) struct Match {
-    /// Start time of the run.
+    /// The departure time of the trip, in seconds since 1970.
     pub(super) start_s: i64,
     /// Index of the stop at which the bus stands, or to which it drives.
     pub(super) index: usize,
@@ -69,8 +69,8 @@ struct Projection {
     bearing: f64,
 }
 
-/// Returns where on `runs` the bus may be, best match first. The result is empty if the bus is off its route. `before`
-/// is the result for the previous position of the bus on this trip.
+/// Returns where the bus may be on `runs` (the dated departures of its trip), best match first. The result is empty if
+/// the bus is off its route. `before` is the result for the previous position of the bus on this trip.
 pub(super) fn locate(runs: &[Run<'_>], sighting: &Sighting<'_>, before: &[Match]) -> Vec<Match> {
     // While a bus waits at the first stop of a frequency-based trip, it may still take any departure, so switching
     // costs nothing.
@@ -101,8 +101,8 @@ impl Match {
 }
 
 impl Sighting<'_> {
-    /// Returns the indices of the stops that the report may refer to, or nothing if it names no stop of the run. If
-    /// `stop_id` and the stop sequence disagree, the id wins.
+    /// Returns the indices of the stops that the bus's report may refer to, or nothing if it names no stop of this
+    /// trip. If `stop_id` and the stop sequence disagree, the id wins.
     fn stated(&self, run: &Run<'_>) -> Vec<usize> {
         let stops = &run.route.stops;
         let by_id: Vec<_> = (0..stops.len()).filter(|index| self.stop_id == Some(&stops[*index].id)).collect();
@@ -135,7 +135,8 @@ impl Sighting<'_> {
         })
     }
 
-    /// Returns at most one match for each stop of `run`. The costs reflect only this position, not earlier ones.
+    /// Returns the places along `run` where the bus may be, at most one for each stop. Their costs reflect only this
+    /// position of the bus, not earlier ones.
     fn matches(&self, run: &Run<'_>) -> Vec<Match> {
         let mut stated = self.stated(run);
         let may_approach = stated.contains(&0) && self.is_standing != Some(true);

@@ -38,8 +38,8 @@ struct Trip {
 }
 
 pub(super) struct Route {
-    /// The operator's route id. Timetables imported by earlier releases lack it, and the name of the line is used
-    /// instead.
+    /// The operator's route id. Timetables imported by earlier versions of Kvarter lack it, and the name of the line is
+    /// used instead.
     pub(super) id: String,
     pub(super) direction: Option<u32>,
     pub(super) pattern: Pattern,
@@ -140,7 +140,8 @@ impl Trips {
         Some(found.into_iter().filter(|(distance_s, _)| Some(*distance_s) == least_s).map(|(_, id)| id).collect())
     }
 
-    /// The runs of a trip that a bus can be on at `at_s`. A `start_time` selects the nearest departure.
+    /// Returns the dated departures (runs) of the trip `id` that a bus can be on at `at_s`. A `start_time` selects the
+    /// nearest departure.
     pub(super) fn runs(&self, id: &str, start_time: &str, at_s: i64) -> Vec<Run<'_>> {
         let mut runs = Vec::new();
         for trip in self.by_id.get(id).into_iter().flatten() {

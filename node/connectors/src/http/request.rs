@@ -137,7 +137,7 @@ impl Endpoint {
         if body.is_empty() {
             message = Message::refused(topic, "it has no body".to_owned());
         }
-        // Many devices may share one path, so add the device's id to the origin.
+        // Many devices may post to one path, so add the device's id to the origin, under which refusals are listed.
         let device = message.observations.iter().flatten().next().map(|observation| &observation.address.id);
         message.origin = match device {
             Some(id) if !topic.contains(id) => format!("/{topic} for {id}"),

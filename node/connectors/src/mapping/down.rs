@@ -1,4 +1,5 @@
-//! Converts desired values, releases and commands to messages for a device.
+//! Builds the messages that are sent to a device: desired values, commands, and releases, which return the device to
+//! its local control.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -121,8 +122,8 @@ impl Mapping {
         self.downlink(release.topic.as_ref().or(down.topic.as_ref()), place, fields, &variables)
     }
 
-    /// Returns the JSON pointer of `attribute` in a release. It comes from the attribute's last rule, because earlier
-    /// rules handle special values.
+    /// Returns the JSON pointer of `attribute` in a release, the message that returns a device to local control. The
+    /// pointer comes from the attribute's last mapping rule, because earlier rules handle special values.
     fn release_pointer(&self, attribute: &str) -> String {
         let rule = self.file.attributes.get(attribute).and_then(|rules| rules.0.last());
         rule.map_or_else(|| format!("/{attribute}"), |rule| rule.down_pointer().to_owned())
@@ -206,7 +207,8 @@ impl Mapping {
         let mut variables = Variables::from([("id".to_owned(), address.id.as_str().into())]);
         variables.extend(address.parts.iter().map(|(name, value)| (name.clone(), value.as_str().into())));
         let is_in_topic = self.changes("device") && self.topic.has_part("device");
-        // Twins that were registered before the `topic_device` label existed have the topic's level as their id.
+        // Twins that were registered before the `topic_device` label existed lack it. Their id is the `{device}` level
+        // of the topic.
         let level = variables.get(TOPIC_DEVICE).filter(|_| is_in_topic).cloned();
         variables.insert("device".to_owned(), level.unwrap_or_else(|| address.id.as_str().into()));
         let written = |time: Option<Timestamp>| Json::from(time.map(|time| format!("{time:.0}")));

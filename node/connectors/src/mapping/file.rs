@@ -50,8 +50,8 @@ pub(super) struct Down {
     pub(super) repeat_after_s: Option<u32>,
     pub(super) rate_max: Option<f64>,
     pub(super) outage_max_s: Option<u32>,
-    /// The release message. `Some(None)` means that the file sets it to `null`, which removes the format's release
-    /// message.
+    /// The message that returns a device to local control. `Some(None)` means that the file sets this key to `null`,
+    /// which removes the built-in format's message.
     #[serde(deserialize_with = "stated")]
     pub(super) release: Option<Option<Release>>,
     pub(super) commands: BTreeMap<String, Json>,
@@ -64,7 +64,8 @@ pub(super) struct Release {
     pub(super) topic: Option<String>,
     pub(super) fields: Option<Pointer>,
     pub(super) message: Option<Json>,
-    /// The value that releases each attribute. It is sent as written, without conversion.
+    /// For each attribute, the value that returns it to the device's local control. It is sent as written, without
+    /// conversion.
     pub(super) values: BTreeMap<String, Json>,
 }
 
@@ -81,8 +82,8 @@ impl File {
     pub(super) fn over(self, format: Self) -> Self {
         let mut attributes = format.attributes;
         attributes.extend(self.attributes);
-        // If the user changed the uplink topic, the format's downlink topic would miss the devices. It can be adapted
-        // only if the topics differ just in their prefix.
+        // If the user changed the uplink topic, the devices would not receive the built-in format's downlink topic.
+        // Adapt it, which is possible only if the two uplink topics differ just in their prefix.
         let down_topic = match (&self.topic, &format.topic) {
             (Some(own), Some(default)) => format.down.topic.as_ref().and_then(|down| moved(down, default, own)),
             _ => format.down.topic.clone(),
@@ -147,16 +148,18 @@ impl Down {
     }
 }
 
-/// Derives a sibling of the user's topic `own` by replacing its last level with that of the format's topic `other`.
-/// Returns `None` unless `own` ends in the same level as the format's default topic.
+/// Returns the user's topic `own` with its last level replaced by that of the built-in topic `other`, for example to
+/// turn `a/set` into `a/release`. Returns `None` unless `own` and the built-in topic `default` have the same last
+/// level.
 fn beside(other: &str, default: &str, own: &str) -> Option<String> {
     let (before, last) = own.rsplit_once('/')?;
     let (_, other_last) = other.rsplit_once('/')?;
     (last == default.rsplit_once('/')?.1).then(|| format!("{before}/{other_last}"))
 }
 
-/// Adapts a format's downlink topic `down` to the user's uplink topic `own`, by taking the levels before the device
-/// from `own`. Returns `None` if `own` differs from the format's uplink topic after the device, or has a `+` before it.
+/// Adapts the built-in downlink topic `down` to the user's uplink topic `own`, by copying the levels before `{device}`
+/// from `own`. Returns `None` if those levels contain a `+`, or if `own` differs from the built-in uplink topic
+/// `default` after `{device}`.
 fn moved(down: &str, default: &str, own: &str) -> Option<String> {
     let split = |topic: &str| {
         let topic = super::topic::without_share(topic).replace("{device#}", "{device}");

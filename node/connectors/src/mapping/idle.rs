@@ -15,8 +15,8 @@ pub(crate) enum Transport {
 }
 
 impl File {
-    /// Returns the keys that this file sets to a different value than `format`. Only keys for which that difference
-    /// matters are compared.
+    /// Returns which of the keys listed below the user's file sets to a different value than the built-in `format`.
+    /// Other code needs to know that, for example to warn that a key which the user has set has no effect.
     pub(super) fn changed_keys(&self, format: &Self) -> Vec<&'static str> {
         fn changes<T: PartialEq>(own: Option<&T>, default: Option<&T>) -> bool {
             own.is_some() && own != default
@@ -39,7 +39,8 @@ impl Mapping {
         self.changed_keys.contains(&key)
     }
 
-    /// Returns whether the user has changed the format. Such changes do not apply to NGSI-LD entities.
+    /// Returns whether the user's mapping file adds rules or changes keys of the built-in format. Such changes do not
+    /// apply to NGSI-LD entities.
     pub(crate) fn has_own_rules(&self) -> bool {
         !self.own_attributes.is_empty() || !self.changed_keys.is_empty()
     }

@@ -84,7 +84,8 @@ impl<'a> Element<'a> {
 impl Mapping {
     /// Returns whether `word`, a topic level or an event name, marks a message that has no readings.
     pub(crate) fn ignores(&self, word: &str) -> bool {
-        // The subscription may also match the releases that the connector itself publishes.
+        // Also ignore the topic on which the connector returns devices to local control (the release topic), because
+        // the subscription may match the connector's own messages.
         let release_topic = self.own_release().and_then(|release| release.topic.as_deref());
         self.file.ignore.iter().flatten().any(|ignored| ignored == word)
             || release_topic.is_some_and(|topic| topic.rsplit('/').next() == Some(word))
@@ -175,8 +176,8 @@ impl Mapping {
         Ok(Some(Observation { time: self.time(element, ctx)?, fields: fields?, ..device }))
     }
 
-    /// Returns an observation that identifies the device but has no values yet. The user's pointers override the parts
-    /// of the topic.
+    /// Returns an observation that identifies the device but has no values yet. If the mapping file reads the device's
+    /// id or district from the payload, that overrides the one in the topic.
     fn device(&self, element: Element<'_>, ctx: &Context<'_>) -> Result<Observation, Refusal> {
         let file = &self.file;
         let part = |name| ctx.parts.iter().find(|(part, _)| *part == name).map(|(_, value)| (*value).to_owned());

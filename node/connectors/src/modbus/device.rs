@@ -55,10 +55,11 @@ pub(super) struct PolledDevice {
     model: Option<Arc<dyn Model>>,
     /// The state of model discovery. Only SunSpec devices have it.
     search: Option<ModelSearch>,
-    /// The blocks that must still be read before an overdue release or watchdog feed can be written. The next block is
-    /// last.
+    /// The blocks that must still be read before an overdue write, which returns the device to local control or feeds
+    /// its watchdog without waiting for a poll. The next block is last.
     overdue_reads: Vec<Block>,
-    /// Whether the device has sent a normal read since it last attempted an overdue write.
+    /// Whether a normal read was sent since the last attempt at an overdue write (a write that could not wait for a
+    /// poll).
     has_read: bool,
     poll: Option<OpenPoll>,
     rhythm: Rhythm,
@@ -77,7 +78,8 @@ pub(super) struct PolledDevice {
 
 struct OpenPoll {
     began_at: Instant,
-    /// When the poll was scheduled, or `None` if it is an extra poll that the steering requested.
+    /// When the poll was scheduled, or `None` if it is an extra poll that was requested in order to write or verify a
+    /// value.
     due_at: Option<Instant>,
     /// The index of the next block.
     next: usize,
@@ -134,7 +136,8 @@ impl PolledDevice {
         self.partners = partners;
     }
 
-    /// A device is busy from the start of a poll until the plant shows the effect of the resulting writes.
+    /// Returns whether the device is busy, which lasts from the start of a poll until the registers show the effect of
+    /// the writes that follow that poll.
     pub(super) fn is_busy(&self) -> bool {
         self.poll.is_some() || self.is_writing() || self.is_settling()
     }
@@ -151,7 +154,8 @@ impl PolledDevice {
         self.silences == 0 && self.flawed_polls == 0
     }
 
-    /// Returns whether the device polls and reports readings. If not, it uses the line only to release desired values.
+    /// Returns whether the device polls and reports readings. If not, it uses the Modbus connection only to finish
+    /// controlling the plant and return it to local control.
     pub(super) fn reports(&self) -> bool {
         self.has_lease && !self.steering.is_leaving()
     }
@@ -160,8 +164,9 @@ impl PolledDevice {
         self.silences >= SILENCES_OF_DEAD
     }
 
-    /// Returns when the device needs the line. Steering has no slack, while a poll may take until the next poll is due.
-    /// A slow poll lets other devices go between its requests.
+    /// Returns when the device next needs the Modbus connection, and by what deadline. Requests that control the plant
+    /// are due at once, while a poll has until the next poll is due. A device whose polls are too slow lets other
+    /// devices go between its requests.
     pub(super) fn need(&self) -> Option<Need> {
         let waits = self.partners.is_busy && !self.is_busy();
         if (self.partners.is_writing && !self.is_writing()) || (waits && self.partners.is_settling) {
@@ -183,7 +188,7 @@ impl PolledDevice {
         Some(Need { at, deadline, probe, urgency })
     }
 
-    /// Returns the next request to send, or `None` if the current round of writes has just ended.
+    /// Returns the next request to send, or `None` if the writes that follow a poll have just ended.
     pub(super) fn next_request(&mut self, now: Instant) -> Option<DeviceRequest> {
         let Some(model) = self.model.clone() else { return self.discovery_block().map(DeviceRequest::Read) };
         self.start_if_overdue(model.as_ref(), now);
@@ -208,7 +213,8 @@ impl PolledDevice {
         }
         let blocks = model.blocks();
         if self.is_dead() {
-            // Probe with each block in turn, because a unit may ignore one particular block.
+            // Check whether an unresponsive unit is back by reading each block in turn, because a unit may ignore one
+            // particular block.
             return Some(DeviceRequest::Read(blocks[self.silences as usize % blocks.len()]));
         }
         let due_at = (self.reports() && self.poll_at <= now).then_some(self.poll_at.max(self.resume_at));
@@ -261,7 +267,8 @@ impl PolledDevice {
     pub(super) fn finish_write(&mut self, write: &Write, result: Result<(), Refusal>, now: Instant) {
         if result.is_ok() {
             self.remember(write.block(), &write.words, now);
-            // Discard the open poll: it began before this overdue release, so it cannot confirm the release.
+            // Discard the poll in progress if this write returns the plant to local control. The poll began before the
+            // write, so it cannot show whether the write worked.
             if self.steering.is_releasing() {
                 self.poll = None;
             }
@@ -351,12 +358,12 @@ impl PolledDevice {
             self.restart_discovery();
             return;
         }
-        // Discover again after the second failed poll, because the first rediscovery never accepts that models have
-        // disappeared.
+        // Discover the SunSpec models again if they have moved, or after the second failed poll. The discovery after
+        // the first failed poll never accepts that models have disappeared.
         if has_moved || self.flawed_polls == 2 {
             self.restart_discovery();
         }
-        // A twin that shares these registers may have made an overdue write since they were polled, so use their latest
+        // Another twin that shares these registers may have written them since this poll read them, so use their latest
         // known contents.
         for block in model.basis() {
             if registers.words(*block).is_some() {

@@ -15,17 +15,21 @@ use super::model::Held;
 
 #[derive(Default)]
 pub(super) struct Partners {
-    /// Whether a partner is busy. The twin then waits, so that no twin writes between another's poll and the writes
-    /// that are based on it.
+    /// Whether a partner (another twin that writes the same register) is polling or writing. This twin then waits,
+    /// because a write now would make the partner's polled contents stale before it writes them back.
     pub(super) is_busy: bool,
-    /// Whether a partner is in a round of writes. The twin then waits even in the middle of its own poll.
+    /// Whether another twin that shares a register is in the middle of its writes. This twin then waits, even during
+    /// its own poll.
     pub(super) is_writing: bool,
-    /// Whether a partner's write has not shown up in a poll yet. The twin then delays even an overdue write.
+    /// Whether another twin has written a shared register, and no poll has shown the result yet. This twin then delays
+    /// even its urgent writes.
     pub(super) is_settling: bool,
-    /// The register maps of the partners that need remote control to stay on, with the values that they have written.
+    /// The other twins on this unit that need remote control to stay on: their register maps, and the values that they
+    /// have written.
     pub(super) held: Vec<(Arc<RegisterMap>, Held)>,
     pub(super) memory: RegisterMemory,
-    /// The latest time at which a partner may have restarted the timer that it shares with this twin.
+    /// The latest time at which another twin may have restarted the watchdog or revert timer that it shares with this
+    /// twin.
     pub(super) touched_at: Option<Instant>,
 }
 

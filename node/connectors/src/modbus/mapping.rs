@@ -144,8 +144,8 @@ impl Mapping {
     }
 }
 
-/// Adds the file and the line to an error. This is done on the command line too, because a connector may have several
-/// mapping files.
+/// Adds the mapping file's name and line to an error. They are added even if the connector was started from the command
+/// line, because it may have several mapping files.
 fn located(origin: &Origin, error: &anyhow::Error) -> anyhow::Error {
     match origin.locate(error).downcast::<ConfigKeyError>() {
         Ok(ConfigKeyError { fault, .. }) => at_key(&fault.key)(&fault.cause),

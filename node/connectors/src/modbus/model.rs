@@ -42,7 +42,8 @@ pub(super) trait Model {
     /// The registers from which writes are computed.
     fn basis(&self) -> &[Block];
 
-    /// Returns the blocks of `basis` that must be read just before a write, even when there is no time for a full poll.
+    /// Returns the blocks that must be read just before a write because the write is computed from them, even when
+    /// there is no time for a full poll. They are a subset of `basis`.
     fn volatile_blocks(&self, _known: &Registers) -> Vec<Block> {
         self.basis().to_vec()
     }
@@ -51,8 +52,8 @@ pub(super) trait Model {
         self.basis().iter().all(|block| registers.words(*block).is_some()) && self.check(registers).is_ok()
     }
 
-    /// Returns the order that is in force in a control that other controllers also write, such as an inverter's power
-    /// limit that a grid operator sets.
+    /// Returns the value in force for an attribute that other controllers also write, such as an inverter's power limit
+    /// that a grid operator sets.
     fn shared_order(&self, _attribute: &str, _registers: &Registers) -> Option<SharedOrder> {
         None
     }
@@ -60,20 +61,20 @@ pub(super) trait Model {
     /// Converts registers to readings. A register that was not read, or contains a "no value" marker, yields no field.
     fn fields(&self, registers: &Registers) -> Vec<Field>;
 
-    /// Returns the writes that make the device follow `value`, in order. The caller skips those that the device already
-    /// contains. Further writes may follow once `registers` show these. Fails if the attribute or the value cannot be
-    /// written.
+    /// Returns the writes that make the device follow `value`, in order. The caller skips those whose contents the
+    /// device already has. The list may grow once `registers` show that the first writes were applied. Fails if the
+    /// attribute or the value cannot be written.
     fn take(&self, attribute: &str, value: &Value, registers: &Registers) -> Result<Vec<Write>, Refusal>;
 
-    /// Returns whether the last write of [`Model::take`] applies the others, so it must be repeated after them even if
-    /// the device already contains it.
+    /// Returns whether the device applies a new value only on the last of the writes from [`Model::take`]. That write
+    /// must then be repeated after the others, even if its register already has the right content.
     fn applies_with_last_write(&self) -> bool {
         false
     }
 
-    /// Returns whether the device has approximately this value: only numbers differ, and they satisfy [`is_near`]. The
-    /// default reads the registers as signed integers, and treats small ones as switches or modes that must match
-    /// exactly.
+    /// Returns whether the registers show approximately `value`: each number is near the written one (see [`is_near`]),
+    /// and everything else matches exactly. The default reads the registers as signed integers, and treats small ones
+    /// as switches or modes.
     fn has_about(&self, attribute: &str, value: &Value, registers: &Registers) -> bool {
         let number = |words: &[u16]| match *words {
             [word] => f64::from(word.cast_signed()),
@@ -106,9 +107,9 @@ pub(super) trait Model {
 }
 
 pub(super) struct SharedOrder {
-    /// The registers that hold the order's value, with their current contents.
+    /// The registers that contain the setpoint or limit in force, with their current contents.
     pub(super) value: Write,
-    /// Whether the order restricts the device. A limit of 100 %, for example, does not.
+    /// Whether the value in force restricts the device. A limit of 100 %, for example, does not.
     pub(super) restricts: bool,
 }
 

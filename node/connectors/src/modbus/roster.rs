@@ -140,8 +140,8 @@ fn served_name(twin: &Twin, district: Option<&str>, directory: &Directory<'_>) -
     // Keep a device that is already attached. No other connector would take it over, so its desired values would go
     // unserved.
     let attached = twin.names().find(|name| directory.is_member(name));
-    // A missing route does not count, since a restore may have lost it. A different route means that another connector
-    // took the device while this one was disconnected.
+    // If the twin's route (its record of which connector serves it) gives another name, another connector took the
+    // device while this one was disconnected. A missing route proves nothing, since a restore may have lost it.
     let is_taken = twin.device.as_ref()?.route.is_some() && moves::served_as(twin) != attached;
     if attached.is_some() && !is_taken {
         return attached;

@@ -1,8 +1,9 @@
 //! A station serves one Modbus address: it sends the requests of its devices over one line, and passes the results to
 //! the cluster.
 //!
-//! Deliveries from the cluster update the devices immediately, even while a request is waiting for its reply. A device
-//! that has left keeps its index in the station, so that it can still confirm a release.
+//! Commands and desired values from the cluster update the devices immediately, even while a request is waiting for its
+//! reply. A device that is no longer served keeps its index in the station, so that it can still report when it is back
+//! under local control.
 
 mod trace;
 
@@ -34,8 +35,8 @@ use super::turn::{Rhythm, Turn, next_turn};
 use super::uplink::Uplink;
 use crate::trace::OrderTrace;
 
-/// After probing a dead unit, a busy line serves the healthy units for this multiple of the probe's duration before the
-/// next probe.
+/// Checking whether an unresponsive unit is back blocks the connection. On a busy connection, the healthy units are
+/// then served for this multiple of the check's duration before the next check.
 const PROBE_PAUSES: u32 = 9;
 /// Upper bound for the random offset of a station's polls. It equals the longest poll interval.
 const OFFSET_MS: u64 = HOUR_MS;
@@ -56,7 +57,7 @@ pub(super) struct Served {
     commands: Vec<(DeviceCommand, OrderTrace)>,
     /// The trace of the device's desired values.
     pub(super) trace: OrderTrace,
-    /// The condition and the count of writes that were last reported to the twin.
+    /// The Modbus status and the count of writes that were last reported to the twin.
     shown: Option<(LineCondition, Option<u32>)>,
 }
 
@@ -110,7 +111,7 @@ impl Station {
         self.wake();
     }
 
-    /// Serves the devices until the station is stopped and has released them.
+    /// Serves the devices until the station is stopped and has returned them to local control.
     pub(super) async fn run(self: Rc<Self>, mut line: Line, uplink: &Uplink<'_>) {
         let mut probe_at = Instant::now();
         while !self.has_ended() {
@@ -147,8 +148,8 @@ impl Station {
         self.is_stopping.get() && self.units.borrow().iter().all(|served| served.device.steering.has_left())
     }
 
-    /// Decides what to do next. Returns `None` if a device has just ended its round of writes, so the caller should ask
-    /// again.
+    /// Decides what to do next. Returns `None` if a device has just finished the writes that follow its poll, so the
+    /// caller should ask again.
     fn next_step(&self, probe_at: Instant, uplink: &Uplink<'_>) -> Option<NextAction> {
         let now = Instant::now();
         let day = day_of(uplink.intake.now());
@@ -221,12 +222,13 @@ impl Station {
                 self.with_served(index, |served| served.device.finish_write(&write, result, Instant::now()));
             }
         }
-        // Report here too, because a busy line may never reach the idle step that also reports conditions.
+        // Report the device's Modbus status here too. It is otherwise reported when the connection is idle, which a
+        // busy one may never be.
         self.with_served(index, |served| served.report_condition(uplink));
     }
 
-    /// Awaits `request`, but abandons it when a device can no longer delay a release or a watchdog feed. `yields_to`
-    /// selects the indices of the devices that may interrupt.
+    /// Awaits `request`, but abandons it when a device urgently needs the connection to return to local control or to
+    /// feed its watchdog. `yields_to` selects the indices of the devices that may interrupt.
     async fn unless_interrupted<T>(
         &self,
         request: impl Future<Output = Result<T, LineError>>,
@@ -304,7 +306,8 @@ impl Served {
         self.commands.push((command, trace));
     }
 
-    /// Returns whether the device has left the station and has nothing more to release or confirm.
+    /// Returns whether the device is no longer served here, and has no return to local control left to write or to
+    /// confirm to the cluster.
     pub(super) fn is_gone(&self) -> bool {
         self.device.steering.has_left() && self.releases.is_empty()
     }
@@ -313,13 +316,15 @@ impl Served {
         self.shown.as_ref().is_some_and(|(shown, _)| shown.status != ModbusStatus::Ok)
     }
 
-    /// Arranges to report the device's condition again if the twin shows a different status, as it may after a restore.
+    /// Arranges to report the device's Modbus status again if the twin shows a different one, as it may after a restore
+    /// from a backup.
     pub(super) fn compare_status(&mut self, status: &str) {
         let has_status = || self.device.assignment.kind.attributes.iter().any(|attribute| attribute.name == STATUS);
         self.shown.take_if(|(shown, _)| shown.status.name() != status && has_status());
     }
 
-    /// Reports the twin's `trusted` values as uncertain if the device no longer delivers them.
+    /// Reports the twin's `trusted` values (those that services still rely on) as uncertain if the device no longer
+    /// delivers them.
     pub(super) fn report_gaps(&mut self, trusted: &[(String, Value)], uplink: &Uplink<'_>) {
         let device = &mut self.device;
         if !device.reports() || !uplink.lease.is_held() {

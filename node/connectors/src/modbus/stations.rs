@@ -1,4 +1,5 @@
-//! Runs a station for each address, and gives the stations their devices and deliveries.
+//! Runs a station (a task with one connection) for each Modbus address, and gives the stations their devices, commands
+//! and desired values.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -29,8 +30,8 @@ use crate::trace::OrderTrace;
 
 /// Maximum number of Modbus addresses that one connector calls.
 const MODBUS_ADDRESSES_MAX: u32 = 20_000;
-/// How long a stopping connector waits for its releases to be written. It is slightly shorter than the connector's stop
-/// timeout.
+/// How long a stopping connector waits for the writes that return devices to local control. It is slightly shorter than
+/// the connector's stop timeout.
 const RELEASE_TIMEOUT: Duration = Duration::from_secs(4);
 const NOT_SERVED: &str = "the Modbus connector does not serve it: see its `modbusAddress` and `modbusError`";
 
@@ -49,7 +50,7 @@ pub(super) struct Stations<'a> {
 
 #[derive(Default)]
 struct Member {
-    /// The device's most recent station, and its index there.
+    /// The station to which the device was last assigned, and its index there.
     place: Option<(Rc<Station>, usize)>,
     /// The device's address and mapping, or `None` if it is currently not served.
     assignment: Option<Assignment>,
@@ -155,7 +156,8 @@ impl<'a> Stations<'a> {
 
     fn end_vacant_stations(&mut self) {
         self.stations.retain(|_, station| {
-            // A count of 2 means that only this map and the station's own task refer to it, and no member does.
+            // A count of 2 means that only this map and the station's own task refer to the station, and no device
+            // does.
             let is_unused = Rc::strong_count(station) == 2 && station.is_vacant();
             if is_unused {
                 station.stop();
@@ -168,8 +170,8 @@ impl<'a> Stations<'a> {
         let station = self.station(&assignment.endpoint);
         let member = self.members.entry(assignment.name.clone()).or_default();
         member.is_out_of_service = twin.is_out_of_service;
-        // Release the desired values that the twin no longer has. After a restore, or after the name was registered
-        // anew, the cluster sends no release for them.
+        // End the desired values that the twin no longer has. After a restore from a backup, or after the name was
+        // registered anew, the cluster does not announce that they have ended.
         let is_gone =
             |(hold, at): &mut (DesiredSetting, Instant)| *at < listed_at && !twin.held.contains(&hold.attribute);
         let gone: Vec<_> = member.holds.extract_if(.., is_gone).collect();
@@ -218,7 +220,8 @@ impl<'a> Stations<'a> {
         match delivery {
             Delivery::Command(command) => self.deliver_command(command, trace),
             Delivery::Desired { device, kind, mut settings } => {
-                // Properties are meant for services and have no register, so confirm them without writing.
+                // Properties are meant for services and have no register. So when a desired value of one ends, confirm
+                // that to the cluster without writing anything.
                 let is_property = |name: &str| kind.attributes.iter().any(|it| it.name == name && it.property);
                 for property in settings.extract_if(.., |setting| is_property(&setting.attribute)) {
                     self.uplink.directory.gateway.confirm_release(&property);

@@ -3,8 +3,8 @@
 //! Writes happen only in a *round*, which follows a poll; `round.rs` chooses them. After writing a value or a release,
 //! the steering requests another poll to see how the plant has reacted.
 //!
-//! `desired.rs` stores what the cluster wants, and `setpoint.rs` tracks the progress of each attribute. `overdue.rs`
-//! writes releases and feeds the plant's timer when polls fail.
+//! `desired.rs` stores what the cluster wants, and `setpoint.rs` tracks the progress of each attribute. When polls
+//! fail, `overdue.rs` still feeds the plant's timer and writes releases, which return the plant to local control.
 
 mod desired;
 mod overdue;
@@ -28,7 +28,8 @@ use crate::observation::Refusal;
 /// Number of consecutive failed timer feeds at which a problem is reported. Fewer may just be late replies.
 const FEED_FAILURES: u32 = 3;
 
-/// The daily limit on writes to a device. Releases, timer feeds and values set by a person do not count.
+/// The daily limit on writes to a device. Writes that return it to local control, feed its watchdog or set a person's
+/// value do not count.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Budget {
     /// The day that is being counted, in days since 1970 (UTC).
@@ -54,9 +55,11 @@ pub(super) struct Steering {
     pub(super) may_have_rebooted: bool,
     pub(super) answers: Vec<Answer>,
     pub(super) budget: Budget,
-    /// Whether a value exceeded the write budget. The device then follows only persons' values for the rest of the day.
+    /// Whether a value exceeded the daily limit on writes. For the rest of the day, the device then follows only values
+    /// that a person has set.
     pub(super) is_spent: bool,
-    /// Whether this process holds the connector's lease. If not, a successor may be controlling the plant.
+    /// Whether this process holds the connector's lease. If not, another instance of the connector may be controlling
+    /// the plant.
     has_lease: bool,
     /// Whether the device is being removed, and therefore accepts no new desired values.
     is_leaving: bool,
@@ -73,8 +76,8 @@ pub(super) struct Steering {
     beat: u16,
     /// Why the last feed of the timer failed, with the number of consecutive failures.
     feed_problem: Option<(Refusal, u32)>,
-    /// The latest time at which a write by this or an earlier run of the connector may have restarted the plant's
-    /// timer.
+    /// The latest time at which a write may have restarted the plant's watchdog or revert timer, including writes from
+    /// before the connector was restarted.
     pub(super) touched_at: Instant,
 }
 
@@ -145,7 +148,8 @@ impl Steering {
         self.follow_desired(now);
     }
 
-    /// Queues a command. Without the lease its result could not be stored, so the command is dropped and expires.
+    /// Queues a command. If this process has lost the connector's lease, it could not store the result in the cluster,
+    /// so the command is dropped and expires.
     pub(super) fn command(&mut self, command: Command, now: Instant) {
         if self.has_lease && !self.is_leaving {
             for (attribute, value) in &command.values {
@@ -165,7 +169,7 @@ impl Steering {
     }
 
     /// Prepares for the connector to stop, by ending the desired values that nothing else would end on time. A plant
-    /// with a timer is left as it is, so that the next run can continue without a gap.
+    /// with a watchdog or revert timer is left as it is, so that a restarted connector can continue without a gap.
     pub(super) fn stop(&mut self, now: Instant) {
         self.is_leaving = true;
         if self.timer.is_some() {
@@ -193,7 +197,8 @@ impl Steering {
             self.follow_desired(now);
         }
         self.fed_at.take_if(|fed_at| self.timer.is_none_or(|timer| now >= *fed_at + timer.timeout));
-        // Without the lease, the timer cannot be assumed to have expired, because a successor may be feeding it.
+        // Without the connector's lease, the plant's timer cannot be assumed to have expired, because another instance
+        // of the connector may be feeding it.
         let has_lapsed = has_lease && self.has_lapsed(now);
         for setpoint in &mut self.setpoints {
             let is_abandoned = self.is_leaving && self.may_have_rebooted;
@@ -214,7 +219,8 @@ impl Steering {
         self.desired.first_deadline().into_iter().chain(lapses_at).min()
     }
 
-    /// Returns when the steering next needs the line, for a poll or for the writes of its current round.
+    /// Returns when the Modbus connection is next needed to control the plant, for an extra poll or for the writes that
+    /// follow a poll.
     pub(super) fn due_at(&self) -> Option<Instant> {
         match &self.round {
             Some(round) => Some(round.polled_at),
@@ -231,7 +237,8 @@ impl Steering {
         self.setpoints.iter().any(|setpoint| matches!(setpoint.stage, Stage::Written | Stage::Released))
     }
 
-    /// Returns whether this twin needs the plant's remote control to stay on, and will later release it itself.
+    /// Returns whether this twin needs the plant's remote-control switch to stay on, and will later switch it off
+    /// itself.
     pub(super) fn needs_control(&self) -> bool {
         self.setpoints.iter().any(|setpoint| setpoint.needs_control() && self.is_in_charge(setpoint))
     }
@@ -241,7 +248,7 @@ impl Steering {
         self.setpoints.iter().filter_map(|it| Some((it.attribute.clone(), it.held_value()?.clone()))).collect()
     }
 
-    /// Returns whether the job in progress is a release.
+    /// Returns whether the writes in progress return an attribute to local control.
     pub(super) fn is_releasing(&self) -> bool {
         let index = self.round.as_ref().and_then(|round| round.job.as_ref()?.setpoint);
         index.is_some_and(|index| self.setpoints[index].stage == Stage::Releasing)
@@ -251,7 +258,7 @@ impl Steering {
         self.is_leaving
     }
 
-    /// Returns whether the device is leaving and has nothing more to release.
+    /// Returns whether the device is being removed, and has no attribute left to return to local control.
     pub(super) fn has_left(&self) -> bool {
         let is_done = |setpoint: &Setpoint| setpoint.hold.is_some() || !self.is_in_charge(setpoint);
         self.is_leaving && self.setpoints.iter().all(is_done)
@@ -306,7 +313,7 @@ impl Steering {
         }
     }
 
-    /// Requests a poll now, and ends the current round so that no outdated write follows.
+    /// Requests a poll now, and drops the writes that were planned after the last poll, because they may be outdated.
     fn ask_for_poll(&mut self, now: Instant) {
         self.round = None;
         self.check_at = Some(self.check_at.map_or(now, |at| at.min(now)));

@@ -30,8 +30,8 @@ use crate::observation::{Refusal, listed};
 /// The kinds that a SunSpec device can be.
 pub(super) const KINDS: [&str; 3] = [Solar::NAME, Battery::NAME, ElectricityMeter::NAME];
 
-/// The default daily write budget. The `grid` service may change an order every minute, and each change takes two
-/// writes.
+/// The default daily limit on writes to a device. The `grid` service may change a setpoint every minute, and each
+/// change takes two writes.
 pub(super) const WRITES_PER_DAY: u32 = 4_000;
 
 /// The addresses at which a device may have [`MARKER`], the likeliest first.

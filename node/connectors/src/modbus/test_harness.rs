@@ -162,8 +162,8 @@ impl Bench {
         self.answers.contains(&Answer::Released("speed".to_owned()))
     }
 
-    /// Runs the simulation for `seconds`. Panics if a release is confirmed while the pump is still under remote
-    /// control, or if the device is never idle.
+    /// Runs the simulation for `seconds`. Panics if the connector reports a return to local control while the pump is
+    /// still under remote control, or if the device is never idle.
     pub(super) fn run(&mut self, seconds: u64) {
         let end = self.now + Duration::from_secs(seconds);
         for _ in 0..100 * (seconds + 1) {

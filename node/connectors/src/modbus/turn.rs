@@ -15,7 +15,8 @@ pub(super) struct Need {
     pub(super) urgency: Option<Urgency>,
 }
 
-/// The priority of an overdue release or timer feed, which goes before everything else from the time `at`.
+/// The priority of an overdue return to local control or watchdog feed, which goes before all other requests from the
+/// time `at`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Urgency {
     /// Number of unanswered requests. Among urgent units, the one with the fewest goes first.
@@ -30,8 +31,8 @@ pub(super) enum Turn {
     Wait(Option<Instant>),
 }
 
-/// The poll schedule of a station. Its units are polled together, which leaves a gap for probes. Each station has a
-/// different offset.
+/// The poll schedule of the units at one Modbus address. They are polled together, which leaves a gap in which to retry
+/// unresponsive units. Each address has a different offset.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Rhythm {
     pub(super) start: Instant,

@@ -52,7 +52,7 @@ impl Uplink<'_> {
         is_taken
     }
 
-    /// Logs a change of a device's condition, and lists any error in the connector's twin.
+    /// Logs a change of a device's Modbus status, and lists any error in the connector's twin.
     pub(super) fn note(&self, name: &DeviceName, LineCondition { status, error }: &LineCondition) {
         let health = self.directory.health;
         if *status == ModbusStatus::Ok && error.is_empty() {

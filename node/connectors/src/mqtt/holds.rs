@@ -1,6 +1,7 @@
-//! The latest desired values and releases of one device, and whether each has been published. Pure.
+//! The latest desired values of one device, or their releases (notices that return the device to local control), and
+//! whether each has been published. Pure.
 //!
-//! Each attribute has only its latest value or release, so an older order never follows a release.
+//! Each attribute has only its latest value or release, so an older value is never sent after its release.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,15 +11,16 @@ use kvarter_api::v1::Value;
 
 use crate::mapping::DownRules;
 
-/// Minimum lifetime of a message with desired values. Otherwise such a message expires when the value may be sent
-/// again.
+/// Minimum lifetime of a message with desired values. Such a message normally expires when its values are due to be
+/// repeated, but never sooner than this.
 const VALIDITY_MIN: Duration = Duration::from_secs(30);
-/// Lifetime of the first message with a person's value that the device already reports. The cluster does not repeat
-/// such a value, so the message must not expire. All other values get a short lifetime, because they would change a
-/// device that comes back long after they have ended.
+/// Lifetime of the first message for a value that a person has set and that the device already reports. The cluster
+/// does not repeat such a value, so the message must not expire. All other messages get a short lifetime, or they would
+/// change a device that comes back long after their values have ended.
 const PERSONS_VALIDITY: Duration = Duration::from_hours(365 * 24);
 
-/// The desired value of an attribute, or its release.
+/// The desired value of an attribute, or its release: the notice that the value has ended and the device is back under
+/// local control.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Hold {
     pub(super) attribute: String,
@@ -50,7 +52,7 @@ pub(super) struct Draft {
 #[derive(Default)]
 pub(super) struct Holds {
     entries: BTreeMap<String, Entry>,
-    /// The id under which the device was addressed in topics at the last delivery.
+    /// The device id that was used in topics when desired values last arrived from the cluster.
     receiver: String,
 }
 
@@ -79,8 +81,8 @@ impl Hold {
         if self.is_released { Subject::Release } else { Subject::Values }
     }
 
-    /// Returns whether a device that received `earlier` must receive this too. If a service only extends its value,
-    /// that matters only if messages state the end time.
+    /// Returns whether a device that received `earlier` must receive this too. If a service has only extended the end
+    /// time of its value, the device needs a new message only if messages state that time.
     fn must_resend_after(&self, earlier: &Self, rules: DownRules) -> bool {
         let end_matters = self.is_released || self.is_persons || rules.states_end;
         self.value != earlier.value
@@ -107,8 +109,8 @@ impl Entry {
 }
 
 impl Holds {
-    /// Applies a delivery from the cluster, and returns whether anything changed. Attributes that it does not contain
-    /// stay as they are.
+    /// Applies desired values that have arrived from the cluster, and returns whether anything changed. Attributes that
+    /// they do not mention stay as they are.
     pub(super) fn update(&mut self, holds: Vec<Hold>, rules: DownRules, now: Timestamp) -> bool {
         // If the next repeat is more than one interval away, the clock has jumped back, so repeat now.
         let is_due = |repeat_at: Timestamp| repeat_at <= now || repeat_at > now + rules.repeat_after;
@@ -133,7 +135,7 @@ impl Holds {
         }
     }
 
-    /// Keeps only the values and releases that satisfy `is_kept`.
+    /// Keeps only the entries (desired values and notices of their end) that satisfy `is_kept`.
     pub(super) fn retain(&mut self, is_kept: impl Fn(&Hold) -> bool) {
         self.entries.retain(|_, entry| is_kept(&entry.hold));
     }
@@ -153,7 +155,8 @@ impl Holds {
         self.of(subject).any(Entry::is_due)
     }
 
-    /// Returns whether a release or a person's new value is waiting. These are sent before the values of services.
+    /// Returns whether a return to local control, or a new value that a person has set, is waiting to be sent. These go
+    /// before the values of services.
     pub(super) fn is_urgent(&self, subject: Subject) -> bool {
         self.of(subject).any(|it| it.progress == Progress::New && (it.hold.is_released || it.hold.is_persons))
     }
@@ -213,8 +216,8 @@ impl Holds {
                 entry.progress = if is_taken { Progress::Taken { at: now, repeat_at } } else { Progress::New };
             }
         }
-        // Send the remaining values again, because a release may return the whole device to local control or replace
-        // its queued messages.
+        // After a release (the notice that a desired value has ended), send the remaining values again. The release may
+        // have returned the whole device to local control, or replaced its queued messages.
         if subject == Subject::Release && is_taken {
             self.renew_values();
         }

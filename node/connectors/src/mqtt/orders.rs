@@ -1,7 +1,9 @@
-//! Drives the outbox with three tasks: accepting orders, publishing, and answering the cluster. None waits for another,
-//! so devices can be released while the cluster is unreachable, and orders are kept while the broker is unreachable.
+//! Drives the outbox with three tasks: accepting commands and desired values, publishing, and answering the cluster.
+//! None waits for another, so devices can be returned to local control while the cluster is unreachable, and messages
+//! are kept while the broker is unreachable.
 //!
-//! A command succeeds, and a release is confirmed, when the broker has acknowledged its message.
+//! A command succeeds, and a return to local control is confirmed to the cluster, when the broker has acknowledged its
+//! message.
 
 use std::cell::RefCell;
 use std::convert::Infallible;

@@ -1,7 +1,8 @@
-//! Everything that waits to be published: commands, and the latest desired values and releases of each device. The
-//! outbox outlives connections, and enforces the mapping's rate limit.
+//! Everything that waits to be published: commands, and each device's latest desired values and releases (notices that
+//! return it to local control). The outbox outlives connections, and enforces the mapping's rate limit.
 //!
-//! Commands go first, then releases and persons' values, then the rest. `holds.rs` has the state of one device.
+//! Commands go first, then releases and values that a person has set, then the rest. `holds.rs` has the state of one
+//! device.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::{Duration, SystemTime};
@@ -39,8 +40,9 @@ pub(super) struct Outbox<'a> {
     directory: &'a Directory<'a>,
     devices: BTreeMap<DeviceName, Recipient>,
     commands: VecDeque<(DeviceCommand, OrderTrace)>,
-    /// The three queues of lanes (a lane is one type of message to one device). An entry is stale, and is skipped,
-    /// unless its lane is still in the matching stage.
+    /// The three queues of messages that wait to be sent, each given as a device and a message type. Entries are not
+    /// removed when a message moves to another queue, so an entry is skipped unless the message's `Stage` still matches
+    /// its queue.
     urgent: VecDeque<(DeviceName, Subject)>,
     ordinary: VecDeque<(DeviceName, Subject)>,
     paused: BTreeSet<(Instant, DeviceName, Subject)>,
@@ -51,17 +53,17 @@ pub(super) struct Outbox<'a> {
     /// When the rate limit allows the next message.
     free_at: Instant,
     pub(super) is_source_offline: bool,
-    /// Whether commands are held back because the lease is in doubt. A command's result could not be stored, so a
-    /// successor would send the command again.
+    /// Whether commands are held back because this process may have lost the connector's lease. It could not store a
+    /// command's result in the cluster, so the instance that takes over would send the command again.
     pub(super) withholds_commands: bool,
 }
 
 #[derive(Default)]
 struct Recipient {
     holds: Holds,
-    /// The releases that have not been confirmed to the cluster yet.
+    /// The releases (returns to local control) that this connector has not yet confirmed to the cluster.
     releases: Vec<DesiredSetting>,
-    /// The sending state of releases and of values, indexed by `Subject`.
+    /// The sending state of each of the device's two message types, indexed by `Subject`.
     lanes: [Lane; 2],
     /// The trace of the desired values. It ends when the broker has acknowledged everything that is due, or at the
     /// first failure.
@@ -134,8 +136,9 @@ impl<'a> Outbox<'a> {
             trace.fail("overloaded");
             return self.finish_command(command, Err(format!("{ORDERS_MAX} commands wait for the broker")));
         }
-        // Drop earlier values and releases of the attributes that the command sets, because they would undo it. The
-        // cluster delivers the desired values that apply afterwards.
+        // Drop the earlier desired values of the attributes that the command sets, and any pending notices of their
+        // end, because sending them would undo the command. The cluster delivers the desired values that apply
+        // afterwards.
         let described = command.kind.commands.iter().find(|described| described.name == command.action);
         if let Some((described, recipient)) = described.zip(self.devices.get_mut(&command.device)) {
             let is_kept = |attribute: &String| described.sets.values().all(|set| set != attribute);
@@ -183,14 +186,16 @@ impl<'a> Outbox<'a> {
         }
     }
 
-    /// Confirms the releases that the broker has acknowledged, and queues the device's messages that are due.
+    /// Confirms to the cluster each return to local control that the broker has acknowledged, and queues the device's
+    /// messages that are due.
     fn advance(&mut self, device: &DeviceName) {
         let Some(Recipient { holds, releases, lanes, trace }) = self.devices.get_mut(device) else { return };
         for release in releases.extract_if(.., |release| holds.is_taken(&release.attribute)) {
             self.directory.gateway.confirm_release(&release);
         }
         for subject in [Subject::Release, Subject::Values] {
-            // Do not queue values while a release is pending, because they are sent again after each release anyway.
+            // Do not queue desired values while a release (a return to local control) is pending, because they are sent
+            // again after each release anyway.
             let is_releasing = matches!(lanes[Subject::Release as usize].stage, Stage::Urgent | Stage::InFlight);
             if is_releasing || !holds.is_due(subject) {
                 continue;
@@ -252,7 +257,7 @@ impl<'a> Outbox<'a> {
         Turn::Wait(self.paused.first().map(|(end, ..)| *end))
     }
 
-    /// Pops the next lane from the queues, urgent ones first, and marks it as idle.
+    /// Pops the next device and message type from the queues, urgent ones first, and marks it as no longer queued.
     fn next_lane(&mut self) -> Option<(DeviceName, Subject)> {
         loop {
             let (queued, (device, subject)) = match self.urgent.pop_front() {
@@ -284,7 +289,8 @@ impl<'a> Outbox<'a> {
         Ok((self.mapping.command(&contact.address, kind, action, arguments, timing)?, Some(deadline)))
     }
 
-    /// Builds a device's message with values or releases. Returns `None` if nothing can be published now.
+    /// Builds the message that sets or ends a device's desired values, depending on `subject`. Returns `None` if
+    /// nothing can be published now.
     fn holds_message(&mut self, device: &DeviceName, subject: Subject) -> Option<Result<Expiring, Refusal>> {
         let now = time::of(self.directory.client.clock());
         let ended = self.devices.get_mut(device)?.holds.remove_ended(now);

@@ -27,8 +27,8 @@ const READ_BUFFER_BYTES: usize = 64 << 10;
 /// Time for the broker to read the last acknowledgements and to close the connection.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 const FIRST_MESSAGE_WAIT: Duration = Duration::from_secs(60);
-/// How long a message waits for capacity in the intake. After that, reading continues without it, because releases
-/// depend on reading the broker's acknowledgements.
+/// How long an incoming message waits for capacity in the intake. After that, reading continues without it, because the
+/// broker's acknowledgements arrive on the same connection, and are needed to return devices to local control.
 const STALL_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The state that all connections of the connector share.

@@ -1,8 +1,9 @@
-//! How the connector uses the broker to detect a successor while its lease is in doubt and it cannot ask the cluster.
+//! How an instance of the connector uses the broker to detect a successor (another instance that has taken over), while
+//! it cannot reach the cluster to renew its lease.
 //!
 //! All instances of a connector have the same client id, so each new connection ends the previous one. If an instance
-//! without the lease loses its connection and still has desired values to release, it reconnects *on probation*: it
-//! waits before publishing anything. If a successor exists, it takes the session back during that wait.
+//! without the lease loses its connection and still has devices to return to local control, it reconnects *on
+//! probation*: it waits before publishing anything. If a successor exists, it takes the session back during that wait.
 //!
 //! This needs no topic of our own, and therefore no additional permission at the broker.
 
@@ -16,21 +17,21 @@ use super::orders::Publisher;
 use super::session::Loss;
 use crate::lease::Lease;
 
-/// How long a connection without the lease waits before publishing. A successor that was disconnected reconnects within
-/// this time.
+/// How long an instance without the connector's lease waits before publishing on a new connection. If that connection
+/// has displaced another instance, the other one reconnects within this time and takes the session back.
 const PROBATION: Duration = BACKOFF.max.saturating_add(Duration::from_secs(2));
 /// If the broker accepts a test login within this time after closing our connection, the cause was not a restart of the
 /// broker.
 const WITNESS_TIMEOUT: Duration = Duration::from_secs(2);
-/// If the broker is reachable again because the network has healed, the supervisor learns of a successor within this
-/// time. A call to the cluster that began earlier may last 10 s. The next one follows within 2 s, and may first try
-/// nodes that are gone.
+/// How long an instance without the connector's lease waits before reconnecting once the broker is reachable again. If
+/// the network has healed, that is enough to learn from the cluster that another instance has taken over: a call that
+/// began earlier may last 10 s, and the next one follows within 2 s and may first try nodes that are gone.
 const HEALING_PAUSE: Duration = Duration::from_secs(20);
 /// A timer that is this late shows that the process was frozen.
 const LATENESS_MAX: Duration = Duration::from_secs(2);
 
-/// Returns whether the way in which a connection on probation ended proves that a successor exists. `accepts_guest`
-/// tries a test login at the broker, and is awaited only if needed.
+/// Returns whether the way in which a connection ended proves that another instance of the connector has taken over the
+/// session. `accepts_guest` tries a test login at the broker, and is awaited only if needed.
 pub(super) async fn has_successor(loss: Loss, accepts_guest: impl Future<Output = bool>) -> bool {
     match loss {
         Loss::TakenOver => true,
@@ -40,8 +41,9 @@ pub(super) async fn has_successor(loss: Loss, accepts_guest: impl Future<Output 
     }
 }
 
-/// Waits until an instance without the lease is justified in reconnecting, which may disturb a successor. That requires
-/// devices with desired values. Fails if the broker is unreachable.
+/// Waits until an instance without the connector's lease should reconnect, although that may disconnect an instance
+/// that has taken over. It should only if it has given desired values to devices, since it may have to end them. Fails
+/// if the broker is unreachable.
 pub(super) async fn wait_for_need(broker: &Broker, publisher: &Publisher<'_>) -> anyhow::Result<()> {
     Box::pin(broker.try_login()).await?;
     sleep_awake(HEALING_PAUSE).await;
@@ -51,7 +53,8 @@ pub(super) async fn wait_for_need(broker: &Broker, publisher: &Publisher<'_>) ->
     Ok(())
 }
 
-/// Waits until a new connection may publish: the lease is held, or the probation is over.
+/// Waits until a new connection may publish: this instance holds the connector's lease, or has waited long enough for
+/// any other instance to take the session back.
 pub(super) async fn pass_probation(lease: &Lease) {
     tokio::select! {
         () = lease.held() => {}
@@ -60,7 +63,7 @@ pub(super) async fn pass_probation(lease: &Lease) {
 }
 
 /// Sleeps for `pause`, and starts over if the process was frozen in the meantime, because it then had no chance to
-/// learn of a successor.
+/// learn that another instance has taken over.
 async fn sleep_awake(pause: Duration) {
     loop {
         let end = Instant::now() + pause;

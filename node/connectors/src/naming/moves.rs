@@ -41,8 +41,8 @@ pub(crate) fn served_as(twin: &Twin) -> Option<DeviceName> {
     twin.names().find(|name| Some(name.short()) == stored).or(first)
 }
 
-/// Returns the twin's name for a connector of `district`, or of the whole city. The connector may still be forbidden to
-/// attach it under that name.
+/// Returns which of a moved twin's names a connector uses if it serves `district`, or the whole city if that is `None`.
+/// The connector may still be forbidden to attach the twin under that name.
 pub(crate) fn name_for(twin: &Twin, district: Option<&str>) -> Option<DeviceName> {
     let is_local = |name: &DeviceName| district.is_none_or(|district| name.district() == district);
     known_as(twin).filter(is_local).or_else(|| twin.names().filter(is_local).last())
@@ -60,7 +60,8 @@ pub(crate) fn attach_refusal(name: &DeviceName, twin: &Twin) -> Option<Refusal> 
     (served != *name && is_connected(twin)).then(|| text::served_by_other_name(present, served.short()))
 }
 
-/// A device that has moved into the connector's district, and is served under a name in `home`.
+/// A device that has moved into the connector's district, but that connectors still serve under its name in the
+/// district `home`.
 struct Arrival {
     home: String,
     /// Whether the device is disconnected, and belongs to a connector with the same name as this one.
@@ -68,8 +69,9 @@ struct Arrival {
 }
 
 impl Naming {
-    /// Fails if someone seems to have changed the connector's `--district` to the district into which its devices were
-    /// moved. Its senders would then report for the wrong devices: those that already had the same ids there.
+    /// Fails if this connector's devices were moved to another district, and someone seems to have changed its
+    /// `--district` to follow them. If devices in the new district already have the same ids, they would then get the
+    /// readings of the moved devices.
     pub(crate) async fn check_district(
         &self,
         client: &Client,

@@ -9,10 +9,12 @@ use kvarter_records::kinds::ev_charger;
 pub(super) const LIMIT: &str = ev_charger::CHARGING_LIMIT.key.name;
 /// Interval at which a limit is sent to the station again.
 pub(super) const RENEWAL: SignedDuration = SignedDuration::from_mins(5);
-/// How long a service's limit above the safe state stays in force without confirmation from the cluster.
+/// How long a service's limit stays in force without confirmation from the cluster, if it is above the outlet's
+/// fallback limit (its safe state).
 const HIGH_LEASE: SignedDuration = SignedDuration::from_mins(15);
-/// How long a service's limit at or below the safe state stays in force. It is longer, so that in an outage all high
-/// limits fall to the safe state before any low limit rises to it.
+/// How long a service's limit stays in force without confirmation from the cluster, if it is at or below the fallback
+/// limit (the safe state). It is longer than for high limits, so that in an outage all high limits fall before any low
+/// limit rises, and the total power does not peak.
 const LOW_LEASE: SignedDuration = SignedDuration::from_mins(30);
 /// The voltage between a phase and the neutral conductor (EN 50160).
 pub(super) const VOLTS: f64 = 230.0;
@@ -26,7 +28,7 @@ pub(super) struct Allowance {
     /// The limits in order of precedence. The first is in force, and each later one applies once those before it have
     /// ended.
     pub(super) holds: Vec<Hold>,
-    /// The limit that applies after all `holds` have ended, or `None` for the station's own control.
+    /// The fallback limit that applies after all limits in `holds` have ended, or `None` for the station's own control.
     pub(super) safe_w: Option<f64>,
     pub(super) phases: u8,
 }
@@ -40,8 +42,8 @@ pub(super) struct Hold {
 }
 
 impl Allowance {
-    /// Returns the allowance with only the safe state. `kind_safe_w` is used if the outlet has no safe state of its
-    /// own.
+    /// Returns an allowance that has only the outlet's fallback limit (its safe state). `kind_safe_w` is used if the
+    /// outlet has no fallback limit of its own.
     pub(super) fn safe(twin: &Twin, kind_safe_w: Option<f64>) -> Self {
         let own_safe_w = limits(twin).find(|desired| is_safe_state(desired)).and_then(watts);
         let property = |name| twin.value(name).and_then(Value::number);
@@ -51,8 +53,8 @@ impl Allowance {
 
     /// Returns the allowance that the twin's desired values define, or `None` if nothing limits the outlet.
     pub(super) fn desired_by(twin: &Twin, kind_safe_w: Option<f64>) -> Option<Self> {
-        // A value with the priority `Limit` only caps the value below it, so that lower value decides whether the limit
-        // is leased.
+        // A desired value with the priority `Limit` only caps the next value in order of priority. So that next value
+        // decides whether the limit expires when the cluster stops confirming it.
         let wanted = limits(twin).find(|desired| desired.priority() != Priority::Limit);
         let mut values = limits(twin);
         let in_force = values.next()?;
@@ -62,7 +64,8 @@ impl Allowance {
         Some(Self { holds, ..Self::safe(twin, kind_safe_w) })
     }
 
-    /// Gives each leased limit a fixed end time, counted from when the cluster last `confirmed` it.
+    /// Gives a fixed end time to each limit that needs regular confirmation by the cluster (a leased limit), counted
+    /// from when it was last `confirmed`.
     pub(super) fn leased_at(mut self, confirmed: Timestamp) -> Self {
         for hold in self.holds.iter_mut().filter(|hold| hold.is_leased) {
             let is_high = self.safe_w.is_some_and(|safe_w| hold.limit_w > safe_w);

@@ -48,8 +48,8 @@ impl StationLink {
             if is_boot {
                 self.station.state().on_boot();
             }
-            // Wake the steering only now, because a `TxProfile` must be sent after the result that gives the
-            // transaction its id.
+            // Wake the task that sends charging limits only now, because a `TxProfile` must be sent after the response
+            // that gives the transaction its id.
             if is_boot || may_change_transaction || self.station.state().clock.lead != lead_before {
                 self.station.changed.notify_one();
             }
@@ -184,16 +184,16 @@ impl StationLink {
         let outlet = state.outlet(number);
         let now = self.central.intake.now();
         if self.central.arguments.simulated_time {
-            // Date a new limit 1 ms after the last reading. With the same time as the last power, a lower limit would
-            // seem to be exceeded.
+            // Date a new charging limit 1 ms after the last reading. If a lower limit had the same time as the last
+            // power reading, that power would seem to exceed it.
             let delay = SignedDuration::from_millis(report.limit.is_some().into());
             return outlet.observe(&address, report, outlet.observed.map_or(now, |last| last + delay));
         }
         outlet.observe_live(&address, report, now)
     }
 
-    /// Handles a transaction message. The charging session is stored last, so if it includes the message, the readings
-    /// are stored too.
+    /// Handles a message about a charging transaction. The readings are stored before the session's record. So if the
+    /// record already includes a repeated message, its readings need not be stored again.
     async fn transact(&self, message: &Transaction, report: OutletReport) -> anyhow::Result<Json> {
         // An unknown transaction id may come from a previous central system and belong to another outlet. So match it
         // to an open session only if the token or a single outlet makes that unambiguous.

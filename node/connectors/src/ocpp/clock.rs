@@ -23,7 +23,8 @@ const SAME_AGE: SignedDuration = SignedDuration::from_secs(3);
 pub(super) struct StationClock {
     /// How far the station's clock is ahead. Negative if it is behind.
     pub(super) lead: SignedDuration,
-    /// A smaller lead that one message has suggested but no second one has confirmed, and when that message arrived.
+    /// A message has suggested that the clock is less far ahead than `lead`, and no second message has confirmed that
+    /// yet: the suggested offset, and when the message arrived.
     suspected: Option<(SignedDuration, Timestamp)>,
 }
 
@@ -53,8 +54,9 @@ impl StationClock {
         Arrival { now, correction, earliest: now - QUEUED_LONGEST }
     }
 
-    /// Updates the lead with the offset `seen` in one message. A timestamp in the future proves a lead at once. An old
-    /// one may come from a queued message, so a lag needs a second message.
+    /// Updates the estimated clock offset with the offset `seen` in one message. A timestamp in the future proves at
+    /// once that the clock is ahead. An old one may come from a queued message, so a second message is needed to show
+    /// that the clock is behind.
     fn follow(&mut self, seen: SignedDuration, now: Timestamp) {
         let lead = if (-TOLERANCE..=NOISE).contains(&seen) { SignedDuration::ZERO } else { seen };
         if seen.abs() <= NOISE || lead > self.lead + NOISE {

@@ -20,9 +20,11 @@ use crate::values;
 const ROUNDING_WH: f64 = 100.0;
 /// A larger rounding tolerance, because some stations report whole kilowatt hours during a transaction.
 const COARSE_ROUNDING_WH: f64 = 1_000.0;
-/// How much a series may rise regardless of the elapsed time, which is unreliable because clocks can be wrong.
+/// A rise of the meter reading up to this size is always plausible, regardless of the elapsed time, which is unreliable
+/// because clocks can be wrong.
 const STEP_WH: f64 = 20_000.0;
-/// Like `STEP_WH`, for the first reading of a series that counts from zero, and (below) for a whole transaction.
+/// The rise that is always plausible for the first reading of a meter that counts from zero, and (below) for a whole
+/// transaction.
 const FIRST_STEP_WH: f64 = 2_000.0;
 const TRANSACTION_WH: f64 = 200_000.0;
 /// Few outlets deliver more than the first of these two powers, and none more than the second.
@@ -70,14 +72,14 @@ pub(super) struct Counted {
 #[derive(Default)]
 pub(super) struct Counter {
     newest: Option<Count>,
-    /// The count from the last transaction message. Those messages arrive in order, but possibly long after newer
-    /// readings from outside the transaction.
+    /// The counter as of the last message about a transaction. Those messages arrive in order, but a station may have
+    /// queued them, so they can arrive long after newer readings from outside the transaction.
     followed: Option<Count>,
-    /// The known series, most recently used first.
+    /// The known series of readings (such as a lifetime total, or a count from zero), the most recently used first.
     series: Vec<Series>,
     /// The counter at the start of the last transaction.
     start_wh: Option<f64>,
-    /// The offset of the last transaction's start and final readings.
+    /// What must be added to the last transaction's start and final meter readings to get the counter's value.
     ends_offset_wh: Option<f64>,
     /// When the last transaction started. `None` after a restart of the connector.
     started: Option<Timestamp>,
@@ -98,8 +100,8 @@ enum Origin {
     Register,
     /// The series counts from zero at the start of this transaction.
     Zero,
-    /// The series first appeared during this transaction. It may count from zero, in which case the energy up to its
-    /// first reading is still missing.
+    /// This series of meter readings first appeared during the running transaction. It may count from zero, in which
+    /// case the energy up to its first reading is not in the counter yet.
     Assumed,
 }
 
@@ -121,8 +123,8 @@ impl RegisterStep {
         STEP_WH + energy_wh(HIGHEST_POWER_W, self.from.time, self.time)
     }
 
-    /// Returns the candidate series that changes the counter least. Each candidate comes with the maximum rise that is
-    /// plausible for it.
+    /// Chooses the series of readings that this reading belongs to: the candidate that changes the energy counter
+    /// least. Each candidate comes with the maximum rise that is plausible for it.
     fn nearest(self, candidates: impl Iterator<Item = (Series, f64)>, rounding_wh: f64) -> Option<Series> {
         let fitting =
             candidates.filter(|(it, most_wh)| (-rounding_wh..=*most_wh).contains(&self.rise_wh(it.offset_wh)));
@@ -194,13 +196,13 @@ impl Counter {
         self.awaits_reading = false;
     }
 
-    /// Returns whether transaction messages have brought no reading from `time` or later.
+    /// Returns whether the last meter reading from a transaction message is older than `time`, or there is none.
     pub(super) fn lacks(&self, time: Timestamp) -> bool {
         self.followed.is_none_or(|followed| followed.time < time)
     }
 
-    /// Returns the start time of the transaction if it had no start reading, and this first reading of the outlet
-    /// plausibly counts from zero at that time.
+    /// Handles an outlet's very first meter reading, in a transaction that had no start reading. Returns the
+    /// transaction's start time if the reading is small enough to have counted from zero since then.
     pub(super) fn start_from_zero(&self, stated_wh: f64, time: Timestamp) -> Option<Timestamp> {
         let started = self.started.filter(|started| *started < time)?;
         let is_first = self.awaits_reading && self.newest.is_none();
@@ -240,8 +242,8 @@ impl Counter {
         let wh = offset_wh.map_or(from.wh, |offset_wh| from.wh.max(stated_wh + offset_wh));
         let mut refusal = None;
         if offset_wh.is_none() {
-            // It is normal for a new series to begin with the first periodic reading, so do not refuse that. The final
-            // reading adds the missing energy.
+            // The reading fits no known series of readings. That is normal for a transaction's first periodic reading,
+            // so do not report it as refused. The final reading will add the energy that is missed here.
             let is_routine = self.is_running && occasion == Occasion::Periodic && self.start_wh == Some(from.wh);
             refusal = (!is_routine).then(|| step.break_refusal());
             let origin = if !is_start && self.may_count_from_zero(step) { Origin::Assumed } else { Origin::Register };
@@ -258,7 +260,8 @@ impl Counter {
         self.newest.iter_mut().chain(&mut self.followed).map(|count| &mut count.time).chain(&mut self.started)
     }
 
-    /// Returns the previous count that a reading at `time` continues.
+    /// Returns the counter value with which a reading at `time` is compared: the newest one, or, if the reading may
+    /// have been queued, the one from the last transaction message.
     fn before(&self, time: Timestamp, occasion: Occasion) -> Option<Count> {
         let newest = self.newest?;
         let may_be_queued = time < newest.time && !matches!(occasion, Occasion::Foreign | Occasion::Unrelated);
@@ -278,8 +281,8 @@ impl Counter {
         Counted { count: Some(count), refusal: None }
     }
 
-    /// Handles a reading that is older than the last one. It adds nothing to the total, and is stored only if its
-    /// series is certain.
+    /// Handles a meter reading that is older than the last one. It adds nothing to the total, and is stored only if it
+    /// is certain what it counts from.
     fn count_late(&self, step: RegisterStep, occasion: Occasion) -> Counted {
         let latest = self.series.first().map(|series| (series.origin, step.stated_wh + series.offset_wh));
         if let Some((origin, wh)) = latest {
@@ -317,15 +320,16 @@ impl Counter {
         if step.stated_wh == 0.0 {
             return Some(step.from.wh);
         }
-        // Also try a series without an offset, because the first transaction of a new meter looks as if it counted from
-        // zero.
+        // Also try taking the reading as a lifetime total without an offset. A new meter starts at 0, so its first
+        // transaction was taken to count from zero, although its readings continue from there.
         let new_meter = Series { origin: Origin::Register, offset_wh: 0.0 };
         let candidates = self.series.iter().copied().chain([new_meter]).map(|series| (series, step.possible_wh()));
         step.nearest(candidates, COARSE_ROUNDING_WH).map(|series| self.take(series))
     }
 
-    /// Handles a further reading that is marked as the transaction's start. Returns an offset only if it is really a
-    /// mislabelled periodic reading. Otherwise it may reveal the offset of the periodic readings.
+    /// Handles a second reading that is marked as the transaction's start. If it is really a mislabelled periodic
+    /// reading, returns the offset that converts it to the counter's value. Otherwise returns `None`, and may record
+    /// the offset that the periodic readings will have.
     fn offset_of_repeated_start(&mut self, step: RegisterStep) -> Option<f64> {
         let offset_wh = self.start_wh? - step.stated_wh;
         let is_known = |series: &Series| (series.offset_wh - offset_wh).abs() <= COARSE_ROUNDING_WH;
@@ -340,8 +344,9 @@ impl Counter {
         None
     }
 
-    /// Returns the offset for a final reading. The energy is normally the difference between the final and the start
-    /// reading, unless they clearly belong to different series.
+    /// Returns the offset that converts a transaction's final meter reading to the counter's value. It is normally the
+    /// offset of the start reading, so that the energy is their difference, unless the two clearly count from different
+    /// origins.
     fn offset_of_end(&mut self, step: RegisterStep) -> Option<f64> {
         let most_wh = TRANSACTION_WH + step.possible_wh();
         if let Some((start_wh, offset_wh)) = self.start_wh.zip(self.ends_offset_wh)
@@ -370,7 +375,7 @@ impl Counter {
         Some(self.take(series))
     }
 
-    /// Returns the series that a periodic reading belongs to, if any fits.
+    /// Returns the series of readings (such as the lifetime total) that a periodic reading continues, if any fits.
     fn fitting(&self, step: RegisterStep) -> Option<Series> {
         let known = self.series.iter().map(|series| match series.origin {
             Origin::Zero if self.is_running => (*series, STEP_WH),

@@ -116,8 +116,8 @@ struct StateChange {
     fields: Vec<Field>,
 }
 
-/// The twin's current values of the attributes for which the last change must always win, whatever the station's clock
-/// says.
+/// The last reported values of the attributes that track the transaction, errors and meter offsets. Each change of
+/// these must replace the twin's value, even if the station's clock dates it earlier.
 #[derive(Default)]
 struct Bookkeeping {
     time: Option<Timestamp>,
@@ -172,8 +172,8 @@ impl Outlet {
         report: OutletReport,
         now: Timestamp,
     ) -> Vec<Result<Observation, Refusal>> {
-        // Confirm zero power only with a status or a heartbeat, because other reports may be followed by queued meter
-        // values.
+        // Report an idle outlet's zero power again only on a status or a heartbeat, because other reports may be
+        // followed by queued meter values.
         let confirms_power = report.status.is_some() || (report.state.is_none() && report.samples.is_empty());
         let mut observations = self.observe(address, report, now);
         let is_old = self.standing.stored.is_some_and(|stored| stored + RESTATE_PAUSE <= now);
@@ -252,8 +252,8 @@ impl Outlet {
             self.transaction = None;
             self.counter.end();
         }
-        // Store the offsets first. If the connector dies between two commits, it needs them to interpret the repeated
-        // message.
+        // Store the meter offsets before the readings. If the connector dies between the two commits, the station
+        // repeats its message, and the restarted connector needs the offsets to interpret it.
         let time = timed.iter().filter(|(_, fields)| !fields.is_empty()).map(|(time, _)| *time).min();
         timed.insert(0, self.keep_books(time.unwrap_or(stated)));
         timed.retain(|(_, fields)| !fields.is_empty());

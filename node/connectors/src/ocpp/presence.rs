@@ -69,8 +69,8 @@ pub(super) async fn report_offline(central: &Central, directory: &Directory<'_>)
         for commit in commits {
             commit.await?;
         }
-        // Wake each station, because one that has reconnected in the meantime read its twins before they were marked
-        // offline.
+        // Make each station check its twins again. One that has reconnected in the meantime read them before they were
+        // marked offline, and would not clear the mark.
         for station in gone {
             station.changed.notify_one();
         }

@@ -1,4 +1,5 @@
-//! Expresses an allowance as OCPP charging profiles, in each of the forms that a station may accept. Pure.
+//! Expresses an outlet's charging limits (its allowance) as OCPP charging profiles, in each of the forms that a station
+//! may accept. Pure.
 //!
 //! The best form stacks two `TxDefaultProfile`s: the current limits, which expire, on top of the safe state, which does
 //! not. The station then behaves correctly without the connector, both in the running transaction and in the next one.
@@ -23,7 +24,7 @@ pub(super) enum RateUnit {
     Watts,
 }
 
-/// One way to express an allowance as profiles. Stations differ in which forms they accept.
+/// One way to express charging limits as OCPP profiles. Stations differ in which forms they accept.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct ProfileForm {
     pub(super) unit: RateUnit,
@@ -34,11 +35,11 @@ pub(super) struct ProfileForm {
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Stack {
-    /// The limit is stacked on a relative profile with the safe state. That needs no clock, so it also holds after a
-    /// power cut.
+    /// The limit is stacked on a profile with the fallback limit (the safe state). That profile has relative times, so
+    /// it needs no clock and also works after a power cut.
     OnRelative,
     OnAbsolute,
-    /// One profile, whose last period is the safe state.
+    /// A single profile, whose last period has the fallback limit (the safe state).
     Flat,
     /// Two relative profiles. Their periods restart with each transaction, so only `validTo` can end the limit.
     Relative,
@@ -116,7 +117,7 @@ impl RateUnit {
 }
 
 impl Recipient {
-    /// Builds the profiles for an allowance. Returns `None` if it contains no limit.
+    /// Builds the OCPP charging profiles for an outlet's limits. Returns `None` if there is no limit.
     pub(super) fn profiles(&self, allowance: &Allowance, form: ProfileForm) -> Option<Profiles> {
         let allowance = allowance.clone().leased_at(self.now).at(self.now);
         let first = *allowance.holds.first()?;

@@ -137,8 +137,9 @@ impl ChargingSession {
         self.outlet() == message.outlet && has_time(STARTED_AT) && self.number(METER_START) == message.start_wh.map(kwh)
     }
 
-    /// Returns whether the session has already ended with a different message. A station may end several transactions
-    /// with the same id of its own. An end that differs only in its time is a repeat.
+    /// Returns whether the session has already been ended by a different message. That happens if a station makes up a
+    /// transaction id and uses it for several transactions. An end message that differs only in its time is a repeat,
+    /// not a different one.
     pub(super) fn has_other_end(&self, message: &Transaction) -> bool {
         let has_meter = message.register_wh.is_some_and(|wh| self.number(METER_STOP) == Some(kwh(wh)));
         message.stage == Stage::Ended && self.has_ended() && !has_meter && !self.contains(message)
@@ -164,8 +165,8 @@ impl ChargingSession {
 
     /// Applies a message to the session. `is_accepted` says whether the message's token was accepted.
     pub(super) fn apply(&mut self, message: &Transaction, is_accepted: Option<bool>, now: Timestamp) {
-        // A transaction that starts at authorisation has no meter reading until it gets an outlet, so the first one
-        // then is its start.
+        // A transaction that starts at authorisation has no outlet, and so no meter reading, yet. The first reading
+        // after it gets an outlet counts as its start reading.
         let gets_outlet = self.is_active() && self.outlet().is_none() && message.stage == Stage::Updated;
         self.fill(METER_START, message.start_wh.map(kwh));
         if message.stage == Stage::Started || gets_outlet {

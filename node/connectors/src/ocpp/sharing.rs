@@ -19,7 +19,7 @@ use super::request::OUTLETS_MAX;
 use super::station;
 use crate::directory::Directory;
 
-/// Maximum number of claims that wait and are then sent in one call.
+/// Maximum number of requests to attach a twin to this connector (claims) that wait and are then sent in one call.
 pub(super) const CLAIMS_QUEUED: usize = 1_000;
 
 /// A request to attach a twin to this connector. The sender is dropped once that is done.
@@ -59,8 +59,9 @@ impl StationLink {
         has_changed && state.last_seen_at.is_some_and(|last_seen_at| is_unchanged_since(twin, last_seen_at))
     }
 
-    /// Pings the station once each time another gateway attaches its twin. If the station answers, that triggers a
-    /// check of its twins, which claims them back.
+    /// When another server's connector has attached the outlet's twin, pings the station once to see whether it is
+    /// still connected here. If it answers, this connector attaches the twin again, so that it gets the station's
+    /// commands.
     pub(super) async fn ask_if_here(&self, outlet: u32, twin: &Twin) -> anyhow::Result<()> {
         let Some(connectivity) = twin.connectivity else { return Ok(()) };
         let is_due = self.station.state().note_attachment(outlet, connectivity);

@@ -47,7 +47,8 @@ pub(super) struct StationState {
     pub(super) clock: StationClock,
     /// What each outlet may draw while the cluster is out of reach.
     pub(super) allowances: BTreeMap<u32, Allowance>,
-    /// The releases of charging limits that are not confirmed yet, by outlet.
+    /// For each outlet, a charging limit that has ended, until the connector has lifted it at the station and confirmed
+    /// that to the cluster.
     pub(super) releases: BTreeMap<u32, DesiredSetting>,
     /// The traces of desired values that wait for the next check of the twins, by outlet.
     pub(super) traces: BTreeMap<u32, OrderTrace>,
@@ -56,18 +57,20 @@ pub(super) struct StationState {
     commands: VecDeque<(u32, DeviceCommand, OrderTrace)>,
     /// For each outlet, the token of its last remote start, and when that was made.
     start_tokens: BTreeMap<u32, (String, Instant)>,
-    /// The token of the station's latest connection since the connector started. It is cancelled when that connection
-    /// ends.
+    /// The cancellation token of the station's latest connection since the connector started. It is cancelled when that
+    /// connection ends.
     connection: Option<CancellationToken>,
     is_reported_offline: bool,
     /// When the station last connected to this server or sent a frame.
     pub(super) last_seen_at: Option<Timestamp>,
-    /// The connectivity of each outlet's twin after this connector last claimed it.
+    /// The connectivity of each outlet's twin just after this connector last attached it. A change shows that a gateway
+    /// has attached or detached it since.
     pub(super) claimed: BTreeMap<u32, Connectivity>,
-    /// The connectivity of each outlet's twin for which the station was last pinged, to check that it is still
-    /// connected here.
+    /// For each outlet, the twin's connectivity at the time when the station was last pinged to check that it is still
+    /// connected here. It prevents a second ping for the same change.
     asked: BTreeMap<u32, Connectivity>,
-    /// Whether such a ping is outstanding. The station's next frame then triggers a check of its twins.
+    /// Whether a ping that checks if the station is still connected here is unanswered. The station's next frame then
+    /// triggers a check of its twins.
     is_asked: bool,
 }
 
@@ -76,8 +79,8 @@ pub(super) fn address(station: &str, outlet: u32) -> Address {
 }
 
 impl Stations {
-    /// Creates the stations from the twins of earlier runs, because a station that merely reconnects does not list its
-    /// outlets.
+    /// Creates the stations from the twins that were registered before the connector started, because a station that
+    /// merely reconnects does not list its outlets.
     pub(super) fn with_outlets(twins: Vec<(DeviceName, Address)>) -> Self {
         let stations = Self::default();
         for (twin, address) in twins {
@@ -113,12 +116,12 @@ impl Stations {
         Some((self.named(id), outlet.parse().ok()?))
     }
 
-    /// Passes an order to its station. A command waits for the station until its deadline. Desired values only trigger
-    /// a check of the twin. A release waits until the station has applied it.
+    /// Passes a command or desired values to their station. A command waits for the station until its deadline. Desired
+    /// values only trigger a read of the twin. The end of a limit (a release) is kept until the station has applied it.
     pub(super) fn deliver(&self, mut order: Order, now: Timestamp) {
         let Some((station, outlet)) = self.at(&order.address) else { return };
-        // If the station is offline, end the trace now. The order still waits, but its spans would not be exported
-        // until the station is back.
+        // If the station is offline, end the trace now. The command or limit still waits, but its spans would not be
+        // exported until the station is back.
         if station.state().connection.as_ref().is_none_or(CancellationToken::is_cancelled) {
             order.trace.fail("offline");
         }

@@ -1,7 +1,8 @@
 //! Makes the calls to a station: configures its meter, forwards commands, and uses `limits` to keep its charging
 //! profiles up to date.
 //!
-//! Limits are read from the twins, because deliveries do not include the safe state.
+//! Limits are read from the twins, because the desired values that the cluster delivers do not include the fallback
+//! limit (the safe state).
 
 mod limits;
 

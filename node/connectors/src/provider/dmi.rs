@@ -34,7 +34,8 @@ const CELL_DISTANCE_KM: f64 = 10.0;
 /// Length of one degree of latitude.
 const DEGREE_KM: f64 = 111.2;
 
-/// Builds the request for the whole latest model run, so that the first time in the response shows the run's age.
+/// Builds the request for the whole of DMI's latest forecast, so that the first time in the response shows how old the
+/// forecast is.
 pub(super) fn request(base: &Url, place: Point) -> Request {
     let point = format!("POINT({} {})", place.longitude, place.latitude);
     let names: Vec<_> = INSTANTS.iter().map(|(name, ..)| *name).chain([PRECIPITATION, RADIATION]).collect();
@@ -82,8 +83,8 @@ fn check_cell(coordinates: &Json, place: Point) -> Result<(), Refusal> {
     ))
 }
 
-/// Converts a running sum to hourly amounts, multiplied by `factor`. Amounts are clamped at 0, because rounding in the
-/// model can make a sum fall slightly.
+/// Converts a cumulative total to hourly amounts, multiplied by `factor`. Amounts are clamped at 0, because rounding in
+/// the weather model can make the total fall slightly.
 fn hourly(sums: &Series, factor: f64) -> Series {
     let added = |(time_s, sum): (&i64, &f64)| {
         let amount = sums.get(&(time_s + HOUR_S))? - sum;

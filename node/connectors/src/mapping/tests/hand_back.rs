@@ -1,4 +1,5 @@
-//! Tests release messages, and orders that state when their desired value expires.
+//! Tests release messages, which return a device to local control, and messages that state when their desired value
+//! expires.
 
 use std::time::Duration;
 

@@ -75,7 +75,8 @@ impl Report {
             |words: &[u16]| words.iter().map(|word| format!("0x{word:04X}")).collect::<Vec<_>>().join(" ");
         for attribute in steered(kind) {
             let name = &attribute.name;
-            // The value is written only once the device has its revert time, so simulate that first step.
+            // The connector writes a value only once the device shows its revert time (the timeout after which it drops
+            // the value), so simulate writing that first.
             let mut prepared = registers.clone();
             for setting in plant.take(name, &Value::from(0.0), registers).unwrap_or_default() {
                 prepared.insert(setting.first, &setting.words);

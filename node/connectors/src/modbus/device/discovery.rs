@@ -59,7 +59,8 @@ impl PolledDevice {
         let Layout::SunSpec(settings) = self.assignment.mapping.layout else { return };
         // Postpone the next poll, so that the time spent on discovery does not make it count as slow.
         self.poll_at = self.poll_at.max(now);
-        // An incomplete list of models must not remove a control that may still have one of our orders in force.
+        // If the discovered list of SunSpec models is incomplete, keep the old list while the device may still follow a
+        // value that we wrote. The missing model may be the one that is needed to end that value.
         let may_shrink = discovery.is_complete() || self.steering.timer.is_none() || self.steering.has_lapsed(now);
         let is_in_doubt = self.model.is_none() || (self.flawed_polls > 1 && may_shrink);
         match search.finish(is_in_doubt, now) {

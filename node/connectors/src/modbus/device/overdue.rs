@@ -1,5 +1,5 @@
-//! Claims the line for a release or a watchdog feed that cannot wait for a poll any longer, and reads the few registers
-//! that the write depends on. Pure.
+//! Handles overdue writes: returning a plant to local control, or feeding its watchdog, when that cannot wait for a
+//! poll any longer. The device claims the connection and reads only the few registers that the write depends on. Pure.
 
 use std::time::Duration;
 
@@ -10,8 +10,8 @@ use crate::modbus::model::Model;
 use crate::modbus::register::Registers;
 use crate::modbus::steering::Overdue;
 
-/// If a shared register cannot be read, a write keeps its other bits from the last known content, provided that this is
-/// no older than this limit.
+/// A write that changes only some bits of a register must preserve the others. If the register cannot be read, they are
+/// taken from its last known content, provided that it is no older than this.
 const BITS_AGE: Duration = Duration::from_mins(5);
 
 impl PolledDevice {
@@ -30,8 +30,8 @@ impl PolledDevice {
         }
         // After repeated failures, attempts at the overdue write alternate with normal reads.
         let is_due = self.steering.overdue().is_some_and(|it| it.at <= now && (it.is_urgent() || self.has_read));
-        // Without the lease, a responsive plant must be polled first, to be sure that a successor has not written its
-        // own value.
+        // If this process has lost the connector's lease, another instance may have written its own value to the plant.
+        // So a plant that responds must be polled before anything is written.
         if !is_due || (!self.has_lease && self.is_healthy()) {
             return;
         }
@@ -49,8 +49,8 @@ impl PolledDevice {
             return;
         }
         self.overdue_reads.clear();
-        // Never write blindly to a SunSpec device: the control may have moved, or may hold another controller's order.
-        // The device's revert time will end our order anyway.
+        // Never write to a SunSpec device whose registers could not be read: they may have moved, or may contain
+        // another controller's value. The device's revert timer will end our value anyway.
         if !has_succeeded && self.search.is_some() {
             return self.steering.fail_overdue_round(now);
         }

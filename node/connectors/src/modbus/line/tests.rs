@@ -248,7 +248,8 @@ fn a_marker_reads_registers_that_the_unit_has_and_the_echo_of_a_write_replaces_i
     unanswered.note_reply(UNIT, Sent::Read(holding(0, 2)), false);
     unanswered.note_request(UNIT, Sent::Write(2), now);
     unanswered.note_request(UNIT, Sent::Read(holding(10, 1)), now);
-    // Two writes are needed, because the first echo may belong to the earlier write.
+    // Two acknowledged writes are needed to clear the doubt, because the first acknowledgement may be the late reply to
+    // the earlier, unanswered write.
     for _ in 0..2 {
         assert_eq!(unanswered.marker(UNIT, holding(20, 1), now), Some(holding(0, 2)));
         unanswered.note_request(UNIT, Sent::Write(2), now);

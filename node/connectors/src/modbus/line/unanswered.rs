@@ -13,16 +13,16 @@ use tokio::time::Instant;
 
 use crate::modbus::register::{Block, Table};
 
-/// No reply is assumed to arrive later than this. A unit that ignores marker reads is read normally again after this
-/// time.
+/// Requests that have been unanswered for this long are forgotten, on the assumption that no reply arrives later.
+/// Otherwise a unit that ignores marker reads (extra reads that rule out a late reply) could never be read again.
 const LATENESS: Duration = Duration::from_secs(60);
 
 #[derive(Default)]
 pub(super) struct Unanswered {
     /// The unanswered requests, oldest first.
     open: Vec<OpenRequest>,
-    /// The last block that was read successfully for each unit, table and length. These make good markers, because some
-    /// units ignore reads of other registers.
+    /// The last block that was read successfully for each unit, table and length. These blocks are preferred for marker
+    /// reads (extra reads that rule out a late reply), because some units ignore reads of other registers.
     answered: Vec<(u8, Block)>,
 }
 
@@ -66,8 +66,8 @@ impl OpenRequest {
 }
 
 impl Unanswered {
-    /// Returns the marker that must be read before `block`, if one is needed. Prefers registers that the unit is known
-    /// to have.
+    /// Returns a marker if a late reply to an earlier request could be mistaken for the reply to `block`. A marker is a
+    /// read of a different length that is sent first. Registers that the unit is known to have are preferred for it.
     pub(super) fn marker(&mut self, unit: u8, block: Block, now: Instant) -> Option<Block> {
         self.forget_old(now);
         let open_like = |block: &Block| self.open.iter().filter(|it| it.fits(unit, Sent::Read(*block), false)).count();

@@ -97,7 +97,8 @@ impl AddressBase {
         }
     }
 
-    /// The base that is most often confused with this one.
+    /// Returns the numbering that is most often confused with this one: counting registers from 1 instead of 0, or the
+    /// reverse.
     pub(super) fn other(self) -> Self {
         Self { counts_from_one: !self.counts_from_one, ..self }
     }

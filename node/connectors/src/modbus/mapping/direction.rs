@@ -28,8 +28,8 @@ pub(super) enum SignedPart {
     Negative,
 }
 
-/// The order in which the parts of a signed value are written. It keeps a battery's power between the old and the new
-/// value at all times, even if a write fails.
+/// The order of the writes when a signed value is split over several registers. This order keeps a battery's power
+/// between the old and the new value at all times, even if a write fails.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum SignedWrite {
     LowerPart,
@@ -75,8 +75,8 @@ impl SignedPart {
     }
 }
 
-/// Reorders the writes of directions and parts as [`SignedWrite`] defines, provided that all of them can be read back.
-/// Other writes keep their positions.
+/// Sorts the writes of a signed value that is split over several registers into the safe order of [`SignedWrite`],
+/// provided that all those registers can be read back. Other writes keep their positions.
 pub(super) fn sort_signed_writes(contents: &mut [Content], targets: &[Target], registers: &Registers) {
     let mut places = Vec::new();
     let mut writes = Vec::new();

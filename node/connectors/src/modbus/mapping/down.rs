@@ -20,7 +20,7 @@ const FEED_EVERY_DEFAULT_S: f64 = 10.0;
 /// Number of feeds within a timer's timeout, chosen so that one feed may be lost.
 const FEEDS_PER_TIMEOUT: f64 = 3.0;
 /// A watchdog without `timeout_s` is assumed to expire after this many missed feeds. If the number were too low, the
-/// connector would confirm a release that has not happened yet.
+/// connector would tell the cluster that the device is back under local control before it is.
 const MISSED_FEEDS_DEFAULT: f64 = 6.0;
 const REVERT_DEFAULT_S: u32 = 120;
 /// The largest value of a watchdog counter. It is limited because some plants read the counter as a signed number.
@@ -102,7 +102,8 @@ impl Target {
             self.take = self.slot.encode(1.0);
         }
         self.values.values_mut().try_for_each(|value| fit_value(value, attribute))?;
-        // A run coil must be on for every speed except 0, including speeds that are not listed in its `values`.
+        // A coil that switches a motor on must be on for every speed except 0, including speeds that are not listed in
+        // its `values`.
         if is_switch && self.slot.is_bit() && self.take.is_none() {
             let off = self.values.iter().find(|(_, value)| boolean(value) == Some(false));
             self.take = off.map(|(content, _)| content ^ 1);
@@ -114,7 +115,8 @@ impl Target {
         self.direction.is_some() || self.part.is_some()
     }
 
-    /// Returns whether the target holds a number, and the two contents stand for approximately the same number.
+    /// Returns whether the register contents `shown` and `wanted` stand for approximately the same number. Always false
+    /// for a register that contains codes instead of a number.
     pub(super) fn is_about(&self, shown: u64, wanted: u64) -> bool {
         let takes_number = self.values.is_empty() && self.take.is_none() && self.direction.is_none();
         takes_number && is_near(self.number(shown), self.number(wanted))
@@ -143,8 +145,9 @@ impl Target {
     }
 }
 
-/// Returns whether a write target inherits the encoding of the rule that reads the attribute. Different bits or coils
-/// do not, because the encoding of a status bit implies nothing about a command.
+/// Returns whether the register that is written for an attribute inherits the encoding of the register from which it is
+/// read. It does not if they are different bits or coils, because the encoding of a status bit implies nothing about a
+/// command.
 fn is_alike(target: SlotKeys<'_>, rule: SlotKeys<'_>) -> bool {
     let is_same = target.addresses == rule.addresses && target.bit.or(target.bits) == rule.bit.or(rule.bits);
     is_same || (target.is_whole() && rule.is_whole())

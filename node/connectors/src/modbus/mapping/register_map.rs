@@ -28,7 +28,8 @@ pub(in crate::modbus) struct RegisterMap {
     pub(super) attributes: BTreeMap<String, Binding>,
     pub(super) controls: Vec<Control>,
     pub(super) feed: Option<Feed>,
-    /// The remote-control switches that a release must leave on, because another twin needs them.
+    /// The remote-control switches that must stay on when this twin returns to local control, because another twin
+    /// needs them.
     pub(super) kept: Vec<Control>,
     /// The contents that other twins on this unit have written for their desired values.
     pub(super) kept_contents: Vec<Content>,
@@ -44,7 +45,7 @@ pub(super) struct Binding {
     pub(super) targets: Vec<Target>,
 }
 
-/// A slot, and the content to write to it.
+/// A slot (the registers or bits that hold one number), and the raw value to write to it.
 pub(super) type Content = (Slot, u64);
 
 impl RegisterMap {
@@ -107,7 +108,8 @@ impl RegisterMap {
         Err(at(&format!("attributes.{name}"))(cause.to_owned()))
     }
 
-    /// Returns an attribute that is written but has no `release` of its own, if there is one.
+    /// Returns an attribute that is written but has no `release` value, which would return it to local control, if
+    /// there is such an attribute.
     pub(super) fn without_release(&self) -> Option<&String> {
         let is_stuck = |binding: &Binding| !binding.targets.is_empty() && binding.releases().next().is_none();
         self.attributes.iter().find(|(_, binding)| is_stuck(binding)).map(|(name, _)| name)
@@ -181,8 +183,8 @@ impl RegisterMap {
         self.controls.iter().filter(move |control| control.is_first == is_first)
     }
 
-    /// Returns what to write for a desired value, in order. A revert time comes first, so that no value is ever in
-    /// force without it.
+    /// Returns what to write for a desired value, in order. The revert time (the device's timeout for falling back to
+    /// local control) comes first, so that no value is ever in force without it.
     pub(super) fn contents(&self, attribute: &str, value: &Value) -> Result<Vec<Content>, Refusal> {
         let binding = self.written(attribute).ok_or_else(|| format!("the mapping has no `down` for {attribute}"))?;
         let taken = |control: &Control| (control.slot, control.take);
@@ -340,8 +342,8 @@ impl Binding {
         unlisted.map(|number| Err(format!("the mapping's `values` lack {number}; add it, or `else`")))
     }
 
-    /// Returns the release contents in the reverse order of writing, so that a pump never runs with a setpoint that is
-    /// already released.
+    /// Returns the contents that return this attribute to local control, in the reverse order of writing. Otherwise a
+    /// pump could still be switched on while its setpoint has already been reset.
     fn releases(&self) -> impl Iterator<Item = Content> {
         self.targets.iter().rev().filter_map(|target| Some((target.slot, target.release?)))
     }

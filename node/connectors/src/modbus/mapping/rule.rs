@@ -1,4 +1,4 @@
-//! How the content of a slot becomes the value of an attribute. Pure.
+//! How the raw content of a device's registers becomes the value of an attribute. Pure.
 
 use std::collections::BTreeMap;
 
@@ -23,8 +23,8 @@ pub(super) struct Rule {
     pub(super) slot: Slot,
     /// The register contents that the device uses to mean "no value".
     missing: Vec<u64>,
-    /// The contents that mean no value when compared with the whole registers, even if the slot covers only some of
-    /// their bits.
+    /// The "no value" markers that are compared with the whole registers, even if this rule reads only some of their
+    /// bits.
     missing_whole: Vec<u64>,
     pub(super) scale: Scale,
     rounds: bool,

@@ -13,8 +13,8 @@ use crate::modbus::register::Registers;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::modbus) enum Collision {
     SameRegisters,
-    /// The twins share a remote-control switch or a timer, so a released twin would keep its last order while the other
-    /// is still controlled.
+    /// The twins share a remote-control switch or a timer, so one cannot return to local control alone. It would keep
+    /// its last setpoint while the other is still controlled.
     NoHandBack,
 }
 
@@ -39,8 +39,8 @@ impl RegisterMap {
         self.feed.and_then(Feed::slot).is_some() && self.feed == other.feed
     }
 
-    /// Returns a copy of this map whose releases leave alone the switches and bits that the `others` need for their
-    /// values.
+    /// Returns a copy of this map that, when it returns its device to local control, leaves alone the switches and bits
+    /// that the `others` (the other twins on the unit) still need.
     pub(in crate::modbus) fn beside(&self, others: &[(Arc<Self>, Held)]) -> Self {
         let mut map = self.clone();
         for (other, held) in others {

@@ -27,8 +27,8 @@ pub(in crate::modbus) struct Survey {
     /// For each rule: its attribute, register, raw content and value, and the values with the other word order and with
     /// the other address base.
     pub(in crate::modbus) readings: Vec<[String; 6]>,
-    /// For each written register: its purpose, name and raw content, and what is written to take control and to release
-    /// it.
+    /// For each written register: its purpose, name and raw content, and what is written to it to take remote control
+    /// and to return to local control.
     pub(in crate::modbus) writes: Vec<[String; 5]>,
     pub(in crate::modbus) warnings: Vec<String>,
 }

@@ -1,4 +1,5 @@
-//! Trace spans for a device's orders. An order covers a poll, its writes, and the polls that show their effect.
+//! Trace spans for a device's commands and desired values. Each trace covers a poll, the writes that follow it, and the
+//! polls that show their effect.
 
 use std::time::SystemTime;
 
@@ -11,7 +12,8 @@ use crate::modbus::line::LineError;
 use crate::modbus::uplink::Uplink;
 
 impl Served {
-    /// Starts a span for `request` in each sampled order that is waiting for it.
+    /// Starts a span for `request` in the trace of each command or desired value that is waiting for it, if that trace
+    /// is sampled.
     pub(super) fn trace_request(&mut self, request: &DeviceRequest) -> Vec<Span> {
         let name = match request {
             DeviceRequest::Read(_) => "modbus read",
@@ -28,7 +30,8 @@ impl Served {
                 span.set_number("kvarter.modbus.exception_code", u8::from(*code));
             }
         }
-        // After an exception or an interruption the connector continues at once, so the order's trace does not fail.
+        // After a Modbus exception or an interruption the connector continues at once, so only other errors fail the
+        // trace of the desired values.
         if !matches!(error, LineError::Exception(_) | LineError::Interrupted) {
             self.trace.fail(error.code());
         }

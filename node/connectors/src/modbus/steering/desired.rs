@@ -7,11 +7,12 @@ use tokio::time::Instant;
 
 use crate::modbus::model::Held;
 
-/// The desired value of an attribute. It has no expiry time here, because the gateway delivers a release when it ends.
+/// The desired value of an attribute. It has no expiry time here, because the gateway notifies the connector when the
+/// value ends.
 #[derive(Clone, Debug, PartialEq)]
 pub(in crate::modbus) struct Hold {
     pub(in crate::modbus) value: Value,
-    /// Whether the value has operator or emergency priority. The write budget does not limit such values.
+    /// Whether the value has operator or emergency priority. The daily limit on writes does not apply to such values.
     pub(in crate::modbus) is_persons: bool,
     pub(in crate::modbus) has_end: bool,
 }

@@ -1,4 +1,5 @@
-//! Writes a release or a timer feed when the poll that should precede it fails or takes too long. Pure.
+//! Returns a plant to local control (a release), or feeds its watchdog, when the poll that should precede the write
+//! fails or takes too long. Pure.
 //!
 //! Such an *overdue round* knows only the registers from which writes are computed, so it never writes a new value.
 
@@ -12,24 +13,26 @@ use super::{Job, Round, Steering};
 use crate::modbus::model::{Held, Model};
 use crate::modbus::register::Registers;
 
-/// A release waits this long for its poll, and then at most [`RELEASE_GRACE`] for a request that is in progress.
+/// A write that returns the plant to local control waits this long for its poll, and then at most [`RELEASE_GRACE`] for
+/// a request that is in progress.
 const RELEASE_WAIT: Duration = Duration::from_secs(2);
 const RELEASE_GRACE: Duration = Duration::from_secs(5);
-/// After this many consecutive failed rounds the unit is probably dead, and loses its priority over other units.
+/// After this many consecutive failures of an overdue write, the unit is probably dead, and loses its priority over
+/// other units.
 const URGENT_ATTEMPTS: u32 = 2;
 const BACKOFF: Backoff = Backoff { first: Duration::from_millis(100), max: Duration::from_secs(10) };
 
-/// The time at which a release or a timer feed stops waiting for its poll and is written anyway.
+/// The time at which a return to local control or a watchdog feed stops waiting for its poll and is written anyway.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(in crate::modbus) struct Overdue {
     pub(in crate::modbus) at: Instant,
     /// How long a request in progress may keep the line after `at`.
     pub(in crate::modbus) grace: Duration,
-    /// Number of consecutive overdue rounds that failed.
+    /// Number of consecutive attempts at this overdue write that failed.
     pub(in crate::modbus) failures: u32,
 }
 
-/// The retry state of the overdue rounds since the last poll.
+/// The retry state of the overdue writes (those made without a poll) since the last poll.
 #[derive(Default)]
 pub(super) struct Attempts {
     failures: u32,
@@ -65,8 +68,8 @@ impl Steering {
             }
             _ => None,
         };
-        // Without the lease, give up after repeated failures: a successor may have written its own value to the plant
-        // in the meantime.
+        // Without the connector's lease, give up after repeated failures: another instance of the connector may have
+        // written its own value to the plant in the meantime.
         release.into_iter().chain(feed).min().filter(|first| self.has_lease || first.is_urgent())
     }
 
@@ -95,8 +98,8 @@ impl Steering {
         job
     }
 
-    /// Returns the job that feeds the timer without a poll. An outdated value is kept alive for one more timeout, in
-    /// case the poll is only slow.
+    /// Returns the writes that feed the plant's timer without a poll. If the desired value has changed meanwhile, the
+    /// old value is kept alive for one more timeout, in case the poll is only slow.
     fn overdue_feed(&mut self, view: View<'_>) -> Option<Job> {
         let timer = self.timer?;
         let is_outdated = self.outdated_at.is_some_and(|at| view.now >= at + timer.timeout);

@@ -1,4 +1,5 @@
-//! Chooses the writes that follow one poll: first releases, then the timer feed, then values. Pure.
+//! Chooses the writes that follow one poll (a round): first those that return attributes to local control (releases),
+//! then the feed of the plant's timer, then desired values. Pure.
 
 use tokio::time::Instant;
 
@@ -14,12 +15,12 @@ use crate::observation::Refusal;
 #[derive(Default)]
 struct Plan {
     held: Held,
-    /// The job for the first of the `held` values that still has to be written.
+    /// The writes for the first of the desired values in `held` that the plant does not have yet.
     job: Option<Job>,
 }
 
 impl Steering {
-    /// Begins a round with the poll that began at `polled_at`.
+    /// Begins a round: the writes that are based on one poll. That poll began at `polled_at`.
     pub(in crate::modbus) fn observe(
         &mut self,
         model: &dyn Model,
@@ -55,8 +56,8 @@ impl Steering {
         write
     }
 
-    /// Returns a write to the budget because the plant refused it, which causes no wear. Call it before
-    /// [`Steering::finish`].
+    /// Stops counting a write against the daily limit, because the plant refused it and so suffered no wear. Call it
+    /// before [`Steering::finish`].
     pub(in crate::modbus) fn refund_write(&mut self) {
         let job = self.round.as_ref().and_then(|round| round.job.as_ref());
         self.budget.writes = self.budget.writes.saturating_sub(u32::from(job.is_some_and(|job| job.is_budgeted)));
@@ -72,8 +73,8 @@ impl Steering {
         if round.is_overdue && result.is_err() {
             return self.fail_overdue_round(now);
         }
-        // The poll already showed this content, so the failed write was probably unnecessary. It must not hold up the
-        // rest of the release.
+        // If a write fails while returning the plant to local control, but the poll already showed its content, it was
+        // probably unnecessary. Continue with the remaining writes.
         if is_releasing && result.is_err() && round.registers.contains(&write) {
             if !job.setpoint.is_some_and(|index| self.setpoints[index].believes_poll()) {
                 job.failure = result.err();
@@ -104,15 +105,16 @@ impl Steering {
         }
     }
 
-    /// Records that a write may have restarted the plant's timer. Overdue releases do not count. Otherwise the timer
-    /// could never expire and confirm the release of a dead plant.
+    /// Records that a write may have restarted the plant's timer. Attempts to return the plant to local control without
+    /// a poll do not count. They are repeated while a plant is dead, so its timer would never count as expired, and the
+    /// cluster would never learn that remote control has ended.
     fn touch(&mut self, now: Instant) {
         if !self.is_releasing() || self.round.as_ref().is_some_and(|round| !round.is_overdue) {
             self.touched_at = now;
         }
     }
 
-    /// Returns the next job of the round. If there is none, schedules the next poll.
+    /// Returns the next group of writes that follows from the last poll. If there is none, schedules the next poll.
     fn next_job(&mut self, view: View<'_>, has_fed: bool) -> Option<Job> {
         let plan = loop {
             let was_spent = self.is_spent;
@@ -161,7 +163,7 @@ impl Steering {
     }
 
     /// Decides which desired values the plant should follow. Values that must not or cannot be written are left out.
-    /// Their attributes are then released, so that no old value stays in force.
+    /// Their attributes are then returned to local control, so that no old value stays in force.
     fn plan(&mut self, view: View<'_>) -> Plan {
         let mut plan = Plan::default();
         for (index, setpoint) in self.setpoints.iter_mut().enumerate() {
@@ -221,9 +223,9 @@ impl Steering {
         })
     }
 
-    /// Returns whether the timer may be fed. A plant may refuse remote control while its watchdog is expired, so the
-    /// watchdog is normally fed before a value is written. The exception is a plant that only the timer can release:
-    /// feeding it would keep an old value alive if writing the new one failed.
+    /// Returns whether the plant's timer may be fed. A plant may refuse remote control while its watchdog is expired,
+    /// so the watchdog is normally fed before a value is written. The exception is a plant that returns to local
+    /// control only when its timer expires: feeding it would keep an old value alive if writing the new one failed.
     pub(super) fn may_feed(&self, held: &Held, view: View<'_>) -> bool {
         self.setpoints.iter().any(|setpoint| {
             let Some(value) = held.get(&setpoint.attribute).filter(|value| view.model.is_timed(value)) else {

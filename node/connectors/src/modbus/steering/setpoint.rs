@@ -17,8 +17,8 @@ pub(super) const CHECK_PAUSE: Duration = Duration::from_secs(1);
 const SETTLING: Duration = Duration::from_secs(5);
 /// Backoff from the second failure on. The first failure is retried at once, because the plant may just have rebooted.
 const BACKOFF: Backoff = Backoff { first: Duration::from_secs(5), max: Duration::from_secs(300) };
-/// After this many failed releases plus one more, 75 seconds in all, a poll that shows the released state is trusted.
-/// This is needed because a plant under local control may refuse all writes.
+/// A plant under local control may refuse all writes, including those that return it to local control. So after this
+/// many failed attempts plus one more, 75 seconds in all, a poll that shows local control is accepted as proof.
 const RELEASE_FAILURES: u32 = 5;
 
 /// The plant, as a poll has just shown it.
@@ -31,7 +31,7 @@ pub(super) struct View<'a> {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Stage {
-    /// The state is unknown: an earlier run of the connector may have written the attribute.
+    /// The state is unknown: the connector may have written the attribute before it was restarted.
     Unknown,
     /// The value is being written. The plant may have none, some or all of it.
     Writing,
@@ -42,9 +42,9 @@ pub(super) enum Stage {
     Limited,
     /// The plant has ignored or forgotten the value, or another controller has changed it.
     Lost,
-    /// The release is being written, and may or may not have been applied.
+    /// The return to local control is being written, and may or may not have been applied.
     Releasing,
-    /// The plant has acknowledged the release, and no poll has shown it yet.
+    /// The plant has acknowledged the writes that return it to local control, and no poll has shown them yet.
     Released,
     /// The connector has stopped writing, and waits for the plant's timer to expire.
     Lapsing,
@@ -58,22 +58,25 @@ pub(super) struct Setpoint {
     pub(super) hold: Option<Hold>,
     pub(super) stage: Stage,
     pub(super) problem: Option<Refusal>,
-    /// Whether the cluster is waiting for a release to be confirmed.
+    /// Whether the cluster is waiting for confirmation that the attribute is back under local control.
     pub(super) is_unconfirmed: bool,
     /// The last value that the plant may have received.
     value: Value,
     /// The number of writes that the model returned for `value`.
     steps: usize,
-    /// The register contents that the last release was meant to overwrite.
+    /// The register contents that the last return to local control was meant to overwrite.
     replaced: Vec<Write>,
     written_at: Instant,
     /// The register contents that the plant showed when it last clamped a value.
     limit: Vec<Write>,
-    /// The contents that this connector may have caused in a control that other controllers also write.
+    /// The register contents that may stem from this connector's own writes. They distinguish its values from those of
+    /// other controllers that write the same registers.
     own: Vec<Write>,
-    /// Since when the release has been waiting for a register that reads as all zeros.
+    /// Since when the return to local control has been waiting, because a register whose other bits it must preserve
+    /// reads as all zeros.
     blank_since: Option<Instant>,
-    /// Whether the release waits for something other than a poll, such as the end of another desired value.
+    /// Whether the return to local control waits for something other than a poll, such as the end of another desired
+    /// value.
     is_blocked: bool,
     taking: Retry,
     releasing: Retry,
@@ -169,7 +172,7 @@ impl Setpoint {
         (self.hold.is_some() && self.has(&self.value)).then_some(&self.value)
     }
 
-    /// Returns when the attribute should be released, or `None` if no release is pending.
+    /// Returns when the attribute should be returned to local control, or `None` if that is not pending.
     pub(super) fn release_at(&self) -> Option<Instant> {
         let is_due = match self.stage {
             Stage::Released | Stage::Lapsing | Stage::Free => false,
@@ -179,21 +182,21 @@ impl Setpoint {
         (is_due && !self.is_blocked).then_some(self.releasing.at)
     }
 
-    /// Returns whether releases have failed so often that a failed write is ignored if the poll already shows its
-    /// content.
+    /// Returns whether returning to local control has failed so often that a failed write is ignored if the poll
+    /// already shows its content.
     pub(super) fn believes_poll(&self) -> bool {
         self.releasing.failures >= RELEASE_FAILURES
     }
 
-    /// Returns the order in force in a shared control, if another controller wrote it.
+    /// Returns the value in force for this attribute, if another controller (such as a grid operator) wrote it.
     pub(super) fn foreign_order(&self, view: View<'_>) -> Option<SharedOrder> {
         let order = view.model.shared_order(&self.attribute, view.registers)?;
         let is_own = match self.stage {
             Stage::Lapsing | Stage::Free => false,
             _ if self.own.contains(&order.value) => true,
-            // The order is ours, but the plant has rounded or clamped the value.
+            // We wrote this value, but the plant has rounded or clamped it.
             Stage::Written if view.model.has_about(&self.attribute, &self.value, view.registers) => true,
-            // A matching order is also ours: an earlier run wrote it, or the control's registers have moved.
+            // A value that equals ours also counts as ours: we wrote it before a restart, or its registers have moved.
             _ => self.writes(view).is_ok_and(|taken| view.differences(&taken).is_empty()),
         };
         (!is_own).then_some(order)
@@ -203,8 +206,8 @@ impl Setpoint {
     pub(super) fn needed_for(&self, value: &Value, view: View<'_>) -> Result<Vec<Write>, Refusal> {
         let writes = view.model.take(&self.attribute, value, view.registers)?;
         let may_be_own = match self.stage {
-            // An order from an earlier run of this connector is recognised by our revert time, which is the first
-            // write.
+            // A value that this connector wrote before a restart is recognised by our revert time (the timeout that the
+            // first of the `writes` sets).
             Stage::Unknown => !view.model.is_timed(value) || writes.first().is_some_and(|it| view.contains(it)),
             _ => false,
         };
@@ -219,7 +222,7 @@ impl Setpoint {
         !matches!(self.stage, Stage::Unknown | Stage::Lost | Stage::Lapsing | Stage::Free)
     }
 
-    /// Returns whether the plant may be following this setpoint, and its release is still to come.
+    /// Returns whether the plant may be following this setpoint, and must still be returned to local control later.
     pub(super) fn needs_control(&self) -> bool {
         matches!(self.stage, Stage::Writing | Stage::Written | Stage::Kept | Stage::Limited)
             || (self.stage == Stage::Unknown && self.hold.is_some())
@@ -241,8 +244,8 @@ impl Setpoint {
     /// read back are written again.
     pub(super) fn observe(&mut self, view: View<'_>, may_have_rebooted: bool) {
         let is_settling = view.now < self.written_at + SETTLING;
-        // A release counts as done once the old contents are gone, because a plant under local control may overwrite
-        // the released contents with its own setpoint.
+        // A return to local control counts as done once our old contents are gone. Do not expect the contents that it
+        // wrote, because the plant may overwrite them with its own setpoint.
         let is_unchanged = self.replaced.iter().any(|old| view.contains(old));
         let had_value = self.has(&self.value);
         match self.stage {
@@ -264,8 +267,8 @@ impl Setpoint {
             _ => {}
         }
         match self.stage {
-            // The poll shows the released state, but it may be wrong, and no other controller has a value there. So
-            // this process remains responsible for the release.
+            // The poll shows local control instead of our value, but a poll can be wrong, and no other controller has
+            // written a value. So this process stays responsible for returning the plant to local control.
             Stage::Lost if had_value && self.shows_release(view) => self.stage = Stage::Writing,
             Stage::Kept | Stage::Limited => self.own = Vec::from_iter(self.shown_order(view)),
             _ => {}
@@ -310,7 +313,8 @@ impl Setpoint {
         self.value = value.clone();
         let all = self.writes(view).unwrap_or_default();
         self.steps = all.len();
-        // Keep the earlier contents while the previous write has not shown yet, because the plant may show them late.
+        // While the previous write has not appeared in a poll, keep counting its contents as ours, because the plant
+        // may show them late.
         if self.stage != Stage::Written {
             self.own.clear();
         }
@@ -327,9 +331,9 @@ impl Setpoint {
         }
     }
 
-    /// Returns the writes that release the attribute now, if any. They include contents that the poll already shows,
-    /// because a poll can mislead: a plant may show a write late, show zeros for a while, or show its inputs at the
-    /// addresses of its outputs.
+    /// Returns the writes that return the attribute to local control now, if any. They include contents that the poll
+    /// already shows, because a poll can mislead: a plant may show a write late, show zeros for a while, or show its
+    /// inputs at the addresses of its outputs.
     pub(super) fn release(&mut self, held: &Held, view: View<'_>) -> Option<Vec<Write>> {
         if matches!(self.stage, Stage::Released | Stage::Lapsing | Stage::Free) || view.now < self.releasing.at {
             return None;
@@ -339,8 +343,8 @@ impl Setpoint {
         let taken = self.writes(view);
         let is_unknown = self.stage == Stage::Unknown;
         if is_unknown && taken.is_err() && !has_release && view.is_complete() {
-            // The value cannot be written at all, so no earlier run can have written it, and there is nothing to
-            // release.
+            // The value cannot be written at all, so the connector cannot have written it before a restart either, and
+            // there is nothing to undo.
             self.free();
             return None;
         }
@@ -363,8 +367,8 @@ impl Setpoint {
             return None;
         }
         if self.stage == Stage::Written {
-            // Remember the value that the plant shows, which may be rounded, so that a retry of the release still
-            // recognises it as ours.
+            // Remember the value that the plant shows, which may be rounded, so that a retry of these writes does not
+            // mistake it for another controller's value.
             let shown = self.shown_order(view);
             self.own.extend(shown);
         }
@@ -373,8 +377,9 @@ impl Setpoint {
         Some(writes)
     }
 
-    /// Returns whether to delay a release. A release writes back the other bits of its register. If the register reads
-    /// as all zeros instead of what was `taken`, the plant gets time to show its real content.
+    /// Returns whether to delay the return to local control, whose write must preserve the other bits of its register.
+    /// If that register reads as all zeros instead of what we wrote (`taken`), the plant gets time to show its real
+    /// content.
     fn waits_for_other_bits(&mut self, taken: &[Write], view: View<'_>) -> bool {
         let is_blank = |write: &Write| {
             view.model.basis().contains(&write.block())

@@ -1,7 +1,8 @@
 //! The controls that limit an inverter and set a battery's power. Pure.
 //!
-//! A control is used only if the device implements its revert timeout. The timeout is written first. The order is
-//! written only after a poll has shown the timeout, because some devices acknowledge a write and ignore it.
+//! A control is used only if the device implements its revert timeout, after which it drops the value. The timeout is
+//! written first. The value is written only after a poll has shown the timeout, because some devices acknowledge a
+//! write and ignore it.
 
 use std::time::Duration;
 
@@ -134,7 +135,7 @@ impl Control {
         self.enable.model
     }
 
-    /// Returns the order in this control, or `None` if the control is disabled.
+    /// Returns the limit or setpoint that is in force in this control, or `None` if the control is disabled.
     pub(super) fn order(self, poll: Poll<'_>) -> Option<SharedOrder> {
         if poll.number(self.enable)? == 0.0 {
             return None;
@@ -148,8 +149,8 @@ impl Control {
         Some(SharedOrder { value: poll.content(self.value, points)?, restricts })
     }
 
-    /// Returns the writes that set the control to `number`, in percent or kW. Until the device shows the settings, such
-    /// as the revert time, only those are returned.
+    /// Returns the writes that set the control to `number`, in percent or kW. Preparatory settings, such as the revert
+    /// timeout, come first. The writes for the value itself are included only once a poll shows those settings.
     pub(super) fn take(self, poll: Poll<'_>, number: f64, revert: Duration) -> Result<Vec<Write>, Refusal> {
         if self.form == Form::Percent {
             self.check_no_other_limit(poll, number, revert)?;

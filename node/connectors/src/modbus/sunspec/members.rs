@@ -23,7 +23,8 @@ pub(super) fn meters(all: &[Section]) -> Vec<Vec<Section>> {
     meters
 }
 
-/// Groups the models by inverter. Each group includes the models of the devices that follow the inverter.
+/// Groups the SunSpec models by inverter. Each group also includes the models of the meters and batteries that are
+/// listed after that inverter.
 pub(super) fn inverters(all: &[Section]) -> Vec<Vec<Section>> {
     let mut inverters: Vec<Vec<Section>> = Vec::new();
     for device in devices(all) {

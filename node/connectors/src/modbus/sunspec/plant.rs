@@ -21,7 +21,8 @@ pub(super) const METER: &[u16] = &[201, 211];
 /// The models that contain only controls. No reading depends on them.
 const CONTROLS: &[u16] = &[123, 704];
 
-/// Number of feeds within one revert time, chosen so that one feed may be lost.
+/// How often the value is rewritten within one revert timeout, chosen so that one write may be lost without the device
+/// dropping the value.
 const FEEDS: u32 = 3;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -227,8 +228,8 @@ impl Model for Plant {
         self.role != Role::Solar || value.number().is_none_or(|percent| percent < control::NO_LIMIT)
     }
 
-    /// Rewrites the whole order, because devices differ in which point restarts their timer, and polling does not
-    /// restart it.
+    /// Restarts the revert timer by rewriting the value and all its settings, because devices differ in which register
+    /// restarts the timer, and polling does not restart it.
     fn feed(&self, held: &Held, _: u16, registers: &Registers) -> Vec<Write> {
         held.iter().filter_map(|(attribute, value)| self.take(attribute, value, registers).ok()).flatten().collect()
     }

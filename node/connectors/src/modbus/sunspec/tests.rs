@@ -115,7 +115,8 @@ impl Device {
         plant.take(attribute, &Value::from(number), &registers)
     }
 
-    /// Writes the control's settings, such as the revert time, and then returns all writes of the order.
+    /// Writes the control's preparatory settings, such as the revert time, and then returns all writes that set it to
+    /// `number`.
     fn order(&mut self, model: u16, kind: &str, attribute: &str, number: f64) -> Vec<Write> {
         let settings = self.take(kind, attribute, number).unwrap();
         self.write(model, &settings);

@@ -1,4 +1,4 @@
-//! Tests which messages a device is sent for a series of deliveries.
+//! Tests which messages a device is sent for a series of desired values from the cluster.
 
 use kvarter_conventions::time::HOUR_S;
 
@@ -34,8 +34,8 @@ fn other(hold: Hold) -> Hold {
     Hold { attribute: "valve".to_owned(), ..hold }
 }
 
-/// Applies a delivery and returns the resulting messages, assuming that the broker accepts them all and the device is
-/// asleep.
+/// Applies desired values from the cluster and returns the resulting messages, assuming that the broker accepts them
+/// all and the device is asleep.
 fn deliver(holds: &mut Holds, delivery: &[Hold], rules: DownRules, now_s: i64) -> Vec<Draft> {
     holds.update(delivery.to_vec(), rules, at(now_s));
     let mut publish = |subject| {

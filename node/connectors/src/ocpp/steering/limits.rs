@@ -18,7 +18,7 @@ use crate::ocpp::presence::OFFLINE;
 use crate::ocpp::profile::{ProfileForm, Recipient, Slot, Stack};
 use crate::ocpp::{Completion, call};
 
-/// Pause between two checks of a station's twins, unless a delivery triggers one earlier.
+/// Pause between two checks of a station's twins, unless a new desired value from the cluster triggers one earlier.
 const POLL_PAUSE: Duration = Duration::from_secs(30);
 /// How long to wait after a limit has ended, so that the cluster can provide the next one.
 const END_GRACE: SignedDuration = SignedDuration::from_secs(3);
@@ -50,7 +50,9 @@ impl Steering<'_> {
     pub(super) async fn follow_twins(&mut self) -> anyhow::Result<Option<Duration>> {
         let link = self.link;
         let outlets: Vec<_> = link.station.twins().into_keys().collect();
-        // Copy the releases before reading the twins, so that the twins are at least as new as the releases.
+        // Copy the pending releases (notices that a limit has ended) before reading the twins. Otherwise a release
+        // could arrive after the read, and be confirmed to the cluster although the twin that was applied still had the
+        // ended limit.
         let mut releases = link.station.state().releases.clone();
         let mut traces = std::mem::take(&mut link.station.state().traces);
         let reads = try_join_all(outlets.iter().map(|outlet| link.twin(*outlet)));
@@ -80,8 +82,9 @@ impl Steering<'_> {
         Ok(Some(until_end.map_or(POLL_PAUSE, |pause| pause.unsigned_abs().min(POLL_PAUSE))))
     }
 
-    /// Applies one twin's limit to its outlet. Only a release returns an outlet to its safe state or its own control; a
-    /// twin that is missing or has no limit changes nothing.
+    /// Applies one twin's charging limit to its outlet. If the twin has no limit, the outlet returns to its fallback
+    /// limit or its own control only if the cluster has announced that the limit has ended (`is_released`). A missing
+    /// twin or limit alone changes nothing.
     async fn follow_twin(&mut self, outlet: u32, twin: &Twin, is_released: bool) -> Result<(), SteeringError> {
         let link = self.link;
         link.station.state().restore(outlet, twin);
@@ -93,7 +96,7 @@ impl Steering<'_> {
             self.report(outlet, OutletReport { has_returned: true, ..OutletReport::default() }).await?;
         }
         if must_claim {
-            // A timeout is harmless, because the next check claims the twin again.
+            // A timeout is harmless, because the next check tries again to attach the twin to this connector.
             timeout(CLUSTER_TIMEOUT, link.claim(outlet)).await.unwrap_or(Ok(()))?;
         } else if link.central.is_shared {
             link.ask_if_here(outlet, twin).await?;
@@ -120,7 +123,7 @@ impl Steering<'_> {
         self.allow(allowance, self.recipient(outlet)).await
     }
 
-    /// Sends an allowance to the station, unless the station already has it.
+    /// Sends an outlet's charging limits to the station, unless the station already has them.
     async fn keep(&mut self, outlet: u32, wanted: Allowance) -> Result<(), SteeringError> {
         let recipient = self.recipient(outlet);
         let wanted = wanted.at(recipient.now);
@@ -236,7 +239,8 @@ impl Steering<'_> {
         }
     }
 
-    /// Removes all profiles of an outlet. This is for an outlet without a safe state, whose profiles are all limits.
+    /// Removes all charging profiles of an outlet, which returns it to the station's own control. This is for an outlet
+    /// without a fallback limit (safe state), so no profile needs to remain.
     async fn hand_back(&mut self, recipient: &Recipient) -> Result<(), SteeringError> {
         for slot in [Slot::Transaction, Slot::Upper, Slot::Lower] {
             self.call(recipient.clear(slot)).await?;

@@ -1,4 +1,5 @@
-//! Tests stations that count their energy in different ways. Each test sums the readings as the history does.
+//! Tests stations that count their energy in different ways. Each test adds up the energy from the readings in the same
+//! way as the cluster's history does.
 
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::v1::{ReportedAttribute, Twin, Value};

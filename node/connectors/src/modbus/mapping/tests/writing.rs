@@ -1,4 +1,5 @@
-//! Tests what a mapping writes to take control of a device, to feed its timer, and to release it.
+//! Tests what a mapping writes to take control of a device, to feed its watchdog or revert timer, and to return it to
+//! local control.
 
 use std::time::Duration;
 
