@@ -8,6 +8,9 @@ mod lamp;
 #[path = "../released/ac5f61d/lamp.rs"]
 mod released_lamp;
 #[expect(dead_code, reason = "`main` is for those who run it by itself")]
+#[path = "../released/0.2.0/lamp.rs"]
+mod released_lamp_0_2_0;
+#[expect(dead_code, reason = "`main` is for those who run it by itself")]
 #[path = "../released/b6e6a86c/lamp.rs"]
 mod released_lamp_with_gateway;
 #[expect(dead_code, reason = "`main` is for those who run it by itself")]
@@ -25,4 +28,6 @@ async fn the_example_dims_its_lamp() {
     assert_eq!(released_lamp_with_gateway::connect(cluster.client(), &lamp).await.unwrap().to_string(), "40");
     let lamp = cluster.register("dock/lamp-9", "luminaire").await;
     assert_eq!(released_lamp_with_hand_back::connect(cluster.client(), &lamp).await.unwrap().to_string(), "40");
+    let lamp = cluster.register("wharf/lamp-9", "luminaire").await;
+    assert_eq!(released_lamp_0_2_0::connect(cluster.client(), &lamp).await.unwrap().to_string(), "40");
 }

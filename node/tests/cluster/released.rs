@@ -6,6 +6,7 @@
 mod ac5f61d;
 mod b6e6a86c;
 mod hold;
+mod moves_and_repairs;
 mod schedules_and_trials;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,7 +16,7 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use kvarter_api::v1::service_control_client::ServiceControlClient;
-use kvarter_api::v1::{ListServicesRequest, Position, ServiceMode, SubscribeRequest, fact};
+use kvarter_api::v1::{Device, ListServicesRequest, Position, ServiceMode, SubscribeRequest, fact};
 use kvarter_api::{Client, ClientConfig, DeviceName, Profile, ServiceName, TwinSelection};
 use kvarter_cluster::Ports;
 use kvarter_local::{Signal, connected, signal};
@@ -132,11 +133,14 @@ fn moment(time: Option<Timestamp>) -> Option<(i64, i32)> {
 }
 
 /// Counts the devices and readings in the feed from before `opened`, and checks that the twins have them.
+///
+/// A device that was moved counts once for each name.
 async fn stored(client: &Client, opened: Timestamp) -> String {
     let ends = client.subscribe(SubscribeRequest::default()).await.unwrap().cursors();
     let cursors = ends.iter().map(|end| Position { shard: end.shard, ..Position::default() }).collect();
     let mut feed = client.subscribe(SubscribeRequest { cursors, ..SubscribeRequest::default() }).await.unwrap();
     let (mut devices, mut readings, mut latest) = (BTreeMap::new(), 0, BTreeMap::new());
+    let mut retired = BTreeSet::new();
     let place = |at: &Position| (at.shard, at.index, at.ordinal);
     while feed.cursors().iter().zip(&ends).any(|(at, end)| place(at) < place(end)) {
         let message = timeout(TIMEOUT, feed.next()).await.expect("the feed goes on to its end").unwrap();
@@ -145,7 +149,11 @@ async fn stored(client: &Client, opened: Timestamp) -> String {
             match fact.fact {
                 _ if moment(fact.time) > moment(Some(opened)) => {}
                 Some(fact::Fact::DeviceRegistered(registered)) => {
+                    retired.remove(&fact.device);
                     devices.insert(fact.device, registered.device.unwrap().kind);
+                }
+                Some(fact::Fact::DeviceRetired(_)) => {
+                    retired.insert(fact.device);
                 }
                 Some(fact::Fact::AttributeReported(reading)) => {
                     readings += 1;
@@ -161,8 +169,17 @@ async fn stored(client: &Client, opened: Timestamp) -> String {
     }
     let found = format!("{} devices, {readings} readings", devices.len());
     for twin in client.twins(TwinSelection::default()).collect().await.unwrap() {
-        let name = twin.device.unwrap().name;
+        let Device { name, kind, .. } = twin.device.unwrap();
         devices.remove(&name);
+        // A move retires the former name. The readings come along, except the derived ones.
+        for former in twin.former_names.iter().rev() {
+            let attributes = client.kind(&kind).await.unwrap().attributes;
+            for attribute in attributes.into_iter().filter(|attribute| !attribute.derived) {
+                if let Some(reading) = latest.remove(&(former.name.clone(), attribute.name.clone())) {
+                    latest.entry((name.clone(), attribute.name)).or_insert(reading);
+                }
+            }
+        }
         for one in twin.reported {
             let observed = moment(one.observe_time);
             let (time, value) = latest.remove(&(name.clone(), one.attribute)).unwrap_or((None, None));
@@ -170,7 +187,8 @@ async fn stored(client: &Client, opened: Timestamp) -> String {
             assert!(is_kept, "{name}: {value:?} became {:?}", one.value);
         }
     }
-    devices.retain(|_, kind| !SHORT_LIVED.contains(&kind.as_str()));
+    devices.retain(|name, kind| !retired.contains(name) && !SHORT_LIVED.contains(&kind.as_str()));
+    latest.retain(|(name, _), _| !retired.contains(name));
     assert!(devices.is_empty() && latest.is_empty(), "no twin has {devices:?} {latest:?}");
     found
 }

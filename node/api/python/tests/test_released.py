@@ -26,6 +26,11 @@ def unpacked(test: unittest.TestCase, release: Path) -> Path:
     return folder
 
 
+def district_of(release: Path) -> str:
+    """A district for the examples of `release`. Names of districts cannot have dots."""
+    return release.parent.name.replace(".", "-")
+
+
 def breaking_changes(old: Path, new: Path) -> list[str]:
     before, after = (griffe.load("kvarter", search_paths=[it], allow_inspection=False) for it in (old, new))
     return [
@@ -53,10 +58,10 @@ class Signatures(unittest.TestCase):
 
 class Examples(OnCluster):
     def test_released_gateways_dim_their_lamps(self) -> None:
-        examples = {release.parent.name: unpacked(self, release) / "examples/lamp.py" for release in RELEASES}
+        examples = {district_of(release): unpacked(self, release) / "examples/lamp.py" for release in RELEASES}
         del examples["21e0c95"]  # It had no such example.
-        for commit, example in examples.items():
-            lamp = f"{commit}/lamp"
+        for district, example in examples.items():
+            lamp = f"{district}/lamp"
             self.assertIsNotNone(self.ask("twin", "register", lamp, "--kind", "luminaire"))
             command = [sys.executable, "-I", example, lamp]
             printed = subprocess.check_output(command, env=self.environment, timeout=WAIT_MAX_S, text=True)
@@ -66,7 +71,7 @@ class Examples(OnCluster):
         client = Client.from_profile(self.profile)
         self.addCleanup(lambda: wait(client.close()))
         for release in RELEASES:
-            district, examples = release.parent.name, unpacked(self, release) / "examples"
+            district, examples = district_of(release), unpacked(self, release) / "examples"
             sensor = f"{district}/microphone"
             self.put_kind("loud_reports", examples / "loud_reports.yaml")
             self.assertIsNotNone(self.ask("twin", "register", sensor, "--kind", "noise"))

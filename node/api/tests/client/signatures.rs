@@ -4,6 +4,7 @@
 //! Lines are only added, for the new items of a release. `released.rs` checks the messages of `v1`.
 #![expect(dead_code, reason = "it only has to compile")]
 mod additions;
+mod release_0_2_0;
 
 use std::fmt::{Debug, Display};
 use std::hash::Hash;

@@ -198,10 +198,6 @@ fn structs() {
     is::<Value>(any::<DesiredSetting>().value);
     is::<Option<SystemTime>>(any::<DesiredSetting>().until);
     is::<bool>(any::<DesiredSetting>().is_released);
-    is::<String>(any::<DeviceCommand>().traceparent);
-    is::<String>(any::<DesiredSetting>().traceparent);
-    is::<kvarter_api::Span>(Deliveries::take_span(any::<&mut Deliveries>()));
-    is(kvarter_api::Span::remote(any::<&str>()).around(async {}));
     is::<Priority>(any::<DesiredSetting>().priority);
     is(Profile {
         endpoints: any::<Vec<String>>(),
