@@ -41,16 +41,17 @@ mod work_orders;
 #[cfg(test)]
 mod safety;
 
-use std::sync::LazyLock;
+use std::sync::OnceLock;
 
 use kvarter_control::Definition;
 pub use operations::EXAMPLE_PLAYBOOKS;
 
 /// The services that a cluster runs.
 pub fn all() -> Vec<Definition> {
-    // Each definition parses its kind.
-    static ALL: LazyLock<Vec<Definition>> = LazyLock::new(definitions);
-    ALL.clone()
+    // Each definition parses its kind, so the list is made only once. A `LazyLock` would refer to all services from a
+    // static, and the fuzzers' build would then have to compile them.
+    static ALL: OnceLock<Vec<Definition>> = OnceLock::new();
+    ALL.get_or_init(definitions).clone()
 }
 
 fn definitions() -> Vec<Definition> {
