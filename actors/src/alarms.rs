@@ -43,8 +43,8 @@ const RULE_ALARMS_MIN: usize = 100;
 /// alarms that it changes. The rest wait for the next run.
 const CHANGES_MAX: usize = 1_000;
 
-/// A write to an alarm counts as one extra change against `CHANGES_MAX` for every this many bytes of text. This keeps
-/// the output of one run within a few megabytes.
+/// Writing an alarm counts as one change against `CHANGES_MAX`, plus one for each `CHANGE_BYTES` of its text. This
+/// keeps the output of one run of the alarm service within a few megabytes.
 const CHANGE_BYTES: usize = 1_000;
 
 /// Delay before an acknowledged alarm is cleared. Its condition may come and go while somebody works on the problem.
@@ -62,8 +62,8 @@ pub(crate) struct Alarms {
     /// each call of `decide`.
     #[prost(message, required, tag = "3")]
     pub(crate) findings: Unstored<Findings>,
-    /// The previous counter values for alarms that cover several cases, such as overdue reports, by condition key. An
-    /// increase raises the alarm again.
+    /// Some alarms cover several cases, such as all overdue reports. For each of their conditions, this holds the
+    /// number of cases at the previous run. If the number rises, the alarm is raised again.
     #[prost(btree_map = "string, message", tag = "8")]
     case_counts: BTreeMap<String, CaseCounts>,
     #[prost(message, required, tag = "9")]
@@ -97,8 +97,8 @@ impl Service for Alarms {
             raised: Vec::new(),
         };
 
-        // Start or continue the raise delays even for devices that are out of service, so that a lasting fault raises
-        // its alarm as soon as the device is back.
+        // A fault must last for a while before it raises an alarm. Count that time even for devices that are out of
+        // service, so that a lasting fault raises its alarm as soon as the device is back.
         run.due(suspended);
         let (overflows, others): (Vec<Alarm<'_>>, Vec<Alarm<'_>>) =
             active.iter().partition(|alarm| alarm.0.rule() == Some(OVERFLOW));
@@ -230,10 +230,11 @@ impl Run<'_, '_> {
         let mut due = Vec::new();
         for (key, condition) in conditions {
             if condition.lasting_s > 0 && !self.timers.has(&key) {
-                // Earlier versions stored a timer under the name of its alarm.
+                // Earlier releases stored this timer under the alarm's name instead of the condition's key.
                 self.timers.rename(&record_name(&key), &key);
             }
-            // While the value is within the hysteresis band, a running delay continues but no new one starts.
+            // The measured value is between the thresholds for raising and for clearing the alarm. There, a running
+            // timer for raising it continues, but no new one starts.
             if condition.is_easing && !self.timers.has(&key) {
                 continue;
             }
@@ -245,8 +246,8 @@ impl Run<'_, '_> {
         due
     }
 
-    /// Raises alarms for the `due` conditions up to the limits: the most severe first, and within one severity first
-    /// for the rules with the fewest alarms. Returns the conditions that have to wait.
+    /// Raises alarms for the `due` conditions until a limit on alarms is reached, and returns the conditions that have
+    /// to wait. More severe conditions go first. At equal severity, the rule with the fewest alarms goes first.
     fn raise_most_urgent(&mut self, active: &[Alarm<'_>], due: Vec<Condition>) -> Vec<Condition> {
         let mut counts: BTreeMap<(String, usize), usize> = BTreeMap::new();
         for alarm in active {

@@ -50,7 +50,7 @@ pub use peer_service::PeerService;
 pub(crate) use kinds::failure_of;
 use shard_supervisor::LedShards;
 
-/// Properties of a call.
+/// What accompanies a request to a shard, such as its deadline and the caller's identity.
 #[derive(Clone, Debug, Default)]
 pub struct CallContext {
     /// How long the caller waits.
@@ -61,7 +61,8 @@ pub struct CallContext {
     pub rights: Option<Rights>,
     /// W3C trace context, empty when there is none.
     pub traceparent: String,
-    /// Criticality set by the caller; `None`: the request's default. See [`Criticality`].
+    /// How important the request is: under overload, less critical requests are refused first. `None` uses the default
+    /// for that type of request.
     pub criticality: Option<Criticality>,
     /// Records which other node answered, if the request was forwarded.
     pub forwarding: Forwarding,
@@ -69,7 +70,8 @@ pub struct CallContext {
 
 #[derive(Clone, Debug)]
 pub struct CityConfig {
-    /// Maximum batching delay of a shard; readings are delayed longer. Zero disables the delay.
+    /// How long a shard may delay a request so that it shares a log entry with others. Readings may wait a multiple of
+    /// this. Zero disables the delay.
     pub linger_max: Duration,
     /// Maximum number of devices in a district, not counting retired ones.
     pub district_devices_max: usize,
@@ -79,7 +81,7 @@ pub struct CityConfig {
     pub inbox_requests_max: usize,
     /// Streams expire after this time without use.
     pub stream_age_max: Duration,
-    /// Longest retention of facts.
+    /// The longest time for which a shard's log retains its entries.
     pub facts_age_max: Duration,
     /// The city's time zone, in which services learn their weekly profiles. If nodes have different zones, the learned
     /// values shift with each change of leader.
@@ -107,7 +109,8 @@ pub(crate) struct Inner {
     pub(crate) config: CityConfig,
     pub(crate) limits: Limits,
     pub(crate) catalog: watch::Receiver<Arc<Catalog>>,
-    /// The highest cluster version whose built-in kinds are in the meta group.
+    /// Each cluster version has its own built-in device kinds. This is the highest version whose kinds have been stored
+    /// in the meta group, the Raft group for cluster-wide data.
     kinds_loaded: watch::Receiver<u32>,
     pub(crate) forecast: watch::Receiver<Arc<Forecast>>,
     explainer: watch::Sender<Arc<Explainer>>,
@@ -208,7 +211,7 @@ impl City {
         &self.inner.cluster
     }
 
-    /// The compiled catalog; follows changes in the meta group.
+    /// The catalog of all device kinds. It is updated whenever a kind changes.
     pub fn catalog(&self) -> watch::Receiver<Arc<Catalog>> {
         self.inner.catalog.clone()
     }
@@ -227,8 +230,8 @@ impl City {
     pub fn put_kind(&self, kind: Kind) -> BoxFuture<'_, Result<Kind, Failure>> {
         Box::pin(async move {
             let (inner, name) = (Arc::clone(&self.inner), kind.name.clone());
-            // Correcting a kind retires it temporarily. The work runs in its own task, so that a dropped future cannot
-            // leave the kind retired.
+            // While an existing kind is being corrected, it is temporarily marked as removed. The work runs in its own
+            // task, so that a dropped future cannot leave that mark in place.
             let put = self.inner.tasks.spawn(async move { inner.put_kind(kind).await });
             put.await.unwrap_or_else(|error| {
                 let text = format!("whether kind `{name}` was put is unknown: {error}");
@@ -237,12 +240,12 @@ impl City {
         })
     }
 
-    /// Removes a kind without devices from the catalog; [`Self::put_kind`] restores it. Idempotent. While its devices
-    /// are counted, no new ones are registered.
+    /// Removes a kind that has no devices from the catalog; [`Self::put_kind`] restores it. Idempotent. While this call
+    /// checks for devices of the kind, no new ones can be registered.
     ///
-    /// Fails with `IN_USE` if the kind has devices; the message gives their number, and the kind is unchanged. After
-    /// `UNKNOWN`, the kind may be removed even though it has devices, until the removal is repeated or the kind is put
-    /// again.
+    /// Fails with `IN_USE` if the kind has devices; the message gives their number, and the kind is unchanged. After a
+    /// failure with `UNKNOWN`, the kind may be left removed even though it has devices. To repair that, repeat this
+    /// call or put the kind again.
     ///
     /// Dropping the future does not withdraw the removal.
     pub fn delete_kind<'a>(&'a self, name: &'a str, context: CallContext) -> BoxFuture<'a, Result<(), Failure>> {
@@ -251,8 +254,8 @@ impl City {
                 return Err(Failure::invalid("name", format!("`{name}` is not a valid kind name")));
             }
             let (inner, kind) = (Arc::clone(&self.inner), name.to_owned());
-            // The kind is retired while its devices are counted. The work runs in its own task, so that a dropped
-            // future cannot leave a kind with devices retired.
+            // The kind is marked as removed before its devices are counted, and is restored if it has any. The work
+            // runs in its own task, so that a dropped future cannot stop between those two steps.
             let removal = self.inner.tasks.spawn(async move { inner.delete_kind(&kind, context).await });
             removal.await.unwrap_or_else(|error| {
                 let text = format!("whether kind `{name}` was removed is unknown: {error}");
@@ -309,7 +312,8 @@ impl City {
         Box::pin(async move { self.inner.drain(node, is_drained, deadline).await })
     }
 
-    /// Returns `connection` if all nodes support connection numbers, and `ConnectionNumber::UNCOUNTED` until then.
+    /// Returns `connection`, the number that a gateway increments at each reconnect. Returns
+    /// `ConnectionNumber::UNCOUNTED` instead until all nodes have been upgraded to support such numbers.
     pub fn counted(&self, connection: ConnectionNumber) -> ConnectionNumber {
         let is_known = self.inner.cluster.meta().version() >= CONNECTIONS_VERSION;
         if is_known { connection } else { ConnectionNumber::UNCOUNTED }
@@ -375,12 +379,14 @@ impl City {
         Box::pin(self.inner.led.inspect())
     }
 
-    /// Compute time on this node for each kind of service. The entry `reader` is the time spent sorting readings.
+    /// Compute time on this node for each kind of service. The entry `reader` is the time spent distributing readings
+    /// to the services.
     pub fn service_times(&self) -> BTreeMap<&'static str, Duration> {
         self.inner.counters.service_times.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// Devices of `shard` that are quarantined here: they get no deliveries while this node leads the shard.
+    /// The devices of `shard` whose actors have failed too often on this node. They are sent no commands or desired
+    /// values while this node leads the shard.
     pub fn quarantined(&self, shard: ShardId) -> Vec<DeviceNumber> {
         let quarantined = self.inner.counters.quarantined.borrow();
         quarantined.get(&shard).map(|devices| devices.iter().copied().collect()).unwrap_or_default()
@@ -396,8 +402,9 @@ impl City {
         self.inner.refused.of(criticality)
     }
 
-    /// Requests, steps and sweeps of this node's shards that panicked since it started. Each was answered as failed, or
-    /// its readings were rejected.
+    /// Number of panics in this node's shards since it started, while handling a request, committing a service's
+    /// decisions or checking for expired data. The affected request was answered as failed, or its readings were
+    /// rejected.
     pub fn defects(&self) -> u64 {
         self.inner.counters.defects.load(Ordering::Relaxed)
     }
@@ -428,7 +435,7 @@ impl City {
         self.inner.proposals.pending()
     }
 
-    /// Stops the actors of all shards and waits for their end. Pending requests are still answered, within limits.
+    /// Stops the actors of all shards and waits for their end. They get a few seconds to answer their pending requests.
     pub fn shutdown(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             self.inner.stop.cancel();

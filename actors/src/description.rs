@@ -20,8 +20,8 @@ pub struct Description {
     pub expected_interval_s: Option<u32>,
     /// The sensor that is installed in the device. Only a sensor exchange changes it.
     pub sensor: Option<Box<message::Sensor>>,
-    /// Whether the device is out of service or exempt from services. Separate requests change this; a registration
-    /// never does.
+    /// Whether the device is out of service (for example under repair), or is excluded from control by services.
+    /// Separate requests change this; a registration never does.
     pub availability: Option<Box<message::Availability>>,
 }
 

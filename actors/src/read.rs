@@ -1,4 +1,4 @@
-//! Reads of a shard's view. Pure.
+//! Answers read requests from an immutable view of a shard's state. This module does no I/O.
 
 mod filter;
 mod map;
@@ -109,7 +109,8 @@ impl Reader<'_> {
     pub fn twin_message(&self, twin: TwinRef<'_>) -> message::Twin {
         let (connected, connectivity_us) = twin.connectivity();
         let service = Some(twin.name()).filter(|_| twin.twin.identity.class == Class::Service);
-        // Older records have no `stepped_us`, but they always stored the time of the last step in automatic mode.
+        // `stepped_us` is when the service last committed decisions. Earlier releases stored only `steered_us`, the
+        // last such time in automatic mode, so use the later of the two.
         let stepped_us = service.and_then(|name| self.state.service(name)).map(|it| it.stepped_us.max(it.steered_us));
         let stepped_us = stepped_us.unwrap_or_default();
         let desired = twin.desired_values().iter().filter(|value| self.may_see(twin, value.attribute));
@@ -325,7 +326,8 @@ fn reporting(expectation: Expectation<'_>) -> message::Reporting {
     }
 }
 
-/// Whether a list by kind includes this twin, for a caller who may read everything.
+/// Whether a request to list the twins of a kind returns this twin, for a caller who may read everything.
+/// `skips_closed` leaves out the twins that are only kept until their retention ends.
 pub(crate) fn is_listed_by_kind(twin: TwinRef<'_>, skips_closed: bool) -> bool {
     !lacks_record(twin) && !is_skipped(twin, skips_closed)
 }

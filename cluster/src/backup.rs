@@ -87,8 +87,8 @@ fn framed(part: &wire::SnapshotPart) -> Bytes {
     part.encode_length_delimited_to_vec().into()
 }
 
-/// The file name of the backup of `shard` in the directory from which a new cluster starts. [`ShardId::META`] has the
-/// cluster's own records.
+/// The file name of the backup of `shard` in the directory from which a new cluster starts. The cluster-wide data is
+/// backed up as the shard [`ShardId::META`].
 pub fn backup_file(shard: ShardId) -> String {
     format!("{shard}.backup")
 }

@@ -9,8 +9,8 @@ use crate::peer::incarnation::Incarnation;
 use crate::peer::{network, server};
 use crate::{PageId, StateMachine as _, raft, wire};
 
-/// Decodes `bytes` as each message that a peer sends or answers, and as its incarnation. Converts the results to the
-/// Raft library's types and back.
+/// Decodes `bytes` as each type of request and response between nodes, and as the id of a node's process (its
+/// incarnation). Converts the results to the Raft library's types and back.
 pub fn peer_message(bytes: &[u8]) {
     if let Ok(request) = wire::AppendRequest::decode(bytes)
         && let Ok(request) = server::append_from_wire(request)
@@ -52,7 +52,8 @@ pub fn meta_page(bytes: &[u8]) {
     }
 }
 
-/// Decodes `bytes` as a record of the log, as values beside the records, and as the round mark.
+/// Decodes `bytes` as a record of the Raft log, as the file that records the last sync, as a log id and as a checkpoint
+/// header.
 pub fn log_record(bytes: &[u8]) {
     fuzz_record(bytes);
     fuzz_mark(bytes);

@@ -46,7 +46,8 @@ pub struct DamagedBytes {
     pub reason: String,
 }
 
-/// The state at an index. Immutable. Keep it only briefly, since pages that change meanwhile are copied.
+/// An immutable view of the replicated state at a log index. Keep it only briefly, since any page of the state that
+/// changes while the view exists has to be copied.
 #[derive(Clone)]
 pub struct View<S> {
     pub applied: LogIndex,

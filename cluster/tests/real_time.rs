@@ -159,7 +159,8 @@ async fn a_node_whose_disk_hangs_leads_nothing_and_ends_when_it_hangs_too_long()
         Ok(())
     });
     gate.set_shut(true);
-    // Delete the ballast file, so that the check of the free space hangs too when it creates a new one.
+    // Delete the ballast file, which reserves disk space. The check of the free space then tries to recreate it, and so
+    // hangs too.
     Storage::remove(cluster.disk(leader), &cluster.data_directory(leader).join("ballast")).unwrap();
     let handle = cluster.shard(leader, SHARD);
     let term = handle.leadership().borrow().term;

@@ -1,4 +1,4 @@
-//! Applies the facts about readings to a shard's state. This is the hot path of every replica.
+//! Applies the readings in a committed log entry to a shard's state. This is the hot path of every replica.
 
 use crate::reading::ReadingMark;
 use crate::state::commands::Moment;

@@ -18,7 +18,8 @@ use crate::request::RequestKind;
 use crate::shard::{Answer, Refusal, RequestOrigin, Unconfirmed, Work};
 use crate::{Criticality, Reader, ShardState};
 
-/// Maximum number of entries in one response to a feed read, and their approximate maximum size in bytes.
+/// Limits for one response to a read of a shard's feed (its committed log entries): the number of entries, and their
+/// approximate size in bytes.
 const FEED_ENTRIES_MAX: usize = 256;
 const FEED_BYTES_MAX: usize = 1024 * 1024;
 
@@ -145,7 +146,7 @@ impl Inner {
         }
     }
 
-    /// Answers a read from the replica's view.
+    /// Answers a read from the local replica's current state. `age` is an upper bound for how stale that state is.
     fn read(&self, handle: &ShardHandle, request: &Request, rights: &Rights, age: Duration) -> Reply {
         let (view, catalog) = (handle.view::<ShardState>(), self.catalog.borrow().clone());
         let now = self.cluster.ports().clock.now();
@@ -212,8 +213,9 @@ pub(super) async fn read_feed(handle: &ShardHandle, read: message::ReadFeed, dea
         return Reply::FeedRead(message::FeedRead { bounds, ..message::FeedRead::default() });
     }
     if applied.0 < read.after {
-        // This replica is behind the reader. Refuse the read, since it would wait for entries that other replicas
-        // already have, and for a long time if this replica is still receiving its initial state.
+        // This replica has not applied the entries that the reader has already seen, so refuse the read. Otherwise the
+        // reader would wait here for entries that other replicas already have. That takes long if this replica is still
+        // receiving its initial state.
         let text = format!("{}: this replica is at {applied}, the reader at {}", handle.id(), read.after);
         return Reply::Failure(Failure::new(FailureReason::NotLeader, text));
     }
@@ -244,7 +246,7 @@ pub(super) async fn read_feed(handle: &ShardHandle, read: message::ReadFeed, dea
     Reply::FeedRead(answer)
 }
 
-/// Converts an error of this replica's feed into the failure that the reader gets.
+/// Converts an error in reading this replica's committed log entries into the failure that the reader gets.
 pub(super) fn failure_of(error: &FeedError) -> Failure {
     let reason = match error {
         FeedError::Gone { .. } => FailureReason::Gone,

@@ -1,5 +1,5 @@
-//! Reads a shard's feed on this node: from the local replica while it has the entries, and otherwise from other
-//! replicas.
+//! Reads a shard's feed, the sequence of its committed log entries. The entries come from the local replica while it
+//! has them, and otherwise from other replicas.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -31,7 +31,7 @@ const ROUNDS_MAX: u32 = 5;
 /// time, the reader gets the error `GONE`.
 const GONE_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The facts of one log entry, with its index.
+/// One committed log entry of a shard: its index, and the state changes (facts) that it records.
 #[derive(Clone, Debug)]
 pub struct FeedEntry {
     pub index: LogIndex,
@@ -44,7 +44,7 @@ impl From<kvarter_cluster::FeedEntry<ShardState>> for FeedEntry {
     }
 }
 
-/// The range of a shard's feed that is still retained.
+/// The range of a shard's committed log entries that have not been purged, and so can still be read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FeedBounds {
     /// First retained entry, or the next one if all are purged. From here on, each entry is retained by some replica.
@@ -84,8 +84,8 @@ impl CityFeed {
 
     /// The log index up to which all entries have been returned. It also advances over entries without facts.
     pub fn position(&self) -> LogIndex {
-        // The local reader skips entries without facts while it waits, even in a call that is later cancelled, so it
-        // may be ahead of `self.position`.
+        // The local reader may be ahead of `self.position`. While it waits, it skips log entries that record no state
+        // change, even in a call that is later cancelled.
         self.local.as_ref().map_or(self.position, |reader| reader.position().max(self.position))
     }
 

@@ -1,4 +1,5 @@
-//! Runs an actor for every shard that this node leads, from the moment a leadership is ready until it ends.
+//! Runs an actor for every shard that this node leads, from the moment the node is ready to act as leader until it
+//! loses the leadership.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
@@ -18,7 +19,8 @@ use crate::conditions::Notes;
 use crate::shard::{Admission, Confirmations, Inbox, InboxBounds, ShardActor, ShardContext, ShardMessage};
 use crate::supervision::{ActorState, ActorStatus};
 
-/// The released target of this module's log lines. An operator's `telemetry.log_filter` may name it.
+/// The `tracing` target of this module's log lines. It must not change, since operators may name it in
+/// `telemetry.log_filter`.
 const LOG_TARGET: &str = "kvarter_actors::city::keeper";
 
 /// Maximum total size of the requests queued at one shard, in bytes.
@@ -38,7 +40,7 @@ const INSPECT_MAX: Duration = Duration::from_millis(2_500);
 /// Delay before an actor that ended by itself is started again in the same leadership.
 const RESTART_BACKOFF: Backoff = Backoff { first: Duration::from_millis(100), max: Duration::from_secs(10) };
 
-/// The interface of a shard that this node leads, for callers.
+/// A handle through which requests reach a shard that this node leads.
 #[derive(Clone)]
 pub(crate) struct LedShard {
     pub(crate) inbox: Inbox,
@@ -87,7 +89,7 @@ impl LedShards {
 }
 
 impl Inner {
-    /// Runs an actor for every local replica that leads, now and later, until the city stops.
+    /// Runs an actor for each shard whenever this node is the shard's leader, until the node shuts down.
     pub(crate) async fn keep_all(self: Arc<Self>) {
         let mut placements = self.cluster.shards();
         let mut kept: BTreeMap<ShardId, ShardHandle> = BTreeMap::new();
@@ -119,8 +121,8 @@ impl Inner {
                 failures = 0;
                 continue;
             }
-            // An actor whose proposal was refused ends before this node learns that it is no longer the leader. So wait
-            // for that before restarting the actor.
+            // If Raft refuses a proposal, the actor ends before this node learns that it has lost the leadership. So
+            // wait a while, and restart the actor only if this node is still the leader.
             failures += 1;
             let delay = RESTART_BACKOFF.delay(failures, self.cluster.ports().random.next_u64());
             let deposed = timeout(delay, leadership.wait_for(|known| is_over(known, term)));

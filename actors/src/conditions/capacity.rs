@@ -1,4 +1,5 @@
-//! Alarm conditions for districts that are close to their limit on records, and for the citizen portal's own limits.
+//! Alarm conditions for districts that are close to their limit on records (twins that hold data, such as citizens'
+//! reports), and for the citizen portal's own limits.
 //!
 //! Discarded records, such as rejected reports, do not count, because they are retired when new records need the
 //! capacity.
@@ -15,8 +16,8 @@ use crate::{CITY, Catalog, Class, DeviceNumber, ShardState};
 
 const NEARLY_FULL_PERCENT: usize = 90;
 
-/// Returns an alarm condition for each limit that is nearly reached. `records_max` is the limit on records per
-/// district.
+/// Returns an alarm condition for each limit that is nearly reached. `records_max` is how many records (twins that hold
+/// data, such as citizens' reports) a district may have.
 pub(super) fn conditions(state: &ShardState, catalog: &Catalog, records_max: usize) -> Vec<Condition> {
     let Some(header) = state.header() else { return Vec::new() };
     let mut conditions = Vec::new();

@@ -13,15 +13,17 @@ use crate::discarded::discarded;
 use crate::kind::Class;
 use crate::{TwinRef, message};
 
-/// Discarded records may take at most a district's limit divided by this number.
+/// Discarded records, such as rejected reports, may use up to a tenth of a district's capacity for records. Beyond
+/// that, the oldest are removed.
 const DISCARDED_PARTS: usize = 10;
 
-/// Maximum number of retirements per request and district, beyond one for each new record. This bounds the size of the
-/// log entry.
+/// A request may remove one discarded record (such as a rejected report) for each record that it adds to a district,
+/// plus this many. This bounds the size of the log entry.
 const BACKLOG_MAX: usize = 1_000;
 
 impl Decider<'_> {
-    /// Retires discarded records as needed to free capacity for the new records among `twins`.
+    /// Removes discarded records, such as rejected reports, as needed to free capacity for the new records among
+    /// `twins`.
     pub(super) fn retire_discarded<'t>(&mut self, twins: impl IntoIterator<Item = &'t message::DeviceRegistration>) {
         let mut counts = BTreeMap::<&str, usize>::new();
         for twin in twins {

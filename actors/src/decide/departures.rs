@@ -1,7 +1,8 @@
-//! The parts of a device move that run in the source shard: the departure, its settlement, and freeing the old name.
+//! The steps of a device move that run in the source shard: removing the twin, handling the destination's answer, and
+//! freeing the old name.
 //!
-//! A departure retires the twin without handing the device back to its local control, and keeps a copy of the twin.
-//! [`super::arrivals`] creates the new twin from that copy.
+//! The first step is called the departure. It retires the twin without handing the device back to its local control,
+//! and keeps a copy of the twin. [`super::arrivals`] creates the new twin from that copy.
 
 use kvarter_access::{Permission, Rights};
 use kvarter_conventions::{FORMER_NAMES_MAX, HolderKind};
@@ -120,8 +121,8 @@ impl Decider<'_> {
         }
     }
 
-    /// Restores a device that the destination refused, by letting it arrive under its old name. If that fails, the move
-    /// stays pending and this is retried.
+    /// Undoes a device move that the destination refused, by recreating the twin under its old name. If that fails, the
+    /// move stays pending and this is retried.
     fn take_back(&mut self, mut departure: Departure) {
         departure.to.clone_from(&departure.from);
         departure.copy.get_or_insert_default().properties.clear();
@@ -155,7 +156,8 @@ impl MoveOutcome {
     }
 }
 
-/// The desired values that people and their programs have set, in force or not.
+/// The desired values that people or API clients have set, in force or not. Values set by services, by schedules or by
+/// the shard itself are left out.
 fn holds(twin: TwinRef<'_>) -> impl Iterator<Item = &DesiredValue> {
     twin.desired_values().iter().filter(|desired| {
         let is_of_shard = desired.priority == Priority::Limit || desired.holder.kind() == HolderKind::SafeState;
@@ -169,7 +171,8 @@ fn check_can_leave(twin: TwinRef<'_>) -> Result<(), Failure> {
         let text = format!("`{name}` has been moved {FORMER_NAMES_MAX} times, its limit");
         return Err(Failure::new(FailureReason::Limit, text));
     }
-    // Refuse the move, because the station would later be put back in service without this device.
+    // The device was taken out of service as part of a whole station. Refuse the move, because the station would later
+    // be put back in service without this device.
     if twin.out_of_service().is_some_and(|out| !out.station.is_empty()) {
         let text = format!("`{name}` is out of service with its station: move it after the repair");
         return Err(Failure::new(FailureReason::Conflict, text));

@@ -13,7 +13,8 @@ use crate::version::HAND_BACK_VERSION;
 use crate::{DeviceNumber, Priority, TwinRef, setting};
 use kvarter_control::{Time, Value, playbook};
 
-/// Maximum length of a holder's name. It is limited because twins are stored in pages of bounded size.
+/// Maximum length of the name that identifies who has set a desired value (its holder). It is limited because twins are
+/// stored in pages of bounded size.
 const HOLDER_BYTES_MAX: usize = 128;
 
 impl Decider<'_> {
@@ -87,7 +88,8 @@ impl Decider<'_> {
         if !set.is_empty() || !ended.is_empty() {
             position = Some(self.change_desired(number, &set, &ended));
         }
-        // Read the outranking values again: the change may have ended or renewed them, for example a rate limit.
+        // The reply lists the higher-priority values that override the caller's. Read them again, since the change may
+        // have ended or renewed some, such as a value imposed by a rate limit.
         let outranked_by = self.current_values(number, &outranked_by);
         let names_kind = kind.class == Class::Record || !outranked_by.is_empty();
         let version = self.version(number);
@@ -125,15 +127,16 @@ impl Decider<'_> {
             };
             let bounds: Vec<Place> = device.desired_values().iter().filter(is_own).map(DesiredValue::place).collect();
             let exact = device.twin.desired_values.at(&Place::exact(attribute.number, priority));
-            // If the caller holds a bound on this attribute, clearing releases that bound, and leaves another holder's
-            // exact value alone.
+            // If the caller has set a minimum or maximum for this attribute, clearing removes that bound, and keeps a
+            // desired value that somebody else has set.
             let exact = exact.filter(|desired| bounds.is_empty() || desired.holder.is_named(&request.holder));
             ended.extend(bounds);
             if let Some(desired) = exact {
                 check_is_not_scheduled(&request.name, name, desired)?;
                 ended.push(desired.place());
-                // Clearing the default priority normally leaves no desired value. The exception is a vendor's timed
-                // value, which may have replaced the safe state and is therefore followed by it.
+                // Clearing a value of the default priority normally leaves no desired value. The exception is a value
+                // that a vendor set for a limited time. It may have replaced the kind's fallback value (the safe
+                // state), which must then return.
                 let has_successor = priority != Priority::Default
                     || desired.until_us.is_some() && desired.holder.kind() != HolderKind::Unknown;
                 set.extend(has_successor.then(|| self.successor(device.number(), kind, desired)).flatten());
@@ -151,8 +154,9 @@ impl Decider<'_> {
         earlier.iter().filter_map(current).collect()
     }
 
-    /// Checks a patch of a record against the rules for owned attributes, links and voting. Returns the slots of
-    /// further values that end with the patch.
+    /// Checks a change to a record, a twin that holds data such as a report or a ballot box. Some attributes may be
+    /// written only by one component, and links and votes have their own rules. Returns the keys of further desired
+    /// values that end with the change.
     fn check_record(
         &self,
         kind: &Kind,
@@ -183,13 +187,14 @@ impl Decider<'_> {
         self.change_desired(device, successor.as_slice(), &[desired.place()]);
     }
 
-    /// The value that replaces `ended` now, if that was the last desired value of its attribute.
+    /// If `ended` was its attribute's last desired value, returns the fallback that takes over: the kind's safe value,
+    /// or first the same value for a grace period. Returns `None` if the kind has no safe value.
     pub(super) fn successor(&self, device: DeviceNumber, kind: &Kind, ended: &DesiredValue) -> Option<DesiredValue> {
         self.is_last(device, ended).then(|| ended.successor(kind, self.now.0)).flatten()
     }
 
-    /// Whether `desired` is the last value of its attribute: it is an exact value rather than a bound, and there is no
-    /// other exact value or property. Values that the shard has derived from limits do not count.
+    /// Whether `desired` is the only value left for its attribute. Minimums and maximums do not count as values, and
+    /// neither do the values that the shard computes to enforce limits.
     pub(super) fn is_last(&self, device: DeviceNumber, desired: &DesiredValue) -> bool {
         let desired_values = self.scratch.device(device).map_or(&[][..], |twin| twin.desired_values());
         let mut exact =
@@ -213,8 +218,9 @@ impl Decider<'_> {
         self.write_desired(device, set, ended)
     }
 
-    /// Writes a change of desired values, with the limited values and the hand-backs to local control that follow from
-    /// it. Unlike `change_desired`, it also sets values on a device that is out of service.
+    /// Writes a change of desired values, together with its consequences: values are clamped to their limits, and
+    /// attributes left without a value return to the device's local control. Unlike `change_desired`, this also sets
+    /// values on a device that is out of service.
     pub(super) fn write_desired(
         &mut self,
         device: DeviceNumber,
@@ -274,7 +280,8 @@ impl Decider<'_> {
         self.effects.extend(departed.into_iter().map(Effect::Activate));
     }
 
-    /// Whether the device's actor has work for a new connection, considering this batch's readings.
+    /// Whether anything must be sent to the device when its gateway reconnects, such as a command or a desired value
+    /// that it has not reached. Readings in the current batch count as already reported.
     pub(super) fn has_work(&self, number: DeviceNumber) -> bool {
         let Some(twin) = self.scratch.device(number) else { return false };
         // Some gateways end desired values themselves when the cluster is unreachable. Such a gateway must be sent a
@@ -299,7 +306,8 @@ impl Decider<'_> {
 }
 
 impl message::DesiredChanged {
-    /// Whether the change may have to be delivered to the device. Properties are never delivered.
+    /// Whether the change may have to be delivered to the device. Properties only describe the asset, and are never
+    /// delivered.
     pub(crate) fn steers(&self) -> bool {
         self.set.iter().any(|desired| !desired.is_property) || !self.clear.is_empty() || !self.ended.is_empty()
     }
@@ -316,7 +324,8 @@ fn check_is_not_scheduled(device: &str, attribute: &str, desired: &DesiredValue)
 
 /// Whether `held` is protected from being replaced by a new value of the same priority.
 fn stands_against(held: &DesiredValue, desired: &DesiredValue, kind: &Kind) -> bool {
-    // A playbook's value is protected, because other services would otherwise replace it in their next step.
+    // Protect the values that the playbook service has set, because other services would otherwise replace them with
+    // their next decisions.
     let is_of_playbook = held.holder.is_named(playbook::SERVICE) && held.holder != desired.holder;
     held.is_of_schedule() || is_of_playbook && kind.class == Class::Device
 }

@@ -27,12 +27,13 @@ const LISTS_MAX: u32 = 1_000;
 const LISTS_BYTES_MAX: usize = 16 << 20;
 /// Maximum size of the recorded changes of one list in one district. Further changes are only counted.
 const LIST_BYTES_MAX: usize = 4 << 20;
-/// The page numbers of lists. They have their own range, so that a list never replaces an import of readings.
+/// The pages of the imports table that record imported device lists. They have their own range, so that a list never
+/// replaces the record of an import of readings.
 const PAGES: Range<u32> = IMPORTS_MAX..IMPORTS_MAX + LISTS_MAX;
 
 impl Decider<'_> {
-    /// Validates a list's id and title. Only its author may continue a list, because a device added by somebody else
-    /// could keep the author from undoing it.
+    /// Validates the id and title of an imported device list. Only the caller that began the import may add to it,
+    /// because a device added by somebody else could keep that caller from undoing the import.
     pub(super) fn check_list(&self, list: &message::ListName) -> Result<(), Failure> {
         check_id(&list.id, "import_id")?;
         check_title(&list.title, "import_title")?;
@@ -44,7 +45,8 @@ impl Decider<'_> {
         Err(Failure::new(FailureReason::Conflict, text))
     }
 
-    /// Records how the twins with these `names` differ from the state `before`.
+    /// Records how importing the device `list` has changed the twins with these `names` since the state `before`, so
+    /// that the import can be undone.
     pub(super) fn record_list(&mut self, list: &message::ListName, names: &[&str], before: &ShardState) {
         let mut by_district: BTreeMap<&str, Vec<message::ListChange>> = BTreeMap::new();
         for name in names {
@@ -84,8 +86,8 @@ impl Decider<'_> {
         let unused = || PAGES.into_iter().find(|number| self.scratch.imports.page(*number).is_none());
         let page = known.map(|(number, _)| number).or_else(unused);
         let forgotten_pages = self.lists_to_forget(&list.id, bytes, page.is_none());
-        // If this list already uses every page, nothing is recorded. The client notices that the list has fewer devices
-        // than it has registered.
+        // If this imported device list already fills every page of the table, these changes are not recorded. The
+        // client notices that, because the recorded list has fewer devices than the client has registered.
         let Some(page) = page.or(forgotten_pages.first().copied()) else { return };
         self.push(fact::Fact::ListRecorded(message::ListRecorded {
             page,

@@ -11,7 +11,8 @@ use crate::state::desired_values::DesiredValue;
 use crate::{Catalog, Class, DeviceNumber, Kind, ShardState, TwinRef};
 
 impl Decider<'_> {
-    /// Sets the end time of values that were stored before their attribute became personal or got a shorter lifetime.
+    /// Makes stored personal data expire after its retention period. This is needed for values that were stored before
+    /// their attribute was marked as personal, or before its retention period was shortened.
     pub(crate) fn limit_personal(&mut self, facts_max: usize) {
         let unlimited = unlimited(&self.scratch, self.catalog, self.now.0).take(facts_max);
         let unlimited: Vec<_> = unlimited.map(|(device, desired)| (device, desired.clone())).collect();
@@ -20,7 +21,8 @@ impl Decider<'_> {
         }
     }
 
-    /// Converts a desired value to its stored form, in which a personal value ends after its lifetime at the latest.
+    /// Converts a desired value to its stored form. If the value is personal data, its end time is capped at the end of
+    /// its retention period.
     pub(super) fn stored_value(&self, device: DeviceNumber, desired: &DesiredValue) -> message::DesiredAttribute {
         let kind = self.scratch.device(device).and_then(|twin| record_kind(twin, self.catalog));
         let latest_us = kind.and_then(|kind| kind.personal_until_us(desired.attribute, self.now.0));
@@ -28,9 +30,11 @@ impl Decider<'_> {
         message::DesiredAttribute { until_us, set_us: self.set_us(device, desired), ..desired.to_message() }
     }
 
-    /// Removes the end time that a stored personal value got from its retention period, so that it can be compared with
-    /// a new value. An end within half that period from now is kept: a caller may have chosen it, and a new value
-    /// without an end must then replace it.
+    /// Removes the end time that a stored value of personal data got from its retention period, so that the value can
+    /// be compared with a new one.
+    ///
+    /// An end time that is less than half that period away is not removed. A caller may have chosen it, and a new value
+    /// without an end time must then count as a change.
     pub(super) fn without_lifetime<'w>(&self, kind: &Kind, desired: &'w DesiredValue) -> Cow<'w, DesiredValue> {
         match (desired.until_us, kind.personal_until_us(desired.attribute, self.now.0)) {
             (Some(until_us), Some(latest_us)) if until_us > self.now.0.midpoint(latest_us) => {
@@ -49,8 +53,8 @@ impl Decider<'_> {
         record_kind(twin, self.catalog).is_some_and(Kind::has_personal)
     }
 
-    /// Whether the attribute `name` of a twin in a step is personal. If the twin is unknown, this checks whether it is
-    /// personal in any kind.
+    /// Whether the attribute `name` of `twin`, to which a service's `step` refers, holds personal data. If the twin's
+    /// kind is unknown, returns whether any kind has a personal attribute of that name.
     pub(super) fn is_personal_in(&self, step: &message::StepService, twin: &str, name: &str) -> bool {
         let is_personal = |kind: &Kind| kind.attribute_named(name).is_some_and(|attribute| attribute.is_personal());
         let of_record = || step.records.iter().find(|record| record.name == twin).map(|record| &*record.kind);
@@ -62,12 +66,12 @@ impl Decider<'_> {
     }
 }
 
-/// Whether [`Decider::limit_personal`] has something to do.
+/// Whether any stored personal data would outlast its retention period, which [`Decider::limit_personal`] corrects.
 pub(crate) fn has_unlimited_personal(state: &ShardState, catalog: &Catalog, now_us: i64) -> bool {
     unlimited(state, catalog, now_us).next().is_some()
 }
 
-/// Personal values that would last longer than their lifetime from now.
+/// The stored values of personal data that have no end time, or whose end is more than their retention period away.
 fn unlimited<'a>(
     state: &'a ShardState,
     catalog: &'a Catalog,
@@ -79,7 +83,7 @@ fn unlimited<'a>(
     too_long.map(|(twin, _, desired)| (twin.number(), desired))
 }
 
-/// All personal values in the shard, at all priorities.
+/// All values in the shard whose attribute holds personal data, at all priorities.
 pub(super) fn personal_values<'a>(
     state: &'a ShardState,
     catalog: &'a Catalog,

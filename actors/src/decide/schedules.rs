@@ -16,8 +16,8 @@ impl Decider<'_> {
         for report in &step.reports {
             let Some(record) = self.scratch.device_named(&report.name) else { continue };
             let Some(kind) = self.catalog.kind(record.kind()).filter(|kind| kind.is_schedule()) else { continue };
-            // Skip values that do not fit the kind. An attribute that operators have redefined must not keep devices
-            // from getting their scheduled values.
+            // Skip status values that do not fit the attributes of the schedule's kind. Operators may have redefined
+            // such an attribute, and that must not keep devices from getting their scheduled values.
             let values = report.figures.chunks(1).filter_map(|value| values_of(kind, value, "reports", |_| true).ok());
             derived.extend(values.flatten().map(|(attribute, value)| (record.number(), attribute, value)));
         }

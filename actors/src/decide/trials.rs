@@ -1,5 +1,5 @@
-//! Handles what a service reports about its trial, and the end of a trial. `operations/trial.rs` checks what people may
-//! write.
+//! Stores the progress and the result of a trial, an experiment that measures what a service saves, and finishes the
+//! trial. `operations/trial.rs` checks what people may write.
 
 use kvarter_control::Value;
 use kvarter_control::kinds::trial::{RESULT, STATUS, Status};
@@ -11,8 +11,8 @@ use crate::message::{self, Failure};
 use crate::state::desired_values::DesiredValue;
 use crate::{Class, Kind, Priority, TwinRef, trials};
 
-/// The derived values that a step gives the record of a trial. A trial that was stopped in the meantime gets none, and
-/// so has no result.
+/// Validates the progress or result that a service reports for its trial (an experiment that measures its savings), and
+/// returns the values to store. Returns none if the trial was stopped in the meantime, so such a trial has no result.
 pub(super) fn reported(
     step: &message::StepService,
     record: TwinRef<'_>,
@@ -30,7 +30,7 @@ pub(super) fn reported(
 }
 
 impl Decider<'_> {
-    /// Finishes the trials whose result is among these derived values.
+    /// Sets a trial's status to finished if the values that its service has `reported` include the trial's result.
     pub(super) fn finish_trials(&mut self, reported: &[StepValue]) {
         for (number, ..) in reported.iter().filter(|(_, attribute, _)| attribute.to_message() == RESULT.key.number) {
             let Some((_, kind)) = self.device_with_kind(*number) else { continue };

@@ -46,9 +46,9 @@ pub(super) struct Tracker {
     pub(super) record: message::ScheduleContent,
     /// Whether the schedule's record is in this shard. Only that shard evaluates the conditions and writes reports.
     pub(super) is_own: bool,
-    /// The parsed schedule, or `None` if it was removed or is no longer valid for the catalog.
+    /// The parsed schedule, or `None` if it was removed or no longer fits the current device kinds.
     pub(super) schedule: Option<Schedule>,
-    /// Why the schedule is no longer valid for the catalog. Empty if it is valid.
+    /// Why the schedule no longer fits the current device kinds. Empty if it fits.
     misfit: String,
     watches: Vec<Watch>,
     /// The sum of the sensors' twin versions at the last evaluation, used to detect new readings.
@@ -127,8 +127,9 @@ impl Tracker {
         self.calendar_due = after(ctx.now, RENEWAL).min(self.switching.unwrap_or(NEVER));
     }
 
-    /// Evaluates the conditions, and returns `false` if some could not be evaluated. This also runs while the schedule
-    /// is paused or outside its time window, so that the states are correct when it resumes.
+    /// Evaluates the schedule's sensor conditions, such as `speed > 50`, and returns `false` if some could not be
+    /// evaluated. This also runs while the schedule is paused or outside its time window, so that the results are
+    /// current when it resumes.
     fn evaluate(&mut self, copies: &mut Copies, ctx: &PlanContext<'_>) -> bool {
         let mut is_known = true;
         for watch in &mut self.watches {
@@ -168,8 +169,8 @@ impl Tracker {
         self.due = self.calendar_due.min(renewal).min(evaluation);
     }
 
-    /// Returns the derived attributes for the schedule's record. `devices_here` is the number of devices that it
-    /// selects in this shard.
+    /// Returns the schedule's status, such as its state and its number of devices, as attributes for the twin that
+    /// stores the schedule. `devices_here` is the number of devices that the schedule selects in this shard.
     pub(super) fn report(&self, devices_here: usize) -> Vec<(&'static str, Value)> {
         let devices = self.devices_elsewhere.map(|elsewhere| devices_here + elsewhere);
         let mut values = vec![schedule::CONDITIONS.with(&self.record.conditions)];

@@ -25,8 +25,8 @@ use crate::service::trial::{DecidedPeriod, InstanceTrial};
 use crate::service::{ServiceContext, settings_hash, step};
 use crate::{DeviceNumber, setting};
 
-/// Between decisions, the required inputs of live devices are checked at this interval. They are not checked in a
-/// replay.
+/// Between two decisions of a service, the readings that it needs to control its devices are checked for faults at this
+/// interval. They are not checked while the service replays old readings.
 const GUARD_INTERVAL: Duration = Duration::from_secs(10);
 
 /// A service whose period is at most this long applies new settings in its next period, instead of deciding again at
@@ -49,7 +49,7 @@ struct Pending {
 }
 
 impl Pending {
-    /// Adds derived values. A new value replaces a pending value of the same attribute.
+    /// Adds values that the service has computed for twins. A new value replaces a pending value of the same attribute.
     fn add_derived(&mut self, derived: BTreeMap<String, Vec<(&'static str, Value)>>) {
         for (twin, values) in derived {
             let pending = self.derived.entry(twin).or_default();
@@ -66,7 +66,8 @@ pub(super) struct Instance {
     pub(super) controller: Box<dyn Controller>,
     members: Arc<Members>,
     time: EventTime,
-    /// Time of the newest imported reading since this instance was created. Derived values get at least this timestamp.
+    /// Time of the newest reading imported since this instance was created. The values that the service computes are
+    /// never dated earlier than this.
     imported: Option<Time>,
     /// Whether imported readings were processed since the last call of [`Self::finish_import`].
     is_importing: bool,
@@ -108,8 +109,8 @@ impl Instance {
         batch.events.iter().any(|(_, event)| matches!(event, Event::Observed { observed, .. } if is_new(*observed)))
     }
 
-    /// Processes a batch, and then lets the service decide for the current period without waiting for that period to
-    /// end.
+    /// Passes a batch of events, such as readings, to the service. Then lets the service decide for the current control
+    /// period, without waiting for that period to end.
     pub(super) fn process(&mut self, batch: Batch, ctx: ServiceContext<'_>, now: Timestamp) {
         self.members = batch.members;
         for (index, event) in batch.events {
@@ -146,8 +147,8 @@ impl Instance {
         }
         self.guarded_at = clock;
         let decisions = self.run(ctx, now, Duration::ZERO, |controller, ctx| controller.release_faulty(ctx));
-        // A service that controls no device yet has nothing to hand back, but its failed input is still reported at
-        // once.
+        // Commit the first problem with an input at once, even if no desired value changes because the service controls
+        // no device yet.
         let has_first_problem = !decisions.problems.is_empty() && !self.problems.has_standing();
         if has_first_problem || !decisions.desired.is_empty() {
             self.problems.add_standing(&decisions.problems);
@@ -295,7 +296,8 @@ impl Instance {
     fn add_decisions(&mut self, decisions: Decisions) {
         self.problems.set_standing(&decisions.problems);
         self.problems.add_standing(&self.trial.problems(&decisions));
-        // The new decisions replace those of earlier periods that have not been committed yet.
+        // Desired values and records from earlier decisions that have not been committed yet are outdated, so replace
+        // them.
         self.pending.desired = decisions.desired;
         self.pending.records = decisions.records;
         self.pending.add_derived(decisions.derived);

@@ -160,8 +160,8 @@ impl Leading {
             let (view, catalog) = (self.ctx.handle.view::<ShardState>(), self.ctx.city.catalog.borrow().clone());
             let at = Instant::now();
             if !self.is_acting {
-                // Do not carry the shard's time over until the leadership's first entry is applied, since that entry
-                // may turn the time back.
+                // The shard's clock normally never runs backwards, but a new leader's first log entry may turn it back.
+                // So forget earlier clock readings until that entry is applied.
                 self.time = ShardTime::default();
             }
             let calendar = self.ctx.city.cluster.calendar();

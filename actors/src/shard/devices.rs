@@ -42,8 +42,8 @@ pub(crate) struct Devices {
     by_actor: HashMap<ActorId, DeviceNumber>,
     outbox: Outbox,
     spans: DeviceSpans,
-    /// The epoch of this leadership. It is not read from the shard's state, which may show a later leader's epoch
-    /// before this node knows that it is deposed.
+    /// The number of this leadership, which is the fencing token for deliveries to devices. It is not read from the
+    /// shard's state, which may show a later leader's number before this node knows that it is deposed.
     epoch: Epoch,
     /// Failures of actors in this leadership, and the reason for the last one.
     failures: u64,
@@ -90,8 +90,8 @@ impl Devices {
         self.touch_if_present(device);
     }
 
-    /// Reports an ended command to the node's observer. Returns the command's state, or `None` if the device has been
-    /// retired.
+    /// Passes the final state and the duration of an ended command to the callback set with `City::observe_commands`.
+    /// Returns that state, or `None` if the device or the command is no longer known.
     fn measure_command(&self, device: DeviceNumber, id: &str) -> Option<CommandState> {
         let view = self.ctx.handle.view::<ShardState>();
         let twin = view.state.device(device)?;

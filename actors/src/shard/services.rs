@@ -17,7 +17,7 @@ use crate::shard::{ShardContext, ShardMessage};
 use crate::supervision::{ActorStatus, Restarts};
 use crate::version::PRIORITY_ARRAYS_VERSION;
 
-/// Publishes the address of the feed reader to the city-wide services.
+/// Gives the city-wide services the address of the actor that reads the log for them.
 type ReaderAddress = watch::Sender<Option<ActorRef<SendBatch>>>;
 
 enum Job {
@@ -38,8 +38,8 @@ pub(crate) struct Services {
     ctx: Arc<ShardContext>,
     shard: ActorRef<ShardMessage>,
     city_reader: ReaderAddress,
-    /// One slot per job, including jobs that run on other shards, since a new cluster version may move them here. The
-    /// reader for district services comes last.
+    /// One entry for each actor that a shard can run. This includes actors that run on other shards, since a new
+    /// cluster version may move them here. The actor that reads the log for district services comes last.
     slots: Vec<Slot>,
 }
 
@@ -100,13 +100,15 @@ impl Services {
         self.note_scheduler(None);
     }
 
-    /// Adds these actors and their children to the shard's `status`, and answers with it.
+    /// Adds the statuses of the services, the scheduler and the log readers to the shard's `status`, and sends the
+    /// result to `reply`.
     pub(crate) fn inspect(&self, mut status: ActorStatus, reply: oneshot::Sender<ActorStatus>) {
         let meta = self.ctx.city.cluster.meta();
         let here = self.slots.iter().filter(|slot| slot.runs_on(self.ctx.handle.id(), &meta));
         let catalog = self.ctx.city.catalog.borrow().clone();
         status.children.extend(program_statuses(&self.ctx.handle.view::<ShardState>().state, &catalog, self.ctx.now()));
-        // The district reader's status must come last, since the reader adds its children to the last entry.
+        // The last entry must be the actor that reads the log for district services, since that actor appends its
+        // children's statuses to the last entry.
         status.children.extend(here.map(|slot| slot.restarts.status(slot.name(), slot.actor.is_some())));
         // Send errors are ignored. Without an answer, the caller reports that the shard's actors do not answer.
         match self.slots.last().and_then(|slot| slot.actor.as_ref()) {

@@ -105,24 +105,26 @@ impl message::CommandRecord {
 
 #[derive(Clone, Default)]
 pub(crate) struct CommandsPage {
-    /// The commands and receipts in the order in which they were issued.
+    /// The open and the ended commands, in the order in which they were issued.
     commands: Vec<Arc<message::CommandRecord>>,
-    /// Earliest due time on the page; derived.
+    /// The earliest time at which a command on this page expires or is deleted. It is computed from `commands`.
     due_us: Option<i64>,
 }
 
 impl CommandsPage {
-    /// The earliest time at which the sweep has work in this page.
+    /// The earliest time at which an open command on this page expires, or the record of an ended one is deleted.
     pub(crate) fn due_us(&self) -> Option<i64> {
         self.due_us
     }
 
-    /// Commands and receipts of the device in `slot`, in the order in which they were issued.
+    /// The open and the ended commands of the device at index `slot` of this page, in the order in which they were
+    /// issued.
     pub(crate) fn of(&self, slot: usize) -> impl Iterator<Item = &message::CommandRecord> {
         self.commands.iter().map(AsRef::as_ref).filter(move |command| command.slot as usize == slot)
     }
 
-    /// All commands of the page that are due.
+    /// The open commands whose deadline has passed at `now_us`, and the ended ones whose retention is over at
+    /// `confirmed_us`. Deletion cannot be undone, so it uses a time that several nodes' clocks have confirmed.
     pub(crate) fn due(&self, now_us: i64, confirmed_us: i64) -> impl Iterator<Item = &message::CommandRecord> {
         self.commands
             .iter()

@@ -76,7 +76,8 @@ pub struct DesiredValue {
 }
 
 impl DesiredValue {
-    /// Creates an exact value with no holder and no end time.
+    /// Creates a desired value that is an exact target rather than a minimum or maximum. It has no end time, and does
+    /// not name who set it.
     pub(crate) fn new(attribute: AttributeNumber, priority: Priority, value: Value) -> Self {
         Self {
             bound: Bound::Exact,
@@ -140,8 +141,8 @@ impl DesiredValue {
         self.until_us.is_some_and(|until_us| until_us <= now_us)
     }
 
-    /// If a person set this value and it has expired, returns the record that the twin keeps of it in case the clock
-    /// was wrong.
+    /// If a person set this value and it has expired, returns a record of that expiry. The twin keeps the record in
+    /// case the clock turns out to have been ahead.
     pub(crate) fn expired(&self, now_us: i64) -> Option<message::ExpiredHold> {
         (self.is_order() && self.is_over(now_us)).then_some(message::ExpiredHold {
             attribute: self.attribute.to_message(),
@@ -180,7 +181,7 @@ impl DesiredValue {
         is_of_person && self.bound == Bound::Exact && self.until_us.is_none()
     }
 
-    /// The value's slot among the device's desired values.
+    /// The key under which the device stores this value. A new value with the same key replaces it.
     pub(crate) fn place(&self) -> Place {
         let (attribute, bound, priority) = (self.attribute, self.bound, self.priority);
         Place { attribute, bound, priority, holder: (bound != Bound::Exact).then(|| self.holder.clone()) }
@@ -195,15 +196,15 @@ impl DesiredValue {
     }
 }
 
-/// The slot of a desired value, which is also its sort key. The exact values of an attribute sort before its bounds,
-/// and the one in force sorts first.
+/// The key under which a device stores a desired value, and by which its values are sorted. For each attribute, exact
+/// targets sort before minimums and maximums, and the target in force sorts first.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Place {
     pub(crate) attribute: AttributeNumber,
     bound: Bound,
     pub(crate) priority: Priority,
-    /// The holder, if the value is a bound. Each holder has its own slots for bounds, whereas exact values share
-    /// theirs.
+    /// Who set the value, if it is a minimum or maximum, so that several callers can each have their own. `None` for an
+    /// exact target, of which there is only one per attribute and priority.
     holder: Option<Holder>,
 }
 
@@ -222,7 +223,7 @@ impl Place {
         })
     }
 
-    /// Encodes the slot as a message without a value. The default priority is written as 0, as it was before there were
+    /// Encodes this key as a message without a value. The default priority is written as 0, as it was before there were
     /// other priorities.
     pub(crate) fn to_message(&self) -> message::DesiredAttribute {
         message::DesiredAttribute {
@@ -234,13 +235,14 @@ impl Place {
         }
     }
 
-    /// Whether this is the exact slot of the default priority, whose end is logged in an older format.
+    /// Whether this is the key of an exact target (not a minimum or maximum) at the default priority. The log records
+    /// the end of such a value in an older format.
     pub(crate) fn is_default(&self) -> bool {
         self.bound == Bound::Exact && self.priority == Priority::Default
     }
 }
 
-/// A device's desired values, sorted by slot. The list is cheap to clone, and takes one pointer in each twin.
+/// A device's desired values, sorted by `Place`. The list is cheap to clone, and takes one pointer in each twin.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct DesiredValues(Option<Arc<Vec<DesiredValue>>>);
 
@@ -266,15 +268,16 @@ impl DesiredValues {
         exact.filter(move |desired| last.replace(desired.attribute) != Some(desired.attribute))
     }
 
-    /// The requested values of an attribute, highest priority first: its exact values without limited values and
-    /// properties.
+    /// The target values that were requested for an attribute, highest priority first. This leaves out minimums and
+    /// maximums, the values that the shard computes to enforce limits, and properties (which only describe the asset).
     pub(crate) fn wanted(&self, attribute: AttributeNumber) -> impl Iterator<Item = &DesiredValue> {
         let exact =
             self.all().iter().filter(move |desired| desired.attribute == attribute && desired.bound == Bound::Exact);
         exact.filter(|desired| desired.priority != Priority::Limit && !desired.is_property)
     }
 
-    /// Whether there are properties, and nothing else.
+    /// Whether the list is not empty and has only properties: values that describe the asset and are not sent to the
+    /// device.
     pub(super) fn has_only_properties(&self) -> bool {
         self.0.is_some() && self.all().iter().all(|desired| desired.is_property)
     }
@@ -290,7 +293,7 @@ impl DesiredValues {
         self.all().iter().filter_map(|desired| desired.until_us).min()
     }
 
-    /// Adds a desired value, replacing any value in the same slot.
+    /// Adds a desired value, replacing any value with the same key (`Place`).
     pub(crate) fn put(&mut self, desired: DesiredValue) {
         let found = self.find(&desired.place());
         let desired_values = Arc::make_mut(self.0.get_or_insert_default());

@@ -10,10 +10,11 @@ use crate::{AttributeNumber, Catalog, Kind};
 /// A twin's peers are the twins of its kind within this many pages of its own, which were registered at about the same
 /// time.
 const PEER_PAGES: u32 = 4;
-/// A straggler is a peer that has no learned interval yet. If there are more than this many, they are probably a slower
-/// model and not broken, so the peers' interval is not used.
+/// A twin whose reporting interval has not been learned yet can borrow that of similar twins (its peers). It does not
+/// if more than this many peers also lack an interval, since those are probably a slower model and not broken.
 const STRAGGLERS_MAX: u32 = 3;
-/// The peers' interval is also not used if more than a tenth of the peers have no learned interval.
+/// A twin does not borrow the reporting interval of similar twins (its peers) if more than a tenth of them have no
+/// learned interval.
 const PEERS_PER_STRAGGLER: u32 = 9;
 
 impl TwinRef<'_> {
@@ -42,7 +43,7 @@ impl TwinRef<'_> {
         Some(expectation)
     }
 
-    /// When the shard received the twin's newest sign of life, or zero if that is not known.
+    /// When the shard received the latest reading that shows the device to be working, or zero if that is not known.
     pub(crate) fn last_arrival_us(self) -> i64 {
         let (number, slot) = page::place(self.number.0, recent::PER_PAGE);
         self.state.recent.page(number).map_or(0, |page| page.cadence(slot).arrived_us())
@@ -72,7 +73,8 @@ impl TwinRef<'_> {
 }
 
 impl ShardState {
-    /// A hash of what [`TwinRef::expectation`] depends on, besides the twin, its peers and the kinds.
+    /// A hash that changes when the expected reporting intervals may change without any change to twins or kinds. It
+    /// covers the names of the shard's services, and whether the cluster version learns intervals.
     pub(crate) fn expectations_hash(&self, catalog: &Catalog) -> u64 {
         let seed = u64::from(catalog.knows(INTERVALS_VERSION));
         self.services().fold(seed, |hash, service| xxh3_64_with_seed(service.name.as_bytes(), hash))

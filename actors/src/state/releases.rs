@@ -50,7 +50,7 @@ impl<T: OfAttribute> ByAttribute<T> {
 }
 
 impl ExpiredHolds {
-    /// The desired values that turned out to have expired too early, because the shard's time was ahead.
+    /// The desired values that turned out to have expired too early, because the shard's clock was ahead.
     pub(crate) fn early(&self) -> impl Iterator<Item = &ExpiredHold> {
         self.all().iter().filter(|hold| hold.found_early_us != 0)
     }

@@ -13,7 +13,7 @@ use crate::{ConnectionNumber, DeviceNumber, StreamId, message};
 
 const PAGES: u64 = 64;
 
-/// The page of a stream.
+/// The number of the page of the shard's state in which a gateway stream is stored.
 pub(crate) fn page_of(stream: StreamId) -> u32 {
     (xxh3_64(&stream.0.to_be_bytes()) % PAGES) as u32
 }

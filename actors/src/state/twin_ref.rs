@@ -60,13 +60,14 @@ impl<'a> TwinRef<'a> {
         self.twin.identity.sensor()
     }
 
-    /// The sensor id that a sensor exchange has set, or else the one in the device's DevEUI label.
+    /// The sensor id that was given when the device's sensor was replaced, or else the device's LoRaWAN DevEUI label.
     pub(crate) fn stated_sensor_id(self) -> Option<&'a str> {
         let exchanged = self.sensor().map(|sensor| &sensor.id).filter(|id| !id.is_empty());
         exchanged.or_else(|| self.labels().get(DEV_EUI_LABEL)).map(String::as_str)
     }
 
-    /// The id under which the device's sensor reports: the stated id, or else the last part of the device's first name.
+    /// The id under which the device's sensor reports. If none was given explicitly, it is the `{device}` part of the
+    /// name that the device had before any renaming.
     pub(crate) fn sensor_id(self) -> &'a str {
         let first_name = || self.former_names().first().map_or(self.name(), |former| former.name.as_str());
         self.stated_sensor_id().unwrap_or_else(|| last_part(first_name()))
@@ -123,7 +124,7 @@ impl<'a> TwinRef<'a> {
         self.state.version(self.number)
     }
 
-    /// Reported attributes by number.
+    /// The values that the device has reported, sorted by attribute number.
     pub fn reported(self) -> impl Iterator<Item = ReportedValue<'a>> {
         let (number, slot) = page::place(self.number.0, recent::PER_PAGE);
         self.state.recent.page(number).into_iter().flat_map(move |page| page.all_reported(slot))
@@ -134,8 +135,8 @@ impl<'a> TwinRef<'a> {
         self.state.recent.page(number)?.reported(slot, attribute)
     }
 
-    /// When a device last made an observation of its own, or when a service took its last step. `None` if that never
-    /// happened.
+    /// For a device, the time of its latest measurement; values that services compute for it normally do not count. For
+    /// a service, this also includes its last commit of decisions. `None` if there is no such time.
     pub(crate) fn last_sign_of_life_us(self, kind: &Kind) -> Option<i64> {
         let is_sign = |reported: &ReportedValue<'_>| {
             kind.attribute(reported.attribute).is_some_and(|attribute| kind.is_sign_of_life(attribute))
@@ -147,22 +148,24 @@ impl<'a> TwinRef<'a> {
         observed_us.max(self.state.service(self.name()).map(|service| service.stepped_us))
     }
 
-    /// Whether the twin has reported properties and nothing else. Its gateway has then only described it, and need not
-    /// stay connected.
+    /// Whether the twin has reported only properties, which describe the asset, and no measurements. Its gateway then
+    /// need not stay connected.
     pub(crate) fn has_reported_only_properties(self, kind: &Kind) -> bool {
         let attributes = self.reported().filter_map(|reported| kind.attribute(reported.attribute));
         let mut own = attributes.filter(|attribute| !attribute.derived).peekable();
         own.peek().is_some() && own.all(|attribute| attribute.property)
     }
 
-    /// The current value of an attribute. For a property, a person's value wins over the reported one.
+    /// The current value of an attribute, normally the reported one. For a property (which describes the asset) or an
+    /// attribute of a data record, a value that was set through a request takes precedence.
     pub fn value(self, attribute: &Attribute) -> Option<TwinValue<'a>> {
         let is_stated = attribute.property || self.twin.identity.class == Class::Record;
         let stated = if is_stated { self.in_force(attribute.number) } else { None };
         stated.map(TwinValue::from).or_else(|| Some(self.reported_attribute(attribute.number)?.value))
     }
 
-    /// The desired value in force for `attribute`, or the stated value if it is a property.
+    /// The desired value in force for `attribute`. For a property, which only describes the asset, this is the value
+    /// that was set.
     pub(crate) fn in_force(self, attribute: AttributeNumber) -> Option<&'a Value> {
         Some(&self.twin.desired_values.in_force().find(|desired| desired.attribute == attribute)?.value)
     }
@@ -179,7 +182,8 @@ impl<'a> TwinRef<'a> {
         Some(resolve(self.stated_or_label(attribute, name)?, self.name()))
     }
 
-    /// Like `target`, for a reference attribute that the caller has already looked up.
+    /// The full name `{district}/{device}` of the twin that the reference `attribute` points to. If the attribute has
+    /// no value, a label with its name is used.
     pub(crate) fn target_of(self, attribute: &Attribute) -> Option<String> {
         Some(resolve(self.stated_or_label(Some(attribute), &attribute.name)?, self.name()))
     }
@@ -190,7 +194,8 @@ impl<'a> TwinRef<'a> {
         attributes.filter_map(move |attribute| Some((attribute, self.target_of(attribute)?)))
     }
 
-    /// All desired values and properties, sorted by attribute. For each attribute, the value in force comes first.
+    /// All desired values, including those that only describe the asset (properties), sorted by attribute. For each
+    /// attribute, the value in force comes first.
     pub fn desired_values(self) -> &'a [DesiredValue] {
         self.twin.desired_values.all()
     }
@@ -266,7 +271,8 @@ impl<'a> TwinRef<'a> {
         self.has_work_if(|desired| self.reports(desired))
     }
 
-    /// Like `has_work`, with `is_met` deciding whether the device reports a desired value.
+    /// Whether a new connection or a new leader has to deliver something to the device. `is_met` decides whether the
+    /// device already reports a desired value.
     pub(crate) fn has_work_if(self, is_met: impl Fn(&DesiredValue) -> bool) -> bool {
         self.open_commands().next().is_some()
             || self.awaits_confirmation()

@@ -23,8 +23,8 @@ impl Node {
         Self { state, at, true_s: BEGIN_S + off_s }
     }
 
-    /// Runs for `seconds` with clocks that are off by `errors_s`. Returns the final errors of the cluster's time and of
-    /// the confirmed time, in seconds.
+    /// Runs for `seconds` while the nodes' clocks are off by `errors_s`. Returns how far two times then are from the
+    /// true time, in seconds: the cluster's time, and the confirmed time up to which data may be deleted.
     fn run(&mut self, seconds: i64, errors_s: &[i64]) -> (i64, i64) {
         let step_s = if seconds >= HOUR_S { 60 } else { 1 };
         (0..seconds / step_s).for_each(|_| self.step(step_s, errors_s));

@@ -18,7 +18,7 @@ use super::{Cluster, Core, upkeep};
 use crate::{LogIndex, NodeId, ShardHandle, ShardId};
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
-/// Work counts as stalled once it has missed this many checks in a row.
+/// A watched task counts as stalled once it has shown no progress for this many checks in a row.
 const STALL_CHECKS: u32 = 15;
 /// After a stall, a node waits this long before it leads again. Otherwise a node that stalls often would take its
 /// leaderships back each time.
@@ -88,8 +88,8 @@ impl Cluster {
         self.core.pulses.add(work)
     }
 
-    /// Whether `node` makes no progress, as last reported. For this node, it is also true for a moment after the process
-    /// was suspended, and never after [`Self::shutdown`].
+    /// Whether `node` has stalled, according to its last report. The local node also counts as stalled for a moment
+    /// after its process was suspended, but never after [`Self::shutdown`].
     pub fn is_stalled(&self, node: NodeId) -> bool {
         let Core { peers, pulses, stop, .. } = &**self.core;
         if node != self.node() {
@@ -143,8 +143,8 @@ async fn check(core: Arc<Core>) {
     }
 }
 
-/// A pulse for each group that has entries to apply, keyed by the group and its applied index. The pulse is dropped
-/// when that index rises, so it stalls only if the index does not.
+/// A watchdog for each Raft group that has entries to apply, keyed by the group and its applied index. It is dropped
+/// when that index rises, so it reports a stall only if the group stops applying entries.
 type Backlogs = BTreeMap<(ShardId, LogIndex), Pulse>;
 
 fn next_backlogs(core: &Core, mut before: Backlogs) -> Backlogs {

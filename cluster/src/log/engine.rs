@@ -20,8 +20,8 @@ pub(crate) struct Sizes {
 }
 
 impl Sizes {
-    /// Returns limits for a log that retains `bytes`. The total leaves a quarter of headroom, so that the engine asks
-    /// to purge only idle groups, whose old entries keep a file in use.
+    /// Returns file size limits for a log that retains `bytes`. The total is a quarter larger than that, so that
+    /// `raft-engine` asks to purge only idle Raft groups, whose old entries keep a file from being deleted.
     pub(crate) fn of_retention(bytes: u64) -> Self {
         Self { file: FILE_BYTES, all: bytes.max(2 * FILE_BYTES) * 5 / 4 }
     }

@@ -10,7 +10,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use crate::{Storage, StoredFile};
 
-/// Size of the mark: the round's number and its checksum, both little-endian.
+/// Size of the mark file. It holds the number of the last synced batch of writes and a checksum, both little-endian.
 const MARK_BYTES: usize = 16;
 
 pub(super) struct RoundMark(Box<dyn StoredFile>);
@@ -53,7 +53,7 @@ fn decode(bytes: [u8; MARK_BYTES]) -> Option<u64> {
     (xxh3_64(round).to_le_bytes() == sum).then(|| u64::from_le_bytes(*round))
 }
 
-/// Decodes `bytes` as the file of a round mark.
+/// Decodes `bytes` as the file that records the number of the last synced batch of writes.
 #[cfg(fuzzing)]
 pub(crate) fn fuzz(bytes: &[u8]) {
     if let Some(bytes) = bytes.first_chunk() {

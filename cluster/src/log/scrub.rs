@@ -15,8 +15,8 @@ use crate::Timestamp;
 use crate::ports::storage::in_place;
 
 const SCRUB_KEY: &[u8] = b"scrub";
-/// An argument that makes `raft-engine`'s `must_rewrite_append_queue` stop early. The call then only begins a new log
-/// file, and stores which groups were reset.
+/// An argument that makes `raft-engine`'s `must_rewrite_append_queue` stop early. The call then copies no entries. It
+/// only begins a new log file, and stores which Raft groups were reset.
 const ONLY_ROTATE: Option<u64> = Some(1);
 
 /// The record of the last scrub (the periodic removal of deleted data from the files), which the next scrub needs. It
@@ -25,7 +25,7 @@ const ONLY_ROTATE: Option<u64> = Some(1);
 pub(crate) struct Scrub {
     /// When the log was scrubbed.
     pub(crate) at: Timestamp,
-    /// Number of the log file that the scrub closed, or 0 if there is none.
+    /// Number of the log file that this scrub closed and the next one will delete, or 0 if there is none.
     pub(crate) closed: u64,
     /// When the checkpoint database was last copied to new files, to get rid of overwritten data.
     pub(crate) copied_at: Timestamp,
@@ -40,7 +40,8 @@ impl LogStore {
         Some(Scrub { at: time(at), closed: u64::from_le_bytes(*closed), copied_at: time(rest.first_chunk()?) })
     }
 
-    /// Stores the record of a scrub. It is durable on return.
+    /// Stores the record of the last scrub (the periodic removal of deleted data from the files). It is durable on
+    /// return.
     pub(crate) async fn store_scrub(&self, scrub: Scrub) -> io::Result<()> {
         let value = [scrub.at.0.to_le_bytes(), scrub.closed.to_le_bytes(), scrub.copied_at.0.to_le_bytes()].concat();
         let (done, durable) = oneshot::channel();

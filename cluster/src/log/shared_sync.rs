@@ -11,8 +11,8 @@ use parking_lot::{Condvar, Mutex};
 use tokio::sync::Notify;
 use tokio::time::{Instant, timeout};
 
-/// A write waits for at most the tick's period divided by this. The timers of different leaders differ by a millisecond
-/// or two.
+/// Leaders propose entries on a periodic timer (the tick), but their timers differ by a millisecond or two. To share a
+/// sync with the other entries of its tick, a write waits for at most the tick's period divided by this.
 const WAIT_PART: u32 = 8;
 
 /// An entry that was proposed on the application's periodic tick.
@@ -41,8 +41,8 @@ struct Arrivals {
 }
 
 impl Arrivals {
-    /// Records an operation, and decides whether the batch keeps waiting. `entry` is `None` for an operation that must
-    /// not wait.
+    /// Notes that a log operation has arrived, and decides whether the next batch of writes keeps waiting for other
+    /// Raft groups. `entry` is `None` for an operation that must be written at once.
     fn add(&mut self, entry: Option<TickEntry>, now: Instant) {
         let Some(TickEntry { group, period }) = entry else {
             self.round = Round::Ready;
@@ -65,8 +65,8 @@ pub(super) struct SharedSync {
 }
 
 impl SharedSync {
-    /// Records an operation, which `enqueue` passes to the flusher. `entry` is `None` for an operation that must not
-    /// wait.
+    /// Notes that a log operation has arrived, and calls `enqueue` to queue it for writing. `entry` is `None` for an
+    /// operation that must be written at once.
     pub(super) fn add(&self, entry: Option<TickEntry>, enqueue: impl FnOnce()) {
         let mut arrivals = self.arrivals.lock();
         arrivals.add(entry, Instant::now());
@@ -88,7 +88,7 @@ impl SharedSync {
         }
     }
 
-    /// Like [`Self::wait_blocking`], for a task.
+    /// Waits asynchronously until the next batch of writes is ready, or has waited long enough.
     pub(super) async fn wait(&self) {
         let ready = self.task_ready.notified();
         let round = self.arrivals.lock().round;

@@ -35,7 +35,8 @@ impl Peers {
         request
     }
 
-    /// The node that sent `request`, after certificate, disk, cluster and receiver were checked.
+    /// Returns the node that sent `request`, after checking its certificate, its disk id and its cluster id, and that
+    /// the request is addressed to this node.
     pub(crate) fn authenticate<M>(&self, request: &Request<M>) -> Result<NodeId, Status> {
         let text = |key: &str| request.metadata().get(key).and_then(|value| value.to_str().ok());
         let number = |key: &str| {
@@ -61,7 +62,8 @@ impl Peers {
             let reason = format!("{from} belongs to cluster {theirs}, this node to {ours}");
             return Err(self.standing.called_by_stranger(from, reason));
         }
-        // Checked after the cluster: a node of another cluster may have the same id as one that was removed here.
+        // This check must follow that of the cluster id: a node of another cluster may have the same id as one that was
+        // removed here.
         if self.is_removed(from) {
             return Err(removed_status(from));
         }
@@ -72,7 +74,7 @@ impl Peers {
             let reason = format!("{from} returned with another disk: it must join under a new id");
             return Err(Refusal::Stranger.status(reason));
         }
-        // Older programs send no incarnation.
+        // An incarnation identifies one start of a node's process. It is optional, since older releases send none.
         let incarnation =
             |key: &str| text(key).map(str::parse::<Incarnation>).transpose().map_err(|it| refused(it.to_string()));
         if let Some(latest) = incarnation("kvarter-to-life")?

@@ -234,8 +234,8 @@ impl NetStreamAppend<Types> for PeerLink {
     }
 }
 
-/// Polls `requests` in a separate task. Otherwise a congested connection could stop polling them in the middle of a log
-/// read, which the Raft library waits for.
+/// Polls `requests` in a separate task. Producing a request reads the log, and the Raft library waits for that read. If
+/// the connection polled the stream itself, congestion could leave such a read unfinished.
 ///
 /// When the requests end, `sent` is incremented once more. The answer stream then looks as if an answer were missing,
 /// so it times out if the peer never closes it, and the library does not wait for ever.

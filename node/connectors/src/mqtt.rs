@@ -1,8 +1,9 @@
 //! The MQTT connector: a client of the operator's MQTT broker, with a persistent session.
 //!
 //! `packet.rs` has the wire format of MQTT 3.1.1 and 5, `broker.rs` opens a connection, and `session.rs` runs it.
-//! `orders.rs` publishes the messages that `outbox.rs` keeps for devices. `succession.rs` handles the time in which the
-//! lease is in doubt. `client.rs` is a plain client for simulated devices.
+//! `orders.rs` publishes the messages that `outbox.rs` keeps for devices. `succession.rs` detects whether another
+//! instance of the connector has taken over while the cluster is unreachable. `client.rs` is a plain client for
+//! simulated devices.
 
 mod broker;
 mod client;

@@ -52,9 +52,11 @@ impl Audit {
         Self { log, cluster }
     }
 
-    /// Adds `entry` with the current time and this node's id, without waiting for the disk. Repeated refusals and
-    /// denials get no entries of their own but are counted, as are most calls of a fault drill. The entry must name
-    /// people by pseudonym, and contain no secret.
+    /// Adds `entry` with the current time and this node's id, without waiting for the disk. The entry must name people
+    /// by pseudonym, and contain no secret.
+    ///
+    /// Calls that are repeatedly refused or denied are only counted, and get no entries of their own. So are most calls
+    /// made by a fault-injection drill.
     pub(crate) fn record(&self, entry: Entry) {
         self.log.record(Entry { node: self.cluster.node().0, ..entry });
     }

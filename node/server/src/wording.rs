@@ -27,10 +27,10 @@ pub(crate) struct Wording {
     pub(crate) languages: Languages,
 }
 
-/// A twin's reason as the API returns it, with its sentences in each language.
+/// The explanation of why a twin has its current values, as the API returns it, with sentences in each language.
 #[derive(Debug, Default)]
 pub(crate) struct Worded {
-    /// The reason code to return instead of the stored reason, if that no longer applies.
+    /// A code that replaces the reason which the service stored for its decision, if that decision no longer applies.
     pub(crate) reason: Option<String>,
     pub(crate) sentences: Title,
     /// The sentences for the service's own decision, if another value currently overrides it.
@@ -38,7 +38,8 @@ pub(crate) struct Worded {
 }
 
 impl Wording {
-    /// Explains why a twin has the values that are in force now. Returns `None` if the twin has no stored reason.
+    /// Explains why a twin has the values that are in force now. Returns `None` if no service has stored a reason for a
+    /// decision about the twin.
     pub(crate) fn explain(&self, twin: &message::Twin, catalog: &Catalog) -> Option<Worded> {
         let Explained { kind, reason, observed_us, standing, holdings } = self.explainer.explain(twin, catalog)?;
         let decided = self.sentences(&reason, observed_us, catalog);
@@ -83,7 +84,8 @@ impl Wording {
         joined(&holdings.iter().map(|holding| self.holding(holding, kind, catalog)).collect::<Vec<_>>())
     }
 
-    /// Returns the sentence for `reason` in each language. Empty if no kind has a template for that reason.
+    /// Returns the sentence that explains a service's decision, in each language. Empty if the service's kind defines
+    /// no text for the code of `reason`.
     pub(crate) fn sentences(&self, reason: &StoredReason<'_>, observed_us: i64, catalog: &Catalog) -> Title {
         let Some(service) = catalog.kind(reason.service) else { return Title::new() };
         if reason.is_release() {
@@ -113,8 +115,8 @@ impl Wording {
     }
 
     /// Describes a service's baseline, the control method against which its savings are measured, as a noun phrase in
-    /// each language. If `stored` has no template, for example because it is empty, the kind's default baseline is
-    /// described.
+    /// each language. `stored` holds a code for the baseline. If it is empty or no text is defined for it, the kind's
+    /// default baseline is described.
     pub(crate) fn baseline(&self, stored: &str, kind: &Kind, catalog: &Catalog) -> Title {
         // A baseline applies for many days, so any time in its text needs a date. Passing 0 as the observation time
         // ensures that, because dates are left out only on the day of observation.
@@ -126,7 +128,7 @@ impl Wording {
         })
     }
 
-    /// Formats `time` for a sentence. The date is left out if it is the day on which the reason was observed.
+    /// Formats `time` for a sentence. The date is left out if `time` is on the same local day as `observed_us`.
     fn time(&self, time: Timestamp, observed_us: i64, language: Language) -> String {
         let zone = &self.explainer.time_zone;
         let local = zone.to_datetime(time);

@@ -1,5 +1,5 @@
-//! Properties over random histories: one batch of n requests equals n batches of one; a restored state behaves like the
-//! original; receipts never go back; counters are correct.
+//! Property tests over random sequences of requests: one batch of n requests equals n batches of one; a restored state
+//! behaves like the original; a command never returns to an earlier state; counters are correct.
 
 use std::collections::BTreeMap;
 
@@ -173,7 +173,8 @@ fn run(decider: &mut Decider<'_>, act: &Act) -> String {
     }
 }
 
-/// A shard whose entries all have the index 1 and continuous ordinals, so that positions do not depend on batches.
+/// A test shard that applies all changes as if they were in log entry 1, numbered consecutively. A change's log
+/// position therefore does not depend on how the requests were batched.
 struct History {
     shard: Shard,
     ordinal: u32,
@@ -196,7 +197,8 @@ impl History {
     fn batch(&mut self, acts: &[Act]) {
         let mut decider = Decider::new(&self.shard.state, &self.shard.catalog, &self.shard.limits, self.shard.now);
         self.answers.extend(acts.iter().map(|act| run(&mut decider, act)));
-        // Record the facts before `finish` joins their readings, which depends on the batching.
+        // Copy the state changes (facts) now, because `finish` merges those with readings in a way that depends on the
+        // batching.
         self.facts.extend(decider.facts.iter().cloned());
         let entry = decider.finish();
         if !entry.facts.is_empty() {

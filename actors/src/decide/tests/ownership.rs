@@ -1,4 +1,4 @@
-//! Attributes that only a program writes. The caller is an admin.
+//! Tests of the attributes that only one component of Kvarter may write, so that even an admin is refused.
 
 use super::rounds::{record, setting};
 use super::*;

@@ -1,4 +1,4 @@
-//! The answers to reads of a view.
+//! Tests of the replies to requests that read a shard's state.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,5 @@
-//! Tests that twins read in place look the same to a service as the copies that a list request returns.
+//! Tests that a service sees the same twins whether it reads them directly from a shard's state or gets copies from a
+//! list request.
 
 use kvarter_access::Rights;
 use kvarter_control::{TwinId, Twins, ValueRef};

@@ -1,4 +1,5 @@
-//! Tests whole trials with the router, a service instance and a shard's real code to decide and apply.
+//! Tests whole trials (experiments that measure what a service saves), using the real code of a service instance and a
+//! shard.
 
 use jiff::tz::TimeZone;
 use kvarter_cluster::Timestamp;
@@ -17,7 +18,7 @@ use crate::service::test_harness::{SERVICE, TestShard};
 
 const RECORD: &str = "a/trial-lighting-1";
 
-/// The hours at which the trial begins and ends. It starts at the first noon, and has twelve blocks of one day.
+/// The hours at which the trial begins and ends. It starts at the first noon and lasts twelve days.
 const BEGIN_H: i64 = 12;
 const END_H: i64 = BEGIN_H + 12 * 24;
 

@@ -15,7 +15,7 @@ const SHARED_TEXT_BYTES: usize = 32;
 /// How many of a page's texts are searched for an equal one: four per device. This bounds the time to store a reading.
 const SEARCHED_TEXTS: usize = 4 * SLOTS;
 
-/// Number of bits for a value's quality, which is at most 3. The other six bits of the byte hold the sensor's
+/// Number of bits for a value's quality code, which is at most 3. The other six bits of `pace_and_quality` hold a
 /// `SensorPace`.
 const QUALITY_BITS: u8 = 2;
 const QUALITY_MASK: u8 = (1 << QUALITY_BITS) - 1;
@@ -33,7 +33,7 @@ enum Form {
 #[repr(Rust, packed(4))]
 struct Row {
     observed_us: i64,
-    /// The value, or the index of its text.
+    /// The bits of the value or, for a text, its index in `ValueColumns::texts`.
     bits: u64,
     attribute: AttributeNumber,
     form: Form,
@@ -48,13 +48,15 @@ impl Row {
 
 #[derive(Clone, Default)]
 pub(super) struct ValueColumns {
-    /// The values, sorted by slot and attribute.
+    /// The values, sorted by their device's index in the page (its slot), and then by attribute.
     rows: Vec<Row>,
-    /// Where the rows of each slot begin, and where the last ones end. A slot has at most 4,095 attributes.
+    /// For each device of the page, the index in `rows` at which its values begin, followed by the end of the last
+    /// device's values. A device has at most 4,095 attributes.
     borders: [u16; SLOTS + 1],
     /// One element for each row whose value is a text.
     texts: Vec<Arc<str>>,
-    /// One element for each row. The vector stays empty as long as all of them would be 0.
+    /// For each row, how many seconds its value has been unchanged, which is used to detect frozen sensors. The vector
+    /// stays empty as long as all elements would be 0.
     unchanged_s: Vec<u32>,
 }
 
@@ -67,7 +69,7 @@ impl ValueColumns {
         self.rows.len()
     }
 
-    /// The indexes of the rows of a slot.
+    /// The range of `rows` that holds the values of the device at index `slot` of the page.
     #[inline]
     pub(super) fn range(&self, slot: usize) -> Range<usize> {
         self.borders[slot].into()..self.borders[slot + 1].into()
@@ -98,7 +100,8 @@ impl ValueColumns {
         ReportedValue { quality, attribute, unchanged_s, pace, observed_us, value: TwinValue(value) }
     }
 
-    /// Stores a value at the result of [`Self::find`].
+    /// Replaces or inserts a reported value of the device at index `slot`. `found` is what [`Self::find`] returned for
+    /// its attribute.
     pub(super) fn put(&mut self, slot: usize, found: Result<usize, usize>, reported: ReportedValue<'_>) {
         let ReportedValue { quality, attribute, unchanged_s, pace, observed_us, value } = reported;
         let old_text = found.ok().and_then(|index| self.rows[index].text_index());
@@ -136,7 +139,7 @@ impl ValueColumns {
         }
     }
 
-    /// Deletes all values of a slot.
+    /// Deletes all values of the device at index `slot` of the page.
     pub(super) fn clear(&mut self, slot: usize) {
         let range = self.range(slot);
         for index in range.clone() {

@@ -225,8 +225,8 @@ impl Line {
         }
     }
 
-    /// Resolves the host and connects only to the IP addresses that passed the check, so the name cannot resolve to
-    /// something else in between.
+    /// Resolves the host once, and connects only to those of its IP addresses that are in the `allowed` networks. The
+    /// name therefore cannot resolve to another address between the check and the connection.
     async fn connect(&self) -> Result<TcpStream, LineError> {
         let addresses = lookup_host((self.endpoint.host.as_str(), self.endpoint.port)).await;
         let mut failure = None;
@@ -254,7 +254,7 @@ impl Line {
         let sent = sent_of(&request);
         self.unanswered.note_request(unit, sent, Instant::now());
         let deadline = Instant::now() + settings.timeout;
-        // Set this before the call, so that it remains set after a timeout or if the call is dropped.
+        // Set `busy_until` before the call, so that it remains set after a timeout or if the call is dropped.
         let busy_before = self.busy_until.replace(deadline + settings.timeout);
         connection.context.set_slave(Slave(unit));
         let result = match timeout_at(deadline, connection.context.call(request.clone())).await {

@@ -16,15 +16,16 @@ use serde_json::{Value as Json, json};
 use crate::observation::Refusal;
 use crate::values;
 
-/// How far a reading may be below the previous one, because different series are rounded differently.
+/// How far a meter reading may be below the previous one, because a station may round its different kinds of readings
+/// differently.
 const ROUNDING_WH: f64 = 100.0;
 /// A larger rounding tolerance, because some stations report whole kilowatt hours during a transaction.
 const COARSE_ROUNDING_WH: f64 = 1_000.0;
 /// A rise of the meter reading up to this size is always plausible, regardless of the elapsed time, which is unreliable
 /// because clocks can be wrong.
 const STEP_WH: f64 = 20_000.0;
-/// The rise that is always plausible for the first reading of a meter that counts from zero, and (below) for a whole
-/// transaction.
+/// Energy amounts that are always plausible: `FIRST_STEP_WH` for the first reading of a meter that counts from zero,
+/// and `TRANSACTION_WH` for a whole charging transaction.
 const FIRST_STEP_WH: f64 = 2_000.0;
 const TRANSACTION_WH: f64 = 200_000.0;
 /// Few outlets deliver more than the first of these two powers, and none more than the second.
@@ -37,7 +38,8 @@ const RESET_SHARE: f64 = 0.9;
 const CLOCK_JITTER: SignedDuration = SignedDuration::from_mins(1);
 const SERIES_KEPT: usize = 4;
 
-/// The row names in the attribute `meterOffsets`.
+/// The names of the rows in the twin's attribute `meterOffsets`, a table from which the energy counter is restored
+/// after a restart.
 const START: &str = "start";
 const ENDS: &str = "ends";
 const ORIGINS: [(Origin, &str); 3] =
@@ -105,7 +107,7 @@ enum Origin {
     Assumed,
 }
 
-/// A new reading, and the previous count that it continues.
+/// A new meter reading, and the value of the energy counter before it (`from`).
 #[derive(Clone, Copy)]
 struct RegisterStep {
     from: Count,
@@ -160,8 +162,8 @@ impl Counter {
         counter
     }
 
-    /// Returns the value for the attribute `meterOffsets`, or `None` if there is nothing to store: no transaction has
-    /// started, and no series has an offset.
+    /// Returns the value for the attribute `meterOffsets`, which stores how to convert meter readings to the energy
+    /// counter. Returns `None` if there is nothing to store: no transaction has started, and all offsets are zero.
     pub(super) fn offsets(&self) -> Option<Json> {
         if self.start_wh.is_none() && self.series.iter().all(|series| series.offset_wh == 0.0) {
             return None;
@@ -242,8 +244,9 @@ impl Counter {
         let wh = offset_wh.map_or(from.wh, |offset_wh| from.wh.max(stated_wh + offset_wh));
         let mut refusal = None;
         if offset_wh.is_none() {
-            // The reading fits no known series of readings. That is normal for a transaction's first periodic reading,
-            // so do not report it as refused. The final reading will add the energy that is missed here.
+            // This meter reading does not continue any earlier one. That is normal for a transaction's first periodic
+            // reading, so do not report that case as refused. The final reading will add the energy that is missed
+            // here.
             let is_routine = self.is_running && occasion == Occasion::Periodic && self.start_wh == Some(from.wh);
             refusal = (!is_routine).then(|| step.break_refusal());
             let origin = if !is_start && self.may_count_from_zero(step) { Origin::Assumed } else { Origin::Register };
@@ -260,8 +263,8 @@ impl Counter {
         self.newest.iter_mut().chain(&mut self.followed).map(|count| &mut count.time).chain(&mut self.started)
     }
 
-    /// Returns the counter value with which a reading at `time` is compared: the newest one, or, if the reading may
-    /// have been queued, the one from the last transaction message.
+    /// Returns the value of the energy counter with which a meter reading at `time` is compared. Normally that is the
+    /// newest value. If the station may have queued the reading, it is the value as of the last transaction message.
     fn before(&self, time: Timestamp, occasion: Occasion) -> Option<Count> {
         let newest = self.newest?;
         let may_be_queued = time < newest.time && !matches!(occasion, Occasion::Foreign | Occasion::Unrelated);
@@ -281,8 +284,8 @@ impl Counter {
         Counted { count: Some(count), refusal: None }
     }
 
-    /// Handles a meter reading that is older than the last one. It adds nothing to the total, and is stored only if it
-    /// is certain what it counts from.
+    /// Handles a meter reading that is older than the last one. It adds nothing to the energy counter. It is stored
+    /// only if it clearly belongs to the last transaction or to the meter's lifetime total.
     fn count_late(&self, step: RegisterStep, occasion: Occasion) -> Counted {
         let latest = self.series.first().map(|series| (series.origin, step.stated_wh + series.offset_wh));
         if let Some((origin, wh)) = latest {
@@ -320,8 +323,8 @@ impl Counter {
         if step.stated_wh == 0.0 {
             return Some(step.from.wh);
         }
-        // Also try taking the reading as a lifetime total without an offset. A new meter starts at 0, so its first
-        // transaction was taken to count from zero, although its readings continue from there.
+        // Also try to interpret the reading as a lifetime total without an offset. A new meter starts at 0, so in its
+        // first transaction it was mistaken for a meter that restarts at 0 in every transaction.
         let new_meter = Series { origin: Origin::Register, offset_wh: 0.0 };
         let candidates = self.series.iter().copied().chain([new_meter]).map(|series| (series, step.possible_wh()));
         step.nearest(candidates, COARSE_ROUNDING_WH).map(|series| self.take(series))
@@ -344,9 +347,9 @@ impl Counter {
         None
     }
 
-    /// Returns the offset that converts a transaction's final meter reading to the counter's value. It is normally the
-    /// offset of the start reading, so that the energy is their difference, unless the two clearly count from different
-    /// origins.
+    /// Returns the offset that converts a transaction's final meter reading to the counter's value. Normally the start
+    /// reading's offset is used, so that the energy is the difference between the two readings. The exception is when
+    /// they clearly count from different starting points, such as a lifetime total and a count from zero.
     fn offset_of_end(&mut self, step: RegisterStep) -> Option<f64> {
         let most_wh = TRANSACTION_WH + step.possible_wh();
         if let Some((start_wh, offset_wh)) = self.start_wh.zip(self.ends_offset_wh)

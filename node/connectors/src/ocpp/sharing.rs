@@ -33,7 +33,7 @@ pub(super) async fn claim_all(
     loop {
         claims.recv_many(&mut round, CLAIMS_QUEUED).await;
         let mut names: Vec<DeviceName> = round.iter().map(|(name, _)| name.clone()).collect();
-        // Skip the twins that the directory has refused to attach.
+        // Skip the twins that are not attached to this connector, for example because attaching them was refused.
         names.retain(|name| directory.contact(name).is_some());
         through_outages(|| directory.gateway.reclaim(&names)).await?;
         round.clear();

@@ -42,7 +42,8 @@ pub(super) struct StationState {
     pub(super) outlets: BTreeMap<u32, Outlet>,
     /// Whether the station has booted and has not been configured since.
     pub(super) has_booted: bool,
-    /// Whether the station has booted or reported its own status, which makes the errors in its twins outdated.
+    /// Whether the station has booted or reported its own status. If so, the error codes stored in its outlets' twins
+    /// are outdated, and are not restored from there.
     pub(super) has_new_errors: bool,
     pub(super) clock: StationClock,
     /// What each outlet may draw while the cluster is out of reach.
@@ -50,7 +51,8 @@ pub(super) struct StationState {
     /// For each outlet, a charging limit that has ended, until the connector has lifted it at the station and confirmed
     /// that to the cluster.
     pub(super) releases: BTreeMap<u32, DesiredSetting>,
-    /// The traces of desired values that wait for the next check of the twins, by outlet.
+    /// For each outlet, the telemetry trace of a desired value that was delivered and waits until the connector next
+    /// reads the twin.
     pub(super) traces: BTreeMap<u32, OrderTrace>,
     /// The commands that wait to be sent, with their outlet numbers. The queue is bounded because the cluster limits
     /// the open commands of a device.

@@ -35,8 +35,8 @@ impl Search<'_> {
         match before.filter(|row| row.event == Event::Reported) {
             None => {}
             Some(before) if self.counted_by == Source::Program => tally.push(before),
-            // For a long span, always read the counter's past first. That costs less than a possible second pass over
-            // the span.
+            // For a long span, read all the earlier readings that anomaly detection may need before scanning the span.
+            // That costs less than finding out later that they are needed, and scanning the span again.
             Some(before) if span.end.saturating_sub(span.start) > MEMORY_US => {
                 tally = self.tally_past(query, borders_us, before)?
             }
@@ -72,8 +72,8 @@ impl Search<'_> {
         if tally.settled_until_us() >= Some(risen_us) && tally.has_risen() {
             return Ok(tally);
         }
-        // The anomaly detection needs the days before the counter's last rise. No certain rise was found in the last
-        // day, so read again from further back.
+        // Anomaly detection needs the readings of the days before the meter last rose. The readings so far show no
+        // confirmed rise, so read again from further back.
         since(before.time_us.saturating_sub(NEIGHBOUR_DISTANCE_MAX_US))
     }
 

@@ -22,9 +22,9 @@ pub(crate) const DOCUMENT: &str = "access/erasures";
 /// How long an erasure stays on the list: three times the default retention of backups. Entries have to expire, because
 /// a digest could be used to confirm a guessed address.
 const KEPT_US: i64 = 90 * DAY_US;
-/// Limits on the length of the list of erasures, which is rewritten in full for every erasure. An entry has either the
-/// digest of an erased text or the name of a cleared record. Each sort has its own limit, so that visitors of the
-/// portal, who cause entries for records, cannot push out the digests.
+/// Limits on the length of the list of past erasures of personal data, which is rewritten in full for every erasure. An
+/// entry has either the digest of an erased text, or the name of a record whose texts were cleared. Visitors of the
+/// citizen portal can cause entries of the second type, so separate limits keep them from pushing out the digests.
 const DIGESTS_MAX: usize = 1_000;
 const RECORDS_MAX: usize = 5_000;
 /// Maximum number of past erasures that one request asks a shard to repeat. It is small because, for each erased text,

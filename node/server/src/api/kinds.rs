@@ -74,8 +74,8 @@ impl KindService for Kinds {
     }
 }
 
-/// Converts a kind to its public form, with translations. Attributes that a program maintains are marked as not
-/// writable, so that clients offer no form for them.
+/// Converts a kind to its public form, with translations. Attributes that only one component of Kvarter may write are
+/// marked as not writable, so that clients offer no form for them.
 fn shown(stored: &kvarter_actors::Kind, languages: Languages) -> Kind {
     let mut shown = translation::shown(stored, languages);
     for attribute in &mut shown.attributes {

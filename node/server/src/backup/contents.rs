@@ -36,7 +36,7 @@ pub struct PartContents {
     pub text: String,
 }
 
-/// A kind of file in the portal's store.
+/// A category of files that the citizen portal stores, such as photos, and the advice to print if a backup lacks them.
 struct Named {
     name: &'static str,
     is_one: fn(&str) -> bool,

@@ -62,22 +62,23 @@ pub(super) struct Manifest {
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Piece {
-    /// The name of the piece's object in the vault.
+    /// The name of the object in the backup store that holds this piece of a shard's backup.
     pub(super) name: String,
     pub(super) bytes: u64,
-    /// Index of the last log entry that the piece contains.
+    /// Index of the last log entry that this piece of a shard's backup contains.
     pub(super) last: u64,
-    /// When the backup that stored this piece began, in microseconds since 1970. The piece contains nothing later,
-    /// except for what happened while that backup was running.
+    /// When the backup that stored this piece of a shard's data began, in microseconds since 1970. The piece may also
+    /// contain changes made while that backup was running, but no later ones.
     pub(super) began_us: i64,
-    /// When the piece had been copied. Earlier releases did not record this: see [`Piece::copied_us`].
+    /// When this piece of a shard's backup had been copied. Earlier releases did not record this, so
+    /// [`Piece::copied_us`] estimates it.
     pub(super) copied_us: Option<i64>,
-    /// Checksum of the piece's content. Earlier releases wrote none.
+    /// Checksum of this piece of a shard's backup. Earlier releases wrote none.
     pub(super) checksum: Option<String>,
 }
 
 impl Piece {
-    /// Returns a time by which the piece had been copied, on the same clock as `began_us`.
+    /// Returns a time by which this piece of a shard's backup had been copied, on the same clock as `began_us`.
     pub(super) fn copied_us(&self) -> i64 {
         self.copied_us.unwrap_or(self.began_us.saturating_add(COPYING_MAX_US))
     }
@@ -109,7 +110,8 @@ fn checksum_line(other_lines: &str) -> String {
 }
 
 impl Manifest {
-    /// Creates a manifest without pieces and file lists, numbered after the backup with `last_number`.
+    /// Creates the manifest of a new backup that has no data yet. Its number is higher than `last_number`, that of the
+    /// previous backup.
     pub(super) fn new(status: &ClusterStatus, began_us: i64, last_number: Option<i64>) -> Self {
         let number = match last_number {
             // The clock is behind the last backup's number, so count on from that number. Adding the clock's

@@ -31,7 +31,7 @@ pub(in crate::modbus) struct RegisterMap {
     /// The remote-control switches that must stay on when this twin returns to local control, because another twin
     /// needs them.
     pub(super) kept: Vec<Control>,
-    /// The contents that other twins on this unit have written for their desired values.
+    /// The raw register values that other twins on the same Modbus unit have written for their desired values.
     pub(super) kept_contents: Vec<Content>,
     blocks: Vec<Block>,
     /// The registers of which only some bits are written.
@@ -139,8 +139,8 @@ impl RegisterMap {
         written
     }
 
-    /// Returns the slots that a poll reads. The timer's register changes by itself, so it is read only if other bits of
-    /// that register must be preserved.
+    /// Returns the registers and bits that a poll reads. The register of the device's watchdog or revert timer changes
+    /// by itself, so it is read only if its other bits must be preserved when it is written.
     pub(super) fn polled_slots(&self) -> Vec<Slot> {
         let mut slots = Vec::new();
         for binding in self.attributes.values() {
@@ -199,8 +199,8 @@ impl RegisterMap {
         Ok(contents)
     }
 
-    /// Converts slot contents to writes. Slots that share a register are merged into one write, at the position of the
-    /// last of them.
+    /// Converts raw values, each for some registers or bits, to Modbus writes. Values that share a register are merged
+    /// into one write, which takes the position of the last of them.
     fn encode(&self, contents: &[Content], registers: &Registers) -> Result<Vec<Write>, Refusal> {
         let mut registers = registers.clone();
         let mut writes: Vec<Write> = Vec::new();
@@ -342,8 +342,8 @@ impl Binding {
         unlisted.map(|number| Err(format!("the mapping's `values` lack {number}; add it, or `else`")))
     }
 
-    /// Returns the contents that return this attribute to local control, in the reverse order of writing. Otherwise a
-    /// pump could still be switched on while its setpoint has already been reset.
+    /// Returns the raw values that hand this attribute back to the device's local control. They are in the reverse of
+    /// the order used for taking control, so that a pump is not still switched on after its setpoint has been reset.
     fn releases(&self) -> impl Iterator<Item = Content> {
         self.targets.iter().rev().filter_map(|target| Some((target.slot, target.release?)))
     }

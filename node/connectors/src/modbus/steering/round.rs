@@ -73,8 +73,8 @@ impl Steering {
         if round.is_overdue && result.is_err() {
             return self.fail_overdue_round(now);
         }
-        // If a write fails while returning the plant to local control, but the poll already showed its content, it was
-        // probably unnecessary. Continue with the remaining writes.
+        // A write has failed while returning the plant to local control. If the last poll showed that the registers
+        // already have the intended value, the write was probably unnecessary, so continue with the remaining writes.
         if is_releasing && result.is_err() && round.registers.contains(&write) {
             if !job.setpoint.is_some_and(|index| self.setpoints[index].believes_poll()) {
                 job.failure = result.err();
@@ -127,7 +127,8 @@ impl Steering {
             return Some(job);
         }
         let timer = self.timer.filter(|_| self.may_feed(&plan.held, view));
-        // Feed slightly early if this poll comes shortly before the feed is due, which saves an extra poll.
+        // Feed (restart) the plant's watchdog timer slightly early if this poll comes shortly before that is due. This
+        // saves an extra poll.
         if timer.is_some_and(|timer| !has_fed && view.now + timer.interval / 4 >= self.feed_at) {
             let mut kept = plan.held.clone();
             kept.retain(|attribute, value| self.setpoints.iter().any(|it| it.attribute == *attribute && it.has(value)));
@@ -236,7 +237,8 @@ impl Steering {
         })
     }
 
-    /// Records a failed feed and schedules another poll. No value is written while the timer cannot be fed.
+    /// Records that the plant's watchdog timer could not be fed (restarted), and schedules another poll. No desired
+    /// value is written while that fails.
     fn fail_feed(&mut self, cause: &str, now: Instant) {
         let earlier = self.feed_problem.as_ref().map_or(0, |(_, failures)| *failures);
         self.feed_problem = Some((format!("its timer cannot be fed: {cause}"), earlier.saturating_add(1)));

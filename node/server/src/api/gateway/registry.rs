@@ -56,8 +56,8 @@ impl StreamRegistry {
         if claim.superseded.is_cancelled() { Err(ClaimError::Superseded { stream }) } else { Ok(claim) }
     }
 
-    /// Registers a new claim and cancels the previous one. Also returns the stream's lock, which the previous claim may
-    /// still hold.
+    /// Registers a new connection for `stream`, and cancels the previous one. Returns the new connection's claim on the
+    /// stream, and the stream's lock, which the previous connection may still hold.
     fn replace(
         &self,
         stream: StreamId,
@@ -73,7 +73,8 @@ impl StreamRegistry {
             if connection != ConnectionNumber::UNCOUNTED && previous.connection > connection {
                 return Err(ClaimError::Superseded { stream });
             }
-            // Cancel under the lock, so that a claim that is dropped right now does not remove its successor's entry.
+            // Cancel under the lock. Otherwise the previous connection, if it ends right now, could remove the new
+            // connection's entry from the registry.
             previous.superseded.cancel();
             turn = Arc::clone(&previous.turn);
         }

@@ -86,8 +86,8 @@ pub(crate) struct Stream {
     /// with unacknowledged readings are sent again.
     is_resumed: bool,
     sequence: u64,
-    /// Whether this connection has found a shard for every device so far. If not, an earlier connection may have
-    /// attached such a device in any shard, so no shard can be assumed to be new to the stream.
+    /// Whether every device that this connection has tried to attach could be resolved to a shard. If one could not, an
+    /// earlier connection may have attached it in any shard, so no shard can be assumed to be new to the stream.
     is_placed: bool,
     /// Detects whether the client sends batches without awaiting acknowledgements. Only then do its readings wait for a
     /// tick, the nodes' common sending time. `None` if ticks are disabled.
@@ -116,7 +116,8 @@ impl Stream {
         self.advance();
     }
 
-    /// Removes and returns the oldest effect.
+    /// Removes and returns the oldest action that the connection has yet to perform: a message to the client, or a call
+    /// to a shard.
     pub(crate) fn next_effect(&mut self) -> Option<Effect> {
         self.ctx.effects.pop_front()
     }

@@ -135,7 +135,8 @@ impl Cursor {
         Self { remarks, points: points.into(), next_us }
     }
 
-    /// Returns the latest time at which the next slice may end, or `None` if the rest of the series fits into it.
+    /// A long history is returned in time slices. Returns the latest time at which this attribute allows the next slice
+    /// to end, or `None` if all its remaining points fit into that slice.
     fn slice_end_us(&self, time_us: impl Fn(&HistoryPoint) -> i64) -> Option<i64> {
         let first_us = self.points.front().map(&time_us);
         let beyond =

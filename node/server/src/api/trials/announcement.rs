@@ -50,12 +50,13 @@ pub(super) async fn of(
     Ok((announced.ok(), usages.into_iter().map(Usage::into_public).collect()))
 }
 
-/// Reads the history that the announcement needs. Returns `None` if reading the meters takes more than half of the
-/// call's deadline.
+/// Reads the history that is needed to estimate the smallest saving that a trial can detect. Returns `None` if reading
+/// the meters takes more than half of the call's deadline.
 async fn read(caller: &Caller, plan: &TrialPlan, meters: &Meters) -> Result<Option<MeterHistory>, Status> {
     let enough = Instant::now() + caller.deadline() / 2;
-    // Read extra days of history. The estimate simulates the trial's blocks of days starting on each day of the first
-    // block, and blocks begin at noon.
+    // A trial switches between the service and the previous control in blocks of days. The estimate simulates it once
+    // for each start day within the first block, so read one extra block. Read one more day because blocks begin at
+    // noon.
     let days = plan.history_days_max() + plan.block_days() + 1;
     let end = meters.latest_reading().plus_seconds(1.0);
     let search = Search { caller, span: end.plus_seconds(-f64::from(days) * DAY_S)..end, hours: 24 * days };

@@ -13,9 +13,10 @@ const WHOLE: &str = ".parquet";
 /// The suffix of the name of a file that a restore has cut short.
 const CUT: &str = ".restored.parquet";
 
-/// Returns the `local` files that are missing from the store's folder of the cluster that a restore came from, each
-/// with the name that it gets there. `stored` lists that folder. Only that cluster's log entries after `after` and up
-/// to the restore point `end` belong in it.
+/// A restored cluster uploads the history files that it inherited to the original cluster's folder in the store.
+/// Returns the `local` files that are missing there, each with the name that it gets there.
+///
+/// `stored` lists that folder. Only log entries after `after` and up to the restore point `end` belong in it.
 pub(super) fn lacking(local: Vec<String>, stored: &[String], after: u64, end: u64) -> Vec<(String, String)> {
     let stored_end = stored.iter().filter_map(|name| entries(name)).map(|(_, last)| last).fold(after, u64::max);
     let is_whole = |first| stored.iter().filter_map(|name| range(Path::new(name))).any(|(other, _)| other == first);
