@@ -81,8 +81,8 @@ impl DesiredValue {
         self.priority == Priority::Emergency && self.holder.kind() == HolderKind::Repair
     }
 
-    /// If this value is kept in force during a repair, returns the desired value of emergency priority that it
-    /// replaced, if any.
+    /// If this is a value that holds the device in a fixed state during a repair, returns the emergency-priority
+    /// desired value that it replaced, if any. Returns `None` for all other values.
     pub(crate) fn replaced_by_kept(&self) -> Option<Self> {
         if !self.is_kept() {
             return None;

@@ -1,4 +1,5 @@
-//! Implements the trait that [`kvarter_conventions::without_drills`] needs to filter out the twins of drill districts.
+//! Implements the trait that [`kvarter_conventions::without_drills`] needs to filter out twins in the districts that
+//! are reserved for fault drills (rehearsals), such as `drill-0`.
 
 use kvarter_conventions::InDistrict;
 

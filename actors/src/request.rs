@@ -23,9 +23,10 @@ use crate::{Criticality, DeviceNumber, Priority, StreamId};
 pub(crate) enum RequestKind {
     /// Answered from the log of any replica.
     Feed,
-    /// Answered from a view of the state.
+    /// A read, answered from a snapshot of the shard's state.
     Read,
-    /// Answered by the decider, without writing facts. The result reflects the earlier requests of its batch.
+    /// A count or a dry run. The leader evaluates it in a batch together with writes, so it sees the earlier requests
+    /// of that batch, but it adds nothing to the log.
     Count,
     /// A write that ends or changes something that exists. It needs little space, so it is accepted even when the disk
     /// is full.
@@ -84,8 +85,8 @@ impl Request {
             Self::DepartDevices(depart) if depart.dry_run => RequestKind::Count.of(Low).since(DEVICE_MOVES_VERSION),
             Self::CheckArrivals(_) => RequestKind::Count.of(Low).since(DEVICE_MOVES_VERSION),
             Self::DepartDevices(_) => RequestKind::Intake.of(Low).since(DEVICE_MOVES_VERSION),
-            // The last steps of a move have high criticality, because nobody can control the devices until they are
-            // done.
+            // The last steps of moving devices to a new name have high criticality (they are refused late under
+            // overload), because nobody can control the devices until these steps are done.
             Self::ArriveDevices(_) | Self::SettleMoves(_) => RequestKind::Change.of(High).since(DEVICE_MOVES_VERSION),
             Self::ReadNames(_) => RequestKind::Read.of(High).since(DEVICE_MOVES_VERSION),
             Self::FreeName(_) => RequestKind::Change.of(Normal).since(DEVICE_MOVES_VERSION),

@@ -127,8 +127,9 @@ impl Correction {
             corrected.identity.describe(description);
         }
         if twin.identity.class == Class::Record {
-            // In a record, only desired values that were set for a limited time (holds) are corrected. Other end times
-            // belong to personal data, which the regular sweep limits to its lifetime anyway.
+            // In a record (a twin without a device), correct only the desired values that were explicitly set for a
+            // limited time. Other end times are the expiry of personal data, which the periodic cleanup caps at the
+            // allowed lifetime anyway.
             let holds = twin.desired_values.all().iter().filter(|desired| desired.set_us != 0);
             holds.for_each(|desired| corrected.desired_values.put(self.of_desired(desired.clone())));
             return corrected;

@@ -40,8 +40,8 @@ impl Inner {
         self.stop.run_until_cancelled(follow).await;
     }
 
-    /// Reads the forecast record, and passes the town's currency from it to the explainer. Returns `None` if the read
-    /// fails.
+    /// Reads the twin `city/forecast`, and also updates this node's copy of the town's currency from it. Returns `None`
+    /// if the read fails.
     async fn read_forecast(&self) -> Option<Forecast> {
         let read = message::ReadTwin { name: NAME.to_owned(), consistency: CONSISTENCY };
         let twin = match self.read_in_city(Request::ReadTwin(read)).await? {
@@ -79,7 +79,8 @@ impl Inner {
         self.explainer.send_modify(|explainer| Arc::make_mut(explainer).currency = currency);
     }
 
-    /// Records in the explainer which city-wide services are switched off or have stopped.
+    /// Updates this node's list of the city-wide services that are switched off or have stopped. The list is used to
+    /// explain the state of twins to users.
     async fn read_services(&self) {
         let class = Class::Service as i32 + 1;
         let list = message::ListTwins { district: CITY.into(), class, consistency: CONSISTENCY, ..Default::default() };

@@ -21,8 +21,9 @@ use crate::{ReportedValue, TwinValue, station};
 
 const SOURCE_FAILING: &str = "source_failing";
 const UNREACHABLE: &str = "modbus_unreachable";
-/// The alarm rules whose alarms can be grouped with others about the same device. The first silence rule of each kind
-/// is grouped too. Its later silence rules are reminders, and are not grouped.
+/// The alarm rules whose alarms can be grouped with others about the same device. The rule that fires first when a
+/// device stops reporting is grouped too. The rules that fire after a longer silence are reminders, and are not
+/// grouped.
 const DEVICE_RULES: [&str; 8] = [
     UNREACHABLE,
     "modbus_failing",
@@ -38,8 +39,8 @@ const OFFLINE: [&str; 2] = ["offline", "stationOffline"];
 
 /// The label on a connector's twin that holds the name under which `kvarter edge` runs the connector.
 const CONNECTOR_LABEL: &str = "connector";
-/// A name that links the alarms of all notifiers and parts of `kvarter edge`, so that they can be grouped. These run in
-/// the same processes, and so fail together.
+/// A key that is shared by the alarms about components of `kvarter edge` (such as connectors and notifiers), so that
+/// these alarms can be grouped. The components run in the same processes, and so fail together.
 const EDGE: &str = "edge";
 
 /// An alarm that covers more devices than this is too large to be explained by the alarms of single devices.
@@ -184,8 +185,9 @@ impl<'a> Scan<'a> {
         Some(subjects)
     }
 
-    /// Describes a device that a problem text names, for grouping alarms. A service also stops controlling a healthy
-    /// pump whose station (its level sensor or tank) has failed. The result then describes that station.
+    /// Describes the device `name`, which the problem message of the service or schedule `owner` mentions, for grouping
+    /// alarms. A service also stops controlling a healthy pump whose station (its level sensor or tank) has failed. The
+    /// result then describes that station.
     fn of_input(&self, name: &str, owner: TwinRef<'_>) -> Option<ConditionSubject> {
         let Some((twin, kind)) = self.twin_named(&resolve(name, owner.name())) else {
             // A city-wide service may also name devices of other shards, which are known here only by name.
@@ -206,8 +208,8 @@ impl<'a> Scan<'a> {
     }
 }
 
-/// The device names in a problem, which is stored only as text. Each item starts with a name, as in "a, b: `level` is
-/// missing" or "a is dry, b is dry".
+/// Extracts the device names from a service's problem message, which is stored only as text. Each comma-separated item
+/// starts with a name, as in "a, b: `level` is missing" or "a is dry, b is dry".
 fn leading_words(problem: &str) -> impl Iterator<Item = &str> {
     problem.split(", ").filter_map(|item| item.split([' ', ':']).next())
 }

@@ -1,7 +1,9 @@
-//! Adds up the gains (savings) that external services report. Only a step that controls devices saves anything.
+//! Adds up the gains (savings, for example of energy) that external services report with each step, which is one round
+//! of their decisions. Only a step that controls devices saves anything.
 //!
-//! A program reports either what it has gained in this step, or its own running totals. Both are converted to
-//! [`Amounts`], which are added to the achieved totals in automatic mode, and to the possible totals otherwise.
+//! A service reports either what it has gained in this step, or its own running totals. Both are converted to
+//! [`Amounts`]. In automatic mode they are added to the achieved totals. Otherwise the service only gives advice, and
+//! they are added to the totals of possible savings.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,17 +19,19 @@ use crate::{DesiredValue, TwinRef};
 /// Amounts that a service has saved (gains), keyed by the metric names in [`GAIN_METRICS`].
 type Amounts = BTreeMap<String, f64>;
 
-/// Which changes of a service's step took effect. Only the savings (gains) from those changes are counted.
+/// Which of the desired values and commands that a service has just requested took effect. The savings that the service
+/// claims, for example of energy, are counted only for those.
 pub(super) struct Effect<'s> {
-    /// The devices whose changes are refused, or overridden by a person.
+    /// The devices for which the service's desired values or commands were refused, or are overridden by a person.
     unsteered: BTreeSet<&'s str>,
-    /// Whether savings that name no device are left out, because they may stem from a change that did not take effect.
+    /// Whether to ignore the savings that the service reports as a whole, and not for a specific device. They may stem
+    /// from a desired value or command that did not take effect.
     is_doubtful: bool,
 }
 
 impl Effect<'_> {
-    /// Whether a saving (gain) reported for `device` is counted. An empty `device` means a saving of the service's step
-    /// as a whole.
+    /// Whether to count a saving, for example of energy, that the service reports for `device`. An empty `device` means
+    /// that the saving is not attributed to any one device.
     fn counts(&self, device: &str) -> bool {
         if device.is_empty() { !self.is_doubtful } else { !self.unsteered.contains(device) }
     }
@@ -57,8 +61,8 @@ impl Decider<'_> {
         held.any(DesiredValue::is_order)
     }
 
-    /// Adds the savings (gains) that a step reports to the service's totals, and appends the new totals to the step's
-    /// metrics.
+    /// Adds the savings (for example of energy) that an external service reports in `step` to its totals, and appends
+    /// the new totals to `metrics`.
     pub(super) fn count_gains(
         &mut self,
         step: &StepService,
@@ -78,12 +82,13 @@ impl Decider<'_> {
             for (name, amount) in counted.flat_map(|gain| &gain.amounts) {
                 *amounts.entry(name.clone()).or_default() += amount;
             }
-            // Remember if the program only advised in this step, so that its next totals do not count as real savings.
-            // The first step is exempt: it only registers the twin, whose mode could not be set earlier.
+            // Remember if the service only gave advice in this step and controlled nothing, so that the next totals it
+            // reports do not count as real savings. Its first step is exempt: that step only registers the service's
+            // twin, whose mode could not be set earlier.
             program.has_unreported_advice |= is_advice && program.step > 1;
         } else {
-            // If the program only advised in any step since it last reported totals, the whole increase counts as a
-            // possible saving and not a real one, because it cannot be split.
+            // If the service only gave advice in any step since it last reported totals, their whole increase counts as
+            // a possible saving and not a real one, because the increase cannot be split by step.
             is_advice |= program.has_unreported_advice;
             if !effect.is_doubtful {
                 amounts = increases(&claimed, &program, kind, twin);
@@ -105,7 +110,8 @@ impl Decider<'_> {
     }
 }
 
-/// Removes the program's own totals of savings (gains) from the metrics that it reports, and returns them.
+/// Removes the running totals of savings (for example of energy) from the `metrics` that an external service reports,
+/// and returns those totals.
 fn take_totals(kind: &Kind, metrics: &mut Metrics) -> Amounts {
     let mut totals = Amounts::new();
     for total in GAIN_METRICS.into_iter().filter_map(|name| kind.attribute_named(name)) {
@@ -119,11 +125,11 @@ fn take_totals(kind: &Kind, metrics: &mut Metrics) -> Amounts {
 fn increases(claimed: &Amounts, program: &ServiceProgram, kind: &Kind, twin: TwinRef<'_>) -> Amounts {
     let increase = |(name, total): (&String, &f64)| {
         let achieved = stored(twin, kind.attribute_named(name)?);
-        // If no last total is recorded, use the twin's value: earlier releases stored a program's total there
-        // unchanged.
+        // If the total that the service last reported is not recorded, use the value in its twin: earlier releases
+        // stored the reported total there unchanged.
         let last = program.totals.get(name).copied().unwrap_or(achieved);
-        // Detect a program that has restarted and counts from zero again. Its earlier total included savings that were
-        // only advised, so subtracting that total would record a loss.
+        // Detect an external service that has restarted and counts from zero again. Its earlier total included savings
+        // from advice that was never applied, so subtracting that total would record a loss.
         let has_restarted = last > achieved && (0.0..=RESTART_SHARE * last).contains(total);
         Some((name.clone(), if has_restarted { *total } else { total - last }))
     };

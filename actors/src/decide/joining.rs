@@ -1,4 +1,5 @@
-//! Joins the readings of several streams in an entry into one fact. Pure.
+//! Merges the readings that several gateway streams contribute to one log entry into a single fact (an event in the
+//! entry). Pure.
 //!
 //! For each fact with readings, every replica decodes, keeps and frees six columns, which costs more than a few
 //! readings do. Joining only moves readings ahead of the facts with other streams' totals. So the readings keep their
@@ -16,8 +17,8 @@ const PART_READINGS_MAX: usize = 32;
 /// Joins neighbouring facts with readings. The result has the same effect as `facts`.
 pub(super) fn join_readings(facts: Vec<message::Fact>) -> Vec<message::Fact> {
     let mut joined: Vec<message::Fact> = Vec::with_capacity(facts.len());
-    // The index of the fact that further readings may be appended to: the last one that does not just hold a stream's
-    // totals.
+    // The index of the fact (log event) that further readings may be appended to: the last one that is not a
+    // `ReadingsAccepted`, which only holds a stream's counters.
     let mut open = 0;
     for mut fact in facts {
         let follows_totals = open + 1 < joined.len();
@@ -43,7 +44,8 @@ fn take(fact: &mut message::Fact, part: &mut message::ReadingsReported) -> bool 
         return false;
     }
     let (Some(readings), Some(added)) = (&mut whole.readings, &mut part.readings) else { return false };
-    // Do not join onto a negative base time, because the offsets from it could overflow.
+    // Times of readings are stored as offsets from `base_us`. Do not append if that is negative, because the offsets
+    // could overflow.
     if readings.base_us < 0 {
         return false;
     }
@@ -98,8 +100,8 @@ mod tests {
         ]
     }
 
-    /// Describes what the feed shows: each reading with its mark and whether it is imported, and each other fact with
-    /// its ordinal. Stream totals are left out.
+    /// Describes what a subscriber would see of `facts`: each reading with its flags and whether it is imported, and
+    /// each other event with its position in the log entry. The streams' counters (`ReadingsAccepted`) are left out.
     fn shown(facts: &[message::Fact]) -> Vec<String> {
         let mut shown = Vec::new();
         let mut ordinal = 0;

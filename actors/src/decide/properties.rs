@@ -1,4 +1,5 @@
-//! Sets and removes properties, and the content that records get with their registration.
+//! Sets and removes properties, which are facts about an asset that people set. Also sets the values that a record (a
+//! twin without a device, such as a work order) is registered with.
 
 use crate::decide::Decider;
 use crate::kind::{Attribute, Class, Kind};
@@ -28,7 +29,9 @@ impl DesiredValue {
 }
 
 impl Decider<'_> {
-    /// The attribute `name`, if it is a property that cannot have desired values, and a caller with `priority` may set it.
+    /// Returns the attribute `name` if it is a property (a fact about the asset that people set) that cannot be
+    /// controlled with desired values. Returns `None` for the priorities of services and schedules, which may not set
+    /// properties, and if the cluster's version does not support properties yet.
     pub(super) fn plain_property<'k>(&self, kind: &'k Kind, name: &str, priority: Priority) -> Option<&'k Attribute> {
         if matches!(priority, Priority::Service | Priority::Schedule) || !self.catalog.knows(PROPERTIES_VERSION) {
             return None;
@@ -36,7 +39,8 @@ impl Decider<'_> {
         kind.attribute_named(name).filter(|attribute| attribute.property && !attribute.writable)
     }
 
-    /// The changes for the properties of `device`, whose twin is `known` if it is registered.
+    /// Returns the changes that set the properties (facts about the asset) given in the registration `device`. `known`
+    /// is the device's twin if it is already registered.
     pub(super) fn property_changes(
         &self,
         kind: &Kind,
@@ -47,8 +51,9 @@ impl Decider<'_> {
         for (name, given) in &device.properties {
             let (attribute, value) = kind.accept_registered(name, given, &device.name)?;
             let at = |priority| known?.twin.desired_values.at(&Place::exact(attribute.number, priority));
-            // End an operator's earlier value, which would hide the new one. A value with an end time stays until then,
-            // except for a personal value, since all of those have an end time.
+            // End an operator's earlier value, which would override the newly registered one. A temporary value is left
+            // to expire instead. Personal data is the exception: it always has an end time, so that does not mark it as
+            // temporary.
             let by_operator =
                 at(Priority::Operator).filter(|desired| desired.until_us.is_none() || attribute.is_personal());
             let stated = by_operator.into_iter().chain(at(Priority::Default));

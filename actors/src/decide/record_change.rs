@@ -1,4 +1,5 @@
-//! A change of a record's values, as the rules of [`super::rounds`] and [`super::links`] see it.
+//! A change to the values of a record (a twin without a device). It is the input to the rules that protect voting
+//! rounds ([`super::rounds`]) and access links ([`super::links`]).
 //!
 //! Both registrations and patches are checked in this form, including those from imports and services.
 
@@ -21,7 +22,8 @@ pub(super) struct RecordChange<'a> {
 }
 
 impl<'a> RecordChange<'a> {
-    /// The values in `set` that differ from the ones that they replace. A change of holder alone does not count.
+    /// The values in `set` that differ from the ones that they replace. The same value, set by somebody else, does not
+    /// count as different.
     pub(super) fn new_values(&self) -> impl Iterator<Item = &'a DesiredValue> {
         let replaced = |desired: &DesiredValue| Some(&self.known?.twin.desired_values.at(&desired.place())?.value);
         self.set.iter().filter(move |desired| replaced(desired) != Some(&desired.value))
@@ -39,7 +41,8 @@ impl<'a> RecordChange<'a> {
         names.find(|name| keys.iter().any(|key| key.name == *name))
     }
 
-    /// The new value that sets the attribute `key` to `text`, if there is one, whether or not it comes into force.
+    /// Returns the new desired value by which this change sets the attribute `key` to `text`, if any. It is returned
+    /// even if a value of higher priority overrides it.
     pub(super) fn setting(&self, key: AttributeKey, text: &str) -> Option<&'a DesiredValue> {
         let number = self.kind.attribute_named(key.name)?.number;
         self.new_values().find(|desired| desired.attribute == number && desired.value.text() == Some(text))
@@ -65,7 +68,8 @@ impl<'a> RecordChange<'a> {
     }
 }
 
-/// The value of a record's attribute: the one in force, or else the one that a service has derived.
+/// Returns the value of the attribute `key` in `record`: the desired value in force, or else the value that a service
+/// has computed.
 pub(super) fn stored<'a>(kind: &Kind, record: TwinRef<'a>, key: AttributeKey) -> Option<TwinValue<'a>> {
     record.value(kind.attribute_named(key.name)?)
 }

@@ -16,7 +16,8 @@ pub(super) fn check(write: &RecordWrite<'_>, catalog: &Catalog) -> Result<(), St
     if !catalog.knows(SCHEDULES_VERSION) {
         return Err(catalog.refusal("schedules", SCHEDULES_VERSION));
     }
-    // Only one priority is allowed, since a document at another priority could escape the check of rights.
+    // Only one priority is allowed, since a schedule definition that is stored at another priority could escape the
+    // check of the caller's rights.
     if write.patch.is_some_and(|patch| patch.priority != Priority::Operator.to_message() || patch.for_ms > 0) {
         return Err("a schedule is written with the priority `operator`, and without a hold time".to_owned());
     }

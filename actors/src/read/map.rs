@@ -134,8 +134,9 @@ impl<'a> Walk<'a> {
         self.finish(memo)
     }
 
-    /// Reads only the twins in storage pages that have changed since `memo`. Returns `None` if a full read is needed,
-    /// because other twins may be shown differently too, or twins were added or removed.
+    /// Reads only the twins in storage pages that have changed since the caller's previous answer, which `memo`
+    /// describes. Returns `None` if a full read is needed: twins were added or removed, or unchanged twins may now be
+    /// shown differently.
     fn read_changes(mut self, memo: MapMemo) -> Option<MapRead> {
         let state = self.reader.state;
         let changes = state.changes_after(Some(LogIndex(memo.applied)))?;

@@ -37,7 +37,8 @@ pub(crate) struct Scheduling {
     ctx: Arc<ShardContext>,
     inbox: Inbox,
     planner: Planner,
-    /// When the current planner was started. See [`PlanContext`].
+    /// When the current planner was started. For a while after that, it tolerates outdated sensor readings, since
+    /// gateways may still be reconnecting.
     started: Time,
     now: Time,
     /// The running calls to other shards. They may last several turns, and planning does not wait for them to finish.
@@ -83,7 +84,8 @@ impl Actor for SchedulerActor {
 }
 
 impl Scheduling {
-    /// Commits at most one step, and waits for the next turn. Returns the shard's error message if it refused the step.
+    /// Plans and commits at most one batch of scheduled changes, and then waits until the next planning round is due.
+    /// Returns the shard's error message if the shard refused the batch.
     async fn turn(&mut self) -> Result<(), String> {
         let began = Instant::now();
         self.poll_other_shards().await;
@@ -138,8 +140,8 @@ impl Scheduling {
         let city = &self.ctx.city;
         let view = self.ctx.handle.view::<ShardState>();
         let catalog = city.catalog.borrow().clone();
-        // Never plan with a time before the shard's own, since the shard would at once expire a value whose end is
-        // already past by its time.
+        // Never plan with a time that is behind the shard's clock. The planner could otherwise set a desired value that
+        // the shard considers expired already.
         self.now = self.now.max(Time(self.ctx.now().max(view.state.time()).0));
         let ctx = PlanContext {
             state: &view.state,

@@ -18,8 +18,8 @@ use crate::shard::ShardContext;
 
 pub(crate) struct CityReader;
 
-/// Requests a service's readings after the log entry `after`. If no entry is read before `deadline`, the batch is empty
-/// and stays at that position.
+/// Requests a batch with a service's readings after the log entry `after`. If no entry is read before `deadline`, the
+/// reply is an empty batch whose position is still `after`.
 pub(crate) struct SendBatch {
     pub(super) service: Definition,
     pub(super) shard: ShardId,

@@ -1,5 +1,5 @@
 //! Gathers the twins for one run of a city-wide service. Twins in a local replica are read in place, and the others are
-//! copied from another node. Twins of drill districts are left out.
+//! copied from another node. Twins in districts that are reserved for fault drills are left out.
 //!
 //! A run has to wait for other nodes. Holding a view of the state during that time would keep the old version of every
 //! changed page in memory. So a run keeps only the numbers of local twins, and takes a view just while it reads them.
@@ -45,7 +45,8 @@ pub(super) struct CityTwins {
 }
 
 impl ShardTwins {
-    /// Finds the twins of `kinds` in `shard`, without closed records. They may be stale by a few seconds.
+    /// Finds the twins of `kinds` in `shard`, except finished records, such as completed work orders. The result may be
+    /// stale by a few seconds.
     pub(super) async fn followed(city: &Inner, shard: ShardId, kinds: &[&str]) -> Result<Self, Failure> {
         let age_max = Duration::from_millis(STALENESS_MAX_MS.into());
         let is_fresh = |replica: &ShardHandle| replica.staleness().is_some_and(|age| age <= age_max);
@@ -101,7 +102,8 @@ impl ShardTwins {
         let in_place = without_drills(in_place).map(ListedTwin::InPlace);
         let mut twins: Vec<_> = in_place.chain(without_drills(&self.copies).map(ListedTwin::Copied)).collect();
         if skips_closed {
-            // Check the status too, since older releases closed records without giving them an end time.
+            // A finished record, such as a completed work order, normally has an expiry time, which the filter above
+            // checks. Older releases set none, so check the record's status too.
             twins.retain(|twin| !twin.is_closed(catalog));
         }
         twins

@@ -1,5 +1,5 @@
-//! The ractor actor around [`Router`]: reads a shard's feed, sends batches to the actors of its districts' services, and
-//! supervises them.
+//! The ractor actor around [`Router`]. It reads a shard's feed (the committed log entries), sends the events in batches
+//! to the actors of the districts' services, and supervises those actors.
 //!
 //! In each turn, the reader reads until no more entries arrive. A service's actor gets a batch when one of its periods
 //! begins, and otherwise once a second. A restarted actor gets the entries after its stored cursor again. A quarantined
@@ -31,8 +31,8 @@ use crate::supervision::{ActorStatus, Restarts};
 /// Maximum number of entries in one read of the feed.
 const ENTRIES_MAX: usize = 64;
 
-/// Maximum time spent reading the feed before every service's actor gets a batch. A batch also prompts the actor to
-/// store its state, if that is due.
+/// Maximum time spent reading log entries before every service's actor gets a batch of events. A batch also prompts the
+/// actor to store its state, if that is due.
 const TURN_MAX: Duration = Duration::from_secs(1);
 
 /// If the feed returns no entry within this time, the current burst of entries has ended. It is long enough to read
@@ -42,10 +42,11 @@ const BURST_GAP: Duration = Duration::from_millis(10);
 /// Longest pause between two reads of the feed. Waking up for each entry would cost more than reading it.
 const PAUSE_MAX: Duration = Duration::from_millis(100);
 
-/// Maximum number of batches in one actor's mailbox. Further events wait in the router and are merged into one batch.
+/// Maximum number of event batches in the mailbox of a service's actor. Further events are buffered, and merged into
+/// one batch.
 const MAILBOX_MAX: usize = 2;
 
-/// When this many events are waiting in the router, the reader pauses until the actors catch up.
+/// When this many events are buffered for the services' actors, reading of the log pauses until they catch up.
 const BACKLOG_MAX: usize = 1_000_000;
 
 /// Deadline for asking the other replicas which entries they have.
@@ -56,8 +57,8 @@ const FETCH_DEADLINE: Duration = Duration::from_secs(15);
 
 pub(crate) enum ReaderMessage {
     Read,
-    /// Adds the statuses of the reader's children to the shard's status, in which the reader is the last child, and
-    /// replies with the result.
+    /// Asks for the status of the services' actors. They are added to the given tree of the shard's actors, below its
+    /// last child (this reader), and the tree is sent back.
     Inspect(ActorStatus, oneshot::Sender<ActorStatus>),
 }
 
@@ -74,7 +75,7 @@ pub(crate) struct Reading {
     turn: Arc<Semaphore>,
     /// When any service instance last entered a new decision period.
     new_period: Instant,
-    /// When all actors last got a batch.
+    /// When the actors of all services were last sent a batch of events.
     sent_to_all: Instant,
     /// Whether the reader has read any entries since it started.
     has_read: bool,
@@ -240,7 +241,7 @@ impl Reading {
         let mut feed = CityFeed::new(Arc::clone(&self.ctx.city), self.ctx.handle.id(), after);
         match timeout(FETCH_DEADLINE, feed.next()).await {
             Ok(Ok(entries)) => {
-                // Wait for the local replica to apply these entries, since the router looks up their devices in the
+                // Wait for the local replica to apply the fetched entries, since their devices are looked up in the
                 // local state.
                 self.ctx.handle.wait_until_applied(feed.position()).await;
                 self.fetched = Some(feed.position());
@@ -346,8 +347,8 @@ impl Reading {
             child.restarts.on_failure(reason, self.ctx.now(), self.ctx.random());
             tracing::warn!(service = self.router.name(id), reason, "a service's actor failed");
         } else if !self.router.is_needed(id) {
-            // If the service is still needed, a new device has arrived meanwhile. The service then stays in `children`,
-            // so that the reader starts its actor again.
+            // The actor has retired its service, so forget it. If a new device has arrived meanwhile and needs the
+            // service, it stays in `children` instead, and its actor is started again.
             self.children.remove(&id);
         }
     }

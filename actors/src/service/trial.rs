@@ -14,10 +14,12 @@ use crate::service::ServiceContext;
 use crate::service::district_twins::{DistrictTwins, Members};
 use crate::{Class, Priority, ShardState, TwinRef, TwinValue, trials};
 
-/// The active trial of a service instance, if it has one.
+/// A service instance's active trial (an experiment that measures its saving against the previous control), if it has
+/// one.
 pub(super) struct InstanceTrial(Option<RunningTrial>);
 
-/// A period in which a service has decided, or was off.
+/// One of a service's regular decision intervals, with what the service decided in it. The service may also have been
+/// off.
 #[derive(Clone, Copy)]
 pub(super) struct DecidedPeriod<'a> {
     /// The name of the service's twin: `{district}/{service}`.
@@ -32,7 +34,7 @@ pub(super) struct DecidedPeriod<'a> {
     pub(super) has_failed: bool,
 }
 
-/// Derived values by twin, as in [`Decisions`].
+/// The attribute values that a service has computed, by the name of the twin to which they are written.
 type Derived = BTreeMap<String, Vec<(&'static str, Value)>>;
 
 impl InstanceTrial {
@@ -53,8 +55,8 @@ impl InstanceTrial {
         self.0.is_some()
     }
 
-    /// Whether the trial lets the devices run under their previous control at `now`, for comparison. A stopped trial
-    /// never does.
+    /// Whether the devices run under their previous control at `now`, as the baseline against which the trial measures
+    /// the service's saving. Always `false` once the trial is stopped.
     pub(super) fn runs_baseline(&self, now: Time, state: &ShardState) -> bool {
         let Some(trial) = &self.0 else { return false };
         trial.runs_baseline(now) && state.device_named(&trial.ledger.record).is_some_and(trials::is_active)
@@ -110,7 +112,8 @@ fn continued(known: Option<RunningTrial>, period: DecidedPeriod<'_>, ctx: Servic
         runs_baseline: false,
     };
     let mut trial = known.or_else(|| {
-        // If the record already has a start time, the service has lost its state, and the trial keeps that start time.
+        // If the trial's twin already has a start time, the trial began earlier and the service has lost its state.
+        // Keep that start time.
         let begin_s = stored(record.name(), BEGIN.key.name, ctx).and_then(|begin| begin.as_ref().number());
         let begin = begin_s.map(|seconds| Time::default().plus_seconds(seconds));
         Some(RunningTrial::start(record.name(), trials::plan(record)?, begin, &context, definition.runs_with))
@@ -122,8 +125,8 @@ fn continued(known: Option<RunningTrial>, period: DecidedPeriod<'_>, ctx: Servic
     Some(trial)
 }
 
-/// Lists the trial's meters and its sources of weather and prices. The router cannot supply them, since it lists only
-/// the twins that services see.
+/// Lists the meters and the sources of weather and prices that a trial needs to measure a service's saving. They must
+/// be looked up here, since the service is only given the twins of the kinds that it reads itself.
 fn members(plan: &TrialPlan, state: &ShardState) -> Members {
     let mut members = Members::new();
     for kind in RunningTrial::kinds(plan) {

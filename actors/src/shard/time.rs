@@ -10,7 +10,7 @@ use tokio::time::Instant;
 /// cluster's time to catch up.
 const AHEAD_MAX_US: i64 = 10 * SECOND_US;
 
-/// Whether a shard's time has to be turned back.
+/// Whether a shard's clock is so far ahead of the cluster's time that it must be set back.
 pub(super) fn is_far_ahead(shard_time: Timestamp, cluster_time: Timestamp) -> bool {
     shard_time.0.saturating_sub(cluster_time.0) > AHEAD_MAX_US
 }

@@ -46,8 +46,8 @@ impl ShardState {
         self.twins.iter().map(|(number, _)| number)
     }
 
-    /// Whether a stream is open, and when that last changed. This affects the sessions of twins without changing their
-    /// pages.
+    /// Returns whether a gateway stream is open, and when that last changed. This determines whether its devices count
+    /// as connected, but a change of it does not mark their twins as changed.
     pub(crate) fn stream_state(&self, id: StreamId) -> (bool, i64) {
         self.stream(id).map_or((false, 0), |stream| (stream.is_open, stream.state_us))
     }
@@ -60,7 +60,8 @@ impl Changes<'_> {
         self.state.twins.changed(page).is_none_or(|changed| changed > self.after)
     }
 
-    /// The devices of a page that may have new readings or versions.
+    /// Returns the devices on one storage page of twins that may have a new reading or a new twin version since the log
+    /// entry `after`.
     pub(crate) fn reporting_on(&self, page: u32) -> impl Iterator<Item = DeviceNumber> {
         const PARTS: u32 = twins::PER_PAGE / recent::PER_PAGE;
         let parts = page * PARTS..(page + 1) * PARTS;

@@ -24,9 +24,9 @@ pub(crate) struct Twin {
     pub(crate) desired_values: DesiredValues,
     pub(crate) releases: Releases,
     pub(crate) expired_holds: ExpiredHolds,
-    /// The streams that [`Twin::sessions`] returns, or `None` instead of an empty list.
+    /// The gateway streams to which the device is attached, in the order of attachment. `None` if there are none.
     streams: Option<Arc<Vec<StreamId>>>,
-    /// When the twin's session was last opened or lost, or 0 if it never had one.
+    /// When the device was last attached to a gateway stream or lost that attachment, or 0 if it was never attached.
     pub(crate) session_us: i64,
     /// When the twin will be retired or, if it is retired already, when its name will be deleted.
     pub(crate) until_us: Option<i64>,
@@ -55,7 +55,7 @@ impl Twin {
         self.sessions().next_back()
     }
 
-    /// When the sweep next has to end something, microseconds since 1970.
+    /// The earliest time at which this twin or one of its desired values expires, in microseconds since 1970.
     fn due_us(&self) -> Option<i64> {
         self.desired_values.due_us().into_iter().chain(self.until_us).min()
     }
@@ -68,7 +68,7 @@ pub(crate) struct TwinsPage {
     occupied: u64,
     /// The twins in the order of their slots.
     twins: Vec<Twin>,
-    /// Earliest end of a desired value or twin; derived.
+    /// The earliest time at which a twin on this page, or one of its desired values, expires. Computed from `twins`.
     due_us: Option<i64>,
     /// The [`kind_bit`] of every twin that the page has had, so that a search by kind can skip the page. Not stored.
     kinds: u128,
@@ -98,7 +98,8 @@ impl TwinsPage {
         if self.occupied & bit == 0 { Err(position) } else { Ok(position) }
     }
 
-    /// Applies a change that may affect when something in the twin ends.
+    /// Applies `change` to the twin in `slot`, and updates the page's next expiry time. Use it for changes that may
+    /// affect when the twin or its desired values expire.
     pub(crate) fn change_ends(&mut self, slot: usize, change: impl FnOnce(&mut Twin)) {
         let Some(twin) = self.twin_mut(slot) else { return };
         let due_us = twin.due_us();
@@ -117,7 +118,8 @@ impl TwinsPage {
         self.update_due();
     }
 
-    /// When the sweep next has to end something on this page, microseconds since 1970.
+    /// The earliest time at which a twin on this page, or one of its desired values, expires, in microseconds since
+    /// 1970.
     pub(crate) fn due_us(&self) -> Option<i64> {
         self.due_us
     }
@@ -144,7 +146,7 @@ impl TwinsPage {
         self.occupied |= 1 << slot;
     }
 
-    /// Frees spare memory, and the names of forgotten twins.
+    /// Frees the page's spare capacity, and the memory still used by the names of deleted twins.
     fn pack(&mut self) {
         self.twins.shrink_to_fit();
         PackedName::pack(self.twins.iter_mut().map(|twin| &mut twin.identity.name).collect());
@@ -162,7 +164,8 @@ impl TwinsPage {
         }
     }
 
-    /// Sets [`Twin::sessions`] and [`Twin::session_us`].
+    /// Sets the gateway streams to which the device in `slot` is attached, and the time at which it was last attached
+    /// or detached. Twins with equal lists share one allocation.
     pub(crate) fn set_sessions(&mut self, slot: usize, streams: Vec<StreamId>, session_us: i64) {
         let shared = (!streams.is_empty()).then(|| {
             let mut known = self.twins.iter().filter_map(|twin| twin.streams.as_ref());
@@ -174,7 +177,8 @@ impl TwinsPage {
         }
     }
 
-    /// Lets a twin that has properties and no other desired values share them with a neighbour that has the same.
+    /// Saves memory if the twin in `slot` has only properties (facts about the asset that people set) and no other
+    /// desired values: it then shares their allocation with an earlier twin on the page that has identical ones.
     pub(crate) fn share_properties(&mut self, slot: usize) {
         let Ok(position) = self.find(slot) else { return };
         let (before, rest) = self.twins.split_at_mut(position);

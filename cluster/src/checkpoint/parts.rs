@@ -9,8 +9,9 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 use crate::{Batch, PageId};
 
-/// Maximum size of one part of a page. It is small because the database caches a few thousand values regardless of
-/// their size. Earlier programs wrote parts of up to 90 KiB.
+/// Maximum size of one part: a page of a shard's state is split into parts, each stored as one database value. The size
+/// is small because the database caches a few thousand values regardless of their size. Earlier releases wrote parts of
+/// up to 90 KiB.
 const PART_BYTES_MAX: usize = 8 << 10;
 /// Keys of parts start with this byte, followed by table, page and part number.
 pub(super) const PART_PREFIX: u8 = b'p';

@@ -136,7 +136,8 @@ fn is_needed_by_readers(core: &Core, handle: &ShardHandle, leaver: NodeId, goal:
 /// leaving node that is empty, and plans the next move of a shard.
 async fn move_meta(core: &Core) {
     let Some(seen) = observe(core, &core.meta).await else { return };
-    // The local state is enough: a ready leader has applied at least everything that earlier leaders acted on.
+    // No linearizable read is needed here: this node leads the meta group, and has applied at least everything that
+    // earlier leaders acted on.
     let view = core.meta.meta();
     if view.cluster.is_none() {
         return;

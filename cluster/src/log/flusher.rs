@@ -28,7 +28,8 @@ const ROUND_BYTES_MAX: usize = 8 << 20;
 pub(super) const VOTE_KEY: &[u8] = b"vote";
 pub(super) const PURGED_KEY: &[u8] = b"purged";
 pub(super) const COMMITTED_KEY: &[u8] = b"committed";
-/// The group's applied index over time, for the retention by age.
+/// The key for samples of a Raft group's applied index over time. They give the age of log entries, so that old ones
+/// can be purged.
 pub(super) const SAMPLES_KEY: &[u8] = b"samples";
 /// Index from which entries were truncated and not yet overwritten.
 pub(super) const TRUNCATED_KEY: &[u8] = b"truncated";
@@ -50,8 +51,8 @@ pub(super) enum Operation {
         group: u64,
         records: Vec<Record>,
         overwrites: bool,
-        /// The period of the application's tick, if the entries were proposed on one, and otherwise zero. See
-        /// `log/shared_sync.rs`.
+        /// If the entries were proposed on the application's periodic timer (its tick), that timer's period, and
+        /// otherwise zero. Entries of the same tick share one sync: see `log/shared_sync.rs`.
         tick: Duration,
         done: Box<dyn Flushed>,
     },

@@ -37,8 +37,8 @@ pub(crate) type Answers = BoxStream<'static, Result<wire::CallResponse, Status>>
 /// A stream of calls to one node. Open until it is dropped or the connection ends.
 pub(crate) struct Line {
     calls: mpsc::Sender<wire::CallRequest>,
-    /// Number of the next call. Numbering starts at 0, because an older program handles one call per stream and sends
-    /// no number with its answer, which decodes as 0.
+    /// Number of the next call. Numbering starts at 0, because a node of an older release handles one call per stream
+    /// and sends no number with its answer, which decodes as 0.
     next: AtomicU64,
     callers: Arc<Callers>,
     /// Owns the task that delivers the answers to the callers.
@@ -130,8 +130,8 @@ fn ended() -> Status {
     Status::unknown("the stream of calls ended")
 }
 
-/// The answers of `handler` to the calls of `from`, in the order in which they are ready. The handler runs on
-/// `application`.
+/// Returns the answers of `handler` to the `calls` of the node `from`, in the order in which they are ready. The
+/// handler runs on the Tokio runtime `application`.
 pub(super) fn answer(
     calls: impl Stream<Item = Result<wire::CallRequest, Status>>,
     from: NodeId,
@@ -182,7 +182,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn answers_are_sent_as_they_become_ready_and_end_after_the_last_call() {
-        // An older program sends one call, and expects the end after its answer.
+        // A node of an older release sends one call per stream, and expects the stream to end after the answer.
         for calls in [&["hurry"][..], &["wait", "hurry"]] {
             let asked =
                 (0..).zip(calls).map(|(call, payload)| Ok(wire::CallRequest { request: (*payload).into(), call }));

@@ -1,4 +1,5 @@
-//! A mapping defines how the JSON messages of a source become observations, and how orders become messages. Pure.
+//! A mapping defines how incoming JSON messages become readings of devices, and how commands and desired values become
+//! outgoing messages. Pure.
 //!
 //! A format is a built-in mapping file, and a user's file overrides parts of one. `file.rs` defines the keys,
 //! `check.rs` validates them against the kinds, `idle.rs` finds keys that have no effect, and `origin.rs` finds the
@@ -57,7 +58,8 @@ pub(crate) enum Format {
 }
 
 impl Format {
-    /// Returns the format as a user's mapping file that changes nothing.
+    /// Returns the YAML of this built-in format, as a mapping file that a user can start from. Unedited, it behaves
+    /// like the format itself.
     pub(crate) fn file(self) -> String {
         format!("format: {}\n{}", self.name(), self.source())
     }

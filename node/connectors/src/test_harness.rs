@@ -1,4 +1,4 @@
-//! Small kinds for tests of converters.
+//! Small device kinds (type definitions) for tests of the code that converts messages to readings.
 
 use std::sync::Arc;
 
@@ -50,7 +50,8 @@ pub(crate) fn kinds() -> Kinds {
     [bin, lamp].map(|kind| (kind.name.clone(), Arc::new(kind))).into()
 }
 
-/// The values that `observation` has for `kind`, as a JSON object, and its refusals.
+/// Converts `observation` to the attributes of the device kind `kind`. Returns the accepted values as a JSON object,
+/// and the reasons why others were refused.
 pub(crate) fn fitted(observation: &Observation, kind: &str) -> (Json, Vec<String>) {
     let kinds = kinds();
     let fitted = observation.fit(&kinds[kind]);

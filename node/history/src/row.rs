@@ -24,11 +24,11 @@ const MINIMUM: &str = "minimum";
 const MAXIMUM: &str = "maximum";
 
 /// The range of placeholder timestamps: 1 January 2000 in UTC. A service does not know the time until it gets its first
-/// reading, so its earlier rows are dated to the start of that day.
+/// reading, so the history rows that it writes before then are dated to the start of that day.
 const UNDATED_US: Range<i64> = 946_684_800_000_000..946_771_200_000_000;
 
-/// Whether a row's time is a real timestamp, and not a placeholder. Searches find undated rows like any others, but
-/// they do not count as the beginning of history.
+/// Whether a history row's time is a real timestamp, and not the placeholder of a service that did not know the time
+/// yet. Searches find rows with a placeholder like any others, but those do not count as the beginning of history.
 pub fn is_dated(time_us: i64) -> bool {
     !UNDATED_US.contains(&time_us)
 }
@@ -57,7 +57,8 @@ pub enum Event {
 impl Event {
     pub const ALL: [Self; 5] = [Self::Reported, Self::Desired, Self::Released, Self::Command, Self::Retired];
 
-    /// Whether this event ends the previous value of an attribute, which a reading or a retirement does.
+    /// Whether an attribute's previous value stops being valid at this event. That is so for a new reading, and when
+    /// the device is retired (removed from the city).
     pub(crate) fn ends_a_value(self) -> bool {
         matches!(self, Self::Reported | Self::Retired)
     }
@@ -134,7 +135,8 @@ impl Row {
         }
     }
 
-    /// Returns a copy of this reading whose `who` column has the marker for `role`.
+    /// Returns a copy of this row that is marked as a plain reading or as part of a summary, depending on `role`. The
+    /// marker, such as `mean:4`, is stored in the `who` column.
     pub(crate) fn with_role(&self, role: Role) -> Self {
         let role = match role {
             Role::Reading | Role::Last(1) => None,
@@ -193,14 +195,15 @@ pub struct Series<'a> {
 }
 
 impl Series<'_> {
-    /// Returns the indexes in `sorted` of the series to which a row with this device and attribute belongs. A
-    /// retirement has no attribute, and belongs to all series of its device.
+    /// Returns the indexes of those time series in `sorted` to which a row with this device and attribute belongs. A
+    /// row without an attribute, which records that the device was retired, belongs to all series of its device.
     pub(crate) fn among(sorted: &[Self], (device, attribute): (&[u8], &[u8])) -> Range<usize> {
         let first = sorted.partition_point(|series| series.names() < (device, attribute));
         first..first + Self::leading(&sorted[first..], (device, attribute))
     }
 
-    /// Counts the series at the start of `sorted` to which a row with this device and attribute belongs.
+    /// Counts how many time series at the start of `sorted` match this device and attribute. An empty attribute matches
+    /// all series of the device.
     pub(crate) fn leading(sorted: &[Self], (device, attribute): (&[u8], &[u8])) -> usize {
         let has = |series: &&Self| {
             series.names() == (device, attribute) || attribute.is_empty() && series.names().0 == device

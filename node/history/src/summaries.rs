@@ -21,8 +21,8 @@ const PERIOD_ROWS: usize = 4;
 /// readings between them.
 const PAUSE_MAX_US: i64 = 3 * HOUR_US;
 
-/// How a series of a device is summarised and, for a counter, whether its values come from a meter or from a program.
-/// `None` if the series gets no summaries.
+/// How the readings of one device attribute are summarised. For a counter, `Source` says whether a physical meter or
+/// software (such as a service) keeps the count. `None` if the attribute gets no summaries.
 pub type Measured = Option<(Lasting, Source)>;
 
 /// Which hourly and daily summaries replace the expired readings of devices, and how long they are kept.
@@ -30,15 +30,16 @@ pub type Measured = Option<(Lasting, Source)>;
 pub struct Summaries<'a> {
     /// Whether expiring readings are replaced by summaries at all.
     pub are_kept: bool,
-    /// The revision of these settings. Files from a lower revision are written again, without the summaries that are no
-    /// longer wanted.
+    /// The revision of these settings. History files that were summarised under a lower revision are rewritten, without
+    /// the summaries that are no longer wanted.
     pub revision: u64,
     /// Returns the kind of the device that has the given name now, and when it was registered.
     pub registration: &'a dyn Fn(&str) -> Option<(String, i64)>,
     /// Returns whether devices with the given name are excluded from summaries, whatever their kind.
     pub is_excluded: &'a dyn Fn(&str) -> bool,
-    /// Returns how a series is summarised for a device of the given kind. To ask whether the device's retirement rows
-    /// are kept, pass a series with an empty attribute.
+    /// Returns how a series (one attribute of one device) is summarised, given the device's kind. With an empty
+    /// attribute, the result tells whether to keep the rows that record the device's removal from the city (its
+    /// retirement).
     pub measured: &'a dyn Fn(&str, Series<'_>) -> Measured,
     /// Maps a time to a number that identifies its hour in local time.
     pub hour_of: &'a dyn Fn(i64) -> i64,

@@ -99,7 +99,8 @@ impl Map {
         }
     }
 
-    /// Polls the shards for changes until nobody watches the map, or too many of its twins are gone.
+    /// Polls the shards for changes until nobody watches the map, or `GONE_MAX` more of its twins have disappeared, for
+    /// example by being retired.
     async fn keep(self: Arc<Self>, changes: broadcast::Sender<MapUpdate>) {
         let gone_max = self.table.lock().await.gone() + GONE_MAX;
         let mut pace = Pace::new();

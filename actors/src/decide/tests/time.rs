@@ -9,7 +9,8 @@ use crate::state::CommandState;
 const YEAR_US: i64 = 365 * DAY_US;
 
 impl Shard {
-    /// Simulates a clock jump that the cluster has not confirmed, and then sweeps under a new leader.
+    /// Simulates a clock jump that the cluster has not confirmed. A new leader then runs the periodic cleanup of
+    /// whatever has expired.
     fn jump(&mut self, by_us: i64) {
         self.now.0 += by_us;
         self.commit(|decider| {

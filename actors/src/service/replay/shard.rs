@@ -1,4 +1,5 @@
-//! The shard of a replay: it applies each request at once, and has one gateway. Pure.
+//! An in-memory shard for replaying recorded readings. It applies each request at once, without Raft, and has one
+//! gateway. Pure.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -88,7 +89,7 @@ impl Shard {
         Ok(if let Reply::ReadingsSubmitted(submitted) = reply { submitted.rejections.len() } else { 0 })
     }
 
-    /// Ends the desired values and records whose time is over.
+    /// Ends the desired values and the records (twins without a device, such as work orders) that have expired.
     pub(super) fn sweep(&mut self) {
         if self.state.twins_due_us().is_some_and(|due_us| due_us <= self.now.0) {
             self.commit(|decider| decider.sweep(usize::MAX));

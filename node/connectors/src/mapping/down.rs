@@ -69,8 +69,8 @@ impl Mapping {
         self.file.down.rate_max.map_or(Duration::ZERO, |rate| Duration::from_secs_f64(rate.recip()))
     }
 
-    /// Returns how long the cluster may be unreachable before the connector ends a person's desired value that has no
-    /// expiry.
+    /// Returns how long the cluster may be unreachable before the connector itself ends a desired value that a person
+    /// has set without an expiry time.
     pub(crate) fn outage_max(&self) -> Option<Duration> {
         self.file.down.outage_max_s.map(seconds)
     }
@@ -236,8 +236,9 @@ fn nested(pointer: &str, value: Json) -> Json {
     keys.into_iter().rev().fold(value, |inner, key| Json::Object(Map::from_iter([(key, inner)])))
 }
 
-/// Replaces the placeholders in all strings of `template`. A string that is only a placeholder takes the JSON type of
-/// its value. Returns `None` if the template is a string that must be omitted.
+/// Replaces the placeholders, such as `{device}`, in all strings of the JSON `template`. A string that is only a
+/// placeholder takes the JSON type of its value. Returns `None` if `template` is a string with a placeholder whose
+/// value is null: such a string is omitted from the message.
 fn fill(template: &Json, variables: &Variables) -> Result<Option<Json>, Refusal> {
     let lacks_value = |name: &&str| variables.get(*name).is_some_and(Json::is_null);
     let filled = match template {

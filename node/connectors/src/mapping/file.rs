@@ -88,8 +88,9 @@ impl File {
             (Some(own), Some(default)) => format.down.topic.as_ref().and_then(|down| moved(down, default, own)),
             _ => format.down.topic.clone(),
         };
-        // If the user takes the time from another field, that may be the time of measurement, long before the uplink.
-        // It must then not be checked against the server's time.
+        // If the user's mapping file reads the timestamp from another field than the built-in format does, it may be
+        // the time of measurement, long before the message was sent. So do not check that timestamp against the network
+        // server's time by default.
         let has_default_time = self.time.is_none() || self.time == format.time;
         let default_server_time = if has_default_time { format.server_time } else { None };
         Self {

@@ -15,8 +15,9 @@ pub(crate) enum Transport {
 }
 
 impl File {
-    /// Returns which of the keys listed below the user's file sets to a different value than the built-in `format`.
-    /// Other code needs to know that, for example to warn that a key which the user has set has no effect.
+    /// Returns the keys that the user's mapping file sets to a different value than the built-in `format`. Only the
+    /// keys listed below are compared. The result is used, for example, to warn that a key which the user has set has
+    /// no effect.
     pub(super) fn changed_keys(&self, format: &Self) -> Vec<&'static str> {
         fn changes<T: PartialEq>(own: Option<&T>, default: Option<&T>) -> bool {
             own.is_some() && own != default

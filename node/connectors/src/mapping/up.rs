@@ -13,7 +13,8 @@ use crate::values::{boolean, place, shown, text};
 /// Maximum number of array elements in one message.
 pub(crate) const MESSAGE_ELEMENTS_MAX: usize = 1_000;
 const TOPIC_BYTES_MAX: usize = 512;
-/// Maximum length of a device's id, and of a value that all elements of an array share.
+/// Maximum length of a device's id. Also limits a text that the elements of an array inherit from the enclosing
+/// message.
 const SHARED_BYTES_MAX: usize = 256;
 
 /// How far the timestamp in a message may differ from the time at which the network server received it.
@@ -25,7 +26,7 @@ pub(crate) struct Converted {
     pub(crate) wrong_clock: Option<String>,
 }
 
-/// What all elements of a message share.
+/// The data that is common to all array elements of one incoming message, while the message is converted.
 struct Context<'a> {
     /// The named parts of the message's topic.
     parts: Vec<(&'a str, &'a str)>,
@@ -71,8 +72,8 @@ impl<'a> Element<'a> {
             if field.value.is_ok() {
                 return Some(field);
             }
-            // A value that is missing from a rule's lookup table is not refused if another rule follows, even if that
-            // rule finds nothing.
+            // If the value is not in this rule's lookup table and another rule follows, do not report an error, even if
+            // that later rule finds nothing.
             if rule.values.is_empty() || index + 1 == rules.len() {
                 refused = Some(field);
             }
@@ -103,7 +104,8 @@ impl Mapping {
         (is_availability && self.topic.parts(device_topic).is_some()).then_some(device_topic)
     }
 
-    /// Returns whether the source is online, or `None` if this is not a message about the state of the source.
+    /// Parses a status message of the system that relays the devices' messages, such as Zigbee2MQTT. Returns whether
+    /// that system is online, or `None` if this is not such a status message.
     pub(crate) fn source_state(&self, topic: &str, payload: &[u8]) -> Option<bool> {
         if self.state_topic() == Some(topic) { is_online(payload) } else { None }
     }
@@ -203,8 +205,8 @@ impl Mapping {
         })
     }
 
-    /// Returns the time of a message. The network server's time is used if the message's own timestamp agrees neither
-    /// with that time nor with the time of arrival.
+    /// Returns the time of a message. This is normally the message's own timestamp. If that is more than `TRANSIT` away
+    /// from both the LoRaWAN network server's timestamp and the current time, the network server's timestamp is used.
     fn time(&self, element: Element<'_>, ctx: &mut Context<'_>) -> Result<Option<Timestamp>, Refusal> {
         let of_server = element.first(self.file.server_time.as_ref()).and_then(read_time);
         let Some(written) = element.first(self.file.time.as_ref()) else { return Ok(of_server) };

@@ -38,7 +38,8 @@ use crate::trace::OrderTrace;
 /// Checking whether an unresponsive unit is back blocks the connection. On a busy connection, the healthy units are
 /// then served for this multiple of the check's duration before the next check.
 const PROBE_PAUSES: u32 = 9;
-/// Upper bound for the random offset of a station's polls. It equals the longest poll interval.
+/// Upper bound for the random offset that shifts the polls of one Modbus address in time. It equals the longest poll
+/// interval.
 const OFFSET_MS: u64 = HOUR_MS;
 
 pub(super) struct Station {
@@ -48,10 +49,11 @@ pub(super) struct Station {
     is_stopping: Cell<bool>,
 }
 
-/// A device of a station, with the state that is needed to answer the cluster.
+/// A device that is polled at this Modbus address, with its commands and other requests from the cluster that still
+/// need an answer.
 pub(super) struct Served {
     pub(super) device: PolledDevice,
-    /// The station's indices of the devices that write to one of this device's registers.
+    /// The indices, in the station's `units`, of the devices that write to one of this device's registers.
     partners: Vec<usize>,
     releases: Vec<DesiredSetting>,
     commands: Vec<(DeviceCommand, OrderTrace)>,
@@ -252,8 +254,8 @@ impl Station {
         }
     }
 
-    /// Passes a connection error on to the other devices that wait for the line. Otherwise each would wait for its own
-    /// timeout to get the same error.
+    /// Passes the connection error of the device `index` on to the other devices that are waiting to use the same
+    /// connection. Otherwise each would wait for its own timeout to get the same error.
     fn share_silence(&self, index: usize, error: &LineError) {
         let now = Instant::now();
         for (other, Served { device, .. }) in self.units.borrow_mut().iter_mut().enumerate() {

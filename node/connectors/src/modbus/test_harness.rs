@@ -96,7 +96,8 @@ pub(super) fn polled_device(kind: &str, text: &str, now: Instant) -> PolledDevic
     PolledDevice::new(assignment, twin.budget(&mappings[0]), rhythm, now)
 }
 
-/// Returns until when the device is idle, at most `end`. Returns `None` if it needs the line now.
+/// Returns the time until which the device has nothing to do, at most `end`. Returns `None` if it has a Modbus request
+/// to send now.
 pub(super) fn idle_until(device: &PolledDevice, now: Instant, end: Instant) -> Option<Instant> {
     let Turn::Wait(until) = next_turn(&[device.need()], now, now) else { return None };
     Some(until.into_iter().chain(device.steering.wake_at(now)).fold(end, Instant::min))

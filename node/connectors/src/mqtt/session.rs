@@ -1,5 +1,6 @@
-//! Runs one connection to the broker. Messages are acknowledged in order of arrival, each after its commit. An
-//! acknowledgement is never sent on a later connection; instead, the broker redelivers the message.
+//! Runs one connection to the MQTT broker. Messages are acknowledged in order of arrival, each after the cluster has
+//! committed its readings. An acknowledgement is never sent on a later connection; instead, the broker redelivers the
+//! message.
 
 use std::convert::Infallible;
 use std::time::Duration;
@@ -27,8 +28,9 @@ const READ_BUFFER_BYTES: usize = 64 << 10;
 /// Time for the broker to read the last acknowledgements and to close the connection.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 const FIRST_MESSAGE_WAIT: Duration = Duration::from_secs(60);
-/// How long an incoming message waits for capacity in the intake. After that, reading continues without it, because the
-/// broker's acknowledgements arrive on the same connection, and are needed to return devices to local control.
+/// How long an incoming message waits for space in the queue to the cluster. After that, the message is passed over and
+/// the socket is read again. Reading must not stall, because the broker's acknowledgements arrive on the same
+/// connection, and are needed to return devices to local control.
 const STALL_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The state that all connections of the connector share.
@@ -44,10 +46,10 @@ pub(super) struct Session<'a> {
 #[derive(Clone, Copy, PartialEq)]
 enum Inflow {
     Submitted,
-    /// The intake is full. Messages with QoS 0 are refused until it is empty again.
+    /// The queue to the cluster is full. Messages with QoS 0 are refused until that queue is empty again.
     Refused,
-    /// Like `Refused`, but a message with QoS 1 was left unacknowledged. The broker redelivers it on the next
-    /// connection.
+    /// The queue to the cluster was full, and a message with QoS 1 was left unacknowledged. The broker redelivers that
+    /// message on the next connection.
     Left,
 }
 
@@ -116,7 +118,8 @@ pub(super) async fn run(
 }
 
 impl Session<'_> {
-    /// Submits messages until `stop`, and passes on the receipts of those that have to be acknowledged.
+    /// Reads MQTT messages and queues them for the cluster until the connector stops. For each message that must be
+    /// acknowledged, sends its packet id to `receipts`, with a future that resolves once the message is committed.
     async fn read(
         &self,
         socket: &mut (impl AsyncRead + Unpin),
@@ -168,7 +171,8 @@ impl Session<'_> {
         Ok(())
     }
 
-    /// Submits a message to the intake. Returns `None` if the intake is full.
+    /// Converts an MQTT message and queues it for the cluster. Returns a future for its commit, or `None` if the queue
+    /// is full.
     async fn submit(&self, publish: &Publish, inflow: &mut Inflow) -> Option<Receipt> {
         if *inflow == Inflow::Refused && self.intake.is_idle() {
             *inflow = Inflow::Submitted;
@@ -188,7 +192,8 @@ impl Session<'_> {
         let Some(is_online) = self.mapping.source_state(&publish.topic, payload) else { return };
         self.publisher.change(|outbox| outbox.is_source_offline = !is_online);
         if is_online {
-            // The source has missed whatever was published while it was offline, so send that again.
+            // The system that relays for the devices, such as Zigbee2MQTT, has missed whatever was published while it
+            // was offline, so send that again.
             self.publisher.change(Outbox::repeat_waiting);
             self.health.succeed();
         } else {

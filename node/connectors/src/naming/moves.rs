@@ -25,8 +25,9 @@ pub(crate) fn known_as(twin: &Twin) -> Option<DeviceName> {
     if is_chosen(&default) { Some(default) } else { twin.names().find(is_chosen).or(Some(default)) }
 }
 
-/// Returns the name under which the twin was last attached, or `None` if it has moved and was never attached. Before
-/// attaching a twin under any name but its first, a connector stores that name in the route.
+/// Returns the name under which a connector last attached the twin, or `None` if the twin has moved and was never
+/// attached. Before attaching a twin under any name but its original one, a connector stores that name in the device's
+/// `route` field.
 pub(crate) fn served_as(twin: &Twin) -> Option<DeviceName> {
     let first = twin.names().next();
     if twin.former_names.is_empty() {
@@ -122,7 +123,8 @@ impl Naming {
         has_arrived.then_some(Arrival { home, awaits_namesake })
     }
 
-    /// Returns the current name of a connector from the district `home` that this connector seems to replace.
+    /// Returns the current twin name of a connector that this one seems to replace: one that was created in the
+    /// district `home` and reads from the same `source`.
     async fn predecessor(&self, client: &Client, home: &str, source: &str) -> Result<Option<DeviceName>, ApiError> {
         let replaced = |twin: &Twin| {
             let device = twin.device.as_ref().filter(|device| device.kind == health::KIND)?;

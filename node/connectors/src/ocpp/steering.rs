@@ -43,7 +43,7 @@ pub(super) struct Steering<'a> {
     /// Whether the station has left a request for a setting unanswered. No more are sent, because each would delay its
     /// commands.
     ignores_reads: bool,
-    /// The outlets whose twins have been checked on this connection.
+    /// The outlets for which the limits in the twin have been processed at least once on this connection.
     followed: BTreeSet<u32>,
 }
 
@@ -101,7 +101,8 @@ impl<'a> Steering<'a> {
                 let configured = self.configure_meter().await;
                 self.settle("the meter's settings", configured)?;
             }
-            // If the cluster did not answer, commands wait, because they need the twin.
+            // `pause` is `None` if the cluster did not answer. Commands then stay queued, because executing one needs
+            // the outlet's twin.
             let Some(pause) = pause else { continue };
             while let Some((outlet, command, mut trace)) = station.next_command(self.link.central.intake.now()) {
                 trace.end();
@@ -122,7 +123,8 @@ impl<'a> Steering<'a> {
         }
     }
 
-    /// Lists a failed call in the connector's twin. Returns an error only if the connection or the connector is ending.
+    /// If `result` is a failed call to the charging station, records the error in the connector's own twin, for
+    /// operators to see. Returns an error only if the connection or the connector is ending.
     fn settle(&self, what: &str, result: Result<(), SteeringError>) -> anyhow::Result<()> {
         match result {
             Err(SteeringError::Ended(error)) => return Err(error),

@@ -4,8 +4,8 @@ use parquet::file::metadata::KeyValue;
 
 const COMMITTED_US: &str = "kvarter.committed_us";
 const FIRST_COMMITTED_US: &str = "kvarter.first_committed_us";
-/// The key that marks a file whose readings have expired. Files with device summaries have it too, since programs of
-/// cluster version 10 know no other marker.
+/// The footer key that marks a history file whose readings have expired. Files that still have hourly or daily
+/// summaries of devices carry it too, since releases at cluster version 10 know no other marker.
 const SUMS: &str = "kvarter.sums";
 const SUMMARIES: &str = "kvarter.summaries";
 const REVISION: &str = "kvarter.revision";
@@ -13,13 +13,13 @@ const REVISION: &str = "kvarter.revision";
 const HOUR: &str = "hour";
 const DAY: &str = "day";
 
-/// The level of detail that a file still has. As a file ages, it passes through these levels from the last to the
-/// first.
+/// The level of detail that a history file still has. As a file ages, it goes from `Readings` to `Hours`, `Days` and
+/// finally `Sums`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Detail {
-    /// The file has only a few rows per day of the services' series (their daily sums), and nothing of devices.
+    /// The file has only the daily sums of the services' metrics, in a few rows per day, and no data of devices.
     Sums,
-    /// The file also has daily summaries of devices.
+    /// The file has daily summaries of devices, in addition to the daily sums of the services' metrics.
     Days,
     Hours,
     #[default]

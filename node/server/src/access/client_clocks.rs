@@ -18,7 +18,8 @@ const KEPT: Duration = Duration::from_secs(40);
 /// How long a caller's clock must appear to be behind before it is reported. Calls that were queued while this node was
 /// paused also appear to be behind, but they all arrive at once.
 const BEHIND_FOR_MIN: Duration = Duration::from_secs(4);
-/// Maximum number of callers that are tracked by name. All further callers share one complaint.
+/// Maximum number of callers with a wrong clock that are tracked by name. All further callers are reported together in
+/// one message.
 const NAMED_MAX: usize = 16;
 
 /// The callers that recently sent a wrong time. Clones share the same table.

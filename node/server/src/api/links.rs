@@ -32,8 +32,8 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// Allowed staleness when polling the links, so that the leader reads its own replica without asking another node.
 const STALENESS_MS: u32 = 1_000;
 
-/// If `record` registers a link with any properties, checks that the caller may create it and stores the caller as its
-/// author.
+/// If `record` registers an access link for a driver or a crew, checks that the caller may create it, and stores the
+/// caller as its author. A registration without `properties` is left alone.
 pub(super) fn add_author(caller: &Caller, record: &mut message::DeviceRegistration) -> Result<(), Status> {
     if record.kind != KIND || record.properties.is_empty() {
         return Ok(());

@@ -1,5 +1,5 @@
-//! OpenDataService: serves published data. A data set's record itself grants the right to read what it publishes, so
-//! the portal needs no role for those twins.
+//! OpenDataService: serves published data. The definition of an open data set itself grants the right to read what it
+//! publishes, so the portal (the citizens' website) needs no role for those twins.
 //!
 //! Responses are built by copying the published parts, not by removing the others, so that a new field of twins stays
 //! private.

@@ -181,8 +181,8 @@ async fn receivers(caller: &Caller) -> Result<Vec<AlarmReceiver>, Status> {
     Ok(errors.into_iter().map(|(name, error)| AlarmReceiver { name, error }).collect())
 }
 
-/// Strips the mail address from a receiver's name. Notifiers of all releases keep one record per address, with the text
-/// `NAME (ADDRESS)`.
+/// Strips the mail address from the name of an alarm recipient. Notifiers of all releases list a recipient once per
+/// address, as `NAME (ADDRESS)`.
 fn without_address(receiver: &str) -> &str {
     receiver.rsplit_once(" (").filter(|(_, address)| address.contains('@')).map_or(receiver, |(name, _)| name)
 }

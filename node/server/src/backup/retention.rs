@@ -14,8 +14,8 @@ const ALL_KEPT_US: i64 = 2 * DAY_US;
 pub struct Retention {
     /// Number of days for which backups are kept, and thus how far back the town can be restored.
     pub days: u32,
-    /// If set, only this many of the current cluster's backups are kept, whatever their age. Backups from before its
-    /// restore do not count.
+    /// If set, only this many of the current cluster's backups are kept, whatever their age. If the cluster was
+    /// restored from a backup, the backups taken before that restore do not count towards this limit.
     pub count: Option<usize>,
 }
 
@@ -78,8 +78,8 @@ impl Retention {
         expired
     }
 
-    /// Whether `date_us` is older than the retention period. A retention of zero days is an order to erase, and so
-    /// applies regardless of the clock.
+    /// Whether `date_us` is older than the retention period. A retention of zero days means that the operator wants
+    /// backups erased, so every date then counts as too old, whatever the clock says.
     fn is_beyond(self, date_us: i64, confirmed_us: i64) -> bool {
         self.days == 0 || confirmed_us.saturating_sub(date_us) > i64::from(self.days).saturating_mul(DAY_US)
     }

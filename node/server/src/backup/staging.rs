@@ -36,7 +36,8 @@ pub(super) struct Staging {
 }
 
 impl Staging {
-    /// Starts staging the restore `origin`. Files from an earlier attempt at the same restore are kept.
+    /// Creates the staging directory for a restore. `origin` is a digest that identifies the chosen backups and point
+    /// in time. Files from an earlier attempt with the same `origin` are kept, and any others are deleted.
     pub(super) fn begin(data_dir: &Path, origin: &str) -> anyhow::Result<Self> {
         let (whole, unfinished) = (data_dir.join(WHOLE), data_dir.join(UNFINISHED));
         if whole.exists() && !unfinished.exists() {

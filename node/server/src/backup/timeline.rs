@@ -3,11 +3,12 @@
 
 use kvarter_conventions::time::DAY_US;
 
-/// Returns how many of the events with these dates had happened at `until_us`.
+/// Returns how many events had happened at `until_us`. `dates_us` has their timestamps, in the true order of the
+/// events.
 ///
-/// If a clock was set back, the dates cross `until_us` more than once. The last crossing is used, since it has the
-/// corrected time. However, a crossing is skipped if the event before it is dated more than a day earlier than at
-/// another crossing, since the clocks were then wrongly behind.
+/// If a clock was set back, the timestamps pass `until_us` more than once, which gives several possible cuts. The last
+/// cut is used, since it follows the corrected clock. But a cut is ignored if the timestamp just before it is more than
+/// a day older than the one just before another cut: the clock was then wrongly behind.
 pub(super) fn count_until(dates_us: &[i64], until_us: i64) -> usize {
     let is_due = |index: usize| dates_us.get(index).is_some_and(|date_us| *date_us <= until_us);
     let mut passes = (0..dates_us.len()).filter(|index| is_due(*index) && !is_due(index + 1));

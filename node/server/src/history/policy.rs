@@ -17,12 +17,12 @@ use prost::Message;
 pub(crate) struct SummaryPolicy {
     #[prost(bool, tag = "1")]
     pub(crate) is_off: bool,
-    /// The devices that an admin has selected to keep summaries although their kind is about people. Sorted, and named
-    /// as `{district}/{device}`.
+    /// The devices that an admin has selected to keep hourly and daily summaries, although their kind's data is about
+    /// people and gets none by default. Sorted, and named as `{district}/{device}`.
     #[prost(string, repeated, tag = "2")]
     pub(crate) devices: Vec<String>,
-    /// A counter that rises whenever a change of the policy requires deleting summaries. Summaries are deleted only
-    /// when it rises, so a missing or damaged policy cannot cause their loss.
+    /// A counter that rises whenever a change of these settings requires deleting history summaries. Summaries are
+    /// deleted only when the counter rises, so missing or damaged settings cannot cause their loss.
     #[prost(uint64, tag = "3")]
     pub(crate) revision: u64,
     /// The devices that an admin has excluded from summaries, sorted by name. They may be of any kind, since the kind
@@ -48,8 +48,8 @@ impl SummaryPolicy {
         has(&self.excluded, device)
     }
 
-    /// Returns the policy in which each moved device's new name is treated like its old name. The old name stays
-    /// listed, since earlier summaries are stored under it.
+    /// Returns these settings with each moved device's new name added to the lists that contain its old name. The old
+    /// name stays listed, since earlier history summaries are stored under it.
     pub(crate) fn after_moves(&self, moves: &[DeviceMove]) -> Self {
         let extended = |names: &[String]| {
             let added = moves.iter().filter(|it| has(names, &it.from)).map(|it| &it.to);
@@ -58,8 +58,9 @@ impl SummaryPolicy {
         Self { devices: extended(&self.devices), excluded: extended(&self.excluded), ..*self }
     }
 
-    /// Returns the policy after a change. `add` maps each added device to whether its kind is about people. A device
-    /// that is also in `remove` is removed.
+    /// Returns these settings with history summaries enabled for the devices in `add`, and disabled for those in
+    /// `remove`, which wins if a device is in both. The flag in `add` says whether the device's kind has data about
+    /// people, in which case the device must be listed explicitly.
     pub(crate) fn changed(&self, is_off: bool, add: &BTreeMap<String, bool>, remove: &BTreeSet<String>) -> Self {
         let selected = add.iter().filter(|(_, is_about_people)| **is_about_people).map(|(device, _)| device);
         let devices: BTreeSet<_> =

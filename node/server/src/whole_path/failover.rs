@@ -110,8 +110,8 @@ async fn a_resumed_stream_loses_and_repeats_no_reading_and_the_old_leader_recove
     }
 }
 
-/// Waits until all nodes have the same policy, and checks that [`CLERK`] gets `codes` when it sets the speed of
-/// [`PUMP`] and [`OTHER_PUMP`] on each node.
+/// Waits until all nodes have the same access policy. Then checks on each node that [`CLERK`] gets the status `codes`
+/// when setting the speed of [`PUMP`] and [`OTHER_PUMP`].
 async fn clerk_gets(cluster: &SimulatedCluster, codes: [Code; 2]) {
     let version = |node: &SimulatedNode| node.city.cluster().meta().documents_version;
     let is_current = |node: &SimulatedNode| version(node) == version(&cluster.nodes[0]);

@@ -230,7 +230,8 @@ fn a_read_waits_for_markers_until_no_reply_of_its_length_can_follow() {
     unanswered.note_request(UNIT, Sent::Read(holding(10, 2)), now);
     unanswered.note_request(UNIT, Sent::Read(holding(20, 1)), now);
     assert_eq!(unanswered.marker(UNIT + 1, holding(30, 1), now), None);
-    // An exception may be the late reply to the oldest open read, so each one clears only that read.
+    // A Modbus exception does not show which read it answers, and may be the late reply to the oldest unanswered one.
+    // So each exception settles only that read, and two are needed.
     for count in [3, 2] {
         assert_eq!(unanswered.marker(UNIT, holding(30, 1), now), Some(holding(30, count)));
         unanswered.note_request(UNIT, Sent::Read(holding(30, count)), now);
@@ -248,8 +249,8 @@ fn a_marker_reads_registers_that_the_unit_has_and_the_echo_of_a_write_replaces_i
     unanswered.note_reply(UNIT, Sent::Read(holding(0, 2)), false);
     unanswered.note_request(UNIT, Sent::Write(2), now);
     unanswered.note_request(UNIT, Sent::Read(holding(10, 1)), now);
-    // Two acknowledged writes are needed to clear the doubt, because the first acknowledgement may be the late reply to
-    // the earlier, unanswered write.
+    // Two writes must be acknowledged before replies can be trusted again, because the first acknowledgement may be the
+    // late reply to the earlier, unanswered write.
     for _ in 0..2 {
         assert_eq!(unanswered.marker(UNIT, holding(20, 1), now), Some(holding(0, 2)));
         unanswered.note_request(UNIT, Sent::Write(2), now);

@@ -30,14 +30,15 @@ pub(super) struct Rule {
     rounds: bool,
     values: Values,
     otherwise: Option<Json>,
-    /// If set, the rule yields only a sign, which is applied to the value of the following rules.
+    /// If set, this rule's register gives only a sign (a direction of flow). The sign is applied to the value that the
+    /// attribute's following rules read.
     pub(super) direction: Option<DirectionCodes>,
 }
 
 #[derive(Debug, PartialEq)]
 pub(super) enum Reading {
     Value(Json),
-    /// The sign for the following rules: 1, -1 or 0.
+    /// The sign (1, -1 or 0) to apply to the value that the attribute's following rules read.
     Sign(f64),
     /// The register contains a "no value" marker, or a float that is NaN or infinite.
     Missing,
@@ -183,7 +184,7 @@ pub(super) fn values(written: &BTreeMap<String, Json>, slot: Slot) -> Result<Val
     Ok(values)
 }
 
-/// Normalises `value` to the cluster's spelling, so that it can be compared with a desired value.
+/// Converts `value` to the canonical JSON form for `attribute`, so that it can be compared with a desired value.
 pub(super) fn fit_value(value: &mut Json, attribute: &Attribute) -> Result<(), String> {
     *value = to_json(&from_json(value, attribute)?);
     Ok(())

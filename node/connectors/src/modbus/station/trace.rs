@@ -37,7 +37,8 @@ impl Served {
         }
     }
 
-    /// Ends the traces of expired commands, and the trace of the desired values once they need no further request.
+    /// Ends the traces of expired commands. Also ends the trace of the device's desired values once no Modbus request
+    /// is needed for them any more.
     pub(super) fn end_traces(&mut self, now: Instant, uplink: &Uplink<'_>) {
         for (command, trace) in &mut self.commands {
             if trace.is_sampled() && command.deadline <= SystemTime::from(uplink.intake.now()) {

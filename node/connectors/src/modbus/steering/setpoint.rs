@@ -62,7 +62,7 @@ pub(super) struct Setpoint {
     pub(super) is_unconfirmed: bool,
     /// The last value that the plant may have received.
     value: Value,
-    /// The number of writes that the model returned for `value`.
+    /// The number of Modbus writes that it takes to set `value` on this type of device.
     steps: usize,
     /// The register contents that the last return to local control was meant to overwrite.
     replaced: Vec<Write>,
@@ -95,7 +95,8 @@ impl View<'_> {
         writes
     }
 
-    /// Like `needed`, for the writes of a value. Also repeats the last write if the model needs it to apply the others.
+    /// Keeps only those `writes` for a new value whose contents the registers do not already show. Some devices apply a
+    /// value only on its last write, so for them that write is repeated whenever any other is needed.
     fn needed_to_take(self, writes: Vec<Write>) -> Vec<Write> {
         let last = writes.last().filter(|last| self.model.applies_with_last_write() && self.contains(last)).cloned();
         let mut needed = self.needed(writes);
@@ -109,7 +110,8 @@ impl View<'_> {
         self.registers.contains(write)
     }
 
-    /// Returns the plant's actual contents for those `writes` that differ from them.
+    /// Returns the polled register contents for each of the `writes` whose registers hold something other than what it
+    /// would write.
     fn differences(self, writes: &[Write]) -> Vec<Write> {
         let shown = |write: &Write| {
             let words = self.registers.words(write.block())?;
@@ -182,8 +184,8 @@ impl Setpoint {
         (is_due && !self.is_blocked).then_some(self.releasing.at)
     }
 
-    /// Returns whether returning to local control has failed so often that a failed write is ignored if the poll
-    /// already shows its content.
+    /// Returns whether the writes that return the device to local control have failed so often that a poll is accepted
+    /// as proof instead. A failed write is then ignored if the polled registers already have the wanted content.
     pub(super) fn believes_poll(&self) -> bool {
         self.releasing.failures >= RELEASE_FAILURES
     }
@@ -206,8 +208,8 @@ impl Setpoint {
     pub(super) fn needed_for(&self, value: &Value, view: View<'_>) -> Result<Vec<Write>, Refusal> {
         let writes = view.model.take(&self.attribute, value, view.registers)?;
         let may_be_own = match self.stage {
-            // A value that this connector wrote before a restart is recognised by our revert time (the timeout that the
-            // first of the `writes` sets).
+            // After a restart, the connector recognises its own earlier value by the device's revert timeout: that
+            // register still holds what the first of the `writes` would set.
             Stage::Unknown => !view.model.is_timed(value) || writes.first().is_some_and(|it| view.contains(it)),
             _ => false,
         };
@@ -377,9 +379,9 @@ impl Setpoint {
         Some(writes)
     }
 
-    /// Returns whether to delay the return to local control, whose write must preserve the other bits of its register.
-    /// If that register reads as all zeros instead of what we wrote (`taken`), the plant gets time to show its real
-    /// content.
+    /// Returns whether to delay the write that returns the device to local control. That write must preserve the other
+    /// bits of its register. If the register reads as all zeros instead of what we wrote (`taken`), the reading may be
+    /// wrong, so the device gets time to show the real content.
     fn waits_for_other_bits(&mut self, taken: &[Write], view: View<'_>) -> bool {
         let is_blank = |write: &Write| {
             view.model.basis().contains(&write.block())

@@ -10,8 +10,8 @@ use crate::ocpp::allowance::{Allowance, LIMIT, RENEWAL};
 use crate::ocpp::frame::OcppVersion;
 use crate::ocpp::profile::{ProfileForm, RateUnit, Recipient, Stack};
 
-/// Builds an allowance from desired values, each given as its priority, its watts and the minute at which it ends. The
-/// first is in force.
+/// Builds an outlet's charging limits from desired values. Each is given as its priority, its watts and the minute at
+/// which it ends. The first of `values` is in force, and overrides the others.
 fn allowance(values: &[(Priority, f64, Option<i64>)]) -> Allowance {
     let mut values = values.iter().map(|(priority, limit_w, minute)| DesiredValue {
         attribute: LIMIT.to_owned(),

@@ -1,4 +1,4 @@
-//! Converts subjects, scopes and bindings between the public API and the policy.
+//! Converts subjects (who), scopes (which twins) and role bindings between the public API and the stored access policy.
 
 use std::time::Duration;
 
@@ -14,7 +14,8 @@ pub(crate) fn subject_from_public(text: &str) -> Result<Subject, Status> {
     Subject::parse(text).map_err(|error| status::invalid("subject", error.to_string()))
 }
 
-/// Returns a predicate that matches the stored form of the subject `text`, or every subject if `text` is empty.
+/// Returns a predicate that matches the person or client named `text`, or everyone if `text` is empty. The predicate
+/// takes a subject as the access policy stores it, which for a person is a pseudonym.
 pub(super) fn subject_filter(text: &str, policy: &Policy) -> Result<impl Fn(&str) -> bool + use<>, Status> {
     let is_all = text.is_empty();
     let wanted = if is_all { None } else { policy.resolve(&subject_from_public(text)?) };

@@ -1,5 +1,5 @@
-//! Erases a person's data from the policy and from the records in all shards, and records the erasure so that it can be
-//! repeated after a restore.
+//! Erases a person's data from the access policy and from the records (such as citizens' reports) in all shards. Also
+//! logs the erasure, so that it can be repeated after a restore from a backup.
 //!
 //! The text to be erased must not appear in any error, log line, trace or audit record.
 
@@ -25,7 +25,7 @@ pub(super) async fn erase(caller: &Caller, request: ErasePersonalDataRequest) ->
     if text.trim().is_empty() || text.len() > TEXTS_BYTES_MAX {
         return Err(status::invalid("text", format!("must have 1 to {TEXTS_BYTES_MAX} bytes")));
     }
-    // Erase from the policy first, since that is the only step that can be refused.
+    // Erase the person from the access policy before the shards, since that is the only step that can be refused.
     let person = if dry_run {
         Policy::clone(&caller.access().policy()).erase(&text, caller.access().now_us())
     } else {
@@ -78,9 +78,9 @@ fn name(values: &[message::ErasedValue], named: &mut Vec<ErasedValue>) {
     }
 }
 
-/// Builds entries for the list of past erasures, for erased values that are not equal to the searched text. A restore
-/// repeats an erasure by the digest of that text, which would miss these values. So each entry names a record and its
-/// erased attributes instead.
+/// Builds entries for the list of past erasures, which are repeated after a restore from a backup. That list normally
+/// identifies values by a digest of the searched text, which would miss erased values that differ from the text. So for
+/// those values, an entry names the twin and its erased attributes instead.
 fn followed(values: &[message::ErasedValue], time_us: i64) -> Vec<PastErasure> {
     let followed: Vec<_> = values.iter().filter(|value| value.is_followed).collect();
     let of_record = |values: &[&message::ErasedValue]| PastErasure {
@@ -96,8 +96,8 @@ async fn note(caller: &Caller, entries: &[PastErasure]) -> Result<(), Status> {
     caller.access().note_erasures(entries).await.map_err(status::of_access_error)
 }
 
-/// The error for an erasure that failed partway. Its outcome is unknown whatever `failed` says, because the policy and
-/// other shards may already have changed.
+/// The error for an erasure of personal data that failed partway. It reports an unknown outcome whatever `failed` says,
+/// because the access policy and other shards may already have changed.
 fn incomplete(failed: &Status) -> Status {
     status::unknown(format!("the erasure is incomplete, so repeat it: {}", failed.message()))
 }

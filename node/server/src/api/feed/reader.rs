@@ -155,7 +155,8 @@ impl<'a> Reader<'a> {
     /// the subscriber until this succeeds.
     async fn learn(&mut self, entries: &[FeedEntry], through: LogIndex) -> Result<StreamDevices, Failure> {
         let catalog = self.city.catalog().borrow().clone();
-        // A local replica that is behind the entries does not know all their devices.
+        // Use the local replica only if it has applied all of `entries`. Otherwise it may not know some of their
+        // devices.
         let replica = self.city.cluster().shard(self.shard);
         let view = replica.map(|replica| replica.view::<ShardState>()).filter(|view| view.applied >= through);
         let mut streams = StreamDevices::new();

@@ -36,14 +36,15 @@ const MOVE_WAITS_MAX: u32 = 18;
 pub(crate) struct ShardSession {
     id: ShardSessionId,
     pub(crate) shard: ShardId,
-    /// The alias of each attached device number, for deliveries.
+    /// Maps the shard's number for each attached device to its alias, the number that the gateway uses for it on the
+    /// stream.
     aliases: HashMap<u32, u32>,
     /// The devices' names. They identify a device that is retired and registered again, which gets a new device number.
     names: Names,
     is_opened: bool,
     /// Whether the stream was ever opened in the shard on this connection.
     was_opened: bool,
-    /// Whether to open the stream again, so that the shard does not forget it.
+    /// Whether to repeat the `OpenStream` request, so that the shard does not expire the stream.
     is_refresh_due: bool,
     /// The stream's last accepted sequence number and reading counts, as the shard last reported them.
     totals: StreamTotals,
@@ -82,8 +83,9 @@ pub(crate) struct AttachingDevice {
     pub(crate) alias: u32,
     /// The device's short name, `{district}/{device}`.
     pub(crate) name: String,
-    /// True if the device is certainly new to the stream: no earlier connection attached it, and this connection has so
-    /// far found a shard for every device. Used to decide whether the shard can already know the stream.
+    /// True if the device is certainly new to the stream. That needs two things: the client says that no earlier
+    /// connection attached it, and this connection has so far found a shard for every device. If all of a shard's
+    /// devices are new, that shard cannot know the stream yet.
     pub(crate) is_first: bool,
 }
 
@@ -91,8 +93,8 @@ enum InFlight {
     Nothing,
     Open,
     Attach(AttachShare),
-    /// A new attempt to attach devices that were not, or are no longer, registered. The shard batch with their readings
-    /// waits for the answer.
+    /// A new attempt to attach devices that were not, or are no longer, registered. Holds their aliases (the gateway's
+    /// numbers for them), and the batch with their readings, which waits for the answer.
     AttachAgain(Vec<u32>, ShardBatch),
     Submit(ShardBatch),
 }
@@ -126,7 +128,8 @@ impl ShardSession {
         self.attaches.push_back(share);
     }
 
-    /// Forgets the refused `alias`, which is now used for another device, perhaps of another shard.
+    /// Forgets `alias`, the gateway's number for a device that could not be attached. The gateway now uses that number
+    /// for another device, perhaps of another shard.
     pub(crate) fn forget(&mut self, alias: u32) {
         self.names.remove(alias);
         let in_flight = match &mut self.in_flight {
@@ -181,7 +184,8 @@ impl ShardSession {
         self.is_opened || !matches!(self.in_flight, InFlight::Nothing)
     }
 
-    /// Sends the session's next request if none is in flight, and likewise the outbox's next request.
+    /// Sends the next request to the shard if none is in flight. Also forwards the gateway's waiting acknowledgements
+    /// (the outbox), which use a separate request.
     pub(crate) fn advance(&mut self, ctx: &mut StreamContext) {
         if matches!(self.in_flight, InFlight::Nothing) {
             self.in_flight = self.next_in_flight(ctx);
@@ -313,7 +317,7 @@ impl ShardSession {
         is_pending && self.move_waits <= MOVE_WAITS_MAX
     }
 
-    /// Handles the shard's answer to the outbox's request.
+    /// Handles the shard's answer to the request that forwarded the gateway's acknowledgements.
     pub(crate) fn outbox_answered(&mut self, answer: Result<Reply, Failure>, ctx: &mut StreamContext) {
         match self.outbox.answered(answer) {
             Some((request, pause)) => ctx.call(CallId::Outbox(self.id), self.shard, request, pause),
@@ -404,8 +408,8 @@ impl ShardSession {
         };
         match failure.totals.as_deref().copied() {
             Some(totals) if totals.sequence > self.totals.sequence => self.totals = totals,
-            // The shard rejected the sequence number, yet it is not ahead of what it has already acknowledged. It may
-            // have lost readings, so end the stream instead of hiding that.
+            // The shard rejected the batch's sequence number, although the shard has accepted no more batches than this
+            // session knew of. The shard may have lost readings, so end the stream instead of hiding that.
             Some(_) => return Err(Ended::Refused(failure)),
             // The failure does not say which sequence number the shard has reached, so open the stream again to find
             // out.

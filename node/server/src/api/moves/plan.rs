@@ -60,11 +60,12 @@ pub(super) struct Plan {
     pub(super) schedules_before: Vec<Entry>,
     /// Schedules to write after the last device has moved.
     pub(super) schedules_after: Vec<Entry>,
-    /// The moving twins whose old names are overwritten in references or schedules before they move. They are moved
-    /// first.
+    /// The moving twins whose new names are written into other twins or into schedules before the move itself. These
+    /// twins are moved before all others.
     pub(super) awaited: BTreeSet<String>,
-    /// Writes that put old names back if moves are refused: this field for references, the next for schedules. Each
-    /// write is listed with the twins that caused the change, and is applied only if none of them has moved.
+    /// Patches that restore the old names in other twins' references if moves are refused. `schedules_undone` does the
+    /// same for schedules. Each write is paired with the moving twins that caused the change, and is applied only if
+    /// none of those has moved.
     pub(super) patches_undone: Vec<(Vec<String>, message::PatchDesired)>,
     pub(super) schedules_undone: Vec<(Vec<String>, Entry)>,
 }

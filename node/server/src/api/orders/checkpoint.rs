@@ -29,7 +29,7 @@ pub(super) struct Checkpoint {
     author: Identity,
     #[prost(message, required, tag = "4")]
     undoer: Identity,
-    /// Whether the current waves undo the order instead of sending its command.
+    /// Whether the order (a bulk command) is being undone, instead of being sent to its devices.
     #[prost(bool, tag = "5")]
     pub(super) is_restoring: bool,
     /// The devices that have not been commanded yet. The group that is being commanded now (the current wave) is the
@@ -41,7 +41,8 @@ pub(super) struct Checkpoint {
     page_token: Option<String>,
     #[prost(int64, optional, tag = "8")]
     pub(super) wave_begun_us: Option<i64>,
-    /// Number of commands in the current wave that have succeeded so far. They enter the totals when the wave ends.
+    /// Number of commands that have succeeded so far in the current wave (the group of devices being commanded now).
+    /// They are added to the order's totals when the wave ends.
     #[prost(uint64, tag = "9")]
     pub(super) wave_succeeded: u64,
 }
@@ -55,18 +56,19 @@ pub(super) struct Queued {
     pub(super) device: u32,
 }
 
-/// How a wave has ended.
+/// The result of a wave: one group of devices for which a bulk command was sent or undone.
 pub(super) enum WaveEnd {
     Commanded(Vec<(DeviceName, WaveOutcome)>),
-    /// A wave of an undo has ended. Each device is listed, with an error if it was not restored.
+    /// The bulk command was undone for one group of devices. Each device is listed, with an error if the undo failed
+    /// for it.
     Restored(Vec<(DeviceName, Option<String>)>),
-    /// The wave was given up because it cannot be repeated safely. Its results are unknown.
+    /// This group of devices was given up, because its requests cannot be repeated safely. Their results are unknown.
     Abandoned(HaltCause, String),
 }
 
 impl Checkpoint {
-    /// Creates the state of a new order. `listed` has the devices that the plan names, and is empty if the plan has a
-    /// filter.
+    /// Creates the state of a new order (a bulk command). `listed` has the devices that the request lists by name, and
+    /// is empty if the request selects them with a filter.
     pub(super) fn new(
         name: &DeviceName,
         preview: OrderPreview,
@@ -91,7 +93,8 @@ impl Checkpoint {
         Self { order, digest, author: without_groups(author), queue: listed, page_token, ..Self::default() }
     }
 
-    /// Returns the order as callers see it, including the successes so far in the current wave.
+    /// Returns the order as API callers see it. Its totals include the commands that have already succeeded in the
+    /// group of devices that is still in progress.
     pub(super) fn into_order(mut self) -> Order {
         let totals = self.order.totals.get_or_insert_default();
         totals.devices += self.wave_succeeded;
@@ -103,7 +106,8 @@ impl Checkpoint {
         self.order.plan.clone().unwrap_or_default()
     }
 
-    /// Returns the identity with whose rights the waves are sent.
+    /// Returns the identity whose rights apply to the requests to devices: the order's author or, during an undo, the
+    /// caller who asked for the undo.
     pub(super) fn actor(&self) -> &Identity {
         if self.is_restoring { &self.undoer } else { &self.author }
     }
@@ -136,8 +140,8 @@ impl Checkpoint {
         self.settle(now_us);
     }
 
-    /// Ends the wave that began at `begun_us`. Does nothing if that wave is no longer open, since another leader may
-    /// have ended it.
+    /// Records the result of the wave (one group of devices commanded together) that began at `begun_us`. Does nothing
+    /// if that wave is no longer in progress, since another leader may have ended it.
     pub(super) fn end_wave(&mut self, begun_us: i64, end: &WaveEnd, now_us: i64) {
         if self.wave_begun_us != Some(begun_us) {
             return;
@@ -183,7 +187,8 @@ impl Checkpoint {
         }
     }
 
-    /// Halts the order immediately, even during an undo. Call it only between two waves.
+    /// Halts the order (a bulk command) immediately, even during an undo. Must not be called while a group of devices
+    /// (a wave) is in progress.
     pub(super) fn stop(&mut self, cause: HaltCause, detail: &str, now_us: i64) {
         self.order.set_halt_cause(cause);
         self.order.halt_detail = shortened(detail);

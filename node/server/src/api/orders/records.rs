@@ -29,7 +29,7 @@ pub(crate) struct Records(pub(crate) City);
 
 pub(super) struct Record {
     pub(super) name: DeviceName,
-    /// The record's device number. Newer orders have higher numbers.
+    /// The device number of the twin that stores this order (a bulk command). Newer orders have higher numbers.
     pub(super) number: u32,
     pub(super) labels: BTreeMap<String, String>,
     pub(super) checkpoint: Checkpoint,
@@ -38,14 +38,14 @@ pub(super) struct Record {
 
 impl Record {
     pub(super) fn access_target(&self) -> Target<'_> {
-        // Access to an order is decided by its labels, which include the district of its devices. The record's own name
-        // plays no role.
+        // Access to an order (a bulk command) is decided by its labels, which include the district of its devices. The
+        // name of the twin that stores the order plays no role.
         Target { name: CITY, kind: ORDER_KIND, labels: &self.labels }
     }
 }
 
 impl Records {
-    /// Whether this node leads the shard of the records, in a cluster that can have orders.
+    /// Whether this node leads the shard that stores orders (bulk commands), and the cluster's version supports them.
     pub(super) fn is_led_here(&self) -> bool {
         route::led_shard(&self.0, CITY).is_some() && self.0.cluster().meta().version() >= ORDERS_VERSION
     }
@@ -112,12 +112,14 @@ impl Records {
         if !outcome.error.is_empty() {
             return Err(status::limit(format!("the order cannot be stored: {}", outcome.error)));
         }
-        // Read from `shard` directly: the first order may create its district, which this node may not know yet.
+        // Read from `shard` directly. Storing the very first order may create the district `city`, and this node may
+        // not know that district's shard yet.
         let stored = self.read_in(shard, name).await.map_err(|status| status::unknown(status.message()))?;
         stored.ok_or_else(|| status::unknown("the order was stored, but cannot be read"))
     }
 
-    /// Stores the checkpoint of `record`, unless the record has changed since it was read. Returns whether it did.
+    /// Stores the order's progress (`record.checkpoint`), unless the stored order has changed since it was read.
+    /// Returns whether the progress was stored.
     pub(super) async fn replace(&self, record: &Record) -> Result<bool, Status> {
         let named = |(name, value)| message::NamedValue { name, value: Some(value), bound: 0 };
         let patch = message::PatchDesired {
@@ -169,10 +171,10 @@ impl Records {
         self.0.assign_district(CITY).await.map_err(|failure| status::of_failure(&failure))
     }
 
-    /// Decodes an order's record, or returns `None` if `twin` is not one.
+    /// Decodes the order (bulk command) that is stored in `twin`, or returns `None` if `twin` stores no order.
     ///
-    /// Older releases let API callers write such records, so a record could be forged. A caller's value always names
-    /// that caller as its `holder`, so only a value without a holder is trusted.
+    /// Older releases let API callers write such twins, so an order could be forged. A value that a caller has written
+    /// always names that caller as its `holder`, so only a value without a holder is trusted.
     fn decode(&self, twin: message::Twin) -> Option<Record> {
         let catalog = self.0.catalog().borrow().clone();
         let kind = catalog.kind(&twin.kind).filter(|kind| kind.name == ORDER_KIND)?;

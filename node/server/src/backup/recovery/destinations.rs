@@ -1,4 +1,5 @@
-//! Writes what a [`Recovery`] brings back: to a node, to the portal's store and to a directory for settings.
+//! Writes the data that a [`Recovery`] restores from a backup to its destinations: a node's data directory, the file
+//! store of the portal (the citizens' website), and a directory for settings files.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::DirBuilder;
@@ -30,8 +31,8 @@ impl Recovery {
         staging::check(data_dir, replaces)
     }
 
-    /// Keeps the node from starting until its directory is filled. Otherwise it could form an empty cluster with other
-    /// empty nodes.
+    /// Keeps the node from starting until the restored data is in `data_dir`. Otherwise the node could form an empty
+    /// cluster with other empty nodes.
     pub fn reserve_node(&self, data_dir: &Path) -> anyhow::Result<()> {
         Staging::begin(data_dir, &self.town.origin).map(drop)
     }
@@ -78,9 +79,11 @@ impl Recovery {
         })
     }
 
-    /// Stages a shard's history files up to the end of the restored state. Later rows are cut from the last file. Its
-    /// name, which gives its range of log entries, is extended to where the restored log begins, so that no gap
-    /// appears.
+    /// Copies a shard's history files from the backup to the staging directory, up to the end of the restored `state`.
+    /// Rows after that point are cut from the last file.
+    ///
+    /// A file's name gives the range of log entries that it covers. The last file's range is extended to where the
+    /// restored log begins, so that the history appears to have no gap.
     async fn stage_history(&mut self, staging: &Staging, shard: u32, state: &State) -> anyhow::Result<()> {
         let manifest = &self.choice.shards[&shard];
         let cut_us = self.wanted.until_us.filter(|until_us| *until_us <= manifest.began_us);
@@ -110,7 +113,8 @@ impl Recovery {
         .await
     }
 
-    /// Refuses a portal store that belongs to another installation (town), unless it is empty or `replaces` is set.
+    /// Fails if `place`, the file store of the portal (the citizens' website), has files of another Kvarter
+    /// installation, unless `replaces` is set.
     pub async fn check_portal_store(&self, place: &str, replaces: bool) -> anyhow::Result<()> {
         if replaces || !(place.contains("://") || Path::new(place).exists()) {
             return Ok(());
@@ -124,12 +128,14 @@ impl Recovery {
         Ok(())
     }
 
-    /// Adds the files that the portal's store lacks, except those that were deleted on purpose. Deletes nothing.
+    /// Copies the backup's files to `place`, the file store of the portal (the citizens' website). Skips files that
+    /// exist there or were deleted on purpose. Deletes nothing.
     pub fn fill_portal_store<'a>(&'a mut self, place: &'a str) -> LocalBoxFuture<'a, anyhow::Result<()>> {
         Box::pin(async move {
             if !place.contains("://") {
                 std::fs::create_dir_all(place).with_context(|| place.to_owned())?;
-                // Only the owner may read this directory, since it will hold the keys of votes.
+                // Only the owner may read this directory, since it will hold the secret keys for citizens' voting
+                // rounds.
                 DirBuilder::new().recursive(true).mode(0o700).create(Path::new(place).join(VOTES))?;
             }
             let store = Vault::open_plain(place)?;
