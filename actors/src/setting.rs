@@ -6,7 +6,7 @@ use kvarter_conventions::InDistrict as _;
 use crate::TwinRef;
 use crate::kind::{Class, Kind, STATUS};
 
-/// The desired value in force, or the kind's safe state.
+/// Returns a twin's setting `name`: the desired value in force, or else the default from the kind's `safe_state`.
 pub(crate) fn value<'a>(kind: &'a Kind, twin: Option<TwinRef<'a>>, name: &str) -> Option<&'a Value> {
     let attribute = kind.attribute_named(name)?;
     let Some(twin) = twin else { return kind.safe_state.get(name) };
@@ -24,12 +24,12 @@ pub(crate) fn default<'a>(kind: &'a Kind, twin_name: &str, name: &str) -> Option
     Some(value)
 }
 
-/// The mode of a service's twin.
+/// Returns the mode, such as `off` or `automatic`, that is set in a service's twin.
 pub(crate) fn mode(kind: &Kind, twin: Option<TwinRef<'_>>) -> Mode {
     Mode::named(value(kind, twin, Mode::ATTRIBUTE).map(Value::as_ref))
 }
 
-/// Whether the record's status is one of the closed ones.
+/// Whether the record's `status` is one that its kind lists as finished, such as `cleared` for an alarm.
 pub(crate) fn is_closed(kind: &Kind, record: TwinRef<'_>) -> bool {
     let status = value(kind, Some(record), STATUS).map(Value::as_ref);
     kind.closed.iter().any(|closed| status == Some(ValueRef::Text(closed)))

@@ -27,8 +27,8 @@ pub(crate) fn served_by(twin: TwinRef<'_>, kind: &Kind) -> Option<String> {
     (distance_m <= STATION_DISTANCE_MAX_M).then(|| nearest.name().to_owned())
 }
 
-/// Returns the name and the devices of a device's station. A device that would be alone in its station belongs to the
-/// station of its `upstream` device.
+/// Returns the name and the devices of the station (such as a tank with its pumps) to which `twin` belongs. A device
+/// that would be alone in its station joins the station of its `upstream` device.
 pub(crate) fn around<'a>(twin: TwinRef<'a>, kind: &Kind, catalog: &'a Catalog) -> (String, Vec<TwinRef<'a>>) {
     let name = name_of(twin, kind);
     let own = members(&name, twin, catalog);
@@ -50,8 +50,8 @@ fn name_of(twin: TwinRef<'_>, kind: &Kind) -> String {
     }
 }
 
-/// The devices of `station` in the district of `named`, always including `named`. Any other device that was taken out
-/// of service separately has its own repair, and is left out.
+/// Returns `named` and the other devices in its district that belong to `station`, such as the pumps of one tank. A
+/// device that was taken out of service on its own or with another station is left out, since its repair is separate.
 fn members<'a>(station: &str, named: TwinRef<'a>, catalog: &'a Catalog) -> Vec<TwinRef<'a>> {
     let mut members = vec![named];
     for kind in catalog.kinds().filter(|kind| kind.class == Class::Device) {

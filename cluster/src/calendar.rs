@@ -109,7 +109,7 @@ impl Calendar {
     }
 
     /// Returns the time that the nodes' clocks showed at their last comparison. It differs from the cluster's time
-    /// during a [`Jump::Back`], which the cluster does not follow.
+    /// while the clocks are set back ([`Jump::Back`]), because the cluster does not follow that jump.
     pub(crate) fn shown(&self) -> Timestamp {
         Timestamp(self.state.lock().vote.time_us)
     }
@@ -119,7 +119,8 @@ impl Calendar {
         self.wall.now()
     }
 
-    /// Returns a lower bound of the true time: from the time record, or else the time at which this node last ran.
+    /// Returns a lower bound of the true time: the last confirmed time plus the cluster's running time since then. If
+    /// this node does not know those yet, returns the time at which it last ran.
     pub(crate) fn earliest(&self) -> Option<Timestamp> {
         let state = self.state.lock();
         state.record.map(|record| record.earliest_us).or(state.last_run_us).map(Timestamp)
@@ -129,7 +130,8 @@ impl Calendar {
         self.state.lock().record
     }
 
-    /// Replaces this node's copy of the time record with the one that the meta group has stored.
+    /// Replaces this node's record of the last confirmed time, and of any clock jump since, with the one that the meta
+    /// group has stored.
     pub(crate) fn adopt(&self, record: TimeRecord) {
         self.state.lock().record = Some(record);
     }
@@ -138,9 +140,9 @@ impl Calendar {
         self.state.lock().witnesses_min = members.min(2);
     }
 
-    /// Creates the first time record of a cluster that has none, if enough clocks agree. `stored` is the latest
-    /// timestamp in the node's data. It stands in for the time of the last run on a node that was just restored from a
-    /// backup.
+    /// Starts recording the confirmed time in a cluster that has no such record, if enough clocks agree. `stored` is
+    /// the latest timestamp in the node's data. A node that was just restored from a backup uses it as the time at
+    /// which it last ran.
     pub(crate) fn begin_record(&self, clocks_us: &[i64], stored: Option<Timestamp>) {
         self.state.lock().begin_record(clocks_us, stored.map(|time| time.0));
     }

@@ -126,9 +126,9 @@ pub struct Cluster {
 
 /// Methods return boxed futures, so they are compiled once, here, and not again in each crate that awaits them.
 impl Cluster {
-    /// Opens the stores, joins or forms the cluster, and returns once the meta group is known here. Forming waits for
-    /// every node of `config.initial`, without limit. A shard without its local state opens later, once a peer has sent
-    /// it.
+    /// Opens the stores, joins or forms the cluster, and returns once this node has the meta group's state. Forming a
+    /// cluster waits for every node of `config.initial`, without a timeout. A replica whose state is missing on this
+    /// node opens later, once a peer has sent that state.
     ///
     /// `S` is the shards' state machine.
     pub fn start<S: StateMachine>(
@@ -431,8 +431,8 @@ impl Cluster {
         self.core.peers.set_notice(notice);
     }
 
-    /// Returns the last notice that `node` published, even if the node no longer answers. It is empty if there was
-    /// none.
+    /// Returns the application data that `node` last published with `set_notice`, even if the node no longer answers.
+    /// The result is empty if the node has published nothing.
     pub fn notice(&self, node: NodeId) -> Bytes {
         self.core.peers.notice(node)
     }

@@ -1,5 +1,5 @@
-//! Writes the groups that [`causes`] finds into the `sameCauseAs` attribute of alarms. A new alarm gets the attribute
-//! in the same step that raises it, so that no notifier sees the alarm without it.
+//! Marks alarms that have a common cause, as found by [`causes`], by writing their `sameCauseAs` attribute. A new alarm
+//! gets the attribute in the same step that raises it, so that no notifier sees the alarm without it.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -68,7 +68,8 @@ pub(super) struct Raised {
 type Precedence = Reverse<(bool, usize, usize)>;
 
 impl Run<'_, '_> {
-    /// Writes the newly raised alarms, and updates those existing `alarms` whose group has changed.
+    /// Writes the newly raised alarms, and updates the `sameCauseAs` attribute of those existing `alarms` that now
+    /// belong to a different group of alarms with a common cause.
     pub(super) fn write_groups(
         &mut self,
         city: &mut Scope<'_, Alarms>,

@@ -210,10 +210,12 @@ impl Inner {
         Ok(kind)
     }
 
-    /// Replaces a kind that never had a device with `kind`. If it has had devices, returns the error `refused`.
+    /// Replaces the stored kind of the same name with `kind`. Returns the error `refused` if the stored kind has ever
+    /// had a device.
     ///
     /// Once all shards have reported that they never had such a device, the old kind is retired so that none can be
-    /// registered, and the shards are asked again. The danger described at [`Self::delete_kind`] applies here too.
+    /// registered, and the shards are asked again. Danger: a node that has not yet seen the retirement may become a
+    /// shard's leader after that, and still register such a device.
     async fn correct_kind(&self, kind: &Kind, refused: Failure) -> Result<(), Failure> {
         let meta = self.cluster.meta();
         // Built-in kinds are never replaced, since the built-in services rely on them.
@@ -263,7 +265,7 @@ impl Inner {
         let began = Instant::now();
         let not_found = || Failure::kind_not_found(name);
         let mut found = None;
-        // The retirement is written even if the kind already appears retired, since this node's view may be stale.
+        // Mark the kind as retired even if it already appears so, since this node's view may be stale.
         let retired_at = change(&self.cluster, name, |old| {
             let kind = found.insert(old.ok_or_else(not_found)?);
             Ok(Kind { is_retired: true, ..kind.clone() })
@@ -304,8 +306,8 @@ impl Inner {
         outcome
     }
 
-    /// Counts the devices of `kind` in all shards. Each shard answers with a catalog of at least `documents_version`.
-    /// Fails if any shard fails.
+    /// Counts the devices of `kind` in all shards. Each shard's leader must know the kinds as of `documents_version` or
+    /// later before it counts. Fails if any shard fails.
     async fn count_devices(
         &self,
         kind: &str,

@@ -15,13 +15,13 @@ use crate::{DeviceNumber, message};
 const SERVICE: &str = "alarms";
 const RECORD: &str = "alarm";
 
-/// Maximum number of cleared alarms that one service step retires, in addition to one for each new record. This bounds
-/// the size of the log entry after the district's limit was lowered.
+/// Maximum number of cleared alarms that one step of the alarm service retires, in addition to one for each new alarm.
+/// This bounds the size of the log entry when many are in excess, as after the district's limit on twins was lowered.
 const BACKLOG_MAX: usize = 1_000;
 
 impl Decider<'_> {
-    /// Retires old records to free capacity for the new records of a service's step. Returns how many records their
-    /// district may have.
+    /// Retires old records (twins that hold data, such as cleared alarms) to make space for those that a service's step
+    /// creates. Returns how many records the district may have.
     pub(super) fn free_capacity_for_records(&mut self, step: &message::StepService) -> u32 {
         if step.kind != SERVICE {
             self.retire_discarded(&step.records);

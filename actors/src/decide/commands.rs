@@ -194,7 +194,8 @@ impl Decider<'_> {
         }
     }
 
-    /// Turns the values that a successful command has set into desired values of its issuer.
+    /// Stores the values that a successful command has set as desired values, so that they stay in force. They belong
+    /// to the service that issued the command, or else to the command itself.
     fn hold_by_command(&mut self, number: DeviceNumber, command: &message::CommandRecord) {
         // If the service that issued the command has been removed, it must not get new desired values.
         if !command.service.is_empty() && self.scratch.service(&command.service).is_none() {
@@ -244,8 +245,9 @@ impl Decider<'_> {
         }
     }
 
-    /// Cancels the commands that would set `attribute` and whose priority `is_below` accepts, because another desired
-    /// value has been set. Commands that a gateway has received are not cancelled.
+    /// Cancels the waiting commands that a new desired value for `attribute` overrules: those that set the same
+    /// attribute, and for whose priority `is_below` returns true. Commands that a gateway has already received are not
+    /// cancelled.
     pub(super) fn overrule(
         &mut self,
         number: DeviceNumber,

@@ -33,14 +33,15 @@ struct Accepted {
 }
 
 impl Decider<'_> {
-    /// Imports readings that belong to no named import. Accepts all of them or none.
+    /// Imports old readings without an import id, so that they cannot be undone. Accepts all of them or none.
     pub(super) fn import_readings(&mut self, request: &message::ImportReadings) -> Result<Reply, Failure> {
         let mut accepted = Accepted::default();
         self.accept_imported(&request.readings, "readings", &mut accepted)?;
         Ok(self.append_imported(accepted))
     }
 
-    /// Adds readings to a named import, which the first request creates. Accepts all of them or none.
+    /// Adds old readings to the import `request.id`, which can later be undone as a whole. The first request with that
+    /// id creates the import. Accepts all of the readings or none.
     pub(super) fn extend_import(&mut self, request: &message::ExtendImport) -> Result<Reply, Failure> {
         check_id(&request.id, "id")?;
         check_title(&request.title, "title")?;

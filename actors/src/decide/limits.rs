@@ -23,8 +23,9 @@ use kvarter_conventions::time::{DAY_US, MINUTE_US, SECOND_US};
 const PRESENT_US: i64 = DAY_US;
 
 impl Decider<'_> {
-    /// Computes the effect of `set` and `ended` on a device's limits. Returns the limited values to set, and the slots
-    /// of the limited values that end.
+    /// Works out how bounds, interlocks and rate limits apply once a device gets the desired values `set` and loses
+    /// those in `ended`. Returns the limited values that must override the requested ones, and the slots of earlier
+    /// limited values that end.
     pub(super) fn limits_of(
         &self,
         number: DeviceNumber,
@@ -70,7 +71,8 @@ impl Decider<'_> {
         (begun, over)
     }
 
-    /// Applies or lifts the interlocks of a device that has just reported.
+    /// After a device has reported, applies or lifts its interlocks: safety rules that restrict a desired value while a
+    /// reading is above or below a threshold.
     pub(super) fn keep_interlocks(&mut self, number: DeviceNumber) {
         let (begun, over) = self.limits_of(number, &[], &[]);
         if !begun.is_empty() || !over.is_empty() {
@@ -92,8 +94,9 @@ impl Decider<'_> {
     }
 }
 
-/// The limited value that must be in force instead of the requested one, or `None` if no limit applies. The desired
-/// values passed in are the device's values after the change, without the attribute's limited value.
+/// Returns the value that must replace the requested one because of a bound, an interlock or a rate limit, or `None` if
+/// none applies. `desired_values` are the device's values after the change, without any earlier result of this function
+/// for the attribute.
 fn limit(
     kind: &Kind,
     twin: TwinRef<'_>,
@@ -140,8 +143,8 @@ impl DesiredValue {
     }
 }
 
-/// Clamps `value` to the bounds of `priority` and above. Returns the result and the holder of the deciding bound, or
-/// `None` if no bound is violated.
+/// Clamps `value` to the minimums and maximums that are set for `attribute` at `priority` or higher. Returns the
+/// clamped value and who set the bound that determined it, or `None` if `value` violates no bound.
 pub(crate) fn bounded(
     attribute: &Attribute,
     value: &Value,

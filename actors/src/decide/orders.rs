@@ -23,8 +23,8 @@ use kvarter_control::Value;
 /// because twins are stored in pages of bounded size.
 const UNDO_DEPTH_MAX: usize = 4;
 
-/// How long an undo keeps a device's earlier reported value in force, if the attribute has no other desired value and
-/// no safe state.
+/// An undo may return a device to the value that it reported before the command. This is how long that value stays in
+/// force if the attribute has no other desired value and no default (safe state).
 const RETURN_US: i64 = MINUTE_US;
 
 impl Decider<'_> {
@@ -88,7 +88,8 @@ impl Decider<'_> {
         Ok(Reply::Done(message::Done { position }))
     }
 
-    /// The value that follows an undone one, or `None` if the attribute's remaining values take over.
+    /// Returns the desired value that replaces `desired` when its command is undone. Returns `None` if no replacement
+    /// is needed, for example because the attribute has another desired value that takes over.
     fn restored(&self, number: DeviceNumber, kind: &Kind, desired: &DesiredValue) -> Option<DesiredValue> {
         let earlier = desired.earlier.as_ref().map(Arc::as_ref);
         let replaced = earlier.and_then(|earlier| earlier.replaced.as_deref()).and_then(DesiredValue::from_message);

@@ -80,7 +80,7 @@ impl Decider<'_> {
         }
     }
 
-    /// Ends the service's values of the attributes in `patch.clear`.
+    /// Ends the desired values that `service` has set for the attributes in `patch.clear`.
     pub(super) fn release_values(&mut self, service: &str, patch: &message::PatchDesired) {
         let Some(twin) = self.scratch.device_named(&patch.name) else { return };
         let Some(kind) = self.catalog.kind(twin.kind()) else { return };
@@ -102,7 +102,8 @@ impl Decider<'_> {
         self.change_desired(device, successor.as_slice(), &[desired.place()]);
     }
 
-    /// Makes the values in `patch.set` the device's safe state. A person's value of the default priority stays.
+    /// Makes the values in `patch.set` the device's safe state, which applies when it has no other desired value. They
+    /// are stored at the default priority, but do not replace a value that a person has set at that priority.
     pub(super) fn set_safe_states(&mut self, patch: &message::PatchDesired) {
         let Some(twin) = self.scratch.device_named(&patch.name) else { return };
         let Some(kind) = self.catalog.kind(twin.kind()) else { return };
@@ -123,8 +124,8 @@ impl Decider<'_> {
         }
     }
 
-    /// Ends all desired values and open commands of a service that is being retired, since nothing else would. Its
-    /// changes of records stay.
+    /// Ends all desired values and open commands of a service that is being retired, since nothing else would end them.
+    /// Values that the service has written to data records, such as alarms, are kept.
     pub(super) fn release_service(&mut self, service: &str) -> Result<(), Failure> {
         let held = held_by(self.scratch.devices(DeviceNumber(0)), service);
         let held: Vec<_> = held.map(|(twin, desired)| (twin.number(), desired.clone())).collect();
@@ -143,12 +144,12 @@ impl Decider<'_> {
         Ok(())
     }
 
-    /// Ends the desired values of services that have been inactive for longer than their devices' kinds allow.
-    /// Inactivity is counted at the earliest from `since_us`, the start of this leadership. If no other value is left,
-    /// the safe state applies.
+    /// Ends the desired values of services that have been inactive for longer than the devices' kinds allow. Inactivity
+    /// before `since_us`, when this node became the leader, does not count. A device that has no other desired value
+    /// falls back to its safe state.
     ///
-    /// Also removes the expired records (fences) that order the changes from city-wide services, and hands the devices
-    /// of failed external programs back to local control.
+    /// Also returns the devices of failed external services to local control, and removes expired fences. A fence
+    /// stores the position of the last output that a city-wide service delivered to this shard.
     pub(crate) fn end_abandoned(&mut self, since_us: i64, facts_max: usize) -> Vec<Effect> {
         let fences: Vec<_> = expired_fences(&self.scratch, self.now.0).map(|fence| fence.name.to_string()).collect();
         for service in fences {
@@ -177,7 +178,7 @@ pub(crate) struct Holders {
 }
 
 impl Holders {
-    /// Whether [`Decider::end_abandoned`] has something to do.
+    /// Whether [`Decider::end_abandoned`] has anything to clean up, such as the desired values of an inactive service.
     pub(crate) fn has_abandoned(
         &mut self,
         state: &crate::ShardState,
@@ -268,7 +269,8 @@ fn abandonable<'a>(twin: TwinRef<'a>, catalog: &'a crate::Catalog) -> impl Itera
     desired_values.filter_map(move |desired| Some((desired, desired.abandoned_after_s(catalog.kind(twin.kind())?)?)))
 }
 
-/// Whether `holder` is a service that has not steered for `allowed_s`, counted from `since_us` at the earliest.
+/// Whether `holder` is a service that has not run in automatic mode for `allowed_s` seconds. Time before `since_us`
+/// does not count.
 fn is_inactive(state: &crate::ShardState, holder: &Holder, allowed_s: u32, now_us: i64, since_us: i64) -> bool {
     let steered_us = state.service(holder.as_str()).map(|service| service.steered_us.max(since_us));
     steered_us.is_some_and(|steered_us| now_us.saturating_sub(steered_us) >= i64::from(allowed_s) * SECOND_US)

@@ -17,7 +17,8 @@ use crate::state::desired_values::{Bound, DesiredValue, Place};
 use crate::version::HAND_BACK_VERSION;
 use crate::{Kind, Priority, TwinRef, TwinValue};
 
-/// Attributes that only the built-in kinds have. They tell those kinds from older custom kinds with the same names.
+/// Attributes that identify the built-in kinds for voting rounds, ballot boxes and ideas. An older custom kind may have
+/// the same name as one of these kinds, but lacks the attribute.
 const ROUND: AttributeKey = idea_round::BALLOT_KEY.key;
 const BOX: AttributeKey = ballot_box::ENVELOPES.key;
 const IDEA: AttributeKey = idea::SUPPORTER_KEYS.key;
@@ -38,7 +39,7 @@ const PORTALS_OF_ROUND: [AttributeKey; 7] = [
 ];
 const PORTALS_OF_BOX: [AttributeKey; 3] = [ballot_box::STATUS.key, ballot_box::ENVELOPES.key, ballot_box::BALLOTS.key];
 
-/// The statuses of a round that is not cancelled, in their order.
+/// The statuses that a voting round goes through unless it is cancelled, in order.
 const STAGES: [&str; 4] = ["planned", "open", "closed", "counted"];
 
 /// The twin of the service `ideas`.
@@ -49,8 +50,8 @@ const SERVICE: &str = "city/ideas";
 const CANCELLATION_TOLERANCE_S: f64 = HOUR_S;
 
 impl Decider<'_> {
-    /// Checks a change of a round, a ballot box or an idea. Returns the slots of further values that end with the
-    /// change.
+    /// Checks a change of a voting round, a ballot box or a citizen's idea. Returns the slots of any other desired
+    /// values that the caller must end together with the change.
     pub(super) fn check_voting(&self, change: &RecordChange<'_>) -> Result<Vec<Place>, Failure> {
         if self.has_rules(change.kind, ROUND) {
             check_is_plain(change)?;
@@ -72,8 +73,8 @@ impl Decider<'_> {
         Ok(Vec::new())
     }
 
-    /// Refuses to retire a round or a ballot box that is still needed. This also protects a round's status, because a
-    /// freed name could be registered again with any content.
+    /// Refuses to retire a voting round or a ballot box that is still needed. Otherwise somebody could bypass the rules
+    /// for a round's status by retiring the round and registering it again with any content.
     pub(super) fn check_voting_retirement(&self, record: TwinRef<'_>) -> Result<(), Failure> {
         let Some(kind) = self.catalog.kind(record.kind()) else { return Ok(()) };
         let name = record.name();
@@ -91,8 +92,8 @@ impl Decider<'_> {
         Ok(())
     }
 
-    /// Allows only the `ideas` service to derive the ballot of a round. Deliveries between shards are also allowed,
-    /// because only built-in services make them.
+    /// Allows only the `ideas` service to compute the ballot of a voting round. A step that forwards a service's output
+    /// from another shard is also allowed, because only built-in services send those.
     pub(super) fn check_may_derive(&self, step: &message::StepService, kind: &Kind) -> Result<(), Failure> {
         if self.has_rules(kind, ROUND) && step.kind != Ideas::NAME && !step.is_delivery {
             return Err(forbidden("only the service `ideas` derives the ballot of a round"));
@@ -100,8 +101,8 @@ impl Decider<'_> {
         Ok(())
     }
 
-    /// Whether the voting rules apply to `kind`. They need a cluster version in which all nodes state whether a request
-    /// comes from a portal.
+    /// Whether the voting rules apply to `kind`: it must have the attribute `key`, and the cluster version must be one
+    /// in which all nodes state whether a request comes from the citizens' web portal.
     fn has_rules(&self, kind: &Kind, key: AttributeKey) -> bool {
         kind.has(key) && self.catalog.knows(HAND_BACK_VERSION)
     }
@@ -133,14 +134,15 @@ impl Decider<'_> {
         Err(forbidden(format!("the round `{name}` {problem}")))
     }
 
-    /// The latest time that the cluster's clocks have confirmed, in seconds. Only what was due by then may be counted
-    /// or destroyed.
+    /// The latest time that the cluster's clocks have confirmed, in seconds. Votes are counted and ballots are
+    /// destroyed only if that was due by this time, so that a wrong clock cannot cause either too early.
     fn due_until_s(&self) -> i64 {
         self.confirmed.0 / SECOND_US
     }
 
-    /// Refuses to start the count of an open round before its end. Portals of earlier releases end a round by their own
-    /// clocks, but they seal it before they touch its boxes or its key, so checking the seal is enough.
+    /// Refuses to start counting the votes of an open round before its closing time. Voting portals of earlier releases
+    /// rely on their own clocks, but they set `sealedAt` before they touch the round's ballot boxes or key, so checking
+    /// that write is enough.
     fn check_has_ended(&self, change: &RecordChange<'_>) -> Result<(), Failure> {
         let is_open = change.text_before(STATUS) == "open" && change.before(SEALED_AT).is_none();
         let begins_count = change.first_of(&[SEALED_AT]).is_some() || change.setting(STATUS, "counted").is_some();
@@ -169,8 +171,8 @@ impl Decider<'_> {
         Ok(())
     }
 
-    /// Checks a change of a ballot box. Only the portal writes its ballots. Staff, who generate the voting codes, may
-    /// create boxes and add voters to their rolls.
+    /// Checks a change of a ballot box. Only the citizens' web portal may write ballots into a box. Staff, who generate
+    /// the voting codes, may create boxes and add to a box's list of voters.
     fn check_box(&self, change: &RecordChange<'_>) -> Result<(), Failure> {
         let name = change.name;
         let round = change.text_before(ballot_box::ROUND.key);
@@ -207,7 +209,8 @@ impl Decider<'_> {
         Err(forbidden(format!("the boxes of `{round}` stay until its count, or for 30 days after its cancellation")))
     }
 
-    /// Whether the round exists, is not counted yet, and has not been cancelled for more than 30 days.
+    /// Whether the votes of a round can still be counted: the round exists, is not counted yet, and was not cancelled
+    /// more than 30 days ago.
     fn can_be_counted(&self, round: &str) -> bool {
         let Some(round) = self.scratch.device_named(round) else { return false };
         let Some(kind) = self.catalog.kind(round.kind()).filter(|kind| kind.has(ROUND)) else { return false };
@@ -221,8 +224,9 @@ impl Decider<'_> {
     }
 }
 
-/// Allows only exact values without an end, at operator or default priority. An expiring value would later change the
-/// record without a check, and a higher priority would override the portal's values.
+/// Allows a voting record to get only exact desired values (no bounds) that never expire, at operator or default
+/// priority. An expiring value would later change the record without a check, and a higher priority would override what
+/// the voting portal writes.
 fn check_is_plain(change: &RecordChange<'_>) -> Result<(), Failure> {
     let is_plain = |desired: &DesiredValue| {
         matches!(desired.priority, Priority::Operator | Priority::Default)
@@ -240,8 +244,8 @@ fn check_is_plain(change: &RecordChange<'_>) -> Result<(), Failure> {
 
 fn check_not_counted(change: &RecordChange<'_>) -> Result<(), Failure> {
     let has_result = [SEALED_AT, idea_round::VOTERS.key].iter().all(|key| change.before(*key).is_some());
-    // The portal may still write a missing result, because earlier releases let staff set the status `counted` before
-    // the count.
+    // A counted voting round is read-only, except that the voting portal may still write a missing result. Earlier
+    // releases let staff set the status `counted` before the votes were counted.
     let is_counted = change.text_before(STATUS) == "counted" && (has_result || !change.is_of_portal);
     let is_cleaning = change.is_of_portal && change.text_after(CODE_KEY).is_empty();
     let is_changed = change.attributes().any(|attribute| !is_cleaning || attribute.name != CODE_KEY.name);

@@ -16,15 +16,16 @@ use crate::{ConnectionNumber, DeviceNumber, StreamId, TwinRef};
 /// Maximum number of devices that one request attaches.
 const ATTACH_MAX: usize = 10_000;
 
-/// Longest subject of a client, bytes.
+/// Maximum length in bytes of the name that identifies a stream's client.
 const CLIENT_BYTES_MAX: usize = 256;
 
 /// A stream whose connection ended less than this long ago will probably be resumed, so it is not evicted for a new
 /// stream.
 pub(super) const CLOSED_MIN_US: i64 = 10 * MINUTE_US;
 
-/// Connected streams are reopened regularly, so that they do not expire in shards where they only receive commands.
-/// Reopening writes a fact only if the stream was unused for its maximum age divided by this number.
+/// Reopening an unchanged gateway stream writes to the log only if the stream has been unused for 1/`REFRESH_PART` of
+/// its maximum age. Connected streams are reopened regularly, so that they do not expire in shards where they only
+/// receive commands.
 pub(super) const REFRESH_PART: i64 = 4;
 
 /// Maximum time by which the clock of the node that issued a stream may be ahead of the shard's. A later issue time
@@ -91,15 +92,17 @@ impl Decider<'_> {
             return false;
         }
         let expired_us = self.scratch.streams_expired_us();
-        // If the recorded issue time of expired streams is in the future, it is wrong, and using it would refuse all
-        // new streams until then. Use the maximum age instead: every expired stream was issued at least that long ago.
+        // A stream counts as expired if it was issued no later than `expired_us`. If that time is in the future, it is
+        // wrong, and would make the shard refuse all new streams until then. Use the maximum age instead: every expired
+        // stream was issued at least that long ago.
         let horizon_us =
             if expired_us > self.now.0 { self.now.0.saturating_sub(self.stream_age_max_us()) } else { expired_us };
         issued_us <= horizon_us
     }
 
-    /// At the limit, expires the closed stream that was unused for the longest time. Streams without devices, such as
-    /// those that drills leave behind, go first.
+    /// If the shard has its maximum number of gateway streams, deletes the closed stream that was unused for the
+    /// longest time. Streams without devices, such as those left behind by drills (rehearsals), are deleted before all
+    /// others.
     fn evict_stream_if_full(&mut self) -> Result<(), Failure> {
         let limit = self.limits.streams_max;
         if self.scratch.streams().count() < limit {
@@ -131,8 +134,8 @@ impl Decider<'_> {
         self.scratch.stream(id).map(|stream| Arc::clone(&stream.devices)).unwrap_or_default()
     }
 
-    /// Wakes the actors of these devices after one of their streams has changed, because their pending deliveries now
-    /// use another stream.
+    /// Wakes the actors of these devices after one of their gateway streams has changed, because their pending commands
+    /// and desired values must now be sent through another stream.
     fn activate_attached(&mut self, devices: &BTreeSet<DeviceNumber>) {
         let is_reached =
             |number: &&DeviceNumber| self.scratch.device(**number).is_some_and(|twin| twin.connectivity().0);
@@ -169,14 +172,15 @@ impl Decider<'_> {
                     let error = format!("`{name}` is a schedule, and cannot have a gateway");
                     message::AttachedDevice { error, ..Default::default() }
                 }
-                // A gateway's readings would overwrite the trial's blocks and its result.
+                // A trial (an experiment that measures a service's effect) stores its progress and result as reported
+                // values, which a gateway's readings would overwrite.
                 Ok(device) if self.is_trial(device) => {
                     let error = format!("`{name}` is a trial, and cannot have a gateway");
                     message::AttachedDevice { error, ..Default::default() }
                 }
                 Ok(device) => {
-                    // Attach a device that has returned to a former name again, because it was first attached before
-                    // its gateway was listening for that name.
+                    // A device that has moved back to one of its former names is attached again, even if it is attached
+                    // already. Its gateway was not yet listening for that name at the first attachment.
                     let has_returned = device.former_names().iter().any(|former| former.name == *name);
                     if has_returned || device.twin.last_session() != Some(id) {
                         opened.push(device.number());
@@ -198,7 +202,8 @@ impl Decider<'_> {
         Ok(Reply::DevicesAttached(message::DevicesAttached { devices }))
     }
 
-    /// Attaches a new device to the streams of the retired one with the same name, since their clients know it by name.
+    /// Attaches a newly registered device to the gateway streams that served a retired device with the same name, since
+    /// gateways identify devices by name.
     pub(super) fn attach_registered(&mut self, device: u32, name: &str) {
         let streams = self.scratch.streams().filter(|(_, stream)| stream.retired.contains(name));
         let streams = streams.filter(|(_, stream)| self.may_report(stream.rights(), DeviceNumber(device)));
@@ -212,8 +217,8 @@ impl Decider<'_> {
         }
     }
 
-    /// Whether a client with `rights` may report for `device`. This is also true for a retired device, which has no
-    /// sessions and accepts no readings anyway.
+    /// Whether a client with `rights` may send readings for `device`. Returns true for a retired device, which is
+    /// harmless because such a device is attached to no stream and accepts no readings.
     pub(super) fn may_report(&self, rights: &Rights, device: DeviceNumber) -> bool {
         let is_allowed = |twin: TwinRef<'_>| rights.allows(Permission::Report, twin.access_target());
         let takes_gateway =
@@ -269,8 +274,8 @@ fn is_closed_by(stream: &Stream, request: &message::CloseStream) -> bool {
     connection > stream.connection || (connection == stream.connection && stream.is_open)
 }
 
-/// Whether the issue time is too early to come from a correct clock. Such a stream always counts as expired, because a
-/// shard that has never expired a stream would otherwise take it for a new one.
+/// Whether a stream's issue time is too early to come from a correct clock. Such a stream always counts as expired.
+/// Otherwise, a shard that has never expired a stream would accept it as a new stream.
 fn is_of_no_clock(issued_us: i64) -> bool {
     issued_us < CLOCK_MIN_US
 }

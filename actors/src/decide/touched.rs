@@ -1,5 +1,5 @@
-//! Tracks what the readings of a batch have changed. There are too many readings to apply them to the decider's scratch
-//! state.
+//! Tracks what the readings of an uncommitted batch have changed. Other changes are applied to a scratch copy of the
+//! shard's state, but readings are too numerous for that.
 
 use fnv::FnvHashMap;
 use smallvec::SmallVec;
@@ -38,7 +38,7 @@ impl TouchedDevices {
     }
 }
 
-/// The changes that this batch's readings make to one device, on top of the state in its page.
+/// The changes that this batch's readings make to one device, and that are not yet applied to the shard's state.
 #[derive(Clone, Default)]
 pub(super) struct Touched {
     /// The device's observations in this batch only, for detecting duplicates.
@@ -84,8 +84,8 @@ impl Touched {
         self.latest.iter().find(|latest| latest.observation.attribute == attribute)
     }
 
-    /// Compares an observation with the earlier ones, and stores it unless it is a duplicate or late. `request`
-    /// identifies the current request, as in [`Latest`].
+    /// Stores an observation, unless it duplicates an earlier one or is older than the attribute's latest. `request`
+    /// identifies the request that contained the observation, by the number of facts in the batch before that request.
     pub(super) fn observe(
         &mut self,
         page: &RecentPage,

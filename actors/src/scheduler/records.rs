@@ -1,4 +1,5 @@
-//! Reads the schedule records in a shard's state, for the shard's own planner and for the planners of other shards.
+//! Reads the twins that store schedules from a shard's state. They are needed by the scheduler of this shard, and by
+//! those of other shards.
 
 use kvarter_control::kinds::Schedule;
 use kvarter_control::kinds::schedule::{CONDITIONS, DOCUMENT, STATUS};
@@ -18,9 +19,9 @@ pub(super) fn has_schedules(catalog: &Catalog) -> bool {
     catalog.kind(KIND).is_some_and(|kind| kind.is_schedule())
 }
 
-/// Extracts the content of a schedule record. The status and definition (document), which people write, are taken only
-/// from desired values, since the shard has checked those. The states of the schedule's sensor conditions are taken
-/// only from reported values.
+/// Reads a schedule from the twin that stores it. Its status and definition (`document`) are written by people, and are
+/// read only from desired values, which the shard has validated. The states of its sensor conditions are read only from
+/// reported values.
 pub(super) fn stored(record: TwinRef<'_>) -> message::ScheduleContent {
     let number = |key: AttributeKey| AttributeNumber::from_message(key.number).expect("a built-in attribute");
     let text = |value: Option<&Value>| value.and_then(Value::text).unwrap_or_default().to_owned();

@@ -33,7 +33,8 @@ struct StoredCityService {
     /// version 9.
     #[prost(message, optional, tag = "4")]
     delivery: Option<message::StepService>,
-    /// Whether the service has ever run on a shard other than shard 1. Stored since cluster version 10.
+    /// Whether the service has ever run on a shard other than shard 1, where all city-wide services ran originally.
+    /// Stored since cluster version 10.
     #[prost(bool, tag = "5")]
     has_moved: bool,
 }
@@ -43,9 +44,10 @@ pub(super) struct CityMemory {
     /// For each shard, the index of the last feed entry that the service has processed.
     pub(super) positions: BTreeMap<u32, u64>,
     pub(super) problems: Problems,
-    /// The desired values of the last decision for other districts, unless they are known to have arrived.
+    /// The desired values that the last decision set for devices in other districts. They are kept for sending again
+    /// until their shards are known to have received them.
     pub(super) delivery: Option<message::StepService>,
-    /// Whether the service has ever run on a shard other than shard 1.
+    /// Whether the service has ever run on a shard other than shard 1, where all city-wide services ran originally.
     has_moved: bool,
 }
 
@@ -90,8 +92,9 @@ impl CityMemory {
         stored.encode_to_vec()
     }
 
-    /// Returns whether the leader of `shard` may take the service's next step. Once the service has moved to another
-    /// shard, the first shard's leader may not, even if it has not yet seen the cluster version that moved the service.
+    /// Returns whether the leader of `shard` may run this city-wide service. An upgrade moves some services away from
+    /// shard 1. Once the service has run elsewhere, shard 1 may not run it again, even if its leader has not yet seen
+    /// the upgrade.
     pub(super) fn claim(&mut self, shard: ShardId) -> bool {
         self.has_moved |= shard != FIRST_SHARD;
         shard != FIRST_SHARD || !self.has_moved

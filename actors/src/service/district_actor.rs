@@ -1,4 +1,5 @@
-//! The ractor actor around one [`Instance`]: processes the reader's batches, and commits due steps.
+//! The ractor actor that runs one service in one district. It processes the batches that the shard's log reader sends,
+//! and commits the service's decisions (steps) when they are due.
 //!
 //! If the shard refuses a step, that is reported in the service's twin. A panic, or a step with an unknown outcome,
 //! ends the actor, and the reader starts a new one from the stored state. The actor ends normally when the district has
@@ -166,8 +167,8 @@ impl Running {
         let Assignment { ctx, inbox, definition, name, .. } = &self.assignment;
         self.warnings.note(name, Topic::Failure, cause);
         if ctx.city.cluster.meta().version() >= PROBLEMS_VERSION {
-            // A refusal is ignored. It only happens if the service cannot have a twin, and the warning logged above has
-            // the cause.
+            // If the shard refuses this failure report, that is ignored. It only happens if the service cannot have a
+            // twin, and the failure is already logged above.
             commit(inbox, &ShardRequest::new(ctx.handle.id(), failure_report(name, definition.kind, cause))).await?;
         }
         Ok(())

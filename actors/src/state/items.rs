@@ -14,12 +14,14 @@ pub(crate) const SERVICE_ITEM_BYTES_MAX: usize = 16 * 1024;
 
 #[derive(Clone, Default)]
 pub(crate) struct ItemsPage {
-    /// The items, sorted by the device's slot and the service's page number.
+    /// The data that services store about devices, sorted by key. A key is the device's slot in this page and a number
+    /// that identifies the service.
     items: Vec<((u32, u32), Bytes)>,
 }
 
 impl ItemsPage {
-    /// The item of the service on page `service` for the device in `slot`.
+    /// Returns the data that a service has stored about the device in `slot`. A service is identified by the number of
+    /// the page with its state.
     pub(crate) fn item(&self, slot: u32, service: u32) -> Option<&Bytes> {
         self.find(slot, service).ok().map(|place| &self.items[place].1)
     }
@@ -40,7 +42,8 @@ impl ItemsPage {
         self.items.iter().any(|((_, other), _)| *other == service)
     }
 
-    /// Deletes all items of the service on page `service`.
+    /// Deletes the data that one service has stored about the devices of this page. A service is identified by the
+    /// number of the page with its state.
     pub(crate) fn forget_of(&mut self, service: u32) {
         self.items.retain(|((_, other), _)| *other != service);
     }

@@ -12,8 +12,8 @@ pub struct ReportedValue<'a> {
     /// 1 good, 2 uncertain, 3 out of range. Whether the value is stale depends on the reader's clock.
     pub quality: u8,
     pub attribute: AttributeNumber,
-    /// How long the value had been unchanged at `observed_us`, in seconds, or [`crate::state::recent::WITHDRAWN_S`]. It
-    /// is zero unless the attribute is checked for frozen values.
+    /// For how many seconds the value had been unchanged at `observed_us`. Zero unless the attribute is checked for
+    /// frozen sensors. `u32::MAX` means unknown, because the gateway has marked the value as uncertain.
     pub(crate) unchanged_s: u32,
     /// What the plausibility rule has learned about how long this sensor may repeat a value before it counts as frozen.
     pub(crate) pace: SensorPace,

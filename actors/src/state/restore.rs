@@ -19,7 +19,8 @@ const ITEMS: u8 = 6;
 const MOVES: u8 = 7;
 const IMPORTS: u8 = 8;
 
-/// The index of the last change that restored pages get. It is lower than that of any entry applied afterwards.
+/// Each page records the log index of its last change. Restored pages get this index, which is lower than that of any
+/// entry applied afterwards.
 const RESTORED: LogIndex = LogIndex(0);
 
 impl ShardState {

@@ -84,9 +84,9 @@ impl Core {
         if identity.cluster.is_some() && !log.has_vote(ShardId::META) {
             return Err(LogError::Gone { path: log_directory.display().to_string() }.into());
         }
-        // The new start count must be durable before this process contacts a peer, since peers use it to tell a node's
-        // processes apart. It is not written earlier, because only now is the log locked against a second process, and
-        // space freed on a full disk.
+        // Count this start of the node. The count must be durable before this process contacts a peer, since peers use
+        // it to tell a node's processes apart. It cannot be written earlier: only now is the log locked against a
+        // second process, and has space been freed on a full disk.
         identity.starts += 1;
         identity::write(&*ports.storage, &config.data_dir, &identity)?;
         let checkpoints = open_checkpoints(&ports, &state_directory, disk.is_full)?;
@@ -271,7 +271,7 @@ fn raft_config(config: &ClusterConfig) -> Result<openraft::Config, StartError> {
 }
 
 /// Opens the checkpoint store and merges its journal. On a full disk the merge waits until the log is purged, since it
-/// may need more space than deleting the ballast file has freed.
+/// may need more space than the node has freed by deleting its reserve file (the ballast).
 fn open_checkpoints(ports: &Ports, directory: &Path, is_disk_full: bool) -> Result<CheckpointStore, StartError> {
     let checkpoints = in_place(&*ports.storage, || CheckpointStore::open(Arc::clone(&ports.storage), directory))?;
     if !is_disk_full {

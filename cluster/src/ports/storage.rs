@@ -18,11 +18,12 @@ const NICENESS: i32 = 10;
 
 /// Stores files and databases under paths.
 pub trait Storage: Send + Sync + 'static {
-    /// Whether calls block the thread. If not, they run without a separate thread, and [`Storage::sync_time`] returns
-    /// the simulated duration of a sync.
+    /// Whether calls to this storage block the thread, as on a real disk. Calls to a storage that does not block need
+    /// no separate thread, and [`Storage::sync_time`] returns the simulated duration of its syncs.
     fn blocks(&self) -> bool;
 
-    /// Duration of the next sync of the log, on the runtime's clock, if calls do not block.
+    /// For a simulated disk whose calls do not block: how long the next sync of the log should appear to take on
+    /// tokio's clock.
     fn sync_time(&self) -> Duration {
         Duration::ZERO
     }

@@ -61,7 +61,7 @@ pub(crate) struct Content<S: StateMachine> {
 struct Recent<S: StateMachine> {
     entries: VecDeque<(LogIndex, Arc<S::Entry>, usize)>,
     bytes: usize,
-    /// `entries` has everything after this index, except blank entries.
+    /// `entries` has every applied entry after this log index, except Raft's own entries, which have no payload.
     after: LogIndex,
 }
 
@@ -78,8 +78,8 @@ impl<S: StateMachine> Content<S> {
         Arc::clone(&self.view.read())
     }
 
-    /// Returns the cached entries after `after`, and the index up to which they are complete. Returns `None` if some of
-    /// them have left the cache. Entries beyond the published index `applied` are left for the next call.
+    /// Returns the cached entries after `after` and up to `applied`, and the log index up to which the result is
+    /// complete. Returns `None` if some of these entries have already left the cache.
     pub(crate) fn recent(&self, after: LogIndex, applied: LogIndex, entries_max: usize) -> Option<Recents<S>> {
         let recent = self.recent.lock();
         if after < recent.after {

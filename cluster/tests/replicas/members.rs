@@ -43,7 +43,7 @@ async fn is_loaded(cluster: &TestCluster, node: u64) {
     .await;
 }
 
-/// Writes to every shard in turn until `done`, and returns the acknowledged notes.
+/// Proposes a text entry (a note) to every shard in turn until `done` is set, and returns the acknowledged ones.
 async fn write_until(cluster: &TestCluster, nodes: &[u64], done: &AtomicBool) -> Vec<(ShardId, String)> {
     let mut acknowledged = Vec::new();
     let mut rounds = tokio::time::interval(Duration::from_millis(50));
@@ -62,7 +62,7 @@ async fn write_until(cluster: &TestCluster, nodes: &[u64], done: &AtomicBool) ->
     acknowledged
 }
 
-/// Checks that every replica has each acknowledged note exactly once, and that all replicas are equal.
+/// Checks that every replica has each acknowledged text entry (note) exactly once, and that all replicas are equal.
 async fn check(cluster: &TestCluster, nodes: &[u64], acknowledged: &[(ShardId, String)]) {
     for shard in shards() {
         cluster.propose_among(nodes, shard, "last").await;
@@ -83,7 +83,7 @@ async fn check(cluster: &TestCluster, nodes: &[u64], acknowledged: &[(ShardId, S
     }
 }
 
-/// Starts `cluster`, and commits the note `before` in each shard.
+/// Starts `cluster`, and commits an entry with the text `before` in each shard.
 pub(crate) async fn with_notes(mut cluster: TestCluster) -> TestCluster {
     cluster.start_all().await;
     for shard in shards() {
@@ -286,8 +286,8 @@ async fn a_move_by_snapshot_ends_the_old_feed_and_the_new_feed_reports_the_gap()
 
 #[tokio::test(start_paused = true)]
 async fn a_cluster_gets_its_version_when_the_first_leader_vanishes_just_after_forming_it() {
-    // With this long timeout, the next leader is elected long after the first one last answered, and so counts it as
-    // unreachable.
+    // With this long election timeout, the first leader has been silent for so long when its successor is elected that
+    // the successor counts it as unreachable.
     let mut cluster = TestCluster::new(3, 1).with_election_timeout(Duration::from_secs(3));
     let in_forming_entry = cluster.host(3).peer_address();
     cluster.network.delay(1, 2, Duration::from_millis(20));

@@ -38,19 +38,21 @@ pub(crate) struct Template {
 #[derive(Default)]
 pub(crate) struct Candidate {
     pub(crate) readings: LastReadings,
-    /// The address to store in the twin before attaching it, which records that this connector serves it under this
-    /// name. It is set if the twin has moved and was not yet served under this name.
+    /// Set only for a twin that has moved to another district and has not yet been served under its new name. Before
+    /// attaching the twin, the connector stores this address in it, to record which of its names is in use.
     pub(crate) claim: Option<Address>,
 }
 
-/// The JSON that is stored in the address field of a twin's route.
+/// What a connector stores in a twin so that it can reach the device after a restart. It is kept as JSON in the twin's
+/// `route.address`.
 #[derive(serde::Serialize, serde::Deserialize)]
 struct StoredAddress {
-    /// The device's address at the source. Empty if the route was stored only to record the name, before the device had
-    /// reported.
+    /// The device's address at the source. Empty if the device has not reported yet, and only `later_name` had to be
+    /// stored.
     #[serde(flatten)]
     address: Address,
-    /// The short name under which the connector serves a moved twin, unless that is the twin's original name.
+    /// For a twin that has moved, the name (`{district}/{device}`) under which the connector serves it. `None` if the
+    /// connector uses the twin's original name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     later_name: Option<String>,
 }
@@ -112,9 +114,11 @@ impl Naming {
         self.senders.find(&observation.address.id, district.as_deref().or(self.only_district()))
     }
 
-    /// Returns the name that a twin would have if it were named after the sender's id. Earlier versions of Kvarter
-    /// registered such twins. Returns `None` unless the sender was matched to a different twin, `found`, and only by
-    /// its `dev_eui` label.
+    /// Returns the name of a possible duplicate of the twin `found`, which was matched to the sender by its `dev_eui`
+    /// label. Earlier versions of Kvarter registered such duplicates, and named them after the sender's id.
+    ///
+    /// Returns `None` if `found` itself has that name, if it was matched in another way, or if the sensor of either
+    /// twin was exchanged.
     pub(crate) fn own_name(&self, observation: &Observation, found: &DeviceName) -> Option<DeviceName> {
         let id = &observation.address.id;
         if !self.is_by_name() || !self.senders.is_sensor_of(found, id) || self.senders.exchanged_id(found).is_some() {
@@ -193,14 +197,15 @@ impl Naming {
         self.template.labels.get(CONNECTOR_LABEL).map_or("", String::as_str)
     }
 
-    /// Returns whether the device belongs to this connector. The connector named in its stored route takes precedence
-    /// over the one in its label, because the label dates from the device's registration.
+    /// Returns whether the device belongs to this connector. A device can name a connector in its `route` (how it is
+    /// reached) and in a label. The route takes precedence, because the label dates from the device's registration.
     pub(crate) fn is_own(&self, device: &Device) -> bool {
         let routed = device.route.as_ref().map(|route| &route.gateway);
         routed.or(device.labels.get(CONNECTOR_LABEL)).is_some_and(|name| name == self.connector())
     }
 
-    /// The devices that have this connector's route or label, and that it may attach before their next message.
+    /// Returns the devices that name this connector in their `route` field or in a label. The connector may attach them
+    /// without waiting for their next message.
     pub(crate) async fn own_devices(
         &self,
         client: &Client,
@@ -246,8 +251,8 @@ impl Naming {
         }
         let readings = LastReadings::of(twin);
         if let Some(served) = moves::served_as(twin) {
-            // Skip a twin that was served under another of its names. Its stored address belongs to that name's
-            // district, and may mean a different sender in this one.
+            // Skip a moved twin that was served under a different one of its names. Its stored address is valid in the
+            // district of that name, and may belong to a different sender in this district.
             return (served == name).then_some(Candidate { readings, claim: None });
         }
         let address = self.stored_address(&name, device);
@@ -268,7 +273,8 @@ impl Naming {
         Ok(list(client, self.only_district(), filter, stopped).await?.into_iter().map(|(_, name)| name).collect())
     }
 
-    /// Returns the twin's registration with a route added, from which [`Naming::stored_address`] can recover `address`.
+    /// Returns the twin's registration with `address` stored in its `route` field, so that the connector can still
+    /// reach the device after a restart.
     pub(crate) fn with_route(&self, known_as: &DeviceName, twin: &Twin, address: &Address) -> Option<Device> {
         let later_name = (twin.names().next()? != *known_as).then(|| known_as.short());
         let stored = StoredAddress { address: address.clone(), later_name };
@@ -291,26 +297,26 @@ impl Naming {
         Address { id, parts: device.labels.clone().into_iter().collect() }
     }
 
-    /// Returns the id of a device that is not identified by its name: the id of its replacement sensor, or the value of
-    /// its id label.
+    /// Returns the id under which a device sends messages, if that id is not derived from the twin's name. It is the id
+    /// of the device's replacement sensor, or else the value of the label that is configured to hold ids.
     fn only_id<'a>(&'a self, name: &DeviceName, device: &'a Device) -> Option<&'a str> {
         self.senders.exchanged_id(name).or_else(|| label_of(device, self.senders.label.as_ref()?))
     }
 
-    /// Returns the address that this connector stored in the device's route after receiving a message from it.
+    /// Returns the address that this connector stored in the device's `route` field when the device sent a message.
     pub(crate) fn reported_address(&self, device: &Device) -> Option<Address> {
         let route = device.route.as_ref().filter(|route| route.gateway == self.connector())?;
         Some(StoredAddress::of(route)?.address).filter(|address| !address.id.is_empty())
     }
 
-    /// Returns the address in the device's route. Returns `None` if there is none, or if its id would lead to a
-    /// different twin.
+    /// Returns the address that this connector stored in the device's `route` field. Returns `None` if there is none,
+    /// or if a message from that address would not be assigned to the twin `name`.
     fn routed_address(&self, name: &DeviceName, device: &Device) -> Option<Address> {
         let address = self.reported_address(device)?;
         match self.only_id(name, device) {
             Some(id) if self.senders.key(id) == self.senders.key(&address.id) => Some(address),
-            // The hardware was replaced. Keep the other parts of the address, since the new hardware is expected in the
-            // same application.
+            // The sensor was replaced, so use the new id. Keep the other parts of the address, such as a LoRaWAN
+            // application, since they are expected to stay the same.
             Some(id) => Some(Address { id: spelt_for_topics(id), ..address }),
             None => self.leads_to(&address.id, name).then_some(address),
         }
@@ -321,12 +327,14 @@ impl Naming {
     }
 }
 
-/// Returns whether a connector may report for twins of this kind. That excludes services, records and connectors.
+/// Returns whether a connector may send readings for twins of this kind. It may for real devices, but not for the twins
+/// of services, of connectors, or of data records such as alarms.
 pub(crate) fn is_for_sources(kind: &Kind) -> bool {
     matches!(kind.class(), KindClass::Device | KindClass::Unspecified) && kind.name != health::KIND
 }
 
-/// Returns whether a connector registered the device under the name by which it is now served.
+/// Returns whether the device was registered by a connector, and is still served under its original name and not under
+/// one that it got by a move.
 pub(crate) fn is_named_by_source(device: &Device) -> bool {
     device.labels.contains_key(CONNECTOR_LABEL) && later_name(device).is_none()
 }
@@ -356,7 +364,8 @@ fn is_connected(twin: &Twin) -> bool {
 /// twin.
 ///
 /// A city-wide list excludes the copies of devices that are made for drills (rehearsals). A district's list includes
-/// the devices that have moved away. Names come from [`moves::name_for`], so a move changes nothing for the connector.
+/// the devices that have moved away. A moved device is listed under the name by which the connector knows it, so a move
+/// changes nothing for the connector.
 pub(crate) async fn list<T>(
     client: &Client,
     district: Option<&str>,

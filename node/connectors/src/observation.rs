@@ -96,8 +96,8 @@ pub(crate) struct Field {
     pub(crate) tolerance: f64,
     /// The time of this value, if it differs from the time of the observation.
     pub(crate) time: Option<Timestamp>,
-    /// Whether a rule of the format has converted this field into another one. If so, the connector does not warn that
-    /// it is not stored.
+    /// Whether a mapping rule has computed another field from this one. If so, the connector does not warn that this
+    /// field is not stored.
     pub(crate) is_converted: bool,
 }
 
@@ -186,8 +186,9 @@ impl Observation {
         fitted
     }
 
-    /// Checks that this observation shows a new device to be of `kind`. The check is needed because devices of other
-    /// kinds may use the same topics.
+    /// Checks that this observation is evidence that a new device is of `kind`: it must have a valid value for an
+    /// attribute that is typical of the kind. The check is needed because devices of other kinds may publish on the
+    /// same topics.
     pub(crate) fn confirm(&self, kind: &Kind) -> Result<(), Refusal> {
         let Fitted { values, refusals: mut doubts } = self.fit(kind);
         for FittedValue { attribute, value, .. } in values {
@@ -214,7 +215,8 @@ impl Observation {
         self.unused_fields(kind).filter(|name| !IDENTIFYING_FIELDS.contains(name))
     }
 
-    /// The attributes of `kind` whose fields have no value, as when the pointer of a rule finds nothing.
+    /// Returns the attributes of `kind` for which the observation has fields, but only empty ones. That happens when
+    /// the JSON pointer of a mapping rule matches nothing in the message.
     pub(crate) fn empty_fields<'k>(&self, kind: &'k Kind) -> impl Iterator<Item = &'k str> {
         reported_by_devices(kind).map(|attribute| attribute.name.as_str()).filter(|name| {
             let mut named = self.fields.iter().filter(|field| is_same_name(&field.name, name)).peekable();

@@ -46,7 +46,7 @@ pub(crate) trait Provider {
     type Known: Default + Serialize + DeserializeOwned;
 
     const KIND: &'static str;
-    /// The default of `--device`.
+    /// The default name of the twin that gets the values. `--device` overrides it.
     const DEVICE: &'static str;
 
     /// Returns a human-readable description of the source, with the attribution that the provider requires. It must not
@@ -109,8 +109,8 @@ pub(crate) struct Polling<P> {
 struct Running<'a, P> {
     polling: &'a Polling<P>,
     kit: Kit<'a>,
-    /// Whether the last call got no response. Only that can be specific to this server; any other problem would occur
-    /// on every server.
+    /// Whether the last call to the provider got no response. Only then may a failover to a connector on another
+    /// machine help, since any other problem would occur there too.
     is_unreachable: Cell<bool>,
 }
 

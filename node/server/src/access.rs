@@ -46,9 +46,10 @@ pub(crate) enum AccessError {
 #[derive(Clone)]
 pub(crate) struct Access {
     cluster: Arc<Cluster>,
-    /// Role bindings from the node's settings. They are added to the stored policy.
+    /// Role bindings from the node's settings. They apply in addition to those of the access policy that the cluster
+    /// stores.
     configured: Arc<[Binding]>,
-    /// The current policy, and the meta group's `documents_version` at the time when the policy was read.
+    /// The current access policy, and the meta group's `documents_version` at which it was read.
     current: Arc<watch::Sender<(u64, Arc<Policy>)>>,
     uses: Uses,
 }
@@ -60,7 +61,7 @@ impl Access {
         Self { cluster, configured: configured.into(), current: Arc::new(current), uses }
     }
 
-    /// Keeps [`Self::policy`] current.
+    /// Reloads the access policy whenever the meta group's state changes.
     pub(crate) async fn follow(self) {
         let mut changes = self.cluster.meta_changes();
         self.refresh();
@@ -76,13 +77,15 @@ impl Access {
     pub(crate) async fn store_end_of_initial_binding(self) {
         let is_hidden =
             || read(&self.cluster.meta(), &[]).is_open_to_certificates() && !self.policy().is_open_to_certificates();
-        // Storing the policy fails until the cluster has a leader and has reached cluster version 9, so keep retrying.
+        // Storing the access policy fails until the cluster has a leader and has reached cluster version 9, so keep
+        // retrying.
         while !self.configured.is_empty() && is_hidden() && self.change(|_, _| Ok(())).await.is_err() {
             sleep(SEEN_MAX).await;
         }
     }
 
-    /// Reloads the policy from this node's replica of the meta group. Wakes open streams only if the policy differs.
+    /// Reloads the access policy from this node's replica of the meta group. If the policy has changed, this wakes the
+    /// open streams, so that they check their callers' rights again.
     pub(crate) fn refresh(&self) {
         self.current.send_if_modified(|(version, policy)| {
             let meta = self.cluster.meta();
@@ -123,8 +126,9 @@ impl Access {
         self.cluster.ports().clock.now().0
     }
 
-    /// The time against which the expiry of certificates is checked. While the cluster doubts a jump of its clocks,
-    /// this is the last trusted time. As in TLS, a wrong clock therefore expires no certificate.
+    /// The time against which the expiry of certificates is checked. After a jump of the clocks that is not yet
+    /// confirmed, this is the last confirmed time, so that a wrong clock makes no certificate expire. The node's TLS
+    /// handshakes have a similar safeguard.
     pub(crate) fn certificate_time_us(&self) -> i64 {
         if self.cluster.calendar().jump().is_some() { self.confirmed_us() } else { self.now_us() }
     }
@@ -142,8 +146,8 @@ impl Access {
         self.uses.of_all(&self.cluster).await
     }
 
-    /// Applies `change` to the policy, stores the result, and returns once it is in force on this node. `change` also
-    /// receives the current time, and runs again if a concurrent change was stored first.
+    /// Applies `change` to the access policy, stores the result, and returns once it is in force on this node. `change`
+    /// also receives the current time, and runs again if a concurrent change was stored first.
     pub(crate) async fn change<T>(
         &self,
         mut change: impl FnMut(&mut Policy, i64) -> Result<T, ChangeError>,
@@ -219,8 +223,8 @@ pub(crate) fn stored_policy(documents: &BTreeMap<String, Bytes>) -> Result<Polic
     documents.get(DOCUMENT).map_or_else(|| Ok(Policy::initial()), |bytes| Policy::decode(&**bytes))
 }
 
-/// Reads the policy and adds the bindings from the node's settings. A damaged document grants no rights; an admin in
-/// the node's settings can replace it.
+/// Reads the stored access policy, and adds the role bindings from the node's settings. A damaged policy grants no
+/// rights, but an admin who is named in the node's settings can replace it.
 fn read(meta: &MetaView, configured: &[Binding]) -> Policy {
     let stored = stored_policy(&meta.documents).unwrap_or_else(|error| {
         tracing::error!(%error, "the stored roles are damaged: only those in `access.grants` hold");

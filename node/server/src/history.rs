@@ -71,7 +71,8 @@ struct Inner {
     /// A search of many series needs one of these permits too, so that exports leave capacity for the queries of the
     /// web page.
     long_searches: Semaphore,
-    /// Only one long series of a moved device is collected in memory at a time.
+    /// A single permit, which limits memory use: only one query at a time may collect a long history of a moved device
+    /// from under its several names.
     long_joins: Semaphore,
     /// Since when all copies to the object store have been failing, or `None` if the last one succeeded.
     failing_since: Mutex<Option<Instant>>,

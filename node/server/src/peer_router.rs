@@ -1,7 +1,7 @@
 //! Dispatches calls from other nodes to the component of this node that they are meant for.
 //!
-//! Calls for history, credential uses and the audit log begin with a protobuf field that the city's `PeerRequest` does
-//! not have, so that older releases refuse them as unknown.
+//! Calls about history, the last use of credentials, and the audit log begin with a protobuf field that `PeerRequest`,
+//! the message for all other calls, does not have. So older releases refuse them as unknown.
 
 use std::sync::Arc;
 

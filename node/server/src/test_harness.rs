@@ -1,8 +1,8 @@
 //! A node for tests in simulated time. It has the components of [`crate::Node`] that a reading passes through, and uses
 //! the clock, network and storage (the `Ports`) that the test provides.
 //!
-//! `whole_path` and the simulation in `chaos` use it. Clients call the API's router directly, and history writes real
-//! files. Deliberately not here: sockets, the page, and the task that keeps the audit log.
+//! The `whole_path` tests and the simulation in `chaos` use this node. Clients call the API's router directly, and
+//! history writes real files. Deliberately not here: sockets, the web page, and the task that keeps the audit log.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

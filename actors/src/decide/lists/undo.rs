@@ -1,4 +1,5 @@
-//! Reverts the changes of an imported list, the newest first, using ordinary registrations and retirements.
+//! Undoes the import of a device list. Its changes are reverted newest first, using ordinary registrations and
+//! retirements of devices.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,8 +25,9 @@ struct Reversal {
 }
 
 impl Decider<'_> {
-    /// Reverts the next batch of changes of the first import in `pages` that still has any. If devices in that batch
-    /// may have moved, it first asks the caller to look up their new names.
+    /// Reverts the next batch of changes of an imported device list, taking the first import in `pages` that has
+    /// changes left. If devices in that batch may have moved to another district, nothing is reverted until the caller
+    /// has looked up their new names.
     pub(in crate::decide) fn revert_list_part(
         &mut self,
         pages: &[u32],
@@ -57,8 +59,8 @@ impl Decider<'_> {
         Ok(listed)
     }
 
-    /// Reverts the changes of devices that have moved to this shard. Twins that cannot be reverted are reported under
-    /// the names that they had in the list.
+    /// Reverts what an imported device list changed in devices that have since moved to this shard. Twins that cannot
+    /// be reverted are reported under the names that they had in the list.
     pub(in crate::decide) fn revert_moved(
         &mut self,
         request: &message::UndoImport,
@@ -88,16 +90,16 @@ impl Decider<'_> {
         Ok(listed)
     }
 
-    /// Reverts `changes`, without retiring any of the `needed` devices. Only `reverted` and `kept` are set in the
-    /// result.
+    /// Reverts the `changes` made by an imported device list, without retiring any of the `needed` devices. Only the
+    /// fields `reverted` and `kept` are set in the result.
     fn revert_changes(
         &mut self,
         changes: Vec<ListChange>,
         needed: &BTreeSet<String>,
         rights: &Rights,
     ) -> Result<message::ImportsListed, Failure> {
-        // The earlier labels may be outside the caller's scope. The undo then fails, and the changes remain for a
-        // caller with more permissions.
+        // The undo restores earlier labels, which may put a device outside the caller's access scope. The undo then
+        // fails, and is left to a caller with more permissions.
         let registrations: Vec<_> = changes.iter().filter_map(|change| self.reversal(change).registration).collect();
         for permitted in self.authorization(rights).check_registrations(&registrations) {
             permitted?;
@@ -122,8 +124,8 @@ impl Decider<'_> {
         Ok(listed)
     }
 
-    /// Updates the recorded changes of later lists that overwrote values of `part`. Otherwise, undoing a later list
-    /// would bring back the values that are being undone now.
+    /// Corrects the undo data of device lists that were imported later and overwrote values set by `part`. Otherwise,
+    /// undoing such a list would bring back the values that are being undone now.
     fn rebase_later_lists(&self, page: u32, part: &[ListChange]) -> Vec<RebasedField> {
         let mut rebased = Vec::new();
         let Some(own) = self.scratch.imports.page(page) else { return rebased };
@@ -149,8 +151,8 @@ impl Decider<'_> {
         rebased
     }
 
-    /// The field changes of `part` whose values have since been overwritten, by device and field. All changes of moved
-    /// twins are included.
+    /// Returns the field changes in `part` whose values have since been overwritten, by device and field. For a twin
+    /// that has moved away or is gone, all its changes are returned.
     fn replaced_fields(&self, part: &[ListChange]) -> BTreeMap<(u32, String), FieldChange> {
         let mut replaced = BTreeMap::new();
         for change in part {
@@ -164,8 +166,8 @@ impl Decider<'_> {
         replaced
     }
 
-    /// Finds the devices that `part` added and that another device may still refer to after the undo, directly or
-    /// through other added devices. The result may contain further names.
+    /// Finds the devices that the undo must not retire: those that `part` added and that a remaining device may still
+    /// refer to, directly or through other added devices. The result may also name devices outside `part`.
     fn still_referred_to(&self, page: u32, part: &[ListChange]) -> BTreeSet<String> {
         let mut needed = BTreeSet::new();
         let Some(page) = self.scratch.imports.page(page) else { return needed };
@@ -189,8 +191,8 @@ impl Decider<'_> {
             }
         }
         let mut reached = Vec::new();
-        // References from devices that the undo would retire. They count only if such a device turns out to be needed
-        // itself.
+        // The references from devices that the undo would retire. Such a reference keeps its target alive only if the
+        // referring device must itself be kept.
         let mut of_retiring = BTreeMap::<&str, Vec<&str>>::new();
         while let Some(target) = targets.pop() {
             for (twin, attribute) in referrers.remove(target).unwrap_or_default() {

@@ -1,4 +1,4 @@
-//! The guards for the inputs of a service that runs outside of the cluster.
+//! Tests what happens when the readings that a service outside the cluster depends on are missing or cannot be trusted.
 
 use kvarter_conventions::time::SECOND_US;
 

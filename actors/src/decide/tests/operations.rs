@@ -1,4 +1,5 @@
-//! What a shard lets callers write into playbooks, steps and warnings.
+//! Tests what a shard lets callers write into playbooks (prepared responses to incidents such as floods), their steps,
+//! and warnings.
 
 use super::authorization::binding;
 use super::*;

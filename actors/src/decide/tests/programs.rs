@@ -1,5 +1,6 @@
-//! Tests of the programs of external services: only one instance takes steps, a failed program loses control of its
-//! devices, and savings that were only advised do not count as achieved.
+//! Tests of services that run as programs outside the cluster. Only one instance of a program may take steps, and a
+//! failed program loses control of its devices. Savings from values that were only recommended, and not applied, do not
+//! count as achieved.
 
 use kvarter_cluster::Timestamp;
 use kvarter_conventions::time::SECOND_US;
@@ -34,8 +35,8 @@ fn set_mode(shard: &mut Shard, mode: &str) {
     shard.ask(patch(NAME, "mode", ValueRef::Text(mode), 0));
 }
 
-/// A step of the program copy `holder`. An empty `holder` stands for a client from an earlier release, which takes no
-/// lease.
+/// A step sent by `holder`, one of several running instances of an external service. An empty `holder` stands for a
+/// client from an earlier release, which takes no lease.
 fn step_of(holder: &str, expected_step: u64) -> StepService {
     let (name, kind, holder) = (NAME.to_owned(), "watering".to_owned(), holder.to_owned());
     StepService { name, kind, holder, expected_step, lease_ms: 20_000, observed_us: NOW_US, ..StepService::default() }
@@ -54,7 +55,8 @@ fn patch_of(device: &str, attribute: &str, for_ms: u64) -> message::PatchDesired
     message::PatchDesired { name: device.to_owned(), set, for_ms, ..Default::default() }
 }
 
-/// The number of values that the service holds after a sweep by a leader that took office at `led_since_us`.
+/// Lets a leader that was elected at `led_since_us` end the desired values of inactive services. Returns how many
+/// desired values the test's service still has.
 fn held_after_sweep(shard: &mut Shard, led_since_us: i64) -> usize {
     shard.commit(|decider| decider.end_abandoned(led_since_us, 100));
     shard

@@ -32,7 +32,7 @@ fn writing(attribute: &str, text: &str) -> Request {
     Request::PatchDesired(desiring(RECORD, attribute, ValueRef::Text(text), Priority::Operator))
 }
 
-/// A step of `a/lighting` that reports these attributes of the record.
+/// A step in which the service `a/lighting` reports a value for each of these attributes of the trial's twin.
 fn reporting(cursor: u64, attributes: &[&str]) -> message::StepService {
     let about = |name: &&str| message::DeviceFigures {
         name: RECORD.into(),

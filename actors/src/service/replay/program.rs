@@ -1,5 +1,5 @@
-//! Runs an external service in a replay. The service gets a turn in each district, and its steps are applied to the
-//! shard.
+//! Runs an external service (a program outside the cluster) against recorded data. The program is called once for each
+//! district, and its decisions are applied to the replayed shard.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -1,5 +1,5 @@
-//! Routes meter readings to the service instances that have a trial, which measures their saving with those meters.
-//! Without a trial, no reading is examined.
+//! Routes meter readings to the service instances that are running a trial, an experiment that uses those meters to
+//! measure how much the service saves. Without a trial, no reading is examined.
 
 use std::collections::BTreeSet;
 
@@ -53,8 +53,8 @@ impl Router {
         self.meters = meters;
     }
 
-    /// Routes the readings of meters to their trials. Imported readings are left out, since they are older than the
-    /// meter's last reading and can be undone.
+    /// Routes meter readings to the trials that measure a service's savings with those meters. Imported readings are
+    /// left out, since they are older than the meter's last reading, and their import may be undone.
     pub(super) fn route_meters(
         &mut self,
         index: LogIndex,

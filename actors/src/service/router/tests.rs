@@ -366,8 +366,8 @@ fn event_time_goes_back_only_if_all_devices_report_old_times() {
         shard.report("lamp", "temperature", 40.0, minute(day + number + 10));
         assert_eq!(decided(&mut shard), period_of(day + number + 10), "the others' time goes on");
     }
-    // Now all devices replay the previous day, which turns event time back after half an hour. Replaying yet another
-    // day takes only a minute, since event time is no longer close to the clock.
+    // Now all devices send readings dated the previous day. After half an hour, the service's time (event time) follows
+    // them back. Going back by yet another day takes only a minute, since event time is no longer close to the clock.
     for (begin, wait) in [(60, 30), (-day, 1)] {
         for number in 0..wait + 5 {
             shard.now = minute(day + 120 + number);

@@ -7,8 +7,8 @@
 
 use kvarter_conventions::time::SECOND_US;
 
-/// The intervals that can be learned, in minutes. Having few steps keeps alarm texts stable, and lets a scan put many
-/// twins into one group.
+/// The reporting intervals that can be learned, in minutes. Rounding to a few values keeps alarm texts stable, and lets
+/// many twins with the same interval be handled as one group.
 const STEPS_MIN: [u32; 19] = [1, 2, 3, 5, 10, 15, 20, 30, 45, 60, 90, 120, 180, 240, 360, 480, 720, 1_080, 1_440];
 
 /// A pause between readings may exceed a learnable interval by this fraction (one sixth) and still count as that
@@ -19,9 +19,9 @@ const TOLERANCE_PARTS: u32 = 6;
 /// not affect it.
 const ROUNDS: usize = 7;
 
-/// The length of a round in minutes, indexed by the number of completed rounds. The first rounds are short, to get an
-/// early result. Each is slightly shorter than a whole number of hours, so that an hourly report ends it despite
-/// jitter.
+/// The length in minutes of a measurement period (round), indexed by the number of completed rounds. The first rounds
+/// are short, to get an early result. Each is slightly shorter than a whole number of hours, so that the report of an
+/// hourly device ends the round even if it comes a little early.
 const ROUNDS_MIN: [u32; ROUNDS + 1] = [58, 118, 178, 238, 298, 358, 358, 358];
 
 /// A pause of this many reporting intervals ends the current measurement period (round) at once. So the new interval of
@@ -56,13 +56,13 @@ impl Cadence {
         i64::from(self.arrived_s) * SECOND_US
     }
 
-    /// The learned interval, or `None` during the first round. Intervals of a minute or less are not distinguished, and
-    /// are returned as zero.
+    /// The learned reporting interval of the device, or `None` until the first measurement period has ended. Any
+    /// interval of a minute or less is returned as zero.
     pub(crate) fn interval_s(self) -> Option<u32> {
         self.median().map(|step| if step == 1 { 0 } else { step_s(step) })
     }
 
-    /// Adds a sign of life.
+    /// Records that the device has sent a reading, with its time of observation and its time of arrival.
     #[inline]
     pub(super) fn observe(&mut self, observed_us: i64, arrived_us: i64) {
         let arrived_s = seconds(arrived_us);
@@ -99,7 +99,8 @@ impl Cadence {
         self.earlier.iter().take_while(|step| **step > 0).count()
     }
 
-    /// The median of the completed rounds. With an even number of rounds, this is the lower of the middle two.
+    /// Returns the median of the longest pauses in the completed measurement periods (rounds). With an even number of
+    /// rounds, this is the lower of the middle two.
     fn median(mut self) -> Option<u8> {
         let rounds = self.rounds();
         let middle = rounds.checked_sub(1)? / 2;

@@ -104,7 +104,8 @@ impl PageRings {
         };
     }
 
-    /// Must be called with a reported value before it is replaced, since the ring may refer to it.
+    /// Copies a reported value into the device's ring of recent observations, if the ring only links to that value.
+    /// Call this before the reported value is overwritten.
     pub(super) fn keep_replaced(&mut self, slot: usize, replaced: Observation) {
         let attribute = replaced.attribute;
         for position in 0..LENGTH {
@@ -124,8 +125,8 @@ impl PageRings {
         let free = u16::try_from(self.used.trailing_ones()).expect("at most 128");
         let index = usize::from(free);
         if index == self.earlier.len() {
-            // Grow by one observation for each device, because the devices of a page are mostly of one kind and will
-            // need it too.
+            // Grow by one observation for each device of the page. The devices are mostly of one kind, so the others
+            // will soon need the space too.
             self.earlier.reserve_exact(SLOTS);
             self.earlier.resize(index + SLOTS, Observation::default());
         }

@@ -29,7 +29,7 @@ pub(super) struct Entities {
     kind: Option<String>,
 }
 
-/// Returns whether a recording is the body of an NGSI-LD upsert.
+/// Returns whether the text of a recorded message looks like the body of an NGSI-LD upsert.
 pub(super) fn has_entities(recording: &str) -> bool {
     let json: Json = serde_json::from_str(recording).unwrap_or_default();
     let first = json.get(0).unwrap_or(&json);
@@ -43,7 +43,8 @@ impl Entities {
         Self { kinds: own_names.chain(models).collect(), kind: kind.map(str::to_owned) }
     }
 
-    /// Converts a request body to one message per entity. The entity's id is the message's origin.
+    /// Converts a request body to one message per NGSI-LD entity. Each message names the entity's id as the place that
+    /// it came from.
     pub(super) fn convert(&self, body: &[u8]) -> Result<Vec<Message>, Refusal> {
         let entities = match serde_json::from_slice(body).map_err(|error| format!("it is not JSON: {error}"))? {
             Json::Array(entities) => entities,

@@ -25,7 +25,8 @@ use super::model::{Held, Timer};
 use super::register::{Registers, Write};
 use crate::observation::Refusal;
 
-/// Number of consecutive failed timer feeds at which a problem is reported. Fewer may just be late replies.
+/// A problem is reported after this many consecutive writes have failed to restart (feed) the device's watchdog or
+/// revert timer. Fewer failures may just be late replies.
 const FEED_FAILURES: u32 = 3;
 
 /// The daily limit on writes to a device. Writes that return it to local control, feed its watchdog or set a person's
@@ -35,7 +36,7 @@ pub(super) struct Budget {
     /// The day that is being counted, in days since 1970 (UTC).
     pub(super) day: i64,
     pub(super) writes: u32,
-    /// Maximum number of writes per day. 0 means that the mapping is read-only.
+    /// Maximum number of writes per day. 0 means that the device's Modbus mapping allows no writes at all.
     pub(super) writes_max: u32,
 }
 
@@ -70,11 +71,12 @@ pub(super) struct Steering {
     feed_at: Instant,
     /// When the plant's timer was last restarted. `None` if the timer has expired, or is being left to expire.
     fed_at: Option<Instant>,
-    /// Since when a changed desired value has been waiting for a poll.
+    /// Since when a new desired value has been waiting for the next poll of the device, after which it can be written.
     outdated_at: Option<Instant>,
     attempts: Attempts,
     beat: u16,
-    /// Why the last feed of the timer failed, with the number of consecutive failures.
+    /// Why the last write to restart (feed) the device's watchdog or revert timer failed, and the number of consecutive
+    /// failures.
     feed_problem: Option<(Refusal, u32)>,
     /// The latest time at which a write may have restarted the plant's watchdog or revert timer, including writes from
     /// before the connector was restarted.
@@ -90,7 +92,8 @@ struct Round {
 }
 
 struct Job {
-    /// The index of the setpoint that the job writes, or `None` if the job feeds the timer.
+    /// The index of the setpoint that the job writes, or `None` if the job restarts the device's watchdog or revert
+    /// timer.
     setpoint: Option<usize>,
     is_budgeted: bool,
     writes: VecDeque<Write>,
@@ -237,8 +240,8 @@ impl Steering {
         self.setpoints.iter().any(|setpoint| matches!(setpoint.stage, Stage::Written | Stage::Released))
     }
 
-    /// Returns whether this twin needs the plant's remote-control switch to stay on, and will later switch it off
-    /// itself.
+    /// Returns whether the device may be following a value that this twin has written, and that this twin will later
+    /// withdraw. Meanwhile, other twins of the same Modbus device must leave its remote-control switch on.
     pub(super) fn needs_control(&self) -> bool {
         self.setpoints.iter().any(|setpoint| setpoint.needs_control() && self.is_in_charge(setpoint))
     }
@@ -279,7 +282,7 @@ impl Steering {
         }
     }
 
-    /// Returns whether the plant's timer has certainly expired.
+    /// Returns whether the device's watchdog or revert timer has certainly expired.
     pub(super) fn has_lapsed(&self, now: Instant) -> bool {
         self.timer.is_some_and(|timer| now >= self.touched_at + timer.timeout)
     }

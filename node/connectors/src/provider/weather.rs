@@ -109,8 +109,8 @@ impl Forecast {
         Ok(forecast)
     }
 
-    /// Replaces this forecast with `newer`, unless that has fewer usable hours. A new forecast may not cover the
-    /// current hour, so the old values are kept for the hour before it begins.
+    /// Replaces this forecast with `newer`, unless `newer` has fewer usable hours. The old values for the hour before
+    /// `newer` begins are kept, since a new forecast may not cover the current hour.
     fn replace(&mut self, mut newer: Self) -> Result<(), Refusal> {
         let from_s = self.first_s.max(newer.first_s);
         if newer.usable_hours(from_s) < self.usable_hours(from_s) {

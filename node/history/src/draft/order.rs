@@ -1,5 +1,5 @@
-//! Sorts the rows of a draft into the order of a file. Only the series are compared by name. The rows are then
-//! distributed with a counting sort.
+//! Sorts the history rows that are still in memory (a draft) before they are written to a file. To avoid comparing
+//! names for each row, the series are sorted by name, and the rows are then grouped by series with a counting sort.
 
 use std::collections::HashSet;
 
@@ -57,8 +57,8 @@ impl Draft {
         ranks
     }
 
-    /// Returns what must be equal for two readings of one series and time to be duplicates. That includes the import,
-    /// since one import may be undone while the other stays.
+    /// Returns a reading's value and the id of the import that it came from, if any. Two readings of the same series
+    /// and time are duplicates only if both match, since one import may be undone while the other stays.
     fn identity(&self, row: &DraftRow) -> (DraftValue<&str>, Option<&str>) {
         let value = match row.value {
             DraftValue::Number(bits) => DraftValue::Number(bits),

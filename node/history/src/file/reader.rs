@@ -56,8 +56,8 @@ impl Group {
     fn new(number: usize, metadata: &RowGroupMetaData) -> Option<Self> {
         let Statistics::ByteArray(devices) = metadata.columns().get(DEVICE)?.statistics()? else { return None };
         let Statistics::Int64(times) = metadata.columns().get(TIME)?.statistics()? else { return None };
-        // Retirements have an empty attribute, so the minimum of that column shows whether the group has any. Earlier
-        // releases wrote no statistics for the column.
+        // A row that records the retirement of a device has an empty attribute name, so the minimum of that column
+        // shows whether the row group has such a row. Earlier releases wrote no statistics for the column.
         let first_attribute = metadata.columns().get(ATTRIBUTE)?.statistics().and_then(Statistics::min_bytes_opt);
         let group = Self {
             number,
@@ -151,8 +151,9 @@ impl Reader {
         &self.groups
     }
 
-    /// Returns the time of the oldest row that has a real timestamp. This has to read the few row groups that begin
-    /// with a placeholder time. It skips damaged groups, since searches and verification report the damage.
+    /// Returns the time of the oldest row, ignoring rows with a placeholder time (1 January 2000, which a service uses
+    /// until it knows the time). Only the few row groups that begin with such a time have to be read. Damaged groups
+    /// are skipped, since searches and verification report the damage.
     pub(crate) fn first_dated_us(&self) -> Option<i64> {
         let of_group = |group: &Group| {
             if is_dated(group.times.first_us) {
@@ -193,8 +194,8 @@ impl Reader {
         self.select(group, select, |(), (device, attribute), row| visit(device, attribute, row.to_row()))
     }
 
-    /// Calls `select` with the names of each series in `group`, in order. If it returns a key, calls `visit` with that
-    /// key for each row of the series.
+    /// Calls `select` with the device name and attribute name of each series in the row group, in order. If `select`
+    /// returns a key, calls `visit` with that key for each row of the series.
     pub(crate) fn select<Key>(
         &self,
         group: &Group,

@@ -114,7 +114,8 @@ impl OrderService for Orders {
 }
 
 impl Orders {
-    /// Reads the order `name`. An order that the caller may not read gives the same error as one that does not exist.
+    /// Reads the order (a bulk command) called `name`. An order that the caller may not read gives the same error as
+    /// one that does not exist.
     async fn readable(&self, caller: &Caller, name: &str) -> Result<Record, Status> {
         let name = name::parse_device(name, "name")?;
         match self.0.read(&name).await? {
@@ -134,8 +135,8 @@ impl Orders {
         ))
     }
 
-    /// Checks the limits on the number of orders. Concurrent calls may all pass, so the limits can be exceeded
-    /// slightly.
+    /// Checks the limits on the numbers of running and of stored orders (bulk commands). Concurrent calls may all pass,
+    /// so the limits can be exceeded slightly.
     async fn check_capacity(&self) -> Result<(), Status> {
         let records = self.0.all().await?;
         if records.iter().filter(|record| !record.checkpoint.order.has_ended()).count() >= ACTIVE_MAX {
@@ -149,8 +150,8 @@ impl Orders {
     }
 }
 
-/// Derives an order's name from its author and request id. A repeated call gets the same name on every node, and
-/// different authors get different names.
+/// Derives the name of an order (a bulk command) from its author and request id. A repeated call gets the same name on
+/// every node, and different authors get different names.
 fn name_of(author: &Identity, request_id: &str) -> Result<DeviceName, Status> {
     let key = CommandId::parse(request_id);
     let key = key.ok_or_else(|| status::invalid("request_id", "it is not `[A-Za-z0-9-]{1,64}`"))?;
@@ -173,7 +174,8 @@ fn may(caller: &Caller, permission: Permission, record: &Record) -> bool {
         || is_author(caller, record) && caller.rights().allows_somewhere(permission)
 }
 
-/// Whether the caller may halt or undo the order. A vendor may do that only for its own orders.
+/// Whether the caller may halt or undo the order (a bulk command). A caller with the role `vendor` may do that only for
+/// its own orders.
 fn may_steer(caller: &Caller, record: &Record) -> bool {
     let is_vendor = caller.rights().hold_max(record.access_target()).is_some();
     may(caller, Permission::Steer, record) && (!is_vendor || is_author(caller, record))

@@ -55,9 +55,8 @@ pub(super) fn go_back(
     Ok(sentences)
 }
 
-/// Returns the meta group's `documents` from a backup, with the kinds as they were at `until_us`. A backup takes some
-/// time (`copying_us`), so it may include later changes, which are undone here. The result serves as the earlier state
-/// for [`go_back`].
+/// Returns the meta group's `documents` from a backup, with the kinds as they were at `until_us`. Taking the backup
+/// lasted for the span `copying_us`, so it may include changes made after `until_us`, which are undone here.
 pub(super) fn baseline(documents: &Documents, copying_us: &RangeInclusive<i64>, until_us: i64) -> Documents {
     let mut baseline = documents.clone();
     let mut recorded = KindChanges::of(documents);
@@ -92,8 +91,9 @@ impl PastKind {
     }
 }
 
-/// Whether an attribute is marked as personal in the `later` version of a kind, but not in its `past` version. A
-/// restore must not remove that mark, since it repeats later erasures only for personal attributes.
+/// Whether some attribute is marked as personal data in the `later` version of a kind, but not in its `past` version. A
+/// restore must keep that mark: it erases personal data again that was erased after the backup, but only in marked
+/// attributes.
 fn reveals_personal_data(key: &str, past: &[u8], later: &[u8]) -> anyhow::Result<bool> {
     let past = Kind::from_document(key, past)?;
     let later = Kind::from_document(key, later)?;

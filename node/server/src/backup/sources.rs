@@ -1,4 +1,5 @@
-//! Copies the files of a backup from their sources: the nodes, the portal's store, and the local machine.
+//! Copies the files of a backup from their sources: the nodes, the store of the citizens' web portal, and the local
+//! machine.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -29,7 +30,8 @@ const HISTORY_PASSES: usize = 10;
 
 pub(super) struct Copier<'a> {
     pub(super) objects: Objects<'a>,
-    /// The objects that are already in the vault and need not be stored again, with their lengths.
+    /// The names and lengths of the objects that are already in the backup store (the vault), and need not be uploaded
+    /// again.
     pub(super) stored: BTreeMap<String, u64>,
     pub(super) added_bytes: u64,
 }
@@ -66,7 +68,8 @@ impl Listing {
                 .map(|(first, last)| last - first + 1)
                 .sum()
         };
-        // Choose the replica with the most history. A tie goes to the leader, whose records are the newest.
+        // Choose the replica whose history files cover the most log entries. A tie goes to the leader, which is the
+        // most up to date.
         let Some((index, listed)) = answers.rev().max_by_key(|(_, listed)| entries(listed)) else {
             let cause = failure.unwrap_or_default();
             bail!("no node lists the files of {}, which earlier releases cannot: {cause}", ShardId(shard));
@@ -101,8 +104,9 @@ impl Copier<'_> {
             let listed = replicas[0].backup_files(Some(*shard)).await?;
             let end = range(Path::new(&unwritten)).map_or(u64::MAX, |(first, _)| first);
             let mut files: Vec<_> = listed.files.into_iter().map(|file| (file.name, file.bytes)).collect();
-            // Start over if a summary file now covers some of the rows that were read from memory. Such a file would be
-            // left out below, which would lose all its earlier entries.
+            // Start over if a file now covers both older log entries and some of those that were just read from memory,
+            // as can happen when files are merged. The filter below would drop that file, and its older entries would
+            // be missing from the backup.
             let is_split = |name: &str| range(Path::new(name)).is_some_and(|(first, last)| first < end && end <= last);
             if files.iter().any(|(name, _)| is_split(name)) {
                 continue;
@@ -141,8 +145,8 @@ impl Copier<'_> {
         self.copy(Part::Audit, files, content).await
     }
 
-    /// Copies the portal's store, except for the keys of open votes, with which anyone who has the backup could read
-    /// the ballots.
+    /// Copies the store of the citizens' web portal. The encryption keys of open votes are left out, because anyone who
+    /// has the backup could read the ballots with them.
     pub(super) async fn portal_store(&mut self, place: &str) -> anyhow::Result<Vec<File>> {
         ensure!(place.contains("://") || Path::new(place).is_dir(), "there is no directory {place}");
         let store = Vault::open_plain(place)?;

@@ -49,7 +49,8 @@ pub(super) fn folder(shard: u32) -> String {
     format!("{FOLDER_PREFIX}{shard}")
 }
 
-/// Whether `name` has the form that backups give to pieces of state.
+/// Whether `name` has the form `{folder}/{time}-{last log index}`, which backups use for the objects that hold a
+/// shard's state or log entries.
 pub(super) fn is_piece(name: &str) -> bool {
     let numbers = name.split_once('/').and_then(|(_folder, name)| name.split_once('-'));
     numbers.is_some_and(|(time, last)| time.len() == 20 && time.parse::<i64>().is_ok() && last.parse::<u64>().is_ok())
@@ -64,8 +65,9 @@ pub(super) fn replicas(client: &Client, status: &ClusterStatus, shard: &ShardSta
     Ok(nodes.into_iter().map(|node| client.only(&node.api_address)).collect::<Result<_, _>>()?)
 }
 
-/// Stores what is new since the `earlier` pieces, or the full state if they cannot be reused. Returns the pieces of the
-/// new backup. `now_us` is the cluster's time, and `asked` is the instant at which it was requested.
+/// Backs up one shard, and returns the stored objects (pieces) that make up the new backup. Only new log entries are
+/// stored if the `earlier` pieces can be reused, and otherwise the full state. `now_us` is the cluster's time, and
+/// `asked` is the instant at which that time was requested.
 pub(super) async fn take(
     vault: &Vault,
     replicas: &[Client],
@@ -103,9 +105,9 @@ pub(super) async fn take(
     Ok(pieces)
 }
 
-/// Whether the next backup can just append to these pieces. It takes a full state instead if the appended entries have
-/// outgrown the state, or the state is too old. It never builds on a piece that has no checksum or is dated in the
-/// future.
+/// Whether the next backup can reuse `pieces`, which are a full copy of a shard's state followed by log entries. It
+/// cannot if the entries have outgrown the state, if the state is too old, or if a piece has no checksum or is dated in
+/// the future. The meta group is always copied in full.
 fn goes_on(shard: u32, pieces: &[Piece], now_us: i64) -> bool {
     let behind: u64 = pieces.iter().skip(1).map(|piece| piece.bytes).sum();
     let is_reused = |state: &Piece| behind <= state.bytes.max(BEHIND_BYTES) && now_us - state.began_us < REUSED_MAX_US;
@@ -161,7 +163,7 @@ pub(super) async fn read(vault: &Vault, shard: u32, pieces: &[Piece], until_us: 
     Ok(State { bytes, end, has_wrong_dates: dates.has_wrong, shard, copied, whole })
 }
 
-/// When the entries of a backup were written, as far as that is known.
+/// The timestamps of the log entries in a backup, with impossible ones replaced by the time of the backup.
 #[derive(Default)]
 struct EntryDates {
     dates_us: Vec<i64>,
@@ -169,7 +171,8 @@ struct EntryDates {
 }
 
 impl EntryDates {
-    /// Adds the date of an entry. An entry that is dated after it was copied gets the date of its backup instead.
+    /// Adds the timestamp of a log entry. A timestamp later than the backup that copied the entry must be wrong, and is
+    /// replaced by the time of that backup.
     fn push(&mut self, piece: &Piece, time_us: i64) {
         let is_wrong = time_us > piece.copied_us().saturating_add(SKEW_MAX_US);
         self.has_wrong |= is_wrong;

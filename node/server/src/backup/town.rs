@@ -49,8 +49,8 @@ impl Town {
         decoded.inspect_err(|error| tracing::error!(%error, "the record of the town is damaged")).unwrap_or_default()
     }
 
-    /// Returns the offset that is added to the epochs sent to gateways. A restored shard continues from the epoch in
-    /// its backup, so without the offset, a gateway that has seen a later epoch would ignore it.
+    /// Returns the offset that is added to the leadership epochs sent to gateways. A restored shard continues from the
+    /// epoch in its backup. Without the offset, a gateway that has seen a later epoch would ignore that shard's leader.
     pub(crate) fn first_epoch(&self) -> u64 {
         let times = self.restores.iter().flat_map(|restore| [restore.state_time, restore.confirm_time]).flatten();
         let latest_s = times.map(|time| time.seconds.unsigned_abs()).max().unwrap_or_default();

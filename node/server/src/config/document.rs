@@ -15,10 +15,10 @@ const VARIABLE_PREFIX: &str = "KVARTER_NODE__";
 /// releases do not refuse it as an unknown key.
 const MACHINE_VARIABLE: &str = "KVARTER_MACHINE";
 
-/// Required keys. Their values in the sample are examples, not defaults.
+/// Required keys. Their values in `sample.toml` are examples, not defaults.
 const REQUIRED: [&str; 7] = ["id", "data_dir", "peer.address", "api.address", "tls.ca", "tls.certificate", "tls.key"];
 
-/// Lists that are empty by default. Their values in the sample are only examples.
+/// Lists that are empty by default. Their values in `sample.toml` are only examples.
 const EMPTY_UNLESS_GIVEN: [(&str, &str); 4] =
     [("page", "proxies"), ("access", "grants"), ("cluster", "initial"), ("cluster", "join")];
 
@@ -49,7 +49,8 @@ pub(super) fn merge(
     }
     let is_named = at(&given, "name").and_then(Value::as_str).is_some_and(|name| !name.is_empty());
     if is_named {
-        // A named node gets the id 0, which means none. If an id is given anyway, the range check refuses it later.
+        // A node that is identified by `name` needs no `id`, so fill in 0, which means none. An `id` that is given
+        // together with a name is refused later.
         given.entry("id").or_insert(Value::Integer(0));
     }
     for key in REQUIRED {
@@ -89,8 +90,8 @@ fn overlay(base: &mut Table, over: Table) {
     }
 }
 
-/// Sets the value at `path`, with the type of the sample's value: text is taken literally, everything else is parsed as
-/// TOML.
+/// Sets the setting at `path` from the `text` of an environment variable. If the setting is a string in `sample.toml`,
+/// the text is taken literally. Otherwise it is parsed as TOML.
 fn override_with(
     table: &mut Table,
     sample: &Table,

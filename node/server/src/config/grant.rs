@@ -3,8 +3,8 @@
 use kvarter_access::{Binding, Role, SCOPE_VALUES_MAX, Scope};
 use kvarter_conventions::parse_duration;
 
-/// The roles that may have a scope in the settings. Connectors and vendors need one there, since a Helm chart has no
-/// other means of granting their roles.
+/// The roles that the node's settings may grant with a scope, such as one district. Connectors and vendors need that,
+/// since a Helm chart can grant roles only through the settings.
 const ROLES_WITH_SCOPE: [&str; 2] = ["gateway", Role::VENDOR];
 
 /// Parses `ROLE=SUBJECT`, optionally followed by options of `kvarter role grant`. They give a scope, or limit how long

@@ -1,4 +1,4 @@
-//! Which twins get an assignment, and why the others do not.
+//! Tests which twins the connector assigns a Modbus mapping to, and why it does not serve the others.
 
 use super::*;
 use crate::modbus::test_harness::{CONTROL, KINDS, mapping, pump_at, pump_mapping};

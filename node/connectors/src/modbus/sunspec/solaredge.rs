@@ -22,8 +22,8 @@ const POWER: u16 = 0x74;
 const HEALTH: u16 = 0x82;
 const CHARGE: u16 = 0x84;
 
-/// Finds the batteries of one inverter. It is kept across discoveries, so that a failed read does not make a battery
-/// disappear.
+/// Finds the batteries of one inverter. The results are kept when the inverter is scanned again, so that a failed read
+/// does not make a battery disappear.
 #[derive(Clone, Debug, Default)]
 pub(super) struct BatterySearch {
     /// The inverter's serial number.

@@ -42,8 +42,8 @@ const UNKNOWN_METHOD: &str = "other";
 /// Method names that occur in audit entries but are not methods of the API.
 const OTHER_METHODS: [&str; 2] = [LOG_IN, UNKNOWN_METHOD];
 
-/// When the boundary refuses a call, the request is still read for the audit entry, but only up to this size and for
-/// this long.
+/// When the API's access check refuses a call, the request is still read for the audit entry, but only up to this size
+/// and for this long.
 const REFUSED_BYTES: usize = 64 << 10;
 const REFUSED_WAIT: Duration = Duration::from_secs(1);
 /// Length of the prefix of a gRPC message: a compression flag and the message's length.
@@ -67,7 +67,7 @@ pub(crate) struct Auditor {
     pub(crate) catalog: watch::Receiver<Arc<Catalog>>,
 }
 
-/// The audit state of one call, from its arrival at the boundary to the end of its response stream.
+/// The audit state of one call, from its arrival at the API to the end of its response stream.
 pub(crate) struct AuditedCall {
     auditor: Arc<Auditor>,
     method: Option<&'static MethodDescriptor>,
@@ -92,7 +92,7 @@ struct Running<'a> {
     ending: Ending,
 }
 
-/// The outcome of a call, and the reason that its caller got.
+/// The outcome of a call, and the machine-readable reason from its error status, if any.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Ending(Outcome, String);
 
@@ -158,7 +158,7 @@ impl AuditedCall {
         response
     }
 
-    /// Records a call that the boundary refuses with `status`, and returns the response.
+    /// Writes the audit entry for a call that the API's access check refuses with `status`, and returns the response.
     pub(crate) async fn refuse(&self, body: Body, status: Status) -> Response {
         let ending = Ending::of(&status);
         // Do not spend work on reading the requests of unauthenticated or rate-limited callers.

@@ -1,6 +1,6 @@
-//! The paths by which data leaves a node other than requests to shards, such as feeds, maps and history. Each path is
-//! given unrestricted access to the city here, together with the rights by which it must filter. No other code takes
-//! the city out of a [`Caller`].
+//! Gives callers the data that does not come from a request to a shard, such as feeds, maps and history. The code that
+//! serves such data gets unrestricted access to the `City` here, and must filter by the caller's rights itself. No
+//! other module takes the `City` out of a [`Caller`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -57,8 +57,9 @@ impl Caller {
     /// limited scope must be able to read that twin, and gets no data of a retired twin with the same name.
     pub(crate) async fn history(&self, device: &DeviceName, query: HistoryQuery) -> Result<TwinHistory, Status> {
         let shard = self.shard_of(device.district()).await?;
-        // Only city-wide read rights skip the check of the current twin. Rights for this district are not enough,
-        // because an alarm stored here may be about a device in another district.
+        // A caller must be allowed to read the twin that has this name now, unless it may read the whole city. The
+        // right to read this district is not enough, because an alarm stored here may be about a device in another
+        // district.
         let is_only_for_current = !self.rights().allows_everywhere(Permission::Read);
         let twin = if is_only_for_current {
             self.ask(shard, message::ReadTwin { name: device.short(), consistency: None }).await?.twin

@@ -35,7 +35,8 @@ struct Slot {
 const FREE: Slot = Slot { session: SESSION_NONE, device: DEVICE_NONE, is_refused: false };
 
 impl Aliases {
-    /// Reserves `alias` for a device that `session` is about to attach. Returns false if the alias is already in use.
+    /// Reserves `alias`, the client's number for a device, while `session` attaches that device in its shard. Returns
+    /// false if the alias is already in use.
     pub(crate) fn claim(&mut self, alias: u32, session: ShardSessionId) -> bool {
         assert!(alias <= ALIAS_MAX);
         let (page, position) = place(alias);

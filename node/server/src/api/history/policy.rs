@@ -23,7 +23,8 @@ use crate::history::{History, SummaryPolicy};
 pub(super) const SELECTED_MAX: usize = 10_000;
 /// Number of twins to read in one call of [`batch::get`].
 const BATCH_TWINS: usize = 1_000;
-/// Timeout for looking up former device names, so that the policy stays readable while a shard has no leader.
+/// Timeout for looking up the former names of moved devices. It lets callers read the summary policy (which devices
+/// keep long-term summaries) even while a shard has no leader.
 const NAMES_TIMEOUT: Duration = Duration::from_secs(2);
 
 pub(super) async fn get(caller: &Caller, history: &History) -> Result<v1::SummaryPolicy, Status> {

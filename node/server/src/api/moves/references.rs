@@ -63,8 +63,8 @@ impl<'a> Reference<'a> {
         attributes(kind).filter_map(of).filter(|reference| !reference.text.is_empty()).collect()
     }
 
-    /// Adds the writes and effects that keep this reference valid to `plan`. `owner` is the name that the referring
-    /// twin has after the move.
+    /// Adds to `plan` the writes that keep this reference pointing at the same twins after a move, and the effects to
+    /// report to the user. `owner` is the name that the referring twin has after the move.
     fn follow(&self, owner: &str, situation: &Situation<'_>, plan: &mut Plan) {
         let name = self.twin.name.as_str();
         let is_moving = owner != name;

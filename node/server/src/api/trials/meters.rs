@@ -59,7 +59,8 @@ impl Asked {
         self.twins.iter().find(|twin| name_of(twin) == name)
     }
 
-    /// Returns what the trial should measure. A device that was not found gets an empty kind, which no plan accepts.
+    /// Returns the kinds and devices that the trial should use as meters. A device that was not found gets an empty
+    /// kind, so that planning the trial fails for it.
     pub(super) fn measures(&self) -> Vec<Measure<'_>> {
         let mut measures: Vec<_> = self.kinds.iter().map(|kind| Measure::Kind(kind)).collect();
         for name in &self.names {

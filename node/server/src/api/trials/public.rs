@@ -39,11 +39,11 @@ pub(super) fn trial(record: &TrialRecord, caller: &Caller) -> v1::Trial {
     }
 }
 
-/// Returns the block of days that a running trial is in now.
+/// Returns the block that a running trial is in now. A trial measures a service's effect by switching it between blocks
+/// of days.
 ///
-/// A block stays open until its readings have arrived, so the clock may already be in the second or third open block.
-/// If it is in neither, the first open block is returned. That also covers a simulated town, whose time differs from
-/// the clock.
+/// A block stays open until its readings have arrived, so `clock` may already lie in the second or third open block.
+/// Otherwise the first open block is returned, which is also right for a simulation, whose time differs from `clock`.
 fn present_block(trial: &Trial, clock: Time) -> Option<&Block> {
     if trial.state != TrialState::Running {
         return None;
