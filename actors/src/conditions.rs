@@ -1,6 +1,6 @@
 //! Finds the alarm conditions (current problems) of a shard's devices, using the [rules](crate::kind::AlarmRule) of
-//! their kinds. [`Scan`] is pure, and [`Notes`] let it skip most twins. [`survey`] collects the results of all shards,
-//! and the `alarms` service raises alarms for them.
+//! their kinds. [`Scan`] is pure, and skips most twins with the help of [`Notes`], a cache from earlier scans.
+//! [`survey`] collects the results of all shards, and the `alarms` service raises alarms for them.
 //!
 //! A condition that is not found may still exist, for example behind a lost gateway. So a request lists the active
 //! alarms, and the response says which of them cannot be checked.
@@ -73,8 +73,8 @@ pub(crate) struct Scan<'a> {
     pub(crate) twins_read: usize,
 }
 
-/// A twin that should report regularly and has not lost its gateway. The fields are enough to tell whether it may be
-/// silent, so that most twins need not be read a second time.
+/// A twin that should report regularly and has not lost its gateway. These fields suffice to check whether its next
+/// reading is overdue, so that most twins need not be read a second time.
 struct Expected {
     device: DeviceNumber,
     gateway: Option<StreamId>,
@@ -121,8 +121,8 @@ impl<'a> Scan<'a> {
             self.conditions.extend(repairs::overdue(twin, self.now));
             let delayed = rules.met_by(twin).into_iter().filter(|condition| condition.lasting_s > 0);
             self.conditions.extend(delayed.map(|condition| Condition { is_suspended: true, ..condition }));
-            // During a repair, report a missing hand-back to local control only if the gateway cannot hand back at all.
-            // Other gateways deliver the release notice when the device's power returns.
+            // While a device is out of service, raise an alarm about its missing return to local control only if its
+            // gateway cannot perform such a return at all. Other gateways notify the device once it has power again.
             if twin.hand_back() == message::HandBack::Impossible {
                 self.conditions.extend(releases::not_handed_back(rules.kind, twin, self.now));
             }
@@ -173,14 +173,15 @@ impl<'a> Scan<'a> {
         self.conditions.push(Condition::with_numbers("schedule_problem", "high", &shard.to_string(), &text));
     }
 
-    /// Adds an alarm condition for each capacity that is nearly used up. `records_max` is the limit on records per
-    /// district.
+    /// Adds an alarm condition for each district that is close to `records_max`, its limit on stored records, and for
+    /// each limit of the citizen portal that is nearly reached.
     pub(crate) fn add_capacity_conditions(&mut self, catalog: &Catalog, records_max: u32) {
         self.conditions.extend(capacity::conditions(self.state, catalog, records_max as usize));
     }
 
-    /// Returns the alarm conditions, the most severe first. For `active` alarms whose conditions were not found, the
-    /// result also says whether clearing them must wait.
+    /// Returns the alarm conditions (current problems), the most severe first. For each `active` alarm whose problem
+    /// was not found, the result also says whether the alarm must stay anyway, for example because its device is
+    /// unreachable.
     pub(crate) fn finish(mut self, active: &[ActiveAlarm]) -> message::ConditionsRead {
         let mut conditions = std::mem::take(&mut self.conditions);
         conditions.retain(|condition| !self.is_switched_off(&condition.rule, &condition.cause));
@@ -227,8 +228,8 @@ impl<'a> Scan<'a> {
         message::ConditionsRead { conditions, absences, omitted: omitted_keys.len() as u64 }
     }
 
-    /// Keeps only those labels of an alarm condition that its causing twin has too, and that are within the limits on
-    /// labels. Labels grant access to the alarm, so dropping one is safe: fewer callers can see the alarm.
+    /// Removes the labels of an alarm condition that the twin which caused it does not have, or that exceed the limits
+    /// on labels. Labels grant access to the alarm, so dropping one is safe: fewer callers can see the alarm.
     fn finish_labels(&self, condition: &mut Condition) {
         if let Some(cause) = self.state.device_named(&condition.cause) {
             condition.share_labels(cause);
@@ -271,8 +272,8 @@ impl<'a> Scan<'a> {
         self.kinds.get(self.twin_of(alarm)?.kind())?.named(&alarm.rule)
     }
 
-    /// Whether an active alarm must stay although the scan did not find its condition, because its twin does not show
-    /// that the problem has ended.
+    /// Whether an active alarm must stay although the scan no longer finds its problem. That is the case if the
+    /// device's twin cannot show that the problem has ended, for example because the device has stopped reporting.
     fn lacks_evidence(&self, alarm: &ActiveAlarm) -> bool {
         let Some(twin) = self.twin_of(alarm) else { return false };
         // A node that has just started may not have the catalog yet.
@@ -305,8 +306,8 @@ fn is_suspect(twin: TwinRef<'_>, rules: &KindRules<'_>) -> bool {
     let kind = rules.kind;
     let may_be_met = |rule: &AlarmRule| match rules::evaluate(rule, kind, twin) {
         Verdict::Met(_) => true,
-        // A rule about ignored desired values can become met when the twin's stream opens, which does not change the
-        // twin.
+        // An alarm rule for a device that ignores its desired values can become met when the device's gateway connects.
+        // That does not change the twin, so the twin must be checked in every scan.
         Verdict::Unknown => matches!(rule.trigger, Trigger::Ignored { .. }),
         Verdict::NotMet => false,
     };
@@ -314,7 +315,8 @@ fn is_suspect(twin: TwinRef<'_>, rules: &KindRules<'_>) -> bool {
         Class::Record => {
             receivers::is_receiver(kind) || parts::is_part(kind, twin) || schedules::problem(kind, twin).is_some()
         }
-        // A service is always checked, because its steps are its signs of life and do not change its twin.
+        // A service's twin is checked in every scan. A service shows that it is alive by committing decisions, which
+        // does not change its twin.
         Class::Service => true,
         Class::Device => {
             rules.of_values.iter().any(may_be_met)

@@ -1,8 +1,8 @@
-//! Checks the inputs of services that run outside the cluster, with the same inspection that built-in services get.
-//! Pure.
+//! Checks the inputs (sensor values) of services that run outside the cluster, in the same way as for built-in
+//! services. Pure.
 //!
-//! An external service calls [`read`] to get its inputs before it decides. The shard checks them again with the
-//! [`Guard`] of the step, so the checks also protect against a program that never reads them.
+//! An external service calls [`read`] to get its inputs before it decides. When the service commits its decisions, the
+//! shard checks the inputs again with a [`Guard`]. So the checks also apply to a service that never calls `read`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,16 +18,18 @@ use crate::{AttributeNumber, Catalog, DeviceNumber, ShardState, TwinRef, setting
 /// Maximum size of a response. Clients accept messages of 4 MiB, and the names become longer in the public API.
 const ANSWER_BYTES_MAX: usize = 2 << 20;
 
-/// The restrictions that the inspection of a service's inputs puts on one step. The default restricts nothing.
+/// Restricts one step (batch of decisions) of an external service: devices whose inputs failed their checks must not be
+/// controlled. The default restricts nothing.
 #[derive(Default)]
 pub(crate) struct Guard {
-    /// The devices that the step must not steer, by name, with the attributes for which the service has values.
+    /// The devices that the service must leave to their local control, by name. Each is listed with the attributes for
+    /// which the service still has desired values.
     released: BTreeMap<String, Vec<String>>,
-    /// The per-device service data that the inspection has changed. It tracks devices that deviate from their desired
-    /// values.
+    /// Updates to the data that the shard stores for this service about each device. The input checks use that data to
+    /// track devices that deviate from their desired values.
     pub(crate) items: Vec<message::ServiceItem>,
-    /// The new values of the service's attributes `fallback` and `problem`, including any text that the step itself
-    /// reports in them.
+    /// New texts for the service's status attributes `fallback` and `problem`. They combine the findings of the input
+    /// checks with any text that the service itself reported.
     texts: Vec<(AttributeNumber, Value)>,
 }
 
@@ -77,7 +79,7 @@ impl Guard {
         Ok(())
     }
 
-    /// The names of the devices that the step must not steer.
+    /// The names of the devices that the service must leave to their local control, as a result of the input checks.
     pub(crate) fn released(&self) -> impl Iterator<Item = &str> {
         self.released.keys().map(String::as_str)
     }
@@ -92,7 +94,8 @@ impl Guard {
         })
     }
 
-    /// Replaces `fallback` and `problem` among the values that the step reports with the guard's texts.
+    /// Sets the status attributes `fallback` and `problem` in the `metrics` that a service reports, so that they
+    /// include the findings of the input checks.
     pub(crate) fn explain(&self, metrics: &mut Vec<(AttributeNumber, Value)>) {
         metrics.retain(|(attribute, _)| self.texts.iter().all(|(replaced, _)| replaced != attribute));
         metrics.extend(self.texts.iter().cloned());
@@ -156,8 +159,8 @@ fn settings(kind: &Kind, service: Option<TwinRef<'_>>) -> Vec<message::NamedValu
     writable.filter_map(with_value).collect()
 }
 
-/// The time at which the ages of inputs are measured: the replayed time if there is one, but never later than the
-/// clock.
+/// Returns the time against which the age of a service's inputs is measured. That is `clock`, or `replay_us` if the
+/// service is replaying recorded data, but never later than `clock`.
 fn input_time(clock: Time, replay_us: Option<i64>) -> Time {
     replay_us.map_or(clock, |replay_us| Time(replay_us.clamp(0, clock.0.max(0))))
 }

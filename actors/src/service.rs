@@ -62,8 +62,8 @@ struct ServiceContext<'a> {
     /// The city's time zone.
     time_zone: &'a TimeZone,
     forecast: &'a Forecast,
-    /// The latest time that the cluster has confirmed by comparing its clocks. What was due by then may be closed,
-    /// counted or deleted. See [`kvarter_control::Context`].
+    /// The latest time that enough nodes' clocks, or an operator, have confirmed. Services use it for irreversible
+    /// actions, such as deleting expired data, so that a wrong clock cannot trigger those early.
     confirmed: Time,
 }
 

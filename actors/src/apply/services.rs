@@ -54,8 +54,9 @@ impl ShardState {
         }
     }
 
-    /// Removes the service record `name` and its per-device data (items). This is used when a service's twin is
-    /// retired, and to remove a fence, the record that keeps a city-wide service's deliveries in order.
+    /// Removes what the shard stores for the service `name`, including its per-device data. This happens when the
+    /// service's twin is retired. It also removes a fence: an entry that only keeps the changes from a city-wide
+    /// service in order.
     pub(super) fn forget_service(&mut self, moment: Moment, name: &str) {
         if let Some(number) = Arc::make_mut(&mut self.service_pages).remove(name) {
             self.services.page_mut(number, moment.index).service = None;

@@ -37,7 +37,8 @@ pub struct StreamDelivery {
 #[derive(Default)]
 struct Guarded {
     streams: HashMap<StreamId, mpsc::Sender<StreamDelivery>>,
-    /// The highest epoch seen of each shard.
+    /// The highest leadership epoch seen from each shard. Deliveries with a lower epoch come from a deposed leader, and
+    /// are refused.
     epochs: BTreeMap<ShardId, Epoch>,
 }
 

@@ -40,8 +40,9 @@ impl<'a> Decider<'a> {
         Ok(Reply::ArrivalsDecided(message::ArrivalsDecided { arrivals }))
     }
 
-    /// Accepts or refuses a device that is moving to this shard, or repeats the stored decision. Returns `None` if a
-    /// later move from the same name is known, which means that this one is already complete.
+    /// Accepts or refuses a device that is moving to this shard. A repeated request gets the stored decision. Returns
+    /// `None` if the shard already knows a later move from the same old name, since the requested move is then
+    /// complete.
     fn decide_arrival(&mut self, departure: &Departure) -> Option<Arrival> {
         match self.scratch.name_record(&departure.from).and_then(|record| record.arrival.as_ref()) {
             Some(known) if known.sequence() > departure.sequence() => return None,
@@ -150,8 +151,8 @@ impl<'a> Decider<'a> {
         }
     }
 
-    /// Attaches a device that returns to a former name to the streams that it had then. Their gateways may never have
-    /// learned that it was away.
+    /// When a device moves back to a former name, attaches it to the gateway streams that it had under that name. Those
+    /// gateways may never have learned that the device had moved.
     fn attach_returned(&mut self, device: DeviceNumber, streams: Vec<bytes::Bytes>) {
         for stream in streams {
             let known = StreamId::from_message(&stream).and_then(|id| self.scratch.stream(id));

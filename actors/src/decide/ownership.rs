@@ -1,8 +1,9 @@
-//! Refuses values for the attributes that a program owns, which [`kvarter_model::ownership`] lists.
+//! Refuses manual writes to attributes that only one of Kvarter's own components should write.
+//! [`kvarter_model::ownership`] lists these attributes.
 //!
-//! This prevents mistakes, and is not access control: the notifier and the edge may run with a person's credential, so
-//! their writes are recognised only by their form. Clearing such an attribute is allowed, because earlier releases
-//! accepted values for it.
+//! This prevents mistakes, and is not access control. The alarm notifier and `kvarter edge` (which runs connectors) may
+//! use a person's credential, so their writes are recognised only by which attributes they set. Clearing such an
+//! attribute is allowed, because earlier releases accepted values for it.
 
 use kvarter_control::kinds::{self, part, receiver};
 use kvarter_control::{AttributeKey, Kind as _};
@@ -13,12 +14,12 @@ use crate::decide::record_change::RecordChange;
 use crate::message;
 use crate::state::desired_values::DesiredValue;
 
-/// The attributes that identify a patch as a lease write of the notifier or the edge. In every version of Kvarter, such
-/// a write sets one of them.
+/// A patch that sets one of these attributes is taken to come from the alarm notifier or from `kvarter edge`, writing
+/// its lease. In every version of Kvarter, their lease writes set one of them.
 const OF_LEASES: [AttributeKey; 2] = [receiver::DELIVERED.key, part::LEASE_HOLDER.key];
 
-/// The attributes that `kvarter edge` may set when it registers the record of one of its parts, even if that record
-/// already exists.
+/// The attributes that `kvarter edge` may set when it registers the record of a component that it runs (a part, such as
+/// a connector), even if that record already exists.
 const OF_ENROLMENT: [AttributeKey; 3] = [part::STATUS.key, part::SORT.key, part::RENEWED_AT.key];
 
 /// The kinds of records that people may also create by hand, with any content.
@@ -50,7 +51,8 @@ impl Decider<'_> {
     }
 
     fn check_owner(&self, change: &RecordChange<'_>) -> Result<(), String> {
-        // A value from a service's step has the service's twin as its holder, and not the caller.
+        // Recognise the values that a service has set. They name the service's twin as their holder, whereas a caller
+        // who merely uses the service priority is named as the holder itself.
         let is_of_service =
             |desired: &DesiredValue| desired.priority == Priority::Service && !desired.holder.is_named(&self.caller);
         let has_service = change.known.is_some_and(|known| known.desired_values().iter().any(is_of_service));

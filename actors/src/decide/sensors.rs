@@ -16,12 +16,13 @@ use crate::message::{self, ContinuedCounter, ExchangeSensor, Failure, Sensor, fa
 use crate::reading::{Reading, UNCERTAIN_OFFSET};
 use crate::{Attribute, AttributeNumber, Class, Description, DeviceNumber, Kind, Summary, TwinRef, ValueType};
 
-/// Maximum number of former sensor ids; a further one replaces the oldest. It is limited because twins are stored in
-/// pages of bounded size.
+/// Maximum number of ids of replaced sensors that a twin remembers; beyond that, the oldest is dropped. The limit
+/// exists because twins are stored in pages of bounded size.
 const FORMER_IDS_MAX: usize = 16;
 /// Upper limit for a meter's count. Below it, an `f64` represents whole numbers exactly.
 const EXACT_COUNT: f64 = 1e15;
-/// Adding an offset and subtracting it again changes a count by less than this share.
+/// Relative tolerance for comparing meter counts. It covers the floating-point error of adding an offset to a count and
+/// subtracting it again.
 const ROUNDING_SHARE: f64 = 1e-12;
 
 /// How the id in a request relates to that of the twin's sensor.
@@ -51,8 +52,8 @@ impl ContinuedCounter {
         Some(self.old_offset + self.old_count - self.new_count?)
     }
 
-    /// Whether adding the offset to `count` gives a negative total. This happens after a reset or an overflow of a
-    /// meter that started higher than the old one ended.
+    /// Whether a replacement meter's `count` plus its offset gives a negative total. The offset is negative if the new
+    /// meter started at a higher count than the old one ended, so this happens when such a meter is reset or overflows.
     fn is_below_offset(&self, count: f64) -> bool {
         self.offset().is_some_and(|offset| (0.0..-offset).contains(&count))
     }
@@ -74,8 +75,8 @@ impl Decider<'_> {
     fn next_sensor(&self, twin: TwinRef<'_>, kind: &Kind, request: &ExchangeSensor) -> Result<Sensor, Failure> {
         let mut sensor = twin.sensor().cloned().unwrap_or_default();
         let id = RequestedId::of(request, twin);
-        // If the sensor from the last exchange has not reported yet, this request corrects that exchange and is not a
-        // new one.
+        // If the sensor that was installed last has not reported yet, treat this request as a correction of that
+        // exchange, and not as another exchange.
         let is_correction = twin.sensor().is_some() && !kind.attributes.iter().any(|it| self.has_reported(twin, it));
         match id {
             RequestedId::Present if has_these_counts(&sensor, request) => return Ok(sensor),
@@ -111,7 +112,8 @@ impl Decider<'_> {
         !attribute.derived && latest.is_some_and(|(observed_us, _)| observed_us >= exchanged_us)
     }
 
-    /// The counter that continues `attribute` after the exchange, or `None` if there is no old count to continue.
+    /// Returns the counts with which a replacement meter continues the old meter's total for `attribute`, or `None` if
+    /// there is no old count to continue.
     fn next_counter(
         &self,
         twin: TwinRef<'_>,
@@ -178,7 +180,8 @@ impl Decider<'_> {
         let start = if counter.new_count.is_none() {
             count
         } else if counter.is_below_offset(count) && self.is_rising(reading, attribute, count) {
-            // The meter has been reset. This starting count makes its offset 0.
+            // The replacement meter has been reset. Choose the starting count that makes its offset 0, so that its
+            // counts are stored unchanged from now on.
             counter.old_offset + counter.old_count
         } else {
             return None;
@@ -191,8 +194,8 @@ impl Decider<'_> {
         Some(with_sensor(twin, sensor))
     }
 
-    /// Whether `count` is newer and higher than the twin's value. That distinguishes a meter that counts again from a
-    /// spurious zero.
+    /// Whether a meter's `count` is newer and higher than the value in its twin. That distinguishes a meter that is
+    /// counting up after a reset from one that reported a spurious zero.
     fn is_rising(&self, reading: &Reading<'_>, attribute: &Attribute, count: f64) -> bool {
         self.latest(reading.device, attribute.number).is_some_and(|(last_us, _)| last_us < reading.observed_us)
             && self.last_total(reading.device, attribute).is_some_and(|last| last < count)
@@ -224,8 +227,8 @@ impl Decider<'_> {
     }
 }
 
-/// Refuses a DevEUI label that differs from the exchanged sensor's id, so that importing an outdated list does not seem
-/// to bring the old sensor back.
+/// For a device whose sensor was replaced, refuses a DevEUI label that differs from the new sensor's id. Otherwise,
+/// importing an outdated device list would appear to bring the old sensor back.
 pub(super) fn check_label(description: &Description) -> Result<(), String> {
     match (&description.sensor, description.labels.get(DEV_EUI_LABEL)) {
         (Some(sensor), Some(label)) if !sensor.id.is_empty() && sensor_key(label) != sensor_key(&sensor.id) => Err(

@@ -95,7 +95,7 @@ pub(crate) fn named_value(name: &str, value: ValueRef<'_>) -> message::NamedValu
     message::NamedValue { name: name.into(), value: Some(value.to_message()), ..Default::default() }
 }
 
-/// A patch that sets one value, without a holder or an end.
+/// A patch that sets one desired value, without an expiry and without naming who set it.
 pub(crate) fn desiring(name: &str, attribute: &str, value: ValueRef<'_>, priority: Priority) -> message::PatchDesired {
     let set = vec![named_value(attribute, value)];
     message::PatchDesired { name: name.into(), set, priority: priority.to_message(), ..Default::default() }

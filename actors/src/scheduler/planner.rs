@@ -50,7 +50,7 @@ pub(super) struct Planner {
     /// its devices. `unexamined` holds single devices.
     unexamined_groups: BTreeMap<Group, BTreeSet<String>>,
     unexamined: Vec<DeviceNumber>,
-    /// The queues of pending work, in order of precedence. The status reports of schedules come first, so that a device
+    /// The schedules whose status must be stored. This queue goes before `switchings` and `renewals`, so that a device
     /// never gets a value before the sensor condition that caused it is stored.
     reports: BTreeSet<Arc<str>>,
     switchings: BTreeSet<DeviceNumber>,
@@ -71,7 +71,7 @@ pub(super) struct Questions {
     /// The version of each schedule record that the planner already has. See [`message::ReadSchedules`].
     pub(super) known_records: BTreeMap<u32, u64>,
     pub(super) sensors: Vec<String>,
-    /// The schedules whose devices are to be counted.
+    /// The city-wide schedules for which other shards should count how many of their devices are selected.
     pub(super) uncounted: Vec<message::ScheduleContent>,
 }
 
@@ -84,7 +84,7 @@ pub(super) struct Answers {
     pub(super) counts: Vec<(message::ScheduleContent, usize)>,
 }
 
-/// The schedules whose devices are to be counted in other shards.
+/// Which city-wide schedules should have their selected devices in other shards counted now.
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Counting {
     Nothing,
@@ -155,8 +155,8 @@ impl Planner {
         let had_records = self.copies.has_records();
         let Some(gone) = self.copies.note_records(&read, ctx.now) else { return };
         if self.copies.has_records() != had_records {
-            // Examine all devices again. The city-wide schedules were unknown until now, so values from those that no
-            // longer exist could not be recognised.
+            // The shard has just received the city-wide schedules for the first time. Examine all devices again, to
+            // find values that were set by city-wide schedules which no longer exist.
             self.seen = None;
         }
         for name in gone {

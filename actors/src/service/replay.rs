@@ -34,8 +34,8 @@ pub use program::{Advice, Program, Turn};
 /// by a wrong date, is then replayed quickly.
 const GAP_SHARE: f64 = 0.01;
 
-/// During a gap in the readings, a district service runs only this often, which is enough to notice that its inputs are
-/// stale. Services that count a saving (gain), such as energy, are not slowed down.
+/// During a gap in the readings, a district's service runs only this often, which is enough to notice that its inputs
+/// are stale. Services that calculate how much they save, such as energy, keep running at their normal rate.
 const IDLE_PERIOD: Duration = Duration::from_hours(1);
 
 /// Maximum number of readings in one log entry. Even with the longest texts, this many stay below the size limit of an
@@ -153,8 +153,8 @@ impl Replay {
         while next.since(self.shard.now) > self.step / 2 {
             let step = self.step.max(self.shard.now.since(gap_begin).mul_f64(GAP_SHARE));
             self.shard.now = self.shard.now.plus_seconds(step.as_secs_f64()).min(end);
-            // Skip the external program in the final run just before the reading, since it would otherwise run twice at
-            // almost the same time.
+            // The last run of the gap is just before the next reading. Skip the external service in that run, since it
+            // would otherwise run twice at almost the same time.
             if self.shard.now == end { self.run_built_in()? } else { self.run()? }
         }
         Ok(())

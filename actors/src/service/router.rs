@@ -28,7 +28,7 @@ const STALLED_ENTRIES_MAX: u64 = 10_000;
 /// instance small.
 const WAITING_EVENTS_MAX: usize = 1_000;
 
-/// The events that the reader hands to a service instance in one message.
+/// The events from the shard's log that a service instance receives in one message.
 pub(crate) struct Batch {
     /// The events, each with the index of its log entry.
     pub(super) events: Vec<(LogIndex, Event)>,
@@ -38,8 +38,8 @@ pub(crate) struct Batch {
 }
 
 pub(super) enum Event {
-    /// A device that the service sees has reported a reading, of any quality. Consecutive readings in the same period
-    /// produce only one event.
+    /// A device that is visible to the service has reported a reading, of any quality. Consecutive readings within one
+    /// of the service's decision periods produce only one event.
     Observed {
         observed: Time,
         accepted: Time,
@@ -61,11 +61,12 @@ pub(super) enum Event {
     /// A device was registered, or its properties or desired values have changed.
     Changed,
     Retired(DeviceNumber),
-    /// The instance has missed the log entries up to this one, because they could not be read or were skipped.
+    /// The service instance has missed the log entries up to this event's index, because they could not be read or were
+    /// skipped.
     Missed,
 }
 
-/// An instance of a service: the indexes of its district and of its definition.
+/// Identifies one service in one district (an instance), by indexes into the router's `districts` and `services`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct InstanceId {
     district: usize,
@@ -74,7 +75,7 @@ pub(super) struct InstanceId {
 
 pub(super) struct Router {
     services: Vec<Definition>,
-    /// The kinds that any service sees, each with the indexes of the services that see it.
+    /// The device kinds that any service reads, each with the indexes of the services that read it.
     kinds: Vec<(String, Vec<usize>)>,
     districts: Vec<District>,
     district_indexes: BTreeMap<String, usize>,
@@ -85,7 +86,7 @@ pub(super) struct Router {
     position: LogPosition,
     /// Number of events that instances have not taken yet.
     backlog: usize,
-    /// Counts how often an instance has entered a new period.
+    /// Counts how often a reading has started a new decision period for a service instance.
     new_periods: u64,
 }
 
@@ -94,8 +95,8 @@ struct District {
     members: Arc<Members>,
     /// The route to each service's instance in this district, indexed like the router's `services`.
     routes: Vec<Option<Route>>,
-    /// For each service, the log entry after which its instance starts reading if it has no stored log position. That
-    /// is the entry that registered its first device or retired its twin.
+    /// For each service, the log index after which its instance in this district starts reading if it has no stored log
+    /// position. This is the entry that registered the instance's first device, or that retired the service's own twin.
     origins: Vec<LogIndex>,
 }
 
@@ -174,13 +175,13 @@ impl Router {
         self.new_periods
     }
 
-    /// The instances that get batches.
+    /// Returns the service instances to which events are currently routed.
     pub(super) fn instances(&self) -> Vec<InstanceId> {
         self.routes().map(|(id, _)| id).collect()
     }
 
-    /// Returns the instances that need a batch now. The events of the other instances cause no decision, and can wait
-    /// for the next regular batch.
+    /// Returns the service instances that need their waiting events now. The other instances would not make a decision
+    /// on theirs yet, so those can wait for the next regular batch.
     pub(super) fn due_instances(&self) -> Vec<InstanceId> {
         self.routes().filter(|(_, route)| route.is_due()).map(|(id, _)| id).collect()
     }
@@ -438,8 +439,9 @@ impl Router {
                     // cannot advance the event time of the whole district.
                     let is_ahead = Reading::is_ahead(reading.observed_us, accepted.0);
                     let observed = if is_ahead { accepted } else { Time(reading.observed_us) };
-                    // Derived values do not advance event time, since city-wide services date them by their own clock,
-                    // which may be ahead of a replay.
+                    // Values that services have computed (derived values) do not advance the time that the receiving
+                    // service sees. City-wide services date them by their own clock, which may be ahead of replayed
+                    // readings.
                     let is_observation = !mark.is_imported() && !attribute.derived;
                     if is_observation && route.observe(index, observed, accepted, definition.period) {
                         self.new_periods += 1;
@@ -455,7 +457,8 @@ impl Router {
 }
 
 impl Route {
-    /// Records an observation, and returns whether it begins a new period.
+    /// Records that a reading was made at `observed`. Returns whether that time starts a new decision period of the
+    /// service.
     fn observe(&mut self, index: LogIndex, observed: Time, accepted: Time, period: Duration) -> bool {
         let begin = observed.floor(period);
         if self.listed_period.replace(begin) != Some(begin) {

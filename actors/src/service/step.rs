@@ -29,8 +29,8 @@ pub(super) fn fit_to_catalog(decisions: &mut Decisions, service: &Kind, catalog:
     decisions.desired.retain(|change| !unknown.contains(&change.twin));
 }
 
-/// Removes the values that their shards would refuse, and returns the reasons. Checking here means that invalid values
-/// are reported even while the service only advises.
+/// Removes the desired values that the devices' shards would refuse from `changes`, and returns the reasons. Checking
+/// here reports invalid values even for a service that only gives advice, whose values are never sent to those shards.
 pub(super) fn remove_invalid(changes: &mut Vec<DesiredChange>, twins: &dyn Twins, catalog: &Catalog) -> Vec<String> {
     let refusal = |one: &DesiredChange| {
         let Change::Set { value, .. } = &one.change else { return None };

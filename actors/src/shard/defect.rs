@@ -1,4 +1,5 @@
-//! Defects: work that panicked while it was decided, with a description for operators.
+//! Describes defects for operators. A defect is a panic in a shard's leader while it processes a request or background
+//! work.
 
 use std::fmt;
 use std::time::Duration;
@@ -9,12 +10,12 @@ use crate::DeviceNumber;
 use crate::message::shard_request::Request;
 use crate::shard::state::Work;
 
-/// Maximum number of devices that the report of a defect names.
+/// Maximum number of affected devices that are named when a panic in a shard (a defect) is reported.
 const DEVICES_MAX: usize = 8;
 /// Time between two reports of recurring defects.
 const RECURRENCES_INTERVAL: Duration = Duration::from_secs(60);
 
-/// Describes work that panicked while it was decided. Its `Display` output names the work.
+/// A panic in a shard's leader while it processed a request or background work. The `Display` output names that work.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Defect {
     work: String,
@@ -22,7 +23,8 @@ pub(crate) struct Defect {
     pub(crate) panic: String,
     /// The first few devices whose readings were rejected because of the defect, as far as they are known.
     pub(crate) devices: Vec<DeviceNumber>,
-    /// Whether the defect recurs by itself, until the work that is due changes or the code is fixed.
+    /// Whether the panic happened in periodic background work, and so will repeat without any new request. Reports of
+    /// such panics are rate-limited.
     pub(crate) recurs: bool,
 }
 

@@ -11,7 +11,8 @@ use crate::{DeviceNumber, message};
 /// Maximum number of deliveries in one message to a node.
 const MESSAGE_DELIVERIES_MAX: usize = 512;
 
-/// A delivery, with its device and subject.
+/// A message for a device's gateway. `subject` identifies what it carries, such as a particular command or the desired
+/// values.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Parcel {
     pub(crate) device: DeviceNumber,
@@ -21,8 +22,8 @@ pub(crate) struct Parcel {
 
 #[derive(Default)]
 struct StreamQueue {
-    /// The queued deliveries. Each device and subject is queued only once, in its latest version, so the queue cannot
-    /// outgrow the pending deliveries of the device actors.
+    /// The queued messages for gateways. A newer message for the same device and subject (such as one command) replaces
+    /// the older one, so the queue cannot outgrow what the device actors have pending.
     waiting: BTreeMap<(DeviceNumber, Subject), Parcel>,
     order: VecDeque<(DeviceNumber, Subject)>,
     is_sending: bool,

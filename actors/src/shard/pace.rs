@@ -19,8 +19,9 @@ const REST_LINGERS: u32 = 5;
 /// batching delay. It is twice `REST_LINGERS`, which is how long those readings would wait without ticks.
 const TICK_LINGERS: u32 = 2 * REST_LINGERS;
 
-/// Once readings have arrived on this many consecutive ticks, the shard expects more on the next tick. A simulation
-/// that runs in lock step with the cluster stays below this number.
+/// Once readings have arrived on this many consecutive ticks (the moments at which busy gateway streams all send), the
+/// shard expects more on the next tick. A simulation that runs in lock step with the cluster does not reach this
+/// number.
 const STEADY_TICKS_MIN: u32 = 5;
 
 /// Returns the time between two ticks, at which busy gateway streams send their readings. Zero means that there are no
@@ -50,7 +51,7 @@ pub(super) enum Pause {
     None,
     /// All work waits for one batching delay.
     Linger,
-    /// Work that is not urgent waits for several batching delays, and urgent work does not wait.
+    /// A long pause: work that is not urgent waits for several batching delays. Urgent work does not wait.
     Rest,
 }
 
@@ -58,11 +59,12 @@ pub(super) struct Pace {
     linger: Duration,
     /// The pause after the last commit, and its end.
     pause: Option<(Pause, Instant)>,
-    /// When to close the batch of the current tick, after its readings have had time to arrive.
+    /// When to close the batch of the current tick, the moment at which busy gateway streams all send. This is slightly
+    /// after the tick, so that their readings have time to arrive.
     tick_closes: Option<Instant>,
     /// If no readings have arrived on a new tick by this time, the streams no longer count as sending regularly.
     tick_overdue: Option<Instant>,
-    /// Number of consecutive ticks on which readings have arrived so far.
+    /// Number of consecutive ticks (the moments at which busy gateway streams all send) on which readings have arrived.
     ticks: u32,
 }
 

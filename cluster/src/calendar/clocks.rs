@@ -37,8 +37,9 @@ pub(super) struct Vote {
     pub(super) witnesses: usize,
 }
 
-/// Chooses the time to follow: the first clock with which a majority agrees. Without a majority, it chooses the
-/// earliest clock that is not clearly before `earliest_us`, or the latest clock if all of them are.
+/// Chooses the time to follow: the first clock in `clocks_us` with which a majority agrees. Without a majority, chooses
+/// the earliest clock that is at most about a minute before `earliest_us`. If all clocks are further back, chooses the
+/// latest.
 pub(super) fn vote(clocks_us: &[i64], earliest_us: i64) -> Vote {
     let all = || clocks_us.iter().copied();
     let not_before = |time_us: i64| all().filter(move |clock_us| clock_us.saturating_add_unsigned(FAR_US) >= time_us);

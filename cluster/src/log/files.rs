@@ -21,13 +21,13 @@ use raft_engine::env::{FileSystem, Handle, Permission, WriteExt};
 
 use crate::{Listing, Storage, StoredFile};
 
-/// The engine detects a full disk by this word in the error. It then continues in an existing file.
+/// `raft-engine` detects a full disk by this word in an error message, and then continues to write in an existing file.
 const FULL: &str = "nospace";
 
-/// Extension of files for new entries. The engine numbers them, and uses the number to recognise old data in a reused
-/// file.
+/// Extension of the files to which `raft-engine` appends new entries. It numbers these files, and uses the number to
+/// recognise old data in a reused file.
 const LOG: &str = "raftlog";
-/// Extension of files that are kept for reuse. The engine ignores them.
+/// Extension of log files that are kept for reuse. `raft-engine` ignores such files.
 const SPARE: &str = "spare";
 
 /// The files of one log.
@@ -37,7 +37,7 @@ pub(super) struct Files {
     spares: Mutex<Spares>,
 }
 
-/// Files that the engine deleted, to be reused.
+/// Log files that `raft-engine` asked to delete, but that are kept to be reused as new log files.
 struct Spares {
     paths: Vec<PathBuf>,
     max: usize,
@@ -84,20 +84,20 @@ impl Files {
         Ok(())
     }
 
-    /// The directory in which the engine is opened.
+    /// The directory in the real file system in which `raft-engine` is opened. It mirrors the names of the log's files.
     pub(super) fn listing(&self) -> &Path {
         &self.listing.directory
     }
 }
 
 impl Directory {
-    /// The storage path for the engine's `path`.
+    /// Maps a `path` that `raft-engine` uses to the path of the same file in `storage`.
     fn resolve(&self, path: &Path) -> io::Result<PathBuf> {
         let name = path.file_name().ok_or(io::ErrorKind::InvalidInput)?;
         Ok(self.path.join(name))
     }
 
-    /// Syncs the file to which the engine appends. An error ends the process, because the next sync would not report
+    /// Syncs the file to which `raft-engine` appends. An error ends the process, because the next sync would not report
     /// the error again.
     fn sync_active(&self) -> io::Result<()> {
         let Some(active) = self.active.lock().upgrade() else { return Ok(()) };
@@ -171,7 +171,8 @@ pub(super) struct LogFile {
     file: Box<dyn StoredFile>,
     directory: Arc<Directory>,
     is_for_new_entries: bool,
-    /// Held during a sync, since only one of two concurrent syncs may get an error.
+    /// Prevents concurrent syncs of this file. Of two concurrent syncs, only one might see an I/O error, while the
+    /// other would falsely report success.
     syncing: Mutex<()>,
 }
 

@@ -1,7 +1,8 @@
 //! Decides which nodes are admitted to the cluster, and under which id. Pure.
 //!
-//! An id belongs to one disk for ever. A node with a name is assigned an id. It replaces the previous node of that name
-//! if that one is lost or has no replicas: `docs/decisions/names.md`.
+//! An id belongs to one disk for ever. A node that is configured with a name gets its id from the cluster. Such a node
+//! replaces an earlier node of the same name if the earlier one is lost or has no replicas. See
+//! `docs/decisions/names.md`.
 
 use tonic::Status;
 

@@ -106,8 +106,8 @@ impl CommonArguments {
             districts.extend(description.also_in.iter().map(String::as_str).map(name_part));
         }
         let mut kinds: BTreeSet<_> = description.served_kinds.iter().cloned().collect();
-        // If the connector registers no devices, the role is not limited to one device kind. This lets one mapping file
-        // serve imported devices of several kinds.
+        // Limit the role to the connector's device kind only if that kind is fixed, or if the connector registers
+        // devices. Otherwise, one mapping file may serve imported devices of several kinds.
         if (description.has_fixed_kind || self.registers(description))
             && let Some(kind) = &description.kind
         {
@@ -126,8 +126,8 @@ pub(crate) fn grant(role: &'static str, districts: &[String], kinds: &[String]) 
     Grant { role, scope: AccessScope { districts, kinds: kinds.to_vec(), ..AccessScope::default() } }
 }
 
-/// Returns the name of the connector's twin within its district. Appends the server's name if one is given, or else
-/// `-connector` if the connector's `device` has the same name.
+/// Returns the name of the connector's twin within its district: `{name}-{server}` if `server` is given. Otherwise it
+/// is `name`, or `{name}-connector` if the `device` that the connector reports to already has that name.
 fn twin_name(mut name: String, device: Option<&str>, server: Option<&str>) -> String {
     if let Some(server) = server {
         name.truncate(NAME_PART_BYTES_MAX.saturating_sub(server.len() + 1));

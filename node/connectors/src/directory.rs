@@ -61,12 +61,12 @@ struct Entries {
 struct Member {
     kind: Arc<Kind>,
     address: Address,
-    /// Whether the id in `address` is known to come from the source, because a connector registered the device with
-    /// that id.
+    /// Whether a connector registered the device with the id in `address`. If so, this is known to be the id that the
+    /// device itself uses in its messages.
     owns_id: bool,
     /// Whether the connector attaches this device at startup, without waiting for a message from it.
     is_own: bool,
-    /// Whether `address` is stored as the route in the device's twin.
+    /// Whether `address` is stored in the device's twin (as its `route`), where a restarted connector can find it.
     has_route: bool,
     /// Whether the connector has just registered the device and has not submitted a reading for it yet.
     is_new: bool,
@@ -130,8 +130,9 @@ impl<'a> Directory<'a> {
         Ok(())
     }
 
-    /// Marks devices as served by this connector, by storing each candidate's `claim` address as the route in its twin.
-    /// Candidates without a `claim` are skipped, and those whose route cannot be stored are removed.
+    /// Marks devices as served by this connector, by storing each candidate's `claim` address in the `route` field of
+    /// its twin. Candidates without a `claim` are skipped. A candidate is removed from the map if storing its address
+    /// fails.
     async fn claim(&self, candidates: &mut BTreeMap<DeviceName, Candidate>, naming: &Naming) -> Result<(), ApiError> {
         let claims = candidates.iter().filter(|(_, candidate)| candidate.claim.is_some());
         let names: Vec<_> = claims.map(|(name, _)| name.clone()).collect();
@@ -215,7 +216,8 @@ impl<'a> Directory<'a> {
         for names in names.chunks(DEVICES_PER_CALL) {
             let kept = through_outages(|| self.client.twins_following(names)).await?;
             names.iter().filter(|name| !kept.contains_key(*name)).for_each(|name| self.forget(name));
-            // The backup may predate the device's route, in which case the route must be stored again.
+            // The backup may be older than the address (route) that the connector stored in a twin. If so, store it
+            // again.
             for (name, twin) in kept {
                 if moves::served_as(&twin).as_ref() != Some(&name)
                     && let Some(contact) = self.contact(&name)
@@ -299,8 +301,8 @@ impl<'a> Directory<'a> {
         };
         let id = &observation.address.id;
         let is_by_name = naming.by_sensor(observation) == Ok(None);
-        // Two ids can map to the same device name. Longer ids are not checked: they are not kept in a label, and the
-        // name contains their hash instead.
+        // Device names are derived from ids, so two different ids can yield the same name. Detect that, except for ids
+        // that are too long for a name: those are not stored in a label, and the name contains their hash.
         let can_collide = member.owns_id && is_by_name && id.len() <= NAME_PART_BYTES_MAX;
         if can_collide && !member.address.id.eq_ignore_ascii_case(id) {
             let other = quoted(&member.address.id);
@@ -314,7 +316,7 @@ impl<'a> Directory<'a> {
         let is_stored = member.is_own && member.address.includes(&observation.address);
         let is_steered = admitted.kind.attributes.iter().any(|attribute| attribute.writable);
         // If the device now spells its id differently, a desired value that was sent under the old spelling may still
-        // be in force. Keep the old address for now; `store_routes` changes it if that is not the case.
+        // be in force. So keep the old address for now. `store_routes` changes it if no such value is in force.
         let is_respelt = is_steered && member.has_route && is_by_name && member.address.id != *id;
         if !is_respelt && member.address != observation.address {
             member.address = observation.address.clone();

@@ -54,8 +54,8 @@ pub(crate) struct TableKeys {
 }
 
 impl TableKeys {
-    /// Attributes `error` to a key of the table. If the error points to no key, the first of the given fallback keys
-    /// that is set in the table is used.
+    /// Determines which key in the connector's configuration table caused `error`. If the error does not indicate a
+    /// key, blames the first of `default_keys` that is set in the table.
     pub(crate) fn fault(&self, error: &anyhow::Error, default_keys: &[&str]) -> Fault {
         if let Some(keyed) = error.downcast_ref::<ConfigKeyError>() {
             return keyed.fault.clone();

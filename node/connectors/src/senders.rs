@@ -31,7 +31,7 @@ struct SensorIds {
     present: String,
     /// The ids by which the device was found before its sensor was exchanged. Empty if it never was.
     former: Vec<String>,
-    /// The district of the name under which connectors serve the device.
+    /// The district in which connectors know the device. After a move, this may still be its former district.
     district: String,
     has_moved: bool,
     /// Whether the device was moved before any gateway attached it.
@@ -46,7 +46,7 @@ pub(crate) struct Senders {
     /// The devices, indexed by their current and former sensor ids in normalised form.
     by_key: HashMap<String, Vec<DeviceName>>,
     listed_at: Option<Instant>,
-    /// The time up to which all exchanges of sensors are known.
+    /// The time up to which the connector knows of all sensors that were replaced in devices.
     checked_at: Option<Instant>,
     next_check: Option<Instant>,
 }
@@ -93,8 +93,8 @@ impl Senders {
         Ok(is_due)
     }
 
-    /// Returns whether any device's sensor has changed since the last check. Returns `None` if the cluster does not
-    /// answer, or is so old that it ignores the filter and lists all twins.
+    /// Returns whether any device's sensor was replaced or relabelled since the last check. Returns `None` if the
+    /// cluster does not answer, or runs a version that cannot filter twins by recent sensor changes.
     async fn has_changed(&self, client: &Client, district: Option<&str>) -> Option<bool> {
         let within = self.checked_at?.elapsed() + CHECK_OVERLAP;
         let sensor_id_within_s = u32::try_from(within.as_secs()).unwrap_or(u32::MAX);
@@ -158,8 +158,8 @@ impl Senders {
         let named = self.by_key.get(&self.key(id)).into_iter().flatten();
         let near = named.filter(|name| is_unique(name) || is_local(name));
         let (mut present, former): (Vec<_>, Vec<_>) = near.partition(|name| self.is_sensor_of(name, id));
-        // Prefer the device that is served in this district, because merged districts may have used the same serial
-        // number.
+        // After two districts were merged, several devices may have the same serial number. Prefer the one that a
+        // connector already serves in this district over those that have moved.
         let is_served_here = |name: &DeviceName| is_local(name) && !self.devices[name].is_unused;
         if present.iter().any(|name| is_served_here(name)) {
             present.retain(|name| is_served_here(name) || !has_moved(name));

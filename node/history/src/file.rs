@@ -57,7 +57,8 @@ const GROUP_ROWS: usize = 10_000;
 /// Typical upper bound for the size of a row in a file, without its texts.
 const ROW_BYTES: usize = 16;
 
-/// Encodes `rows`, which are sorted rows of `draft`, and returns the content of the file.
+/// Encodes the sorted `rows` as a Parquet file, and returns its content. `draft` is the in-memory buffer from which the
+/// rows come.
 pub(crate) fn encode(draft: &Draft, rows: &[DraftRow]) -> Result<Vec<u8>, ParquetError> {
     // Reserve space for all texts, since they may not compress, and growing the buffer would copy them again.
     let mut content = Vec::with_capacity(draft.texts.bytes() + rows.len() * ROW_BYTES);

@@ -60,7 +60,8 @@ pub struct Config {
     pub zone: String,
     /// File whose content overrides `zone`. Empty if there is none.
     pub zone_file: PathBuf,
-    /// The machine that this node may share with other nodes. Empty if unknown.
+    /// Identifies the machine on which this node runs, so that the cluster can tell which nodes share one. Empty if
+    /// unknown.
     pub machine: String,
     pub data_dir: PathBuf,
     pub peer: Endpoint,
@@ -95,23 +96,24 @@ pub struct Admin {
 /// Settings of the web page that the node serves to browsers.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Page {
-    /// The `ip:port` to listen on. If empty, this node serves no page.
+    /// The `ip:port` on which the web interface listens. If empty, this node serves no web interface.
     pub listen: String,
-    /// The address at which browsers reach the page. If empty, the host of the API's address is used.
+    /// The address at which browsers reach the web interface. If empty, the host of the API's address is used.
     pub address: String,
     /// Addresses and networks of the proxies whose `X-Forwarded-For` header is trusted.
     pub proxies: Vec<String>,
     /// Whether to serve plain HTTP without TLS.
     pub plain: bool,
-    /// PEM file with the page's certificate. If empty, the node's own certificate is used.
+    /// PEM file with the web interface's TLS certificate. If empty, the node's own certificate is used.
     pub certificate: PathBuf,
     pub key: PathBuf,
     /// GeoJSON file with streets and buildings for the map. Empty if there is none.
     pub map: PathBuf,
-    /// Public address of the citizens' portal. If empty, the page only links to citizens' photos instead of showing
-    /// them.
+    /// Public address of the portal to which citizens send reports. If empty, the web interface only links to citizens'
+    /// photos instead of showing them.
     pub portal_url: String,
-    /// Directory from which the page's files are read during development. If empty, the built-in files are used.
+    /// Directory from which the web interface's files are read during development. If empty, the built-in files are
+    /// used.
     pub files: PathBuf,
 }
 
@@ -214,8 +216,8 @@ pub struct CitySettings {
     pub device_actors_max: usize,
     pub stream_age_max_hours: u64,
     pub time_zone: String,
-    /// The town's name. This and the next three settings initialise the town's records if those are missing. An empty
-    /// text or 0 means not set.
+    /// The town's name. This, `language`, `currency` and `exchange_rate` are only initial values: they are stored in
+    /// the cluster if it has none yet. An empty text or 0 means not set.
     pub title: String,
     pub language: String,
     pub currency: String,
@@ -241,7 +243,8 @@ pub struct Drill {
 }
 
 impl Drill {
-    /// Returns the reported value that makes the code for a device panic, if one is configured.
+    /// Returns the number that triggers an injected panic when a device reports it, or `None` if this fault is
+    /// disabled.
     pub(crate) fn poison(&self) -> Option<f64> {
         (self.poison_number != 0.0).then_some(self.poison_number)
     }

@@ -158,8 +158,8 @@ impl Node {
             () = tls::follow_for_peers(&config, &identity, &cluster, certificate_end.clone()) => {}
             reason = cluster.expelled() => return Err(reason.into()),
         }
-        // Open the API port only once the city is ready, since a client whose connection is refused tries another node
-        // at once.
+        // Open the API port only once the node can serve requests. Until then connections are refused, which makes
+        // clients try another node at once.
         let listener = listen("api.listen", config.api.listen).await?;
         let api_lifetime = Lifetime::default();
         let mut api = JoinSet::new();

@@ -1,5 +1,5 @@
-//! Checks that incremental scans, which skip unchanged twins, find the same conditions, map and abandoned values as
-//! full scans.
+//! Checks that incremental scans, which skip unchanged twins, give the same results as full scans: the same alarm
+//! conditions, the same map data, and the same desired values left behind by services that have stopped.
 
 use std::collections::BTreeMap;
 
@@ -250,7 +250,8 @@ impl Watched {
         let request = ReadMap { recorded, behind_us: self.lags_us.get(&3).copied().unwrap_or(0), ..ReadMap::default() };
         let reader = Reader { rights, ..self.shard.reader() };
         for (from, next) in [(0, Some(SECOND_PAGE)), (SECOND_PAGE, None)] {
-            // This token (memo) matches no state, so it forces a full read. It only determines where the page ends.
+            // A map read passes a token (memo) from the previous read, to get only the changes. This made-up token
+            // matches no state, so it forces a full read, while its `next` still sets where the page ends.
             let outdated =
                 bytes::Bytes::from(MapMemo { applied: u64::MAX, next, ..MapMemo::default() }.encode_to_vec());
             let expected = read_map(&reader, ReadMap { from, memo: outdated.clone(), ..request.clone() });
@@ -306,7 +307,8 @@ proptest! {
     }
 }
 
-/// Compares the scans after each of two lists of steps.
+/// Applies the events `first` and then `second` to a new shard. After each list, checks that incremental and full scans
+/// agree.
 fn compare_after(first: &[ShardEvent], second: &[ShardEvent]) {
     let mut watched = Watched::new();
     for steps in [first, second] {

@@ -1,4 +1,5 @@
-//! The records of the parts of `kvarter edge`: who writes them, when they are accepted, and their conditions.
+//! Tests the records that describe the components (parts) that `kvarter edge` runs, such as connectors: who may write
+//! them, which writes are accepted, and which alarm conditions they cause.
 
 use kvarter_access::{Binding, Scope};
 use kvarter_conventions::time::SECOND_US;
@@ -18,7 +19,8 @@ fn enrolment(part: &str) -> Request {
     register([twin])
 }
 
-/// Patches the record of the part `bins`. `NOW` in `content` is replaced by the current time in seconds.
+/// Patches the record of `bins`, a component (part) that `kvarter edge` runs. `NOW` in `content` is replaced by the
+/// current time in seconds.
 fn write(shard: &mut Shard, content: &str) {
     let content = content.replace("NOW", &(shard.now.0 / SECOND_US).to_string());
     assert_eq!(shard.error_of_patch(BINS, &content), "");

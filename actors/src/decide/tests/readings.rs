@@ -75,7 +75,7 @@ fn a_value_from_a_clock_that_is_ahead_yields_to_the_next_right_one() {
     assert_eq!(shard.submit(&[(0, LEVEL, 0, level(1.0)), (0, LEVEL, 9 * MINUTE_US, level(99.0))]).outcomes, [1, 1]);
     assert_eq!(shard.submit(&[(0, LEVEL, 1, level(2.0))]).outcomes, [1]);
     assert_eq!(value_of(&shard, LEVEL), (crate::Value::Number(2.0), 1, 1));
-    // A value from a clock that is ahead also gives way within a single batch.
+    // Within a single batch too, a reading that is dated in the future is replaced by the next one with a correct time.
     let rows = [(0, LEVEL, 8 * MINUTE_US, level(98.0)), (0, LEVEL, 2, level(3.0)), (0, LEVEL, 1, level(4.0))];
     assert_eq!(shard.submit(&rows).outcomes, [1, 1, 2]);
     assert_eq!(value_of(&shard, LEVEL), (crate::Value::Number(3.0), 2, 1));

@@ -155,7 +155,7 @@ fn a_stream_that_is_opened_again_now_and_then_does_not_expire() {
     let mut shard = Shard::with_lamps(1);
     shard.ask(attach(1, &["a/lamp-0"]));
     for _ in 0..100 {
-        // Reopen the stream as often as a gateway's node does.
+        // Reopen the stream regularly, as the node that a gateway is connected to does, so that it never expires.
         shard.sweep_after(shard.limits.stream_age_max / 8);
         shard.ask(open(1, "gateway", 1));
     }
@@ -210,7 +210,7 @@ fn an_issue_time_in_the_future_does_not_block_new_streams() {
     assert!(shard.state.streams_expired_us() <= shard.now.0);
     let now_us = shard.now.0;
     assert_eq!(totals_of(&shard.ask(open_issued(3, now_us))), message::StreamTotals::default());
-    // A stream that was issued before the expiry still counts as expired.
+    // A stream id that was issued before stream 2 expired is still refused as expired.
     assert_eq!(shard.refusal(open_issued(4, NOW_US)).reason(), FailureReason::StreamExpired);
 }
 

@@ -13,7 +13,7 @@ use crate::message::{GatewayClock, MapGateway, ReadMap};
 use crate::state::{ShardState, TwinRef};
 use crate::{Reader, StreamId};
 
-/// The gateways of a page's devices, and their clocks.
+/// The gateways of the devices in one page of map data, and how far their clocks are behind.
 pub(super) struct Gateways<'a> {
     state: &'a ShardState,
     now_us: i64,
@@ -107,7 +107,7 @@ impl MapGateway {
     }
 }
 
-/// Adds a twin and its streams to the `hash` of the twins that are shown.
+/// Adds a twin's number and the ids of its gateway streams to `hash`, which covers all twins in a page of map data.
 pub(super) fn hash_with(hash: u64, twin: TwinRef<'_>) -> u64 {
     let hash = xxh3_64_with_seed(&twin.number().0.to_le_bytes(), hash);
     twin.twin.sessions().fold(hash, |hash, id| xxh3_64_with_seed(&id.0.to_le_bytes(), hash))

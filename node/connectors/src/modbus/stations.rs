@@ -50,7 +50,8 @@ pub(super) struct Stations<'a> {
 
 #[derive(Default)]
 struct Member {
-    /// The station to which the device was last assigned, and its index there.
+    /// The station (the task for one Modbus address) to which the device was last assigned, and the device's index
+    /// there.
     place: Option<(Rc<Station>, usize)>,
     /// The device's address and mapping, or `None` if it is currently not served.
     assignment: Option<Assignment>,
@@ -281,7 +282,7 @@ impl Member {
         self.assignment.is_none() && self.holds.is_empty() && self.with_served(|served| served.is_gone()) != Some(false)
     }
 
-    /// Stops serving the device, and returns its plant at the old address to local control.
+    /// Stops serving the device, and returns the equipment at its old Modbus address to local control.
     fn leave(&mut self) {
         if self.assignment.take().is_some() {
             self.change(|served| served.steering().leave(Instant::now()));

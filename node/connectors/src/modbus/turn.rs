@@ -1,10 +1,10 @@
-//! Decides which device gets the line next, and when a station polls. Pure.
+//! Decides which of the devices that share a Modbus connection (line) may use it next, and when they are polled. Pure.
 
 use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// When and how urgently a device needs the line.
+/// When and how urgently a device needs the Modbus connection (line) that it shares with other devices.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Need {
     pub(super) at: Instant,
@@ -15,8 +15,8 @@ pub(super) struct Need {
     pub(super) urgency: Option<Urgency>,
 }
 
-/// The priority of an overdue return to local control or watchdog feed, which goes before all other requests from the
-/// time `at`.
+/// Marks a request that goes before all others on the Modbus connection from the time `at` on. Such a request returns a
+/// device to local control, or feeds the device's watchdog.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Urgency {
     /// Number of unanswered requests. Among urgent units, the one with the fewest goes first.
@@ -26,7 +26,7 @@ pub(super) struct Urgency {
 
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Turn {
-    /// The device with this index gets the line.
+    /// The device with this index may use the shared Modbus connection next.
     Device(usize),
     Wait(Option<Instant>),
 }
@@ -39,8 +39,8 @@ pub(super) struct Rhythm {
     pub(super) offset: Duration,
 }
 
-/// Chooses the device that gets the line. A dead unit is probed when that delays no healthy unit. If the line has no
-/// such gap, it is probed from `probe_at` on.
+/// Chooses the device that may use the shared Modbus connection next. An unresponsive device is retried when its
+/// timeout would delay no healthy device. If there is no such gap, it is retried anyway from `probe_at` on.
 pub(super) fn next_turn(needs: &[Option<Need>], probe_at: Instant, now: Instant) -> Turn {
     let urgent = needs.iter().enumerate().filter_map(|(index, need)| Some((need.as_ref()?.urgency?, index)));
     if let Some((_, index)) = urgent.clone().filter(|(urgency, _)| urgency.at <= now).min() {

@@ -32,14 +32,15 @@ pub(super) struct Hold {
     pub(super) is_reported: bool,
 }
 
-/// The two types of message. A device has at most one message of each type in flight.
+/// The two types of MQTT message about desired values: a notice that values have ended (`Release`), or the values in
+/// force. A device has at most one message of each type in flight.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Subject {
     Release,
     Values,
 }
 
-/// The content of a message.
+/// The content of one MQTT message to a device: desired values, or notices that such values have ended.
 #[derive(Debug, PartialEq)]
 pub(super) struct Draft {
     pub(super) holds: Vec<Hold>,
@@ -52,7 +53,8 @@ pub(super) struct Draft {
 #[derive(Default)]
 pub(super) struct Holds {
     entries: BTreeMap<String, Entry>,
-    /// The device id that was used in topics when desired values last arrived from the cluster.
+    /// The device's id in MQTT topics, as it was when desired values last arrived from the cluster. If the id changes,
+    /// all values are sent again.
     receiver: String,
 }
 
@@ -165,7 +167,8 @@ impl Holds {
         self.entries.get(attribute).is_some_and(|entry| matches!(entry.progress, Progress::Taken { .. }))
     }
 
-    /// Returns whether a message about `subject` may still be queued for the device in the network.
+    /// Returns whether a published message of the type `subject` may still be queued in the network, on its way to the
+    /// device.
     pub(super) fn may_wait(&self, subject: Subject, last_seen_at: Option<Timestamp>) -> bool {
         self.of(subject).any(|entry| entry.may_wait(last_seen_at))
     }

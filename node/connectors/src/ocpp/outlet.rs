@@ -30,8 +30,8 @@ const RESTATE_PAUSE: SignedDuration = SignedDuration::from_mins(3);
 /// A repeated state is backdated by this much, so that a real change that is still in transit counts as newer.
 const RESTATE_LAG: SignedDuration = SignedDuration::from_secs(30);
 const MILLISECOND: SignedDuration = SignedDuration::from_millis(1);
-/// The age that is assumed for a reading whose time turned out to be wrong. It is longer than typical intervals between
-/// meter values.
+/// If a remembered reading turns out to have a wrong timestamp, it is assumed to be this old. This is longer than
+/// typical intervals between meter values.
 const UNKNOWN_AGE: SignedDuration = SignedDuration::from_hours(1);
 
 #[derive(Clone, Debug, Default)]
@@ -116,8 +116,8 @@ struct StateChange {
     fields: Vec<Field>,
 }
 
-/// The last reported values of the attributes that track the transaction, errors and meter offsets. Each change of
-/// these must replace the twin's value, even if the station's clock dates it earlier.
+/// The values last reported to the twin for the outlet's transaction, errors and meter offsets. A change to any of them
+/// must overwrite the twin's value, even if the station's clock gives the change an earlier time.
 #[derive(Default)]
 struct Bookkeeping {
     time: Option<Timestamp>,
@@ -252,8 +252,9 @@ impl Outlet {
             self.transaction = None;
             self.counter.end();
         }
-        // Store the meter offsets before the readings. If the connector dies between the two commits, the station
-        // repeats its message, and the restarted connector needs the offsets to interpret it.
+        // Store the offsets, which convert the station's meter values to one continuous counter, before the readings.
+        // If the connector dies between the two commits, the station repeats its message, and the restarted connector
+        // needs the offsets to interpret it.
         let time = timed.iter().filter(|(_, fields)| !fields.is_empty()).map(|(time, _)| *time).min();
         timed.insert(0, self.keep_books(time.unwrap_or(stated)));
         timed.retain(|(_, fields)| !fields.is_empty());
@@ -323,9 +324,9 @@ impl Outlet {
         ])
     }
 
-    /// Returns the time with which a state change is stored, adding a millisecond if needed. Most stations use whole
-    /// seconds, and a state can change and change back within one. A node would discard the last change as a duplicate
-    /// of the first.
+    /// Returns the timestamp with which a state change is stored, adding a millisecond if needed. Most stations use
+    /// whole seconds, so a state can go from A to B and back to A with one timestamp. The cluster would then discard
+    /// the second A as a duplicate.
     fn order(&mut self, stated: Timestamp, fields: &[Field]) -> Timestamp {
         let stored = match self.last_change.as_ref().filter(|last| last.stated == stated) {
             _ if fields.is_empty() => return stated,

@@ -57,7 +57,8 @@ struct TokenList {
 }
 
 impl Records {
-    /// Checks the cluster's kinds and creates the handle. Pass the returned receiver to [`Records::run`].
+    /// Checks that the cluster's kinds for charging sessions and tokens treat the token as personal data, and creates
+    /// `Records`. Pass the returned receiver to [`Records::run`].
     pub(super) async fn open(
         client: &Client,
         district: &str,
@@ -96,8 +97,9 @@ impl Records {
         }
     }
 
-    /// Periodically checks that the district has capacity for more records. A successful check also clears the failure
-    /// from a session that could not be stored; the station's next attempt sets it again.
+    /// Periodically checks that the district can store more records, such as charging sessions, and marks the connector
+    /// as failing if it is nearly full. Otherwise marks the connector as healthy, even if storing a session has failed:
+    /// the station's next attempt will report that failure again.
     async fn watch_capacity(&self) -> Result<Infallible, ApiError> {
         loop {
             let limit = through_outages(|| self.client.cluster_status()).await?.district_devices_max as usize;
@@ -121,9 +123,9 @@ impl Records {
         Ok(answer_rx.await?)
     }
 
-    /// Reads the twin that is named after the outlet `id`, which a person may have registered. The result keeps that
-    /// name even if the twin has moved. Returns `None` if there is no such twin, or if it has moved here from another
-    /// station.
+    /// Reads the twin that is named after the outlet `id`, which a person may have registered. If the twin has since
+    /// been renamed or moved, it is still returned under the outlet's name. Returns `None` if there is no such twin, or
+    /// if connectors know it under another name, for example that of another station's outlet.
     pub(super) async fn charger(&self, id: &str) -> anyhow::Result<Option<Twin>> {
         let Ok(name) = DeviceName::new(&self.district, &name_part(id)) else { return Ok(None) };
         let mut twin = self.twin(&name).await?.filter(|twin| moves::attach_refusal(&name, twin).is_none());

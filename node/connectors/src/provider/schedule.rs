@@ -1,4 +1,5 @@
-//! Decides when a dataset is called next, following the providers' rules on rate limits and caching. Pure.
+//! Decides when a dataset, such as electricity prices, is next fetched from its provider's API, following the
+//! provider's rules on rate limits and caching. Pure.
 
 use std::time::Duration;
 
@@ -14,7 +15,8 @@ const WAIT_MAX_S: i64 = DAY_S;
 const JITTER_S: i64 = 3 * MINUTE_S;
 /// No call is planned this close to a full hour, when most other clients call.
 const FULL_HOUR_MARGIN_S: i64 = MINUTE_S;
-/// While no data is lacking, calls may fail for this long before the connector is `failing`.
+/// How long calls to the provider may keep failing before the connector reports itself as `failing`. This grace period
+/// applies only while the connector still has all the data that it needs.
 const FAILURE_GRACE_S: i64 = 30 * MINUTE_S;
 const BACKOFF: Backoff = Backoff { first: Duration::from_secs(120), max: Duration::from_secs(1_800) };
 
@@ -55,7 +57,8 @@ impl Schedule {
         self.failing_since_s.is_some_and(|since_s| now_s >= since_s + FAILURE_GRACE_S)
     }
 
-    /// After a restart, a failed call is repeated as soon as the rules allow it: the operator may have removed its cause.
+    /// Adjusts the schedule after a restart. A failed call is repeated as soon as the provider's rate limit allows,
+    /// since the operator may have fixed the cause.
     pub(super) fn resume(&mut self, moment: Moment) {
         self.allowed_s = self.allowed_s.min(moment.now_s + WAIT_MAX_S);
         self.due_s = self.due_s.min(moment.now_s + WAIT_MAX_S + HOUR_S);
@@ -64,8 +67,8 @@ impl Schedule {
         }
     }
 
-    /// Returns whether a call is due. It also is if the schedule was made in the future, by a clock that has since been
-    /// set back.
+    /// Returns whether a call to the provider is due. A call is also due if the clock has been set back by more than a
+    /// minute since the call was planned.
     pub(super) fn is_due(&self, now_s: i64) -> bool {
         self.due_s <= now_s || self.planned_s > now_s + MINUTE_S
     }

@@ -1,9 +1,10 @@
-//! The texts of a draft in one buffer, so that a row costs no allocation.
+//! Stores the strings of a draft (the history rows not yet written to a file) in one buffer, so that a row needs no
+//! allocation of its own.
 
 use std::collections::HashMap;
 use std::ops::Index;
 
-/// Identifies a text in a draft's buffer. Equal texts may have different ids.
+/// Identifies a string in the buffer that unwritten history rows share. Equal strings may have different ids.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct TextId(u32);
 

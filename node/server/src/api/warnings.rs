@@ -109,8 +109,8 @@ async fn area(
     Ok(districts.iter().map(|district| title(district, &records, languages)).collect())
 }
 
-/// Returns the name of `district` for a warning. A warning has one area text for both `languages`, so the fallback for
-/// the whole city contains both.
+/// Returns the name of `district` to show in a public warning: its title, if it has one. A warning has only one area
+/// text, so an untitled city is called "the whole city" in both `languages`.
 fn title(district: &str, records: &[Twin], languages: [Language; 2]) -> String {
     let mut records = records.iter().filter_map(|twin| twin.device.as_ref());
     let record = records.find(|record| district_of(&record.name) == Some(district));

@@ -11,8 +11,8 @@ const DOCUMENT: &str = "revoked-links";
 /// Collects the access links that any backup of this installation (`town`) records as revoked, and stores their names
 /// in the meta group's `documents`.
 pub(super) fn store_revoked(manifests: &[Manifest], town: &str, documents: &mut Documents) {
-    // Ignore the backups of restored clusters that no operator has confirmed. If such a restore went back to the wrong
-    // time, it has revoked valid links, because their authors had no role yet at that time.
+    // Ignore backups taken after a restore that no operator has confirmed. If that restore went back too far, it
+    // revoked valid access links, because the people who created them had no role yet in the restored state.
     let trusted = manifests.iter().filter(|manifest| manifest.town() == town && !manifest.is_unconfirmed);
     let names: BTreeSet<&str> = trusted.flat_map(|manifest| &manifest.revoked_links).map(String::as_str).collect();
     documents.insert(DOCUMENT.to_owned(), Vec::from_iter(names).join("\n").into());

@@ -17,9 +17,9 @@ use super::{History, Tenure, answer, in_background, peers, run_blocking};
 
 /// Maximum number of searches that run on a node at the same time.
 pub(super) const SEARCHES_MAX: usize = 4;
-/// A query is refused if it has to wait longer than this for a search permit.
+/// A query is refused if too many other searches are running on the node for longer than this.
 const QUEUE_TIMEOUT: Duration = Duration::from_secs(2);
-/// How long a query waits for the recorder to reach the entries that the node has applied.
+/// How long a query waits for the history to include all log entries that the node has applied.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A validated history query. Nodes also forward it to each other.
@@ -50,9 +50,9 @@ pub(crate) struct HistoryQuery {
     /// cluster version 11.
     #[prost(message, repeated, tag = "9")]
     pub(crate) many: Vec<WantedSeries>,
-    /// If set, requests the stored rows of the series in `many` from this time on, so that the caller can join them
-    /// across the names of a moved device. They are returned as events. If `device` is set too, its other events are
-    /// included. Since cluster version 11.
+    /// If set, the query returns the raw rows of the series in `many` from this time on, in the form of events. The
+    /// caller uses them to join the history of a moved device across its names. If `device` is set too, that device's
+    /// other events are included. Since cluster version 11.
     #[prost(int64, optional, tag = "20")]
     pub(crate) excerpt_from_us: Option<i64>,
 }
@@ -64,9 +64,9 @@ pub(crate) struct WantedSeries {
     pub(crate) device: String,
     #[prost(string, tag = "2")]
     pub(crate) attribute: String,
-    /// A time after which no twin of this name was retired, or `i64::MAX` if that is unknown. When the rows of a moved
-    /// twin are requested, it is when the twin first got this name. Any later retirement of the name then marks a move
-    /// of that twin.
+    /// Separates this twin's history from that of earlier, retired twins with the same name: none of them was retired
+    /// after this time. `i64::MAX` if unknown. For a moved twin, this is when it first got the name. A move is recorded
+    /// in history as a retirement of the old name, so any later retirement is a move of this twin.
     #[prost(int64, tag = "3")]
     pub(crate) registered_us: i64,
     #[prost(string, tag = "20")]
@@ -74,12 +74,14 @@ pub(crate) struct WantedSeries {
     /// The names that the twin had before it moved, oldest first.
     #[prost(message, repeated, tag = "21")]
     pub(crate) former_names: Vec<Tenure>,
-    /// Whether the rows of a moved twin under this name also include those of retired twins that had the name before.
+    /// Whether to also return the rows of earlier, retired twins of the same kind that had this name. Used when the
+    /// history of a moved twin is read name by name.
     #[prost(bool, tag = "22")]
     pub(crate) has_predecessors: bool,
 }
 
-/// The histories of as many of the first series as fit into the answer, and at least one.
+/// The histories of the requested series, in request order. If not all fit into one response, the last ones are left
+/// out, but at least one is returned.
 pub(super) type Answer = Result<Vec<TwinHistory>, Failure>;
 
 impl History {
@@ -181,8 +183,8 @@ fn quality(answer: &Answer) -> (bool, bool) {
 /// has just reported. Returns `false` after a timeout, and `None` if the replica is gone or still empty.
 pub(super) async fn catch_up(replica: &Replica) -> Option<bool> {
     let view = replica.city.view(replica.shard).filter(|view| view.applied.0 > 0)?;
-    // Compare the time as well as the index, since the last entries may have no facts, and the recorder never sees such
-    // entries.
+    // History never sees log entries that change nothing, so its index may stay behind the applied index. It therefore
+    // also counts as current once it has reached the time of the shard's state.
     let is_current = |progress: &Progress| progress.index >= view.applied.0 || progress.time_us == view.state.time().0;
     let mut progress = replica.progress.subscribe();
     replica.query_waits.notify_one();

@@ -17,8 +17,8 @@ use super::{History, in_background, sums};
 const PAUSE: Duration = Duration::from_secs(30);
 
 impl History {
-    /// Regularly prunes and merges the replica's files. Never returns. The recorder prunes too, since a busy shard can
-    /// fill its space between two checks.
+    /// Regularly expires and merges the replica's history files. Never returns. The task that writes new files expires
+    /// old ones too, since a busy shard can fill its space between two of these checks.
     pub(super) async fn keep_up(&self, replica: &Arc<Replica>) {
         let mut meta = replica.city.cluster().meta_changes();
         loop {
@@ -64,8 +64,9 @@ impl History {
     }
 
     /// Returns the last log index up to which history files may be merged into larger ones. Files are merged only after
-    /// the log has purged their entries, so that a restore seldom has to cut a merged file. They must also have been
-    /// copied to `history.copy_to`, or a merged file would duplicate part of what is there.
+    /// the Raft log has purged their entries, so that a restore seldom has to truncate a merged file. If
+    /// `history.copy_to` is set, the files must also have been copied there, or the merged file would partly duplicate
+    /// earlier copies.
     async fn last_to_merge(&self, replica: &Replica) -> u64 {
         let city = &replica.city;
         let unlimited = MergeLimits { entry: u64::MAX, bytes: self.0.settings.bytes };

@@ -33,7 +33,7 @@ impl Clocks {
         let mut recorded = BTreeMap::new();
         for (stream, lag_us) in lags {
             let before_us = self.recorded.get(stream).copied().unwrap_or(0);
-            // A gateway that is not sending keeps its previous lag.
+            // If a gateway is not sending, assume that its clock is as far behind as before.
             let lag_us = lag_us.unwrap_or(before_us);
             has_jumped |= (lag_us - before_us).abs() > RECORDED_US;
             if lag_us > RECORDED_US {

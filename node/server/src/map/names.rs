@@ -33,7 +33,7 @@ impl Names {
         name.clone_into(&mut self.last);
     }
 
-    /// The names of `rows`, each followed by a newline.
+    /// Returns the names whose indexes are in `rows`, each followed by a newline.
     pub(super) fn lines(&self, rows: Range<usize>) -> String {
         let mut lines = String::new();
         if rows.is_empty() {

@@ -26,8 +26,9 @@ const OTHER: &str = "_OTHER";
 /// How long a count of the twins is reused, so that the instruments of one scrape share it and frequent scrapes add no
 /// work.
 const CENSUS_AGE_MAX: Duration = Duration::from_secs(1);
-/// A leader whose state is staler than this reports none of these metrics. Otherwise it could miss lease renewals and
-/// report a healthy program (an edge part) as down, so this is well below the time after which that happens.
+/// A shard leader whose state is staler than this reports no metrics about the town. It might have missed a lease
+/// renewal, and would report a healthy component of `kvarter edge` as down. So this limit is well below the time after
+/// which such a component counts as down.
 const STALENESS_MAX: Duration = Duration::from_secs(10);
 
 struct Census {

@@ -53,8 +53,9 @@ impl RegisterMap {
         map
     }
 
-    /// Restores the other twins' bits in registers that were polled as zero. Some devices show zeros for a while, and
-    /// writing those back would clear the bits.
+    /// Returns the `polled` registers, with the bits that other twins on the same Modbus unit control filled in where a
+    /// register read as zero. Some devices show zeros for a while, and writing those back would clear the other twins'
+    /// bits.
     pub(super) fn with_kept_bits(&self, polled: &Registers) -> Registers {
         let mut registers = polled.clone();
         for (slot, content) in self.kept_contents.iter().filter(|(slot, _)| polled.is_blank(slot.block())) {

@@ -47,8 +47,8 @@ pub(super) struct Summary<'a> {
 }
 
 impl<'a> Summary<'a> {
-    /// Returns the objects that `request` affects, and its summary text. People are named by the pseudonym that one of
-    /// `policies` has for them.
+    /// Returns the objects that `request` affects, such as twins, and a text that summarises it for the audit log. A
+    /// person appears in the text under a pseudonym, which is looked up in the two access `policies`.
     pub(super) fn of(
         request: &DynamicMessage,
         catalog: &'a Catalog,
@@ -123,8 +123,8 @@ impl<'a> Summary<'a> {
         }
     }
 
-    /// Describes a schedule, or a request that names one. The objects are the schedule's record and the devices it
-    /// names.
+    /// Adds a schedule, or a request about one, to the audit entry. The schedule's `record` and the devices that the
+    /// schedule names are listed as affected objects.
     fn schedule(&mut self, message: &DynamicMessage, record: &DeviceName) {
         self.objects.insert(record.to_string());
         if message.descriptor().name() == "PauseScheduleRequest"
@@ -153,15 +153,17 @@ impl<'a> Summary<'a> {
                 (name, _) => self.field(&field, name, value),
             }
         }
-        // Name the devices in the summary text too, because a search of the audit log returns only those of an entry's
-        // objects that it asked for. The devices come last, since they may use up the text's maximum length.
+        // The devices are already among the audit entry's affected objects, but a search of the audit log returns only
+        // the objects that were searched for. So name them in the summary text too. They come last, since they may use
+        // up the text's maximum length.
         own_devices.retain(|device| DeviceName::from_short(&format!("{}/{device}", record.district())).is_ok());
         if !own_devices.is_empty() {
             self.push_word(format!("devices={}", own_devices.join(",")));
         }
     }
 
-    /// Describes a request about a trial. The object is the service or trial that it names, by a short name.
+    /// Adds a request about a trial (an experiment that measures how much a service saves) to the audit entry. The
+    /// service or trial that the request names is listed as the affected object.
     fn trial(&mut self, message: &DynamicMessage) {
         for (field, value) in message.fields() {
             match (field.name(), value) {

@@ -52,8 +52,8 @@ pub(crate) enum Begin {
     End,
 }
 
-/// Determines where a subscription begins in each shard. With `cursors`, only their shards are read, which must be
-/// among `shards`. Without cursors, the `wanted` shards are read.
+/// Determines where a subscription to the change feed begins in each shard. If `cursors` are given, it covers only
+/// their shards, each of which must be in `shards`. Otherwise it covers the `wanted` shards.
 pub(crate) fn begins(
     cursors: &[Position],
     from_beginning: bool,

@@ -13,7 +13,8 @@ use kvarter_conventions::time::to_micros;
 /// flight. A shorter run can happen by chance.
 const LONE_BATCHES_MIN: u32 = 3;
 
-/// When a shard session sends the readings that it has collected.
+/// When a gateway stream sends the readings that it has collected for a shard: at once, or on a tick (the common moment
+/// at which all nodes send).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Departure {
     AtOnce,

@@ -167,8 +167,9 @@ fn narrowed(kind: &kvarter_actors::Kind, request: &ReadHistoryRequest) -> kvarte
     kind
 }
 
-/// Builds a stand-in kind for a retired device, whose real kind is no longer known. It has those of the requested
-/// attributes for which history has data; history cannot list attributes itself. Returns `None` if there are none.
+/// Builds a stand-in kind for a retired device, whose real kind is no longer known. History cannot list a device's
+/// attributes, so each requested attribute is probed, and included if history has data for it. Returns `None` if none
+/// has data.
 async fn retired_kind(
     caller: &Caller,
     device: &DeviceName,

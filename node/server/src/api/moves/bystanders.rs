@@ -1,5 +1,5 @@
-//! Lists what a move affects without changing it: alarms, gateways, stations, playbooks, trials, services and roles.
-//! This module does no I/O.
+//! Lists the things that a device move affects, but does not itself update: alarms, gateways, pumping stations,
+//! playbooks for incidents, trials of services, services and roles. This module does no I/O.
 
 use std::collections::{BTreeMap, BTreeSet};
 

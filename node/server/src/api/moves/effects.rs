@@ -10,12 +10,13 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use crate::api::conversion::twin;
 
-/// Maximum number of devices that one effect lists by name.
+/// Maximum number of affected devices that are listed by name for one consequence (effect) of a device move.
 const NAMED_MAX: usize = 20;
 
 #[derive(Default)]
 pub(super) struct Effects {
-    /// Effects that several devices can share, keyed by type, subject and detail.
+    /// The consequences (effects) of a move that can apply to several devices at once, keyed by their fields `type`,
+    /// `subject` and `detail`.
     shared: BTreeMap<(EffectType, String, String), Effect>,
     holds: Vec<Effect>,
 }

@@ -22,7 +22,8 @@ const DOCUMENTS: [&str; 3] = [kinds::Schedule::NAME, kinds::Playbook::NAME, kind
 
 pub(super) struct Survey {
     pub(super) catalog: Arc<Catalog>,
-    /// The twins that may be affected, by name. Closed records are left out.
+    /// The twins that the move may affect, by name. Records whose `status` is one that their kind defines as closed
+    /// (finished) are left out.
     pub(super) twins: BTreeMap<String, message::Twin>,
     /// Maps old to new names of devices that have already moved, where a moving twin or a schedule still refers to the
     /// old name.
@@ -84,7 +85,7 @@ impl Survey {
         self.twins.values().filter(move |twin| twin.kind == kind)
     }
 
-    /// The text that a record or a service has for `attribute`, or else its default.
+    /// Returns the text that is set for `attribute` in `twin`, or else the default from the twin's kind.
     pub(super) fn setting<'a>(&'a self, twin: &'a message::Twin, attribute: &str) -> Option<&'a str> {
         let kind = self.kind_of(twin)?;
         let own = text(twin, kind.attribute_named(attribute)?.number.to_message());
@@ -96,8 +97,9 @@ impl Survey {
         missing.filter_map(|name| DeviceName::from_short(name).ok()).collect()
     }
 
-    /// Returns the kinds of records that must be listed because they may mention the twins `names`. If only one twin
-    /// moves, plain references to it were already found by a search, so only kinds with lists or documents remain.
+    /// Returns the kinds of records (such as schedules) that must be listed because they may mention the twins `names`.
+    /// If only one twin moves (`is_single`), a search has already found the attributes that simply hold its name. Then
+    /// only kinds that can mention it inside a list or a document are returned.
     fn record_kinds(&self, names: &[String], is_single: bool) -> Vec<String> {
         let moved: BTreeSet<_> = names.iter().filter_map(|name| Some(&self.twins.get(name)?.kind)).collect();
         let may_refer = |kind: &Kind| {
@@ -144,8 +146,9 @@ impl Survey {
         closed.any(|status| self.setting(twin, "status") == Some(status.as_str()))
     }
 
-    /// Looks up the new names of mentioned devices that have moved already. When a move is repeated after a failure,
-    /// those devices are no longer part of the request, but references to them must still be updated.
+    /// Finds the new names of devices that have already moved, but that schedules or moving twins still refer to by
+    /// their old names. When a move is repeated after a failure, those devices are no longer part of the request, but
+    /// the references must still be updated.
     async fn read_links(&mut self, caller: &Caller, names: &[String], new_names: &[String]) -> Result<(), Status> {
         let mut mentioned = schedules::named_devices(self);
         mentioned.extend(references::targets(self, names));

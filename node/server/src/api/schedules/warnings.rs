@@ -112,8 +112,9 @@ async fn others(
     Ok((others.filter_map(|other| Schedule::new(other.name, other.document, &catalog).ok()).collect(), is_complete))
 }
 
-/// Returns the first `count` twins of `kind` in the districts whose services and schedules can control this schedule's
-/// devices.
+/// Returns up to `count` twins of `kind` (services or other schedules) that could control the same devices as
+/// `schedule`. Searches the schedule's district and the city-wide district, or all districts if the schedule is
+/// city-wide.
 async fn within_reach(
     caller: &Caller,
     schedule: &Schedule,
@@ -136,9 +137,9 @@ async fn within_reach(
     Ok(twins)
 }
 
-/// Warns about services whose values take precedence over the schedule. If a service sets `attribute` on these devices
-/// now, the warning names the first such service. Otherwise there is one for each kind of service that is designed to
-/// set it.
+/// Warns about services whose values take precedence over the schedule. If services currently set `attribute` on these
+/// devices, a single warning names one of them. Otherwise, each kind of service that is designed to set `attribute`
+/// gets a warning.
 async fn services(
     caller: &Caller,
     schedule: &Schedule,

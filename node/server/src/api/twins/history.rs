@@ -23,9 +23,9 @@ pub(crate) async fn get(caller: &Caller, request: GetTwinHistoryRequest) -> Resu
     caller.history(&device, query(caller, request)?).await
 }
 
-/// Answers `request` for each of `series`, a twin and an attribute, in one pass and without events. The request's own
-/// name and attribute are ignored. Unless `caller` may read the whole city, the twins must have been read with its
-/// rights.
+/// Reads the history of each (twin, attribute) pair in `series`, in one pass and without events. The name and attribute
+/// in `request` are ignored. Unless `caller` may read the whole city, pass only twins that were read with the rights of
+/// `caller`.
 pub(crate) async fn of_twins(
     caller: &Caller,
     series: &[(&Twin, &str)],
