@@ -1,4 +1,4 @@
-//! Constructors of [`message::Failure`], which has a reason for programs and a text for people.
+//! Constructors of [`message::Failure`], which has a machine-readable reason and a human-readable text.
 
 use std::time::Duration;
 

@@ -1,5 +1,5 @@
-//! Validates writes to the records of the operations centre, and to data sets, schedules, rotas and trials. It checks
-//! both the content and the caller's permissions. Pure.
+//! Validates writes to the records of the operations centre (playbooks, incidents and public warnings), and to open
+//! data sets, schedules, rotas and trials. It checks both the content and the caller's permissions. Pure.
 //!
 //! The `operations` service and the scheduler act with the cluster's permissions. So a caller who writes a record that
 //! triggers an action must have the permission for that action. Deliberately not here: the service and the scheduler
@@ -24,7 +24,8 @@ pub(crate) use self::playbook::read_playbook;
 pub use self::schedule::check_may_schedule;
 use crate::{Catalog, Kind, Priority, ShardState, TwinRef, message};
 
-/// Attributes that only the built-in kinds have. They tell those kinds from older custom kinds with the same names.
+/// Attributes that identify the built-in kinds. The name of a kind is not enough, since a town may have an older custom
+/// kind with the same name.
 const PLAYBOOK: AttributeKey = kinds::playbook::DOCUMENT.key;
 const WARNING: AttributeKey = kinds::warning::MESSAGE_TYPE.key;
 const DATA_SET: AttributeKey = kinds::data_set::PUBLISHED_KIND.key;
@@ -49,7 +50,8 @@ pub(crate) struct RecordWrite<'a> {
 }
 
 impl<'a> RecordWrite<'a> {
-    /// Describes a registration. Returns `None` if this module does not validate records of `kind`.
+    /// Builds the `RecordWrite` for a request that registers a record. Returns `None` if records of `kind` need no
+    /// validation by this module.
     pub(crate) fn of_registration(
         kind: &'a Kind,
         device: &'a message::DeviceRegistration,
@@ -99,8 +101,8 @@ impl<'a> RecordWrite<'a> {
         if !self.kind.has(PLAYBOOK) {
             return Ok(());
         }
-        // Allow only one priority. Otherwise a document could be hidden below another one, and escape the permission
-        // check.
+        // Allow a playbook's document at only one priority. Otherwise a second document could wait at a lower priority,
+        // escape the permission check, and come into force later.
         if self.patch.is_some_and(|patch| patch.priority != Priority::Operator.to_message()) {
             return Err("a playbook is written with the priority `operator`".to_owned());
         }
@@ -124,8 +126,8 @@ impl<'a> RecordWrite<'a> {
             // A rota controls no device, so the permission to edit its record is enough.
             return Ok(());
         }
-        // Ignore the caller's vendor role. A vendor may only set values for a limited time and not override others, but
-        // incident steps and schedules do both.
+        // Ignore the caller's vendor role. A vendor may only set temporary values that override nobody else's, and
+        // incident steps and schedules do not keep to these limits.
         let rights = rights.without_vendor();
         if self.kind.is_schedule() {
             return schedule::check_rights(self, &rights, state);
@@ -137,7 +139,8 @@ impl<'a> RecordWrite<'a> {
         if !rights.allows_everywhere(Permission::EditRecords) {
             return Err("to change playbooks, you need the permission `edit-records` for the whole city".to_owned());
         }
-        // The stored document is checked as well as the new one, because a change of status alone can activate it.
+        // Check the playbook's stored document as well as the new one, because a write that only changes the status can
+        // activate the stored one.
         let stored = self.stored(PLAYBOOK.name).and_then(Value::text);
         let documents = stored.into_iter().chain([self.text(PLAYBOOK.name)]);
         let steps = documents.filter_map(|document| parse_playbook(document).ok()).flat_map(|playbook| playbook.steps);

@@ -6,8 +6,8 @@ use kvarter_conventions::time::SECOND_US;
 use crate::{AttributeNumber, DeviceNumber, message};
 use kvarter_control::{SensorPace, ValueRef, point_bits, point_from_bits};
 
-/// Maximum size of one shard batch in an entry, bytes. The largest request of a gateway, with all readings for a
-/// single shard, just fits into one.
+/// Maximum size in bytes of one batch of readings in a shard's log entry. A gateway's largest request just fits, even
+/// if all its readings are for the same shard.
 pub const PART_BYTES_MAX: usize = 4_200 * 1024;
 
 /// Approximate size of a reading in an entry, bytes, without its text.
@@ -46,7 +46,8 @@ impl Reading<'_> {
     }
 }
 
-/// Properties of an accepted reading, packed as in `ReadingsReported.mark`.
+/// The quality and the flags (such as late or imported) of an accepted reading, packed into the `u32` that the log
+/// stores in `ReadingsReported.mark`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ReadingMark(pub u32);
 
@@ -89,8 +90,8 @@ impl ReadingMark {
         self.0 & Self::AFTER_GAP != 0
     }
 
-    /// Whether services receive the reading. They receive all readings that update a twin, and each imported reading
-    /// once.
+    /// Whether services receive the reading. They receive all readings that update a twin, and imported readings unless
+    /// another import has them too.
     pub(crate) fn is_for_services(self) -> bool {
         !self.is_late() || self.0 & (Self::IMPORTED | Self::SHARED) == Self::IMPORTED
     }
@@ -104,8 +105,8 @@ impl ReadingMark {
         if self.is_good() { Self(self.0 - Self::GOOD + Self::UNCERTAIN) } else { self }
     }
 
-    /// Like [`ReadingMark::doubted`], for a reading that the gateway itself has withdrawn because it no longer has a
-    /// good value.
+    /// Marks the reading as uncertain, and as withdrawn by its gateway, which no longer has a good value. A reading
+    /// that is out of range keeps its mark.
     pub(crate) fn withdrawn(self) -> Self {
         let doubted = self.doubted();
         if doubted.is_uncertain() { Self((doubted.0 & !Self::REPEATED) | Self::WITHDRAWN) } else { self }
@@ -152,8 +153,8 @@ impl ReadingMark {
         self.0 & Self::IMPORTED != 0
     }
 
-    /// Whether the reading only goes into the feed and not into the twin, because the twin has a newer value or the
-    /// reading was imported.
+    /// Whether the reading is only stored in the log and does not update the twin, because the twin has a newer value
+    /// or the reading was imported.
     pub fn is_late(self) -> bool {
         self.0 & Self::LATE != 0
     }
@@ -252,7 +253,7 @@ impl message::Readings {
         self.push_row(device, attribute, observed_us, value_type, bits);
     }
 
-    /// Like [`Self::push`], without a copy of the text.
+    /// Appends a reading whose value is `text`, without copying the text.
     pub fn push_text(&mut self, device: DeviceNumber, attribute: AttributeNumber, observed_us: i64, text: Bytes) {
         self.push_row(device, attribute, observed_us, TEXT, self.texts.len() as u64);
         self.texts.push(text);

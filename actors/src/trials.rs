@@ -1,4 +1,5 @@
-//! The records of trials in a shard's state. Their plans, ledgers and analysis are in [`kvarter_trial`].
+//! The records of trials in a shard's state. A trial measures a service's savings by alternating the service with the
+//! town's previous control. Plans and analysis are in [`kvarter_trial`].
 //!
 //! Attributes are read by their numbers, so that a running trial does not depend on the catalog.
 
@@ -31,7 +32,7 @@ pub(crate) fn active_of<'a>(state: &'a ShardState, service: &str) -> Option<Twin
     state.of_kind_beside(KIND, service).find(|record| is_active(*record) && is_of(*record, service))
 }
 
-/// The twins that a counter of the plan selects now.
+/// Returns the twins that currently serve as meters for `counter`, an energy attribute that the trial's plan measures.
 pub(crate) fn meters<'a>(
     state: &'a ShardState,
     plan: &'a TrialPlan,

@@ -26,7 +26,7 @@ use crate::{
 pub(crate) use client::MetaClient;
 pub(crate) use encoding::{node_from_wire, node_to_wire};
 
-/// The highest cluster version that this program supports. Increase it for data that earlier programs cannot read, and
+/// The highest cluster version that this release supports. Increase it for data that earlier releases cannot read, and
 /// write such data only if [`MetaView::version`] allows it: the cluster's version rises once every member supports the
 /// new one.
 pub const VERSION_MAX: u32 = 11;
@@ -41,9 +41,9 @@ pub(crate) const TIME_VERSION: u32 = 11;
 /// From this cluster version on, a node's record includes the name of its machine.
 pub(crate) const MACHINE_VERSION: u32 = 11;
 
-/// The key under which an operator's hold on upgrades is stored in the meta group's `documents`. The cluster version
-/// does not rise while it exists. It is an ordinary document, so programs that predate upgrade holds can store it too.
-/// See `node/docs/decisions/upgrade-hold.md`.
+/// The key in the meta group's `documents` that an operator sets to pin the cluster version. The version does not rise
+/// while the key exists. It is an ordinary document, so releases that predate this feature can store it too. See
+/// `node/docs/decisions/upgrade-hold.md`.
 const HOLD_DOCUMENT: &str = "kinds/upgrade_hold";
 
 /// The `expect` message for fields that `apply` decodes, and that were validated when their entry was decoded.
@@ -119,7 +119,7 @@ pub struct MetaView {
     /// The cluster's id. Absent until the cluster is formed.
     pub cluster: Option<ClusterId>,
     pub nodes: BTreeMap<NodeId, NodeRecord>,
-    /// Removed nodes with their disks. Neither is ever used again.
+    /// The ids of removed nodes, with the ids of their disks. Neither id is ever used again.
     pub removed: BTreeMap<NodeId, DiskId>,
     pub shards: BTreeMap<ShardId, ShardRecord>,
     pub districts: BTreeMap<String, ShardId>,
@@ -171,12 +171,13 @@ impl MetaView {
         self.version.max(1)
     }
 
-    /// Whether an operator has pinned the cluster version, so that nodes can still be downgraded to an older program.
+    /// Whether an operator has pinned the cluster version, so that nodes can still be downgraded to an older release.
     pub fn is_version_held(&self) -> bool {
         self.documents.contains_key(HOLD_DOCUMENT)
     }
 
-    /// Whether the cluster version has been set. In a new cluster, the entry after the one that forms it does that.
+    /// Whether the cluster version has been set. A new cluster sets it in the log entry after the one that forms the
+    /// cluster.
     pub(crate) fn has_version(&self) -> bool {
         self.version > 0
     }
@@ -299,7 +300,7 @@ impl MetaView {
     }
 }
 
-/// The meta group's state machine: one page.
+/// The meta group's state machine. Its whole state is stored as a single page.
 #[derive(Clone, Default)]
 pub(crate) struct MetaState {
     page: PageTable<Arc<MetaView>>,

@@ -188,8 +188,8 @@ impl ShardHandle {
     /// includes network delays and suspended processes, and uses no wall clock (`peer/freshness.rs`). It does not
     /// include time during which a whole machine was suspended together with its monotonic clock.
     ///
-    /// Returns `None` if no leader has confirmed anything since this node started, or if the leader's program is too
-    /// old to report it.
+    /// Returns `None` if no leader has confirmed anything since this node started, or if the leader runs a release that
+    /// is too old to report its confirmations.
     pub fn staleness(&self) -> Option<Duration> {
         if self.leadership.borrow().is_ready {
             self.record_quorum_confirmation();

@@ -169,8 +169,8 @@ async fn a_reopened_log_has_its_entries_votes_truncations_purges_and_samples() {
     assert_eq!(log.limited_get_log_entries(3, 7).await.unwrap().len(), 4);
     assert_eq!(log.limited_get_log_entries(2, 7).await.unwrap(), vec![], "a follower would get a log with a hole");
     assert_eq!(log.samples(), b"samples");
-    // Purging beyond the log's end, as after installing a snapshot, removes all entries. The vote and the retention
-    // samples stay, and the log continues after the snapshot.
+    // Purging beyond the log's end, as after installing a snapshot, removes all entries. The vote and the samples that
+    // track the age of entries stay, and the log continues after the snapshot.
     log.purge(log_id(2, 100)).await.unwrap();
     append(&mut log, vec![entry(2, 101, b"third")]).await;
 
@@ -363,7 +363,7 @@ fn checkpoints_through_the_journal_are_read_from_the_real_database_before_and_af
     };
     let mut state = Payloads::default();
     for index in 1..=3u8 {
-        // Each entry replaces 150 pages, which fill two batches, and removes one.
+        // Each log entry removes one page of the state and replaces 150, which is enough to fill two write batches.
         state.0.remove(u32::from(index) - 1);
         for number in 0..150 {
             state.0.page_mut(number + u32::from(index), LogIndex(index.into())).0 = vec![index; 100];

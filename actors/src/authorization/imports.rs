@@ -16,7 +16,8 @@ use crate::{DeviceNumber, TwinRef};
 type Departures<'a> = OnceCell<BTreeMap<u32, &'a message::Departure>>;
 
 impl<'a> Authorization<'a> {
-    /// The imports that the caller may read, with the numbers of their pages. An empty `district` or `id` selects all.
+    /// Returns the imports (of readings or device lists) that the caller may read, each with its page number in the
+    /// shard's state. An empty `district` or `id` selects all.
     pub(crate) fn visible_imports(self, district: &str, id: &str) -> Vec<(u32, &'a ImportPage)> {
         let mut imports = self.state.imports_of(district, id);
         let departures = OnceCell::new();

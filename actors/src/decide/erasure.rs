@@ -1,8 +1,8 @@
 //! Erases a person's data from the records of a shard, and repeats erasures after a restore.
 //!
-//! A *clue* is a value that contains the person's name or e-mail address. An address also leads to everything that its
-//! owner has written. A name within a longer text does so only on request, because somebody else may have written that
-//! text.
+//! A *clue* is a value that contains the person's name or e-mail address. If an address is found, the reports and ideas
+//! that its owner wrote are erased too. A name within a longer text has that effect only if the request asks for it,
+//! because somebody else may have written the text.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,8 +18,8 @@ use crate::{Catalog, DeviceNumber, Kind, ShardState, TwinRef};
 
 /// Maximum number of values that one request erases, which keeps its log entry and its response small.
 const ERASED_MAX: usize = 1_000;
-/// A follower that was registered within this time after its report counts as the author. Earlier releases did not mark
-/// the author, but the portal registers the author right after the report.
+/// A person who began to follow a citizen's report within this time after its creation counts as its author. Earlier
+/// releases did not mark the author, but the portal adds the author as a follower right after creating the report.
 const AUTHOR_DELAY_MAX_US: i64 = 5_000_000;
 /// Minimum length of a citizen's text for it to count as copied into a work order. A shorter one may appear there by
 /// chance.
@@ -56,7 +56,8 @@ fn copied(kind: &str) -> &'static [&'static str] {
     }
 }
 
-/// Returns those of the `cleared` attributes that count as erased, so that a restore must not bring them back.
+/// Returns which of the attributes that a write has `cleared` count as erased, so that a restore must not bring them
+/// back: those with a citizen's input, and staff's copies of it. Clearing only a copy erases nothing.
 pub(super) fn erased_by(kind: &Kind, cleared: &[String]) -> Vec<String> {
     if !cleared.iter().any(|name| is_written(kind, name)) {
         return Vec::new();
@@ -150,8 +151,8 @@ impl<'a> Stored<'a> {
         is_written(self.kind, self.attribute())
     }
 
-    /// Whether the value may have existed at `time_us`. For a personal value, its expiry shows when it was set. For
-    /// other values, only the age of the record is known.
+    /// Whether the value may already have existed at `time_us`. Personal data expires a fixed time after it is set, so
+    /// its expiry shows its age. For other values, only the age of the record is known.
     fn existed_at(&self, time_us: i64) -> bool {
         let ends = self.desired.until_us.zip(self.kind.personal_until_us(self.desired.attribute, time_us));
         self.twin.registered_us() <= time_us && ends.is_none_or(|(until_us, latest_us)| until_us <= latest_us)
@@ -263,8 +264,9 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Returns the values to erase, and those that may not be the person's. The values with the person's name or
-    /// address come last, so that a further request can still find the rest through them if this one reaches its limit.
+    /// Returns the values to erase, and those that may belong to somebody else. In the first list, values with the
+    /// person's name or address come last. If this request reaches its limit, they remain, and the next request can use
+    /// them to find the rest.
     fn finish(mut self) -> (Vec<Stored<'a>>, Vec<Stored<'a>>) {
         let mut seen = BTreeSet::new();
         for values in [&mut self.clues, &mut self.followed, &mut self.doubtful] {
@@ -295,8 +297,8 @@ impl<'a> Search<'a> {
     }
 }
 
-/// Whether a follower or a comment is from the author of `report`. Returns `None` for a comment from an earlier
-/// release, which did not record that.
+/// Whether `addition`, a comment on a citizen's `report` or a subscription to it, is from the report's author. Returns
+/// `None` for a comment from an earlier release, which did not record this.
 fn is_of_author(addition: TwinRef<'_>, report: TwinRef<'_>) -> Option<bool> {
     match addition.labels().get(AUTHOR_LABEL) {
         Some(label) => Some(label == "true"),

@@ -7,10 +7,11 @@ use kvarter_control::ValueRef;
 /// Checking a reading with this value panics.
 pub(crate) const VALUE: f64 = 31_337.25;
 
-/// Adding a batch of readings to the entry panics if one of them has this value.
+/// In tests, adding a batch of readings to the log entry panics if one of the readings has this value.
 pub(crate) const VALUE_OF_PART: f64 = 31_337.75;
 
-/// Adding a fact panics if it has this word in a name, an id or a stream's id.
+/// In tests, adding a fact (a state change) to the log entry panics if a name, an id or a stream id in the fact
+/// contains this word.
 pub(crate) const WORD: &str = "poison";
 
 /// A stream id whose bytes contain [`WORD`].

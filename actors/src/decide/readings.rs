@@ -64,7 +64,8 @@ impl Decider<'_> {
         let mut counts = [0u64; 5];
         let mut outcomes = Vec::with_capacity(readings.len());
         let (mut rejections, mut interlocked) = (Vec::new(), BTreeSet::new());
-        // Devices were checked when they were attached. Only their labels can have changed since.
+        // The caller's right to report for each device was checked when the device was attached to the stream. Check
+        // again only if the right depends on labels, which may have changed since.
         let checks_labels = rights.depends_on_labels(Permission::Report);
         for (row, mut reading) in readings.iter().enumerate() {
             if has_exchanged && let Some(total) = self.continued_count(&reading) {
@@ -134,8 +135,8 @@ impl Decider<'_> {
         }
         let stream = self.scratch.stream(id).ok_or_else(|| stream_unknown(id))?;
         let connection = ConnectionNumber(request.connection);
-        // Refuse a superseded connection. The newer one has been sent the sequence to continue from, and may use this
-        // sequence number for other readings.
+        // Refuse readings from a connection that a newer one has replaced. The newer connection was told which sequence
+        // number to continue from, and may use this request's number for other readings.
         if connection != ConnectionNumber::UNCOUNTED && connection < stream.connection {
             return Err(stream_superseded(id, connection));
         }
@@ -167,9 +168,10 @@ impl Decider<'_> {
             && self.scratch.recent.page(number).is_none_or(|page| page.kind(slot).is_none())
     }
 
-    /// Stores new values that a service derived for twins, as if they had reported them.
+    /// Stores values that a service has computed for twins, as if the devices had reported them.
     pub(super) fn record_derived(&mut self, reported: &[(DeviceNumber, AttributeNumber, Value)], observed_us: i64) {
-        // Clamp the time: a service cannot observe the future, and its time is unset before its first fact.
+        // Clamp the time that the service states: it must not be in the future, and it is unset until the service has
+        // processed its first event.
         let observed_us = observed_us.clamp(CLOCK_MIN_US, self.now.0.max(CLOCK_MIN_US));
         let mut accepted = message::Readings { base_us: observed_us, ..Default::default() };
         let mut marks = Vec::new();
@@ -227,7 +229,8 @@ impl Decider<'_> {
         self.scratch.recent.page(number)?.trusted_number(slot, attribute)
     }
 
-    /// Adds readings to the entry. They are not applied to the scratch state, because `touched` tracks their changes.
+    /// Adds accepted readings to the log entry that is being built. Unlike other changes, they are not applied to the
+    /// working copy of the state (`scratch`), because `touched` already tracks their effects.
     pub(super) fn append_readings(&mut self, readings: message::Readings, mark: Vec<u32>) {
         if readings.is_empty() {
             return;
@@ -268,9 +271,10 @@ impl Decider<'_> {
         Ok((outcome, valid, mark))
     }
 
-    /// Checks a reading that its gateway has marked as uncertain, isolating panics. It is normally marked as withdrawn
-    /// by the gateway. If a plausibility rule had already found the attribute's value uncertain, that finding stays
-    /// instead.
+    /// Checks a reading that its gateway has flagged as uncertain. A panic in the check rejects only this reading.
+    ///
+    /// The reading is marked as withdrawn by the gateway, unless a plausibility rule had already found the attribute's
+    /// value uncertain. In that case it is marked only as uncertain.
     #[cold]
     fn evaluate_uncertain<'r>(
         &mut self,

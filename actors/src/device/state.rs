@@ -95,7 +95,8 @@ pub(crate) struct DeviceState {
     /// Index in `sessions` of the session in use.
     place: usize,
     attempts: BTreeMap<Subject, Attempts>,
-    /// Whether the last pending deliveries contained no command, and the device reported all desired values.
+    /// Whether the device was up to date when its twin was last seen: no command was pending, and the device had
+    /// reported all desired values.
     is_met: bool,
 }
 
@@ -112,7 +113,8 @@ impl DeviceState {
         let next_us = self.attempts.values().map(|attempts| attempts.due_us).min();
         let session = self.session();
         let wake_at = next_us.filter(|due_us| session.is_some() && *due_us < i64::MAX).map(Timestamp);
-        // An actor without a session may stop, since it is started again when a stream is opened or attached.
+        // An actor whose device has no gateway connection may stop, since it is started again when a gateway opens a
+        // stream or attaches the device.
         let is_idle = session.is_none() || self.is_met && self.attempts.values().all(|attempts| attempts.is_written);
         Intent { session, deliveries, wake_at, is_idle }
     }
@@ -191,8 +193,8 @@ fn fall_to_poison() -> ! {
 }
 
 impl Attempts {
-    /// Records an attempt. Until its outcome is known, the next attempt is scheduled as if this one had reached the
-    /// stream.
+    /// Records a delivery attempt. Until its outcome is known, the retry is scheduled as if the attempt had reached the
+    /// gateway's stream.
     fn tried(&mut self, session: Option<Session>, ctx: DeviceContext) {
         self.session = session;
         self.count = self.count.saturating_add(1);

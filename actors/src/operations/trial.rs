@@ -1,4 +1,5 @@
-//! Checks a write to the record of a trial: its plan is written once, and afterwards people can only stop it.
+//! Checks a write to the record of a trial, an experiment that measures a service's savings. The plan is written once,
+//! and afterwards people can only stop the trial.
 
 use kvarter_access::{Permission, Rights, Target};
 use kvarter_control::kinds::trial::{PLAN, STATUS, Status};

@@ -98,15 +98,16 @@ impl Watch {
         let outcome = condition.step(before, &sensor, ctx.now);
         let was_trusted = self.stored.is_some_and(|state| state.is_trusted);
         let may_reconnect = was_trusted && ctx.now.since(ctx.started) < RECONNECT_MAX;
-        // Evaluating at time 0 disables the check of the reading's age, which shows whether age is the only problem.
+        // Evaluate again at time 0, which disables the check of the reading's age. If that succeeds, age is the only
+        // problem.
         let is_only_old = outcome.is_err() && condition.step(before, &sensor, Time(0)).is_ok();
         if may_reconnect && is_only_old { None } else { Some(outcome) }
     }
 }
 
 impl ConditionState {
-    /// Decodes a row of the record's `conditions`. Returns `None` if the row is invalid or belongs to a condition other
-    /// than `text`.
+    /// Decodes one condition's state from the four JSON values that a schedule's record stores for it. Returns `None`
+    /// if they are invalid or belong to a condition other than `text`.
     fn of_row([condition, is_met, is_trusted, since_s]: &[Json; 4], text: &str) -> Option<Self> {
         if condition.as_str() != Some(text) {
             return None;

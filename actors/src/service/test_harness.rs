@@ -1,5 +1,5 @@
-//! Test harness for running services: a shard's real code to decide and apply, with the router and one service, but
-//! without Raft and actors.
+//! Test harness that runs one service against a shard's real code for deciding and applying changes, without Raft and
+//! actors.
 
 use jiff::tz::TimeZone;
 use kvarter_cluster::{LogIndex, ShardId, StateMachine, Timestamp};
@@ -113,7 +113,7 @@ impl TestShard {
         assert!(submitted.rejections.is_empty(), "{submitted:?}");
     }
 
-    /// Lets the router read all new facts.
+    /// Passes all new log entries to the router, which sorts their changes into a batch for the service.
     pub(super) fn read(&mut self) {
         while let Some(facts) = self.log.get(usize::try_from(self.router.position().0).expect("few")) {
             self.router.read(LogIndex(self.router.position().0 + 1), facts, &self.state, &self.catalog);
@@ -148,7 +148,7 @@ impl TestShard {
         }
     }
 
-    /// Whether the instance will run its service even without new facts.
+    /// Whether the service is due to run even though it has no new events.
     pub(super) fn will_run(&mut self) -> bool {
         let batch = self.router.batch(self.router.instances()[0]);
         assert!(batch.events.is_empty(), "the instance would miss these events");
@@ -156,20 +156,21 @@ impl TestShard {
         self.instance.as_ref().expect("it runs").will_run(&batch, ctx, self.now)
     }
 
-    /// Creates an instance from the stored state.
+    /// Creates a running instance of the service from the state that the shard has stored for it.
     pub(super) fn restored(&self, id: InstanceId) -> Instance {
         let ctx = ServiceContext::new(&self.state, &self.catalog, &UTC, &NO_FORECAST, self.confirmed);
         let members = self.router.members(id);
         Instance::new(self.definition.clone(), SERVICE.into(), members, self.router.seen(id), ctx, self.now)
     }
 
-    /// Advances the time until every change is stored.
+    /// Advances the time by 30 seconds and runs the service, so that the shard stores all changes of the service's
+    /// state.
     pub(super) fn store(&mut self) {
         self.now.0 += 30 * 1_000_000;
         self.run();
     }
 
-    /// Replaces the reader and the service's actor, as under a new leader.
+    /// Simulates a new leader: restarts the reading of the log, and restores the service from its stored state.
     pub(super) fn restart(&mut self) {
         self.router = Router::new(vec![self.definition.clone()], &self.state, self.applied());
         self.instance = self.router.instances().pop().map(|id| self.restored(id));

@@ -1,4 +1,5 @@
-//! Sends deliveries to the node of a stream: into local mailboxes, or over the network.
+//! Sends commands and desired values (deliveries) to the node that has the stream of the device's gateway: into local
+//! mailboxes, or over the network.
 
 use std::time::Duration;
 
@@ -23,7 +24,8 @@ pub(crate) struct DeliveryOutcome {
 }
 
 impl ShardContext {
-    /// Sends `parcels` to `node` with `epoch`; returns one outcome for each.
+    /// Sends commands and desired values (`parcels`) to `node`, and returns one outcome for each. `epoch` is this
+    /// leader's fencing token.
     pub(crate) async fn carry(&self, node: NodeId, epoch: Epoch, parcels: Vec<Parcel>) -> Vec<DeliveryOutcome> {
         let mut deliveries = message::Deliveries { shard: self.handle.id().0, epoch: epoch.0, deliveries: Vec::new() };
         let mut addressees = Vec::with_capacity(parcels.len());

@@ -70,7 +70,7 @@ pub(crate) enum SlotAction<A> {
     Quarantine(DeviceNumber),
 }
 
-/// The actor slots of one shard's devices. `A` is the type of an actor reference.
+/// Tracks which devices of one shard have an actor, and in what state. `A` is the type of an actor reference.
 pub(crate) struct Slots<A> {
     slots: BTreeMap<DeviceNumber, Slot<A>>,
     /// Permits for actors, shared by all shards of the node.
@@ -126,7 +126,8 @@ impl<A: Clone> Slots<A> {
         }
     }
 
-    /// Like `touch`, but starts no actor for a device without a slot. This is used when work has ended.
+    /// Signals a change to the device's actor, but does not start an actor for a device that has none. This is used
+    /// when work has ended, such as a command.
     pub(crate) fn touch_if_present(&mut self, device: DeviceNumber) -> Vec<SlotAction<A>> {
         if self.slots.contains_key(&device) { self.touch(device) } else { Vec::new() }
     }

@@ -9,8 +9,8 @@ use crate::decide::SERVICE_GONE_US;
 use crate::kind::{Class, Kind};
 use crate::state::desired_values::DesiredValue;
 
-/// How long a service's value without an end time stays after the service's last step, if the kind has no
-/// `safe_after_s`.
+/// A desired value without an end time is removed once the service that set it has not run for this long. This applies
+/// if the device's kind sets no delay of its own (`safe_after_s`).
 const ABANDONED_AFTER_S: u32 = 600;
 
 #[expect(clippy::cast_possible_truncation, reason = "a minute")]
@@ -35,9 +35,9 @@ impl DesiredValue {
         })
     }
 
-    /// The successor of an attribute's last desired value, which ends at `end_us`. The same value first continues at
-    /// the default priority for the kind's `safe_after_s`, and is then followed by the safe state. Returns `None` if
-    /// there is no safe state.
+    /// Returns the desired value that follows this one when it ends at `end_us` and the attribute has no other. The
+    /// same value first continues at the default priority for `safe_after_s` seconds, and then the kind's safe state
+    /// follows. Returns `None` if there is no safe state.
     pub(crate) fn successor(&self, kind: &Kind, end_us: i64) -> Option<DesiredValue> {
         let safe = self.safe_value(kind)?;
         if self.priority == Priority::Default {
@@ -47,8 +47,8 @@ impl DesiredValue {
         Some(DesiredValue { value: self.value.clone(), holder: Holder::default(), until_us, ..safe })
     }
 
-    /// How many seconds a service's value stays after the service's last step. `None` means that it stays until its own
-    /// end time, if it has one.
+    /// Returns for how many seconds this desired value stays after the service that set it has stopped running. `None`
+    /// means that the value stays until its own end time, if it has one.
     pub(crate) fn abandoned_after_s(&self, kind: &Kind) -> Option<u32> {
         if kind.safe_after_s > 0 {
             return Some(kind.safe_after_s.max(SERVICE_GONE_S));

@@ -1,4 +1,5 @@
-//! The stored records of services: their cursor, and a state that is opaque here. One service per page.
+//! What a shard stores for each service: its position in the log (the cursor), and its own state, which is opaque here.
+//! Each service has its own page of the shard's state.
 
 use std::sync::Arc;
 
@@ -12,11 +13,11 @@ use crate::state::page;
 /// Longest state of an external service, bytes.
 pub const SERVICE_STATE_BYTES_MAX: usize = 64 * 1024;
 
-/// An external service's program counts as failed if it takes no step for this long. This lets a program that steps
-/// once a minute be 30 seconds late.
+/// An external service (one that runs outside the cluster) counts as failed if it submits no step, the result of one
+/// run, for this long. A service that runs once a minute may thus be 30 seconds late.
 const PROGRAM_SILENCE_MAX_US: i64 = 90 * SECOND_US;
 
-/// The value of `old_mode` for an active service, from before services had twins.
+/// The value of `old_mode` that meant "active" in releases in which services had no twins yet.
 pub(crate) const OLD_MODE_ACTIVE: u32 = 1;
 
 /// The stored record of a service.
@@ -24,17 +25,18 @@ pub(crate) const OLD_MODE_ACTIVE: u32 = 1;
 pub struct ServiceRecord {
     /// `{district}/{service}`
     pub name: Arc<str>,
-    /// The mode before services had twins; no longer changed.
+    /// The service's mode, as stored by releases in which services had no twins yet. It is no longer changed.
     pub(crate) old_mode: u32,
     /// The last fact that the service has processed.
     pub cursor: message::LogPosition,
     /// The service's own state, which is opaque to the shard.
     pub state: Bytes,
-    /// Time of the last step in automatic mode, microseconds since 1970; 0: never.
+    /// When the service last ran in automatic mode, in microseconds since 1970, or 0 if it never did.
     pub steered_us: i64,
     /// Time of the last step, microseconds since 1970; 0: unknown.
     pub(crate) stepped_us: i64,
-    /// Data about an external service's program, such as its lease. A built-in service uses only the field `failures`.
+    /// Data about the process that runs an external service, such as its lease. A built-in service uses only the field
+    /// `failures`.
     pub(crate) program: message::ServiceProgram,
 }
 
@@ -46,14 +48,15 @@ impl ServiceRecord {
     /// cannot collide with a twin's name, which has no spaces.
     pub(crate) const FENCE_SUFFIX: &str = " deliveries";
 
-    /// The instance of the service's program that holds the lease, and so is the only one that may take a step now.
+    /// Returns which process of an external service holds the lease, and so is the only one that may submit results
+    /// now.
     pub(crate) fn holder(&self, now_us: i64) -> Option<&str> {
         let message::ServiceProgram { holder, lease_ms, .. } = &self.program;
         let is_held = now_us.saturating_sub(self.stepped_us) < i64::from(*lease_ms) * 1_000;
         (is_held && !holder.is_empty()).then_some(holder)
     }
 
-    /// Whether an external service's program has taken steps before, but none for too long.
+    /// Whether an external service has submitted a step (the result of one run) before, but none for too long.
     pub(crate) fn is_silent(&self, now_us: i64) -> bool {
         self.stepped_us > 0 && now_us.saturating_sub(self.stepped_us) >= PROGRAM_SILENCE_MAX_US
     }

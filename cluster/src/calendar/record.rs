@@ -1,4 +1,5 @@
-//! Decides whether the time that the clocks show may be used to destroy something. Pure.
+//! Decides whether the nodes' clocks can be trusted enough to delete data as expired. After a large jump of the clocks,
+//! they cannot. Pure.
 
 use std::time::Duration;
 
@@ -7,7 +8,7 @@ use crate::wire::TimeRecord;
 /// If all clocks jump by more than this, no data is destroyed until an operator confirms the new time or, after a jump
 /// forward, `JUMP_WAIT` has passed. A long outage of the whole cluster looks the same as such a jump.
 const JUMP_MAX: Duration = Duration::from_hours(24);
-/// A jump forward is confirmed automatically once the cluster has run for this long since the jump.
+/// After all clocks have jumped forward, the new time is trusted automatically once the cluster has run for this long.
 const JUMP_WAIT: Duration = Duration::from_hours(72);
 
 /// A jump of all clocks by more than a day that has not been confirmed yet.
@@ -31,8 +32,8 @@ impl TimeRecord {
         self.waited_us += time_us;
     }
 
-    /// Records that enough clocks show `time_us`, and returns whether that time may be used to destroy data. After a
-    /// large jump forward, that needs a waiting period.
+    /// Records that enough nodes' clocks show `time_us`, and returns whether that time may be used to delete expired
+    /// data. After a large jump forward, it returns false until a waiting period has passed.
     pub(super) fn witness(&mut self, time_us: i64) -> bool {
         let jump_us = time_us.saturating_sub(self.earliest_us);
         if is_jump(self.jump_us, jump_us) {

@@ -15,8 +15,8 @@ use crate::meta::SCRUB_VERSION;
 use crate::ports::storage::{in_no_hurry, off_threads};
 use crate::{NodeId, Timestamp};
 
-/// Number of retention periods after which a deleted value is in no file any more: two for slow readers of the log, one
-/// until the next scrub, and one for the delays of both.
+/// Number of log retention periods after which a deleted value is gone from all files: two because slow readers keep
+/// log entries, one until the files are next rewritten, and one as a margin for delays in both.
 pub(super) const RETENTIONS_MAX: u32 = 4;
 
 /// Free space that copying the checkpoints needs, as a multiple of their size. The database's files are larger than
@@ -24,8 +24,8 @@ pub(super) const RETENTIONS_MAX: u32 = 4;
 const SPACE_FACTOR: u64 = 3;
 /// A scrub that keeps failing is retried this many times per retention period.
 const ATTEMPTS: u32 = 16;
-/// Nodes are spread by their ids over this many start times in the retention period, so that they do not all scrub at
-/// once.
+/// Nodes are spread by their ids over this many start times in the log's retention period, so that they do not all
+/// rewrite their files at once.
 const PHASES: u32 = 8;
 
 /// Scrubs the log and the checkpoints, if they are due. Returns the earliest time at which to call this again.
@@ -74,8 +74,8 @@ fn before_first(node: NodeId, now: Timestamp, age: Duration) -> Scrub {
     Scrub { at, closed: 0, copied_at: at }
 }
 
-/// Removes purged entries from the log's files. This also closes the current file and returns its number, so that the
-/// next scrub can delete it.
+/// Removes purged entries from the log's files. This also closes the current log file and returns its number, so that
+/// the next call can delete that file.
 async fn scrub_log(core: &Arc<Core>, closed_before: u64) -> Result<u64, String> {
     require_free_space(core, core.log.scrub_bytes_needed(), "the log").await?;
     core.log.scrub(closed_before).map_err(|error| error.to_string())

@@ -77,8 +77,8 @@ fn spread(layout: &Layout) -> Option<(ShardId, Vec<NodeId>)> {
     })
 }
 
-/// Moves a replica off a machine that has several replicas of its shard, to a node that shares its zone or machine with
-/// fewer of them.
+/// If several replicas of a shard are on one machine, moves one of them to a node where fewer of the shard's other
+/// replicas share its zone or machine.
 fn separate(layout: &Layout) -> Option<(ShardId, Vec<NodeId>)> {
     layout.settled().find_map(|(shard, record)| {
         let crowding = |node: NodeId| layout.crowding(node, &record.replicas);
@@ -117,8 +117,8 @@ fn balance(layout: &Layout) -> Option<(ShardId, Vec<NodeId>)> {
     })
 }
 
-/// Makes another replica the preferred leader of a shard, if that spreads the weight of the leaderships more evenly
-/// over the nodes.
+/// Makes another replica the preferred leader of a shard, if that spreads the leaders' load more evenly over the nodes.
+/// Larger shards count as more load.
 fn even_leaders(layout: &Layout) -> Option<(ShardId, Vec<NodeId>)> {
     layout.settled().find_map(|(shard, record)| {
         let leader = *record.replicas.first()?;

@@ -67,8 +67,8 @@ impl MemoryStorage {
     /// Returns the disk as it would be found after a power cut now. Synced data is kept. Unsynced data is kept, torn or
     /// lost, depending on `seed`. The new disk has the same capacity and sync time, and no hook.
     ///
-    /// The old disk still works, for a process that has not noticed the power cut yet, but its syncs no longer count
-    /// ([`Storage::is_alive`]).
+    /// The old disk still works, for a process that has not noticed the power cut yet. But [`Storage::is_alive`]
+    /// returns false for it, which tells the process that its syncs are no longer durable.
     #[must_use]
     pub fn crash(&self, seed: u64) -> Self {
         // Mark the disk as dead before copying it, so that the copy has everything that was synced while it was alive.
@@ -110,9 +110,9 @@ impl MemoryStorage {
         self.0.settings.lock().sync_time = time;
     }
 
-    /// Calls `hook` before every operation, on the same thread. If it returns an error, the operation fails with that
-    /// error and has no effect. Once the process must end ([`MemoryStorage::failure`]), the hook is not called any
-    /// more.
+    /// Installs `hook`, which is called before every disk operation, on the same thread. If the hook returns an error,
+    /// the operation fails with that error and has no effect. The hook is no longer called once the node has asked to
+    /// exit (see [`MemoryStorage::failure`]).
     pub fn set_hook(&self, hook: impl Fn(&Operation) -> io::Result<()> + Send + Sync + 'static) {
         self.0.settings.lock().hook = Some(Arc::new(hook));
     }
@@ -121,12 +121,12 @@ impl MemoryStorage {
         self.0.settings.lock().hook = None;
     }
 
-    /// Returns the reason once the node has called for its process to end. The test should then drop the node.
+    /// Returns why the simulated node has asked to exit, or `None` if it has not. A test should drop a node that has.
     pub fn failure(&self) -> Option<String> {
         self.0.settings.lock().failed.clone()
     }
 
-    /// Executes `operation`, such as one that a hook saw on another disk.
+    /// Executes a disk operation on this disk. A test can use this to replay operations recorded on another disk.
     pub fn make(&self, operation: Operation) -> io::Result<()> {
         let (hook, capacity) = {
             let settings = self.0.settings.lock();

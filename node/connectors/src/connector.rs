@@ -142,8 +142,8 @@ pub(crate) fn plain_kind(typed: &str) -> String {
     typed.to_lowercase().replace(['-', ' '], "_")
 }
 
-/// Runs the connector together with the intake, the health reports and the order delivery, until the connector stops or
-/// one of these tasks fails.
+/// Runs the connector until it stops or one of three accompanying tasks fails. These tasks commit its incoming
+/// messages, report its health, and pass it commands and desired values.
 pub(crate) async fn serve(
     connector: impl Connector,
     twin: &DeviceName,
@@ -166,7 +166,7 @@ pub(crate) async fn serve(
         drop(timeout(STOP_TIMEOUT, lease.lost()).await);
     };
     let stop = context.stop.clone();
-    // The clone keeps the intake open while the connector ends.
+    // Pass a clone of `intake`, so that the queue of messages to commit stays open while the connector ends.
     let kit = Kit { twin, directory, intake: intake.clone(), health: health.clone(), orders, stop, lease: &lease };
     let running = pin!(connector.run(kit));
     let failed = tokio::select! {

@@ -13,7 +13,7 @@ use crate::in_order::each_series;
 use crate::row::{Event, Row};
 
 impl Draft {
-    /// Encodes the draft's rows as a Parquet file, and returns its content.
+    /// Encodes these rows, which are still only in memory, as a Parquet file, and returns its content.
     pub fn to_file(&self) -> Result<Vec<u8>, ParquetError> {
         file::encode(self, &self.sorted())
     }
@@ -42,7 +42,8 @@ struct Reading {
 }
 
 impl Cut {
-    /// Prepares a cut at `until_us`. `earlier` and `later` have the rows of the log entries before and after that time.
+    /// Prepares to remove the rows that arrived after `until_us`. `earlier` and `later` have the rows of the log
+    /// entries before and after that time.
     ///
     /// A reading that was sent both before and after that time is stored only once, and must stay. Without `earlier`
     /// such repetitions cannot be identified, so every reading that might be one stays.

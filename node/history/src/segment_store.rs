@@ -33,8 +33,8 @@ const EIO: i32 = 5;
 #[derive(Clone, Copy, Debug)]
 pub struct Bounds {
     pub age: Duration,
-    /// The latest time that enough nodes' clocks have confirmed. Ages are measured up to the newest file, but never
-    /// beyond this time, so that one wrong clock expires nothing.
+    /// The latest time that enough nodes' clocks have confirmed. A file's age is counted up to this time or to the time
+    /// of the newest file, whichever is earlier, so that one wrong clock cannot expire history.
     pub confirmed_us: i64,
     /// Maximum total size of the shard's files with readings. Files whose readings have expired do not count.
     pub bytes: u64,
@@ -71,7 +71,8 @@ impl HistoryError {
     }
 }
 
-/// Entries of the log whose rows are missing. Readings can be late, so the rows may have any time before `until_us`.
+/// A range of log entries whose rows are missing from the history files. Readings can arrive late, so the missing rows
+/// may have any timestamp before `until_us`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Gap {
     /// Commit time at which the file before the gap ends, or `None` if there is no such file.
@@ -87,13 +88,14 @@ pub struct Gap {
 pub(crate) struct Segment {
     pub(crate) path: Arc<Path>,
     pub(crate) times: Times,
-    /// The time of the file's oldest row that has a real timestamp, and not a placeholder.
+    /// The time of the file's oldest row. Rows that a service wrote before it knew the time have a placeholder date,
+    /// and do not count.
     first_dated_us: Option<i64>,
     entries: Entries,
     bytes: u64,
     rows: usize,
     footer: Footer,
-    /// The devices that are retired in this file, each with its kind. They are read on first use.
+    /// The devices whose retirement this file records, by name, each with its kind. The map is loaded on first use.
     retirements: Arc<OnceLock<BTreeMap<String, String>>>,
 }
 
@@ -172,7 +174,8 @@ impl SegmentStore {
         self.segments.last().map_or(0, |segment| segment.entries.1)
     }
 
-    /// Returns the time of the oldest row with a real timestamp, among the files that still have their readings.
+    /// Returns the time of the oldest row in the files whose readings have not expired. Rows that a service wrote
+    /// before it knew the time have a placeholder date, and do not count.
     pub fn begins_us(&self) -> Option<i64> {
         self.with(Detail::Readings).filter_map(|segment| segment.first_dated_us).min()
     }
@@ -182,7 +185,7 @@ impl SegmentStore {
         self.with(Detail::Readings).map(|segment| segment.bytes).sum()
     }
 
-    /// The size of the files that have summaries of devices.
+    /// Returns the total size of the files that keep hourly or daily summaries of devices in place of their readings.
     pub fn summary_bytes(&self) -> u64 {
         self.with(Detail::Hours).chain(self.with(Detail::Days)).map(|segment| segment.bytes).sum()
     }
@@ -191,8 +194,8 @@ impl SegmentStore {
         self.segments.iter().filter(move |segment| segment.footer.detail == detail)
     }
 
-    /// Returns the ranges of log entries before `draft_first` that no file covers. Files that expired do not count as
-    /// gaps.
+    /// Returns the ranges of log entries that no file covers, up to `draft_first`, the first entry whose rows are still
+    /// in memory. Expired files do not count as gaps.
     pub fn gaps(&self, draft_first: u64) -> Vec<Gap> {
         let gap = |missing: Entries| {
             let (before, after) = self.segments.split_at(self.segments.partition_point(|it| it.entries.0 < missing.0));
@@ -222,7 +225,8 @@ impl SegmentStore {
         written.map_err(HistoryError::at(&path))
     }
 
-    /// Adds staged files to the store. They replace the existing files that they overlap.
+    /// Adds the files that `stage` has written under temporary names to the store. They replace the existing files
+    /// whose log entries they overlap.
     pub fn install(&mut self, names: &[String]) -> Result<(), HistoryError> {
         for (name, entries) in names.iter().filter_map(|name| Some((name, range(Path::new(name))?))) {
             let staged = self.staged_path(name);
@@ -237,8 +241,8 @@ impl SegmentStore {
         self.delete_replaced()
     }
 
-    /// Writes the rows of a draft to a new file. A crash loses nothing: either the file is complete, or its rows are
-    /// read again from the log.
+    /// Writes the rows that `draft` has collected in memory to a new file. A crash loses nothing: either the file is
+    /// complete, or its rows are read again from the log.
     pub fn add(&mut self, draft: &Draft) -> Result<(), HistoryError> {
         let name = name((draft.first, draft.last));
         let earlier = self.segments.partition_point(|segment| segment.entries.1 < draft.first);

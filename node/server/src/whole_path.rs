@@ -34,7 +34,7 @@ use tonic::Streaming;
 use self::test_harness::SimulatedCluster;
 
 const BINS: u32 = 256;
-/// In each round, a bin reports three numbers and a text.
+/// Number of readings in one round, in which every waste bin reports three numbers and a text.
 const ROUND_READINGS: u32 = 4 * BINS;
 const BATCH_READINGS: usize = 128;
 const BATCH_INTERVAL: Duration = Duration::from_millis(10);
@@ -95,9 +95,9 @@ async fn readings_reach_a_service_and_a_file_of_history() {
     assert_eq!(found.points.len(), rounds as usize);
 }
 
-/// Returns the amount of work from the environment `variable`, which is set when a test's instructions are counted. The
-/// test then has its process to itself, so this also installs a global tracer provider that samples nothing, unless
-/// `KVARTER_TRACING` is `off`.
+/// Reads from the environment `variable` how much work a test should do. The variable is set only when CI counts the
+/// test's CPU instructions. The test then runs alone in its process, so this also installs a global tracer provider
+/// that samples nothing, unless `KVARTER_TRACING` is `off`.
 fn counted_work(variable: &str) -> Option<u32> {
     let count = std::env::var(variable).ok()?.parse().unwrap();
     if std::env::var("KVARTER_TRACING").as_deref() != Ok("off") {

@@ -1,5 +1,5 @@
-//! Translates the changes of a list to the names that its devices have after being moved. The node that serves the API
-//! call looks those names up.
+//! Supports undoing an imported device list after some of its devices were moved, and so renamed. The recorded changes
+//! are translated to the current names, which the node that serves the API call looks up.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,9 +14,9 @@ use crate::state::imports::ImportPage;
 use crate::{Attribute, DeviceNumber, Kind, ValueRef};
 
 impl Decider<'_> {
-    /// Returns the moved devices and the reference targets whose current names must be looked up before `changes` can
-    /// be undone, or `None` if there are none. Moved devices that the import itself added are left out, because the
-    /// undo does not retire them.
+    /// Returns the devices whose current names must be looked up before the `changes` of an imported list can be
+    /// undone: changed devices that have moved, and devices that changed fields refer to. Returns `None` if there are
+    /// none. A moved device that the import itself added is left out, because the undo does not retire it.
     pub(super) fn part_to_follow(&self, changes: &[ListChange]) -> Option<Box<ListPart>> {
         let mut moved = Vec::new();
         let mut targets = BTreeSet::new();
@@ -40,8 +40,8 @@ impl Decider<'_> {
         Some(Box::new(ListPart { moved, targets: targets.into_iter().collect() }))
     }
 
-    /// Returns the kind of a moved device that had or has `name`. It has either moved away from that name, or got the
-    /// name by a move, possibly by returning to it.
+    /// Returns the kind of the device that has moved away from `name`, or else of the device that has `name` now and
+    /// has moved before. Returns `None` if there is neither.
     pub(super) fn kind_of_moved(&self, name: &str) -> Option<&str> {
         if let Some(departure) = self.scratch.departure(name) {
             return Some(departure.kind.as_str());
@@ -50,13 +50,14 @@ impl Decider<'_> {
         Some(twin.kind())
     }
 
-    /// Whether a device of this list has moved, and may now be outside the list's district.
+    /// Whether a device of the imported list `page` has moved, and may now be outside the list's district.
     pub(super) fn may_have_left_district(&self, page: &ImportPage) -> bool {
         let mut departures = self.scratch.departures().filter(|it| page.devices.contains(&it.device));
         departures.any(|it| it.new_district().is_some() || it.is_pending() || self.scratch.departure(&it.to).is_some())
     }
 
-    /// Rewrites the references of `change`, so that they mean the same devices as at the time of the import.
+    /// Updates the fields of `change` that refer to other devices by name, so that they still refer to the same devices
+    /// as at the time of the import, even if those were renamed since.
     pub(super) fn follow_references(&self, change: &mut ListChange, new_names: &BTreeMap<String, String>) {
         let Some((twin, kind)) = self.device_with_kind(DeviceNumber(change.device)) else { return };
         let present = Fields::of(twin, kind);

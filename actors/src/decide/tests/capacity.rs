@@ -1,4 +1,5 @@
-//! Tests that discarded records are retired for new ones, and that a nearly full district raises an alarm.
+//! Tests that discarded records, such as citizens' rejected ideas, are retired to make space for new ones, and that a
+//! nearly full district raises an alarm.
 
 use super::rounds::record;
 use super::*;

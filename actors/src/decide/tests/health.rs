@@ -1,4 +1,5 @@
-//! The states of parts, receivers, services and alarms that metrics report.
+//! Tests the health states that metrics report for edge processes (such as connectors), alarm receivers, services and
+//! alarms.
 
 use kvarter_conventions::time::SECOND_US;
 

@@ -1,4 +1,5 @@
-//! Holders of attributes: priorities, ends, commands that set attributes, and safe states.
+//! Tests which desired value of an attribute is in force: priorities, end times, commands that set attributes, and safe
+//! states.
 
 use kvarter_conventions::time::{HOUR_US, SECOND_US};
 
@@ -161,7 +162,7 @@ fn a_new_desired_value_cancels_undelivered_commands_of_the_same_or_lower_priorit
     shard.patch(level_patch(Priority::Operator, 93.0, Duration::ZERO));
     let states = ["taken", "older", "of-a-service", "above"].map(|id| state(&shard, id));
     assert_eq!(states, [delivered, cancelled, cancelled, accepted]);
-    // The success of a command only cancels waiting commands with a lower priority.
+    // When a command succeeds, it cancels only those waiting commands that have a lower priority.
     shard.ask(order("newer", 30.0, Priority::Operator));
     shard.ask(acknowledge(0, "taken", 1));
     assert_eq!(state(&shard, "newer"), accepted);

@@ -34,7 +34,8 @@ fn in_force(shard: &Shard, name: &str) -> Option<f64> {
     shard.state.device_named(name).unwrap().desired().next()?.value.as_ref().number()
 }
 
-/// Sweeps at each of these `seconds` from now, and returns the device's value in force after each sweep.
+/// Advances the shard's time to each of these `seconds` from now, and returns the device's desired value in force at
+/// each.
 fn course(shard: &mut Shard, name: &str, seconds: &[i64]) -> Vec<Option<f64>> {
     let start = shard.now;
     let at = |second: &i64| {
@@ -65,7 +66,7 @@ fn a_large_change_takes_effect_in_steps() {
     shard.ask(set("a/pump", "speed", ValueRef::Number(100.0), Priority::Emergency));
     assert_eq!(in_force(&shard, "a/pump"), Some(40.0));
     assert_eq!(course(&mut shard, "a/pump", &[59, 60, 120, 150]), [40.0, 80.0, 100.0, 100.0].map(Some));
-    // The rate limit also applies when a value ends and the next one in the priority array is far away.
+    // The rate limit also applies when a value is cleared, and a very different one with a lower priority takes over.
     shard.patch(clearing("a/pump", "speed", Priority::Emergency));
     assert_eq!(course(&mut shard, "a/pump", &[0, 60, 120, 180]), [60.0, 20.0, 0.0, 0.0].map(Some));
 }

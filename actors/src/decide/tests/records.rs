@@ -1,4 +1,5 @@
-//! Records: priorities of their values, when they close, and when twins are deleted.
+//! Tests records (twins without a device, such as work orders): the priorities of their values, their retirement once
+//! they are finished, and the deletion of retired twins.
 
 use kvarter_conventions::time::DAY;
 

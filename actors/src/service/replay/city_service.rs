@@ -20,8 +20,8 @@ use crate::{CITY, DeviceNumber, setting};
 pub(super) struct CityService {
     definition: Definition,
     memory: CityMemory,
-    /// The twins whose readings the service processes. This list stays empty, since in a replay the router learns of
-    /// every twin from its registration.
+    /// The twins whose readings the service processes. This list stays empty, since a replay's log has the registration
+    /// of every twin, so none needs to be listed in advance.
     sources: Arc<Sources>,
     read: LogIndex,
     decided: Time,

@@ -16,7 +16,8 @@ pub(super) enum Verdict {
     Delivered,
 }
 
-/// Decided work with its result, and the level of panic isolation that was needed to decide it.
+/// A unit of work with the result of deciding it, and how finely panics had to be isolated (for example per reading) to
+/// get that result.
 pub(super) struct Decided {
     work: Work,
     isolation: PanicIsolation,
@@ -27,10 +28,11 @@ pub(super) struct Decided {
 pub(super) struct Batch<T> {
     pub(super) decided: Vec<(T, Decided)>,
     sweeps: bool,
-    /// Whether this batch's sweep for expired things also searches for desired values whose service is gone, and for
+    /// Whether this batch's cleanup of expired data also searches for desired values whose service is gone, and for
     /// personal data without an expiry time.
     pub(super) searches: bool,
-    /// Whether that search (see `searches`) reached its limit of facts, so that more may be left to do.
+    /// Whether the search for abandoned desired values and for personal data without an expiry time reached its limit
+    /// of changes, so that more may be left to do.
     pub(super) is_search_unfinished: bool,
     swept: Vec<Effect>,
     pub(super) begins: Option<Epoch>,
@@ -46,8 +48,8 @@ impl Work {
     }
 
     /// Returns how long this work may wait for a larger batch. Readings of at most normal criticality may be delayed,
-    /// and so may requests that only store a service's state. If busy streams are about to send readings
-    /// (`expects_tick`), writes of built-in services and records of deliveries wait for them.
+    /// and so may requests that only store a service's state. `expects_tick` means that busy gateway streams are about
+    /// to send readings. Writes of built-in services and delivery outcomes then wait, to share a log entry with them.
     pub(super) fn urgency(&self, expects_tick: bool) -> Urgency {
         let Self::Request(request) = self else {
             return if expects_tick { Urgency::Background } else { Urgency::Urgent };
@@ -84,8 +86,8 @@ impl Work {
                 FailureReason::Defect,
                 format!("{defect}: the code that decides it panicked, and nothing was changed"),
             ))),
-            // Losing the record of a delivery is harmless, since the command's receipt is updated when the device
-            // acknowledges it.
+            // Losing the note that a command was delivered is harmless, since the command's state is updated anyway
+            // when the device acknowledges it.
             Self::Delivered(_) => Answer::Noted,
         }
     }
@@ -143,10 +145,11 @@ impl<T> Batch<T> {
         self.sweeps
     }
 
-    /// Decides `work` after the rest of the batch, and returns whether it panicked. A panic is reported once.
+    /// Decides `work` as the next item of the batch, and returns whether that panicked. A panic is reported only once.
     ///
-    /// After a panic, readings are decided again with more isolation, as long as there is a higher level. Otherwise the
-    /// work is answered with a failure at once, and the batch continues as if it had never arrived.
+    /// After a panic, readings are tried again: first with each reading isolated, and then by rejecting them all
+    /// unchecked. If that panics too, or for any other work, the answer is an immediate failure, and the batch
+    /// continues as if the work had never arrived.
     pub(super) fn decide<'c>(
         &mut self,
         decider: &mut Decider<'c>,

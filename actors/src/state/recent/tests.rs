@@ -1,4 +1,5 @@
-//! Compares a page with plain maps and lists that get the same changes.
+//! Tests the compact page that stores devices' recent readings, by comparing it with plain maps and lists that get the
+//! same changes.
 
 use kvarter_control::Value;
 use kvarter_conventions::Point;

@@ -39,10 +39,10 @@ const UNNAMED: &str = "unnamed-bus-";
 #[derive(Clone)]
 pub(super) struct Fleet {
     ignores_unknown_trips: bool,
-    /// Whether vehicle ids become device names. If so, they get a prefix, because stops in the same district also have
-    /// numbers as names.
+    /// Whether vehicle ids become device names. If so, the names get the prefix `bus-`, so that a numeric vehicle id
+    /// cannot collide with the name of a bus stop.
     pub(super) is_by_name: bool,
-    /// The buses that are on a trip, by the id of their address.
+    /// The last report of each bus that is on a trip, by device id.
     tracks: BTreeMap<String, Track>,
 }
 
@@ -91,7 +91,8 @@ enum Cause {
 }
 
 impl Cause {
-    /// Returns the origin under which the refusal is reported, and the text that precedes the list of ids.
+    /// Returns two texts for reporting positions that were refused for this cause: a short heading, and the explanation
+    /// that precedes the list of ids.
     fn texts(self) -> (&'static str, &'static str) {
         match self {
             Self::NoTripId => {
@@ -215,8 +216,9 @@ impl Fleet {
         ids.into_iter().filter_map(|id| id.or_else(|| free.next())).collect()
     }
 
-    /// Updates the track of bus `id`. Returns `None` if the entry contains nothing new. Otherwise returns the
-    /// observation, and whether the stated stop was ignored as too far away.
+    /// Updates the last known position of bus `id` from a feed entry. Returns `None` if the entry contains nothing new.
+    /// Otherwise returns the readings to report, and whether the entry's stop was ignored because it is too far from
+    /// the bus.
     fn follow(
         &mut self,
         id: String,

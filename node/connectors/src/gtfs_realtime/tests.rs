@@ -65,7 +65,8 @@ impl Operator {
         self.fleet.read(&FeedMessage { header, entity: entity.collect() }, &self.trips, EIGHT_S + at_s)
     }
 
-    /// Reads a feed of `buses` and returns one line per message: its origin, then the trip, stop, status and delay.
+    /// Reads a feed of `buses` and returns one line per resulting message: what the message is about, then the trip,
+    /// stop, status and delay.
     fn lines(&mut self, at_s: i64, buses: &[VehiclePosition]) -> Vec<String> {
         let messages = self.read(at_s, None, buses).messages.into_iter();
         let lines = messages.map(|message| {

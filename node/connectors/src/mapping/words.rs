@@ -7,7 +7,8 @@ use serde_json::Value as Json;
 
 use super::file::File;
 
-/// Restores the words in the `down` section of `file`. `text` is the source of the user's mapping file.
+/// Restores words such as `OFF`, which YAML has parsed as booleans, in the messages to devices (the `down` section of
+/// `file`). `text` is the source of the user's mapping file.
 pub(super) fn restore(file: &mut File, text: &str) {
     let options = serde_saphyr::options! { strict_booleans: true };
     let written: Json = serde_saphyr::from_str_with_options(text, options).unwrap_or_default();

@@ -154,8 +154,8 @@ impl PolledDevice {
         self.silences == 0 && self.flawed_polls == 0
     }
 
-    /// Returns whether the device polls and reports readings. If not, it uses the Modbus connection only to finish
-    /// controlling the plant and return it to local control.
+    /// Returns whether the connector polls this device and reports its readings. That stops when the connector loses
+    /// its lease or stops serving the device. The Modbus connection is then used only to wind down remote control.
     pub(super) fn reports(&self) -> bool {
         self.has_lease && !self.steering.is_leaving()
     }
@@ -164,9 +164,9 @@ impl PolledDevice {
         self.silences >= SILENCES_OF_DEAD
     }
 
-    /// Returns when the device next needs the Modbus connection, and by what deadline. Requests that control the plant
-    /// are due at once, while a poll has until the next poll is due. A device whose polls are too slow lets other
-    /// devices go between its requests.
+    /// Returns when the device next needs the shared Modbus connection, and by what deadline. Requests that control the
+    /// plant are due at once, while a poll may wait until the next one is due. If a device's polls are too slow, other
+    /// devices may use the connection between its requests.
     pub(super) fn need(&self) -> Option<Need> {
         let waits = self.partners.is_busy && !self.is_busy();
         if (self.partners.is_writing && !self.is_writing()) || (waits && self.partners.is_settling) {
@@ -358,8 +358,8 @@ impl PolledDevice {
             self.restart_discovery();
             return;
         }
-        // Discover the SunSpec models again if they have moved, or after the second failed poll. The discovery after
-        // the first failed poll never accepts that models have disappeared.
+        // Discover the SunSpec models again if their registers have moved, or after the second failed poll in a row.
+        // Only then may a discovery conclude that models have disappeared; the one after the first failed poll may not.
         if has_moved || self.flawed_polls == 2 {
             self.restart_discovery();
         }

@@ -47,7 +47,7 @@ pub(super) struct ListedTwin {
     pub(super) status: String,
     pub(super) error: String,
     pub(super) is_out_of_service: bool,
-    /// Number of writes that counted against the daily budget on the day `writes_day`.
+    /// Number of Modbus writes on the day `writes_day` that count against the device's daily limit on writes.
     pub(super) writes: u32,
     pub(super) writes_day: i64,
     /// The attributes that have a desired value.
@@ -70,9 +70,9 @@ pub(super) struct Assignment {
 
 #[derive(Debug, PartialEq)]
 pub(super) enum Unserved {
-    /// No mapping is for the twin's kind.
+    /// None of the connector's register mappings applies to the twin's kind.
     OtherKind,
-    /// No mapping is for the twin's model, so the twin is left to another connector.
+    /// None of the connector's register mappings applies to the twin's model, so the twin is left to another connector.
     OtherModel(Refusal),
     Refused(Refusal),
 }

@@ -1,4 +1,5 @@
-//! Passes readings and results from the stations to the cluster, without making a station wait for the cluster.
+//! Passes readings and command results from Modbus devices to the cluster, without making the polling wait for the
+//! cluster.
 
 use std::convert::Infallible;
 
@@ -13,7 +14,7 @@ use crate::intake::Intake;
 use crate::lease::Lease;
 use crate::observation::{Address, Field, Message, Observation, Refusal};
 
-/// Bytes that one field counts towards the intake's in-flight limit.
+/// The assumed size of one reading in bytes, for the limit on data that is waiting to be committed to the cluster.
 const FIELD_BYTES: usize = 128;
 
 type CommandResult = (DeviceCommand, Result<(), Refusal>);
@@ -26,12 +27,13 @@ pub(super) struct Uplink<'a> {
 }
 
 impl Uplink<'_> {
-    /// Submits readings, and returns whether the intake accepted them. Dropped readings are replaced by the next poll.
+    /// Queues readings for the cluster, and returns whether they were accepted. If not, the next poll supplies new
+    /// ones.
     pub(super) fn report(&self, name: &DeviceName, fields: Vec<Field>) -> bool {
         self.offer(name, Observation { fields, ..Observation::default() })
     }
 
-    /// Like `report`, but marks the values as uncertain. Used for last values that the device no longer confirms.
+    /// Queues readings for the cluster, marked as uncertain. Used for last values that the device no longer confirms.
     pub(super) fn report_uncertain(&self, name: &DeviceName, fields: Vec<Field>) -> bool {
         self.offer(name, Observation { fields, is_uncertain: true, ..Observation::default() })
     }

@@ -75,7 +75,7 @@ pub(super) struct Link {
     pub(super) lacks_session: bool,
 }
 
-/// The broker refused the version, or closed the connection without an answer, as some do instead.
+/// The broker refused the MQTT version. Some brokers do that by closing the connection without an answer.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 struct NotUnderstood(Suspicion);

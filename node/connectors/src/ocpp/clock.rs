@@ -14,8 +14,8 @@ const QUEUED_LONGEST: SignedDuration = SignedDuration::from_hours(365 * 24);
 pub(super) const TOLERANCE: SignedDuration = SignedDuration::from_mins(5);
 /// Time differences up to this size are ignored, because they may just be transmission delay.
 const NOISE: SignedDuration = SignedDuration::from_secs(30);
-/// If two messages arrive at least this far apart, and their apparent ages differ by at most [`SAME_AGE`], they were
-/// not queued: the clock is behind.
+/// Minimum time between two messages that together show that a station's clock is behind. If both timestamps are
+/// equally far in the past (within [`SAME_AGE`]), the cause is the clock, and not a queue of old messages.
 const PAUSE_MIN: SignedDuration = SignedDuration::from_secs(10);
 const SAME_AGE: SignedDuration = SignedDuration::from_secs(3);
 
@@ -23,8 +23,8 @@ const SAME_AGE: SignedDuration = SignedDuration::from_secs(3);
 pub(super) struct StationClock {
     /// How far the station's clock is ahead. Negative if it is behind.
     pub(super) lead: SignedDuration,
-    /// A message has suggested that the clock is less far ahead than `lead`, and no second message has confirmed that
-    /// yet: the suggested offset, and when the message arrived.
+    /// An unconfirmed clock offset that is lower than `lead`, and the arrival time of the message that suggested it. A
+    /// second message must confirm the offset before it is used.
     suspected: Option<(SignedDuration, Timestamp)>,
 }
 
@@ -72,8 +72,8 @@ impl StationClock {
 }
 
 impl Arrival {
-    /// Returns an arrival that corrects no timestamps. This is for recordings and simulators, whose times may be years
-    /// ago.
+    /// Returns an `Arrival` that leaves the timestamps of a message as they are. This is for recordings and simulators,
+    /// whose times may be years ago.
     pub(super) fn uncorrected(now: Timestamp) -> Self {
         Self { now, correction: SignedDuration::ZERO, earliest: EARLIEST }
     }

@@ -41,13 +41,14 @@ pub(super) enum Stack {
     OnAbsolute,
     /// A single profile, whose last period has the fallback limit (the safe state).
     Flat,
-    /// Two relative profiles. Their periods restart with each transaction, so only `validTo` can end the limit.
+    /// Two stacked OCPP profiles of the kind `Relative`. Their periods restart with each transaction, so only `validTo`
+    /// can end the charging limit.
     Relative,
-    /// One relative profile with the limit. Only the connector can end it.
+    /// One OCPP profile of the kind `Relative` with the charging limit. The limit lasts until the connector ends it.
     RelativeFlat,
 }
 
-/// The profiles that an outlet can have.
+/// The charging profiles that an outlet can have at once: a lower and an upper `TxDefaultProfile`, and a `TxProfile`.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Slot {
     Lower,
@@ -72,8 +73,8 @@ pub(super) struct Profiles {
 }
 
 impl ProfileForm {
-    /// Returns the forms that a station with these settings may accept, best first. Watts are preferred where
-    /// supported, because they need no assumed voltage.
+    /// Returns the ways to express a limit as charging profiles that a station with these settings may accept, best
+    /// first. Watts are preferred where supported, because they need no assumed voltage.
     pub(super) fn candidates(units: Option<&str>, stack_level_max: Option<&str>) -> Vec<Self> {
         let units = match units.unwrap_or_default() {
             "" => vec![RateUnit::Amperes, RateUnit::Watts],
@@ -97,7 +98,8 @@ impl ProfileForm {
         !matches!(self.stack, Stack::Flat | Stack::RelativeFlat)
     }
 
-    /// Returns the form of `TxProfile` that a station which accepts this form is most likely to accept.
+    /// Given that a station accepts this form of charging profile, returns the form that it most likely accepts for a
+    /// `TxProfile`, which limits only the running transaction.
     pub(super) fn for_transaction(self) -> Self {
         let is_relative = matches!(self.stack, Stack::Relative | Stack::RelativeFlat);
         Self { stack: if is_relative { Stack::RelativeFlat } else { Stack::Flat }, is_of_transaction: true, ..self }

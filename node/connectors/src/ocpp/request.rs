@@ -112,8 +112,8 @@ impl StationRequest {
         }
     }
 
-    /// Returns the reports that name an outlet, each with the outlet's number. Start and end messages are taken at face
-    /// value, without looking up their session.
+    /// Returns the status and meter reports that name an outlet, each with the outlet's number. A message that starts
+    /// or ends a transaction is marked as such, without checking it against the known charging sessions.
     pub(super) fn into_reports(self) -> Vec<(u32, OutletReport)> {
         match self {
             Self::Reports { reports, .. } => reports.into_iter().filter(|(outlet, _)| *outlet > 0).collect(),
@@ -248,8 +248,8 @@ fn register(report: &OutletReport, context: SampleContext, register_wh: Option<f
     MeterSample { time: report.time, context, register_wh, ..MeterSample::default() }
 }
 
-/// Builds the request for the end of a transaction. Its meter values become readings unless earlier messages had them.
-/// From the end time on, the outlet draws no power.
+/// Builds the request for the end of a transaction. Its periodic meter values are marked as possible repeats of earlier
+/// messages. Power and current values from the end time on are dropped, since the outlet then draws no power.
 fn end(ended: Transaction, mut report: OutletReport) -> StationRequest {
     for sample in &mut report.samples {
         if sample.context == SampleContext::Periodic {

@@ -25,15 +25,15 @@ impl Aggregation {
 }
 
 impl<'a> Search<'a> {
-    /// Creates a search over the combined rows of several excerpts, which may be in any order. A reading that is in two
-    /// excerpts counts once.
+    /// Creates a search over `rows`, the combined raw rows that a moved device has under its several names. They may be
+    /// in any order, and a reading that occurs twice counts once.
     pub fn of_excerpts(rows: &'a mut Vec<Row>) -> Self {
         sort(rows);
         Self::of(Rows::Loaded(LoadedRows { rows, span: i64::MIN..i64::MAX }))
     }
 
-    /// Returns the first raw rows of a span, as many as fit into an answer. All of them, including readings, are in the
-    /// result's `events`.
+    /// Returns the earliest raw rows in the time `span`, as many as fit into one answer. They are all returned in the
+    /// field `events`, even those that are readings.
     pub fn excerpt(&self, span: Range<i64>) -> Result<Found, SearchError> {
         let (rows, end_us) = match &self.rows {
             _ if span.is_empty() => return Ok(Found::default()),
@@ -43,8 +43,8 @@ impl<'a> Search<'a> {
         Ok(Found { events: rows.into(), next_us: (end_us < span.end).then_some(end_us), ..Found::default() })
     }
 
-    /// Returns the time span of the rows that are needed to answer `query`. It does not stop at a retirement, since
-    /// renaming a device is stored as a retirement of the old name.
+    /// Returns the time span of the rows that are needed to answer `query`. The span may reach across a device's
+    /// retirement, since a rename is stored as a retirement of the old name.
     pub fn needed_span(&self, query: Query) -> Result<Range<i64>, SearchError> {
         if query.aggregation == Aggregation::Counter {
             return Ok(self.counter_start_us(query)?..self.counter_end_us(query)?);

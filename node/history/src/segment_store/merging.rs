@@ -17,7 +17,8 @@ use crate::ranges::{Entries, name};
 use crate::reduction::Reduction;
 use crate::sums::Sums;
 
-/// Files of summaries are merged only within fixed periods of this length, so that all replicas merge the same files.
+/// Files of hourly or daily summaries are merged only within fixed periods of this length, so that all replicas merge
+/// the same files.
 const SUMMARIES_SPAN_US: i64 = 30 * DAY_US;
 
 /// Once this many files have accumulated, they are merged even if more files of their day or month may follow.
@@ -28,8 +29,8 @@ const FILES_MAX: usize = 64;
 const ROWS_MAX: usize = 2_000_000;
 /// Maximum size of a merged file, since backups and repairs hold a whole file in memory.
 const BYTES_MAX: u64 = 32 << 20;
-/// A merged file takes at most the shard's size limit divided by this. A file can only expire as a whole, so a larger
-/// one would take too much history with it.
+/// A merged file may take at most this fraction (1/16) of the shard's size limit. A file can only expire as a whole, so
+/// the expiry of a larger one would delete too much history at once.
 const FILES_IN_CAPACITY: u64 = 16;
 
 /// Limits on which files of readings may be merged.
@@ -91,7 +92,8 @@ impl SegmentStore {
         let content = match content {
             Ok(content) => content,
             Err(error) => {
-                // Verify the source files. A damaged one becomes a gap, so that it does not block the next attempt.
+                // The merge failed, so verify its source files. A damaged one is set aside, so that it does not make
+                // the next attempt fail too.
                 merge.sources.iter().try_for_each(|source| self.verify(&name(source.entries)))?;
                 return Err(error);
             }
@@ -130,8 +132,8 @@ impl SegmentStore {
         Ok(())
     }
 
-    /// Returns the kind of `device` from its first retirement row in the files that reach beyond the log index `entry`.
-    /// Files that cannot be read are skipped.
+    /// Returns the kind that `device` had when it was retired, from the oldest file that records such a retirement and
+    /// ends after the log index `entry`. Files that cannot be read are skipped.
     fn retired_kind(&self, device: &str, entry: u64) -> Option<String> {
         let mut later = self.segments.iter().filter(|segment| segment.entries.1 > entry);
         later.find_map(|segment| segment.retirements()?.get(device).cloned())

@@ -1,5 +1,5 @@
-//! Identifies a caller by a session of the node's web page, by a token, or by a client certificate. Whether that caller
-//! is still admitted is decided by the policy, not here.
+//! Identifies a caller by a session of the node's web page, by a token, or by a client certificate. Whether that
+//! credential is still accepted is decided by the cluster's access policy, not here.
 
 use std::net::IpAddr;
 
@@ -117,7 +117,7 @@ pub(crate) fn personal_session(identity: &Identity, login_us: i64) -> Session {
     Session { is_personal: true, ..session_of(&Identity { login_us, ..identity.clone() }, true) }
 }
 
-/// The status for a caller that the policy does not admit.
+/// Returns the gRPC status for a caller whose certificate, token or session is refused, for example as expired.
 pub(crate) fn refused(identity: &Identity, refusal: Refusal) -> Status {
     let message = |credential: &str| format!("the {credential} of {} {refusal}", identity.subject);
     match identity.proof() {

@@ -112,7 +112,7 @@ mod tests {
     fn a_caller_may_set_the_criticality_of_its_call_up_to_high() {
         let of = |value| context(&request("kvarter-criticality", value), DEADLINE_DEFAULT).criticality;
         assert_eq!(["low", "high"].map(of), [Some(Criticality::Low), Some(Criticality::High)]);
-        // Higher criticalities are reserved for operators and devices, whatever callers claim.
+        // A caller cannot claim `vital`, which is reserved for operators and devices. Unknown texts are ignored too.
         assert_eq!(["vital", "LOW", ""].map(of), [None; 3]);
     }
 }

@@ -93,13 +93,13 @@ impl Caller {
         Rights::or_unrestricted(self.context.rights.as_ref())
     }
 
-    /// Returns the access policy. The policy's own methods check what this caller may see and change in it.
+    /// Returns the access policy (credentials and roles). Its own methods check what this caller may see and change.
     pub(crate) fn access(&self) -> &Access {
         &self.node.access
     }
 
-    /// Returns the call's audit state, to record what the boundary cannot see: outcomes for single twins, and a
-    /// stream's end.
+    /// Returns the call's audit state, so that a handler can record what the authenticating middleware cannot see: the
+    /// outcomes for single twins, and the end of a stream.
     pub(crate) fn audit(&self) -> &Arc<AuditedCall> {
         &self.call
     }
@@ -130,8 +130,8 @@ impl Caller {
         caller
     }
 
-    /// Returns this caller with its rights replaced by the right to read `scope`. That can be more than its roles
-    /// allow, so the handler must filter what it returns, as the one for open data does.
+    /// Returns this caller with its rights replaced by the right to read `scope`. That can be more than the caller's
+    /// roles allow, so a handler that uses this must filter its response itself.
     pub(super) fn as_reader_of(&self, scope: Scope) -> Self {
         let binding = Binding { role: "reader".to_owned(), scope: Some(scope), ..Binding::default() };
         let mut caller = self.clone();
@@ -286,8 +286,8 @@ impl Caller {
         if self.node.lifetime.drain.is_cancelled() { Err(status::draining()) } else { Ok(()) }
     }
 
-    /// Streams the messages of `serve`, as [`Lifetime::response_stream`] does. The stream ends early when the node
-    /// drains, or when [`Self::rights_ended`] returns.
+    /// Returns a response stream of the messages that `serve` sends, with a buffer of `messages_max`. The stream ends
+    /// with the status that `serve` returns, or early if the node drains or the caller's rights end or change.
     pub(crate) fn stream<T, S>(
         &self,
         messages_max: usize,
@@ -311,8 +311,8 @@ impl Caller {
         })
     }
 
-    /// Returns when the caller is no longer admitted, or its rights have changed since the call began. The client then
-    /// reopens its stream, and all checks run again.
+    /// Waits until the caller's credential is no longer accepted, or its rights differ from those at the start of the
+    /// call. The returned status ends the stream. When the client reopens it, all checks run again.
     pub(crate) async fn rights_ended(&self) -> Status {
         let check = |policy: &kvarter_access::Policy, now_us| match policy.admit(&self.identity, now_us) {
             Err(refusal) => Some(refused(&self.identity, refusal)),

@@ -130,7 +130,8 @@ pub(crate) async fn serve(
             Err(_) => return Some(status::invalid("open", "no request arrived within 10 s")),
         },
     };
-    // Higher criticalities are reserved for operators and devices, whatever clients claim.
+    // The criticality decides which requests an overloaded shard refuses first. The shard caps what a client claims for
+    // its readings at `High`, since the level above is reserved for operators' commands and the devices' answers.
     let criticality = Criticality::from_message(open.criticality() as u32);
     let hand_back = open.hand_back();
     let is_resumed = !open.stream.is_empty();

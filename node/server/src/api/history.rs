@@ -1,5 +1,6 @@
-//! HistoryService: reads the history of many devices. `selection` lists the devices of a request, `devices` reads them
-//! in time slices, and `groups` aggregates them. `policy` manages which devices keep summaries.
+//! HistoryService: reads the history of many devices. The module `selection` lists the devices of a request, `devices`
+//! reads them in time slices, and `groups` aggregates them. `policy` manages for which devices hourly and daily
+//! summaries are kept after their readings expire.
 
 mod devices;
 mod groups;

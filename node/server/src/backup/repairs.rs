@@ -52,7 +52,7 @@ fn decode(line: &str) -> Option<RepeatRepair> {
 /// to the latest backup. `version` is that cluster's version. Returns messages for the restore plan.
 pub(super) fn carry_over(manifests: &[Manifest], town: &str, version: u32, documents: &mut Documents) -> Vec<String> {
     documents.remove(PENDING_REPAIRS);
-    // Skip backups without a device count: they failed to list the devices, and so do not know the repairs either.
+    // Skip backups without a device count: they failed to list the devices, and so do not know which are under repair.
     let knows_repairs = |it: &&Manifest| it.town() == town && !it.holds_orders && it.devices.is_some();
     let Some(latest) = manifests.iter().rfind(knows_repairs) else { return Vec::new() };
     let names: Vec<String> = latest.repairs.iter().filter_map(|line| Some(decode(line)?.name)).collect();

@@ -26,7 +26,8 @@ use crate::wording::Wording;
 const ANSWER_BYTES_ENOUGH: usize = 4 << 20;
 
 pub(super) enum LookupOutcome {
-    /// The histories of as many of the first series as fit, each with the gaps in which rows of it may be missing.
+    /// The histories of the requested series, in order, as many as fit into one answer. Each comes with the gaps in the
+    /// stored history in which its rows may be missing.
     Found(Vec<(TwinHistory, Vec<Gap>)>),
     /// The time span includes a retired twin with this name, whose history the caller may not read.
     Forbidden(String),
@@ -48,7 +49,7 @@ pub(super) struct Lookup<'a> {
     undone_imports: UndoneImports,
 }
 
-/// What is known about one series.
+/// One queried series (an attribute of a device), with its kind and its attribute's definition, if they are known.
 pub(super) struct Subject<'a> {
     series: Series<'a>,
     /// The kind that has the attribute.
@@ -110,8 +111,8 @@ impl<'a> Lookup<'a> {
         Ok(self.answers(&subjects, found))
     }
 
-    /// Returns the rows that twins which have moved have under one of their names. A move is recorded as a retirement
-    /// of the old name, and those rows are left out. So are the rows of other twins that had the name.
+    /// Returns the raw rows that each moved twin has under one of its names. It leaves out the rows that record the
+    /// move itself (stored as a retirement of the old name), and the rows of unrelated twins that had the name earlier.
     fn excerpts(&self) -> Result<LookupOutcome, SearchError> {
         let wanted = &self.query.many;
         let subjects: Vec<_> = wanted.iter().map(|series| Subject::of(series, &self.catalog)).collect();
@@ -165,9 +166,9 @@ impl<'a> Lookup<'a> {
         self.catalog.kind(&self.replica.registration(device)?.0).map(AsRef::as_ref)
     }
 
-    /// Returns, for each series, the kinds of the twins with the same name that were retired during or after the
-    /// queried span. Finding them requires reading files, so a series is skipped if those kinds cannot affect its
-    /// answer or the caller's access to it.
+    /// Returns, for each series, the kinds of the retired twins that had the same device name. Only twins retired
+    /// during or after the queried span count. This reads files, so it skips a series if those kinds can affect neither
+    /// the answer nor the caller's access.
     fn retired_kinds(&self, registered: &[Option<&Kind>]) -> Result<Vec<Vec<String>>, SearchError> {
         let personal: Vec<&str> = self
             .catalog
@@ -288,7 +289,7 @@ impl<'a> Lookup<'a> {
 }
 
 impl<'a> Subject<'a> {
-    /// Returns the subject for a series of a registered device, under its current or a former name.
+    /// Looks up the kind and the attribute for a series of a registered device, under its current or a former name.
     pub(super) fn of(wanted: &'a WantedSeries, catalog: &'a Catalog) -> Self {
         let series = Series { device: &wanted.device, attribute: &wanted.attribute };
         let kind: Option<&Kind> = catalog.kind(&wanted.kind).map(AsRef::as_ref);

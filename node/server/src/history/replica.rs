@@ -1,4 +1,4 @@
-//! The history of one shard on this node, shared by its recorder, its repair and queries.
+//! The history of one shard on this node. It is shared by queries, and by the tasks that record, merge and repair it.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -18,7 +18,7 @@ pub(super) struct Replica {
     /// A lock that is held while files in the directory are changed, so that `contents` need not be locked during I/O.
     directory: Mutex<()>,
     pub(super) progress: watch::Sender<Progress>,
-    /// Notified when a query is waiting, to end the recorder's pause.
+    /// Notified when a query is waiting, to wake the task that records the log's entries in the history.
     pub(super) query_waits: Notify,
     /// Notified when the files have changed, to end the pause between two repair attempts.
     pub(super) files_changed: Notify,
@@ -32,7 +32,7 @@ pub(super) struct Contents {
     pub(super) draft: Draft,
 }
 
-/// The last entry that was recorded, and when it was committed.
+/// The last log entry that was recorded in the history, and when it was committed.
 #[derive(Clone, Copy)]
 pub(super) struct Progress {
     pub(super) index: u64,
@@ -116,7 +116,8 @@ impl Contents {
         self.drafts().flat_map(|draft| draft.find(series)).collect()
     }
 
-    /// Returns the unwritten rows of each of the sorted `series`. Only readings and retirements are included.
+    /// Returns, for each of the sorted `series`, the rows that are not in a file yet. Only readings, and rows that
+    /// record a device's retirement, are included.
     pub(super) fn recent_of_many(&self, series: &[Series<'_>]) -> Vec<Vec<Row>> {
         let mut rows = vec![Vec::new(); series.len()];
         self.drafts().for_each(|draft| draft.find_many(series, &mut rows));

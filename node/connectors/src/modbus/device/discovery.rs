@@ -16,8 +16,8 @@ use crate::modbus::register::Block;
 use crate::modbus::sunspec::SearchResult;
 
 impl PolledDevice {
-    /// Returns the block that a running discovery reads next. A dead unit is probed alternately with its known blocks
-    /// and with the SunSpec base addresses.
+    /// Returns the block of registers that a running SunSpec discovery reads next. For an unresponsive unit with a
+    /// known model, it returns `None` every second time, so that the caller probes the known blocks in between.
     pub(super) fn discovery_block(&self) -> Option<Block> {
         if self.is_dead() && self.model.is_some() && self.silences.is_multiple_of(2) {
             return None;
@@ -25,8 +25,8 @@ impl PolledDevice {
         self.search.as_ref().filter(|search| search.is_running())?.discovery.next()
     }
 
-    /// Starts the discovery again, because new firmware, a changed setting or a replaced device may have moved the
-    /// models.
+    /// Restarts the discovery of the SunSpec models, because new firmware, a changed setting or a replaced device may
+    /// have moved them to other registers.
     pub(super) fn restart_discovery(&mut self) {
         if let Some(search) = &mut self.search {
             search.restart();

@@ -67,8 +67,8 @@ impl AddressBase {
         let step = if written.len() < 6 { FIVE_DIGITS } else { SIX_DIGITS };
         match TABLES.iter().find(|(.., digit)| *digit == number / step) {
             Some((found, ..)) if *found == table => Ok(Some((number % step).into())),
-            // A short number more likely lacks its table digit than refers to a coil, so give this hint only for long
-            // numbers.
+            // Suggest another register table only for numbers with at least five digits. A shorter number looks like a
+            // coil, but more likely just lacks its leading table digit, such as the 4 of 40001.
             Some((_, key, _)) if written.len() >= 5 => {
                 Err(format!("with `address_base: {self}`, {written} is in another table: write `{key}: {written}`"))
             }
@@ -103,14 +103,15 @@ impl AddressBase {
         Self { counts_from_one: !self.counts_from_one, ..self }
     }
 
-    /// Returns the register that the same written number would mean with the [`Self::other`] base.
+    /// Returns the adjacent register that the vendor's number would mean if registers were counted from 0 instead of 1,
+    /// or the reverse.
     pub(super) fn neighbour(self, register: Register) -> Option<Register> {
         let address = register.address.checked_add_signed(if self.counts_from_one { 1 } else { -1 })?;
         Some(Register { address, ..register })
     }
 
-    /// Returns whether the number of `register` seems to start with a table digit, although this base treats it as a
-    /// plain address.
+    /// Returns whether the address of `register` looks like a number with a leading table digit, such as holding
+    /// register 40001, although this numbering has no such digit.
     pub(super) fn ignores_table_digit(self, register: Register) -> bool {
         let (_, digit) = key_and_digit(register.table);
         !self.has_table_digit && digit > 0 && u32::from(register.address) / FIVE_DIGITS == digit

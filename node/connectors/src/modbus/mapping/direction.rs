@@ -9,7 +9,7 @@ use super::register_map::Content;
 use super::slot::Slot;
 use crate::modbus::register::Registers;
 
-/// The contents of a register that holds the sign of a value.
+/// The codes by which a separate direction register gives the sign of a value, such as charging or discharging.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct DirectionCodes {
     positive: u64,
@@ -99,8 +99,8 @@ pub(super) fn sort_signed_writes(contents: &mut [Content], targets: &[Target], r
     }
 }
 
-/// Refuses the write targets of an attribute if they would lose the sign, since a battery would then discharge when it
-/// should charge.
+/// Checks that the unsigned registers to which an attribute is written preserve its sign. Otherwise a battery could
+/// discharge when it should charge.
 pub(super) fn check_parts(parts: &[SignedPart], has_direction: bool) -> Result<(), String> {
     if parts.contains(&SignedPart::Magnitude) && !has_direction {
         return Err("down: `part: magnitude` needs another target with `direction`".to_owned());

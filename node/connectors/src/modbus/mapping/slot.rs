@@ -90,7 +90,7 @@ impl WordOrder {
     }
 }
 
-/// The file-wide settings that apply to all slots.
+/// The settings of a mapping file that apply to all its registers.
 #[derive(Clone, Copy)]
 pub(super) struct Defaults {
     pub(super) base: AddressBase,
@@ -253,7 +253,8 @@ impl Slot {
         }
     }
 
-    /// Encodes `number` as the nearest content. Returns `None` if it does not fit.
+    /// Encodes `number` as raw register bits, rounded to the nearest value of this type. Returns `None` if it does not
+    /// fit.
     #[expect(clippy::cast_possible_truncation, reason = "the casts saturate, and their results are checked")]
     pub(super) fn encode(self, number: f64) -> Option<u64> {
         match self.r#type {
@@ -269,8 +270,8 @@ impl Slot {
         self.integers().contains(&integer).then_some(content)
     }
 
-    /// Parses a content from a mapping file, written as a number or as a bit pattern. An `i16` therefore accepts both
-    /// -1 and 0xFFFF.
+    /// Parses a raw register value from a mapping file, written as a number or as a bit pattern. An `i16` therefore
+    /// accepts both -1 and 0xFFFF.
     pub(super) fn literal(self, written: &str) -> Result<u64, String> {
         let as_bits = |bits: i128| u64::try_from(bits).ok().filter(|bits| *bits <= self.content_max());
         let content = match hexadecimal(written) {

@@ -24,8 +24,8 @@ pub(in crate::modbus) type Replies = BTreeMap<Block, Result<Vec<u16>, LineError>
 
 #[derive(Debug, Default)]
 pub(in crate::modbus) struct Survey {
-    /// For each rule: its attribute, register, raw content and value, and the values with the other word order and with
-    /// the other address base.
+    /// One table row for each value that the mapping reads: attribute, register, raw content, decoded value, the value
+    /// if the words were swapped, and the value if the register number were off by one.
     pub(in crate::modbus) readings: Vec<[String; 6]>,
     /// For each written register: its purpose, name and raw content, and what is written to it to take remote control
     /// and to return to local control.
@@ -39,7 +39,7 @@ struct Surveyor<'a> {
     survey: Survey,
 }
 
-/// The result of applying one rule to a reply.
+/// The result of decoding one value from a Modbus reply, as the mapping describes it.
 struct RuleOutcome {
     shown: String,
     /// Whether the result is evidence for this encoding: it has a value, and the registers are not all zero, which
@@ -50,8 +50,8 @@ struct RuleOutcome {
 }
 
 impl RegisterMap {
-    /// Returns the blocks that a survey reads: those of a normal poll, each value on its own, and each value at its
-    /// address under the other address base.
+    /// Returns the blocks of registers to read when diagnosing a mapping: those of a normal poll, each value on its
+    /// own, and each value one register off, in case the vendor counts from 1 instead of 0 or the reverse.
     pub(in crate::modbus) fn survey_blocks(&self) -> Vec<Block> {
         let rules = self.attributes.values().flat_map(|binding| &binding.rules);
         let neighbours = rules.filter_map(|rule| self.neighbour(rule.slot));
@@ -262,7 +262,8 @@ fn passed_bound(value: &Json, attribute: &Attribute) -> Option<String> {
     below.or_else(|| attribute.maximum.filter(|maximum| number > *maximum).map(|maximum| format!("above {maximum}")))
 }
 
-/// Describes what is written to a target: its lookup table, or an example of its scaling.
+/// Describes what is written to the register of a desired value: its lookup table, a fixed number, or an example of its
+/// scaling.
 fn held(target: &Target, attribute: Option<&Attribute>) -> String {
     let unit = attribute.map_or("", |attribute| unit_symbol(&attribute.unit));
     let row = |content: u64, value: &Json| format!("{} for {}", target.slot.decode(content), with_unit(value, unit));

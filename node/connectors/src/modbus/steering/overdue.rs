@@ -1,7 +1,7 @@
 //! Returns a plant to local control (a release), or feeds its watchdog, when the poll that should precede the write
 //! fails or takes too long. Pure.
 //!
-//! Such an *overdue round* knows only the registers from which writes are computed, so it never writes a new value.
+//! These *overdue* writes read only the few registers that are needed to compute them. They never set a new value.
 
 use std::time::Duration;
 
@@ -26,7 +26,7 @@ const BACKOFF: Backoff = Backoff { first: Duration::from_millis(100), max: Durat
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(in crate::modbus) struct Overdue {
     pub(in crate::modbus) at: Instant,
-    /// How long a request in progress may keep the line after `at`.
+    /// How long after `at` a request that is already in progress may still occupy the Modbus connection.
     pub(in crate::modbus) grace: Duration,
     /// Number of consecutive attempts at this overdue write that failed.
     pub(in crate::modbus) failures: u32,
@@ -61,8 +61,8 @@ impl Steering {
         let is_held = self.setpoints.iter().any(|setpoint| setpoint.held_value().is_some());
         let feed = match (self.timer, self.fed_at) {
             (Some(timer), Some(fed_at)) if is_held => {
-                // Of the time left before the timer expires, a sixth is for waiting, a third each for two unanswered
-                // requests, and the last sixth for the write.
+                // Divide the time between the regular refresh of the plant's watchdog timer and its expiry: a sixth to
+                // wait for the poll, a third each for two requests that may go unanswered, and a sixth for the write.
                 let spare = timer.timeout - timer.interval;
                 Some(overdue(fed_at + timer.interval + spare / 6, spare / 3))
             }
@@ -98,8 +98,8 @@ impl Steering {
         job
     }
 
-    /// Returns the writes that feed the plant's timer without a poll. If the desired value has changed meanwhile, the
-    /// old value is kept alive for one more timeout, in case the poll is only slow.
+    /// Returns the writes that refresh the plant's watchdog or revert timer without a poll. If the desired value has
+    /// changed meanwhile, the old value is kept alive for one more timeout, in case the poll is only slow.
     fn overdue_feed(&mut self, view: View<'_>) -> Option<Job> {
         let timer = self.timer?;
         let is_outdated = self.outdated_at.is_some_and(|at| view.now >= at + timer.timeout);

@@ -123,8 +123,8 @@ pub(super) fn registration(
     }
 }
 
-/// Checks that the caller may write the schedule's record. Several roles may edit records, but the error suggests only
-/// `operator`, which may also control the devices.
+/// Checks that the caller may write the schedule's record. The error suggests the role `operator`: other roles may edit
+/// records too, but a schedule also needs the right to control its devices.
 pub(super) fn check_may_write(caller: &Caller, registration: &message::DeviceRegistration) -> Result<(), Status> {
     match caller.check_may_register(registration) {
         Err(failure) if failure.is_denial => Err(status::forbidden(format!(
@@ -149,7 +149,7 @@ pub(crate) async fn write(
     register(caller, registration, create_only).await
 }
 
-/// Registers one record, and returns whether that has changed it.
+/// Creates or updates one record in its shard, and returns whether anything changed.
 pub(crate) async fn register(
     caller: &Caller,
     registration: message::DeviceRegistration,

@@ -21,7 +21,7 @@ use crate::api::status;
 use crate::api::twins::{batch, history};
 
 const PERIODS_MAX: usize = 400;
-/// Approximate limit on services × periods for the histories that are read in one pass.
+/// Approximate limit on the size of one history query for savings: the number of services times the number of periods.
 const PASS_PERIODS: usize = 10_000;
 
 /// Returns the savings (gains) of the requested services. The list may be cut short: no services are added after the
@@ -81,8 +81,9 @@ async fn read_together(caller: &Caller, request: &ListGainsRequest, all: &mut [C
     Ok(())
 }
 
-/// For the requested services that have no twin now, finds out in one query which had none during the requested periods
-/// either. That is most of them, because a report asks for every kind of service in every district.
+/// Sets `is_gone` for the requested services that have no twin now and had none during the requested periods, using one
+/// query for all. Most requested services do not exist, because a report asks for every kind of service in every
+/// district.
 async fn find_retired_together(
     caller: &Caller,
     request: &ListGainsRequest,
@@ -106,8 +107,8 @@ async fn find_retired_together(
     Ok(())
 }
 
-/// Builds a history request that tests whether a retired service existed. The response has its `attribute` set only if
-/// a twin that counted savings was retired after the first period began.
+/// Builds a history request that tests whether a service existed and was retired. The response's `attribute` is set
+/// only if a twin with savings counters was retired after the first requested period began.
 fn retirement_probe(request: &ListGainsRequest) -> GetTwinHistoryRequest {
     let begin = request.border_times[0];
     GetTwinHistoryRequest {
@@ -144,7 +145,7 @@ struct Counters<'a> {
     twin: &'a Twin,
     /// The histories that were read together with those of other services, by metric.
     read: BTreeMap<&'static str, TwinHistory>,
-    /// Whether it is already known that no twin had this name during the periods.
+    /// Whether the service is already known not to have existed during the requested periods.
     is_gone: bool,
 }
 
@@ -196,8 +197,8 @@ impl Counters<'_> {
         Ok(gains)
     }
 
-    /// Whether a service with this name counted savings, and was retired after the first period began. Only then does
-    /// history still know its savings attribute. Returns false unless the caller has a role for the whole city.
+    /// Whether a service with this name had savings counters, and was retired after the first requested period began.
+    /// Always returns false for a caller without a role for the whole city.
     async fn was_retired(&self) -> Result<bool, Status> {
         let request = GetTwinHistoryRequest { name: self.name.to_owned(), ..retirement_probe(self.request) };
         match history::get(self.caller, request).await {
@@ -239,7 +240,7 @@ impl Counters<'_> {
         }
     }
 
-    /// Searches only the periods that began after the twin was registered.
+    /// Reads the history of `metric` for only those periods that began after the service's current twin was registered.
     async fn search_own_periods(&self, metric: &str) -> Result<TwinHistory, Status> {
         let registered_us = self.twin.register_time.map(microseconds);
         let mut border_times = self.request.border_times.clone();

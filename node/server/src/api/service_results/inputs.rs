@@ -22,8 +22,8 @@ use crate::api::{name, status};
 const TWINS_MAX: usize = 50_000;
 /// Once this many twins have been read, no further district is added to the response.
 const ENOUGH_TWINS: usize = 10_000;
-/// Maximum number of services that are checked together, which is more than there are built-in services. A call can
-/// stop early only between two such groups.
+/// Maximum number of services whose inputs are checked as one group. All built-in services of a district fit into one.
+/// A call that runs out of time can stop only between two groups.
 const RUN_LENGTH: usize = 32;
 
 struct Instance {

@@ -129,8 +129,8 @@ fn refusal(error: &TrialPlanError) -> Status {
     status::invalid(field, error.to_string())
 }
 
-/// Answers a request to start `plan` while the trial `active` has not ended. The same plan returns that trial, and a
-/// different one is refused.
+/// Answers a request to start a trial while the trial `active` is still running. If `plan` matches the running trial's
+/// plan, the request is a repeat and gets that trial. Otherwise it is refused.
 fn repeated(active: &TrialRecord, plan: &TrialPlan, caller: &Caller) -> Result<StartTrialResponse, Status> {
     let TrialRecord { name, trial } = active;
     if trial.plan.counters != plan.counters
@@ -157,7 +157,8 @@ fn is_automatic(service: &Twin) -> bool {
     mode.and_then(|mode| mode.value.as_ref()?.text()) == Some(Mode::Automatic.name())
 }
 
-/// Returns the trial's baseline: the previous control method that the service reports it is compared with.
+/// Returns the trial's baseline, as reported by the service's twin: the town's previous control method, against which
+/// the trial compares the service.
 fn baseline(twin: &Twin, service: &str) -> Result<String, Status> {
     twin.value(BASELINE).and_then(Value::text).map(str::to_owned).ok_or_else(|| {
         status::limit(format!(

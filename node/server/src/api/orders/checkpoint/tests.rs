@@ -1,4 +1,4 @@
-//! Tests of an order's state transitions.
+//! Tests the state transitions of an order, which sends one command to many devices.
 
 use kvarter_access::ORDER_KIND;
 use kvarter_actors::Catalog;
@@ -20,7 +20,7 @@ fn devices(count: u32) -> Vec<Queued> {
     (0..count).map(|device| Queued { shard: 1, device }).collect()
 }
 
-/// Returns an order with waves of two devices, which tolerates one failed command.
+/// Returns an order (a bulk command) that is sent to two devices at a time, and tolerates one failed command.
 fn order(listed: Vec<Queued>) -> Checkpoint {
     let plan = Some(OrderPlan { wave_size: 2, failures_max: 1, ..OrderPlan::default() });
     let name = DeviceName::new("city", "order-1").unwrap();
