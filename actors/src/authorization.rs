@@ -1,7 +1,7 @@
-//! Checks the rights of a request against the twins that it names, on the node that answers it. Pure.
+//! Checks a caller's permissions for the twins in a request, on the node that answers the request. Pure.
 //!
-//! A twin that the caller may not read fails like one that does not exist. Requests about many twins are not refused
-//! here: lists leave foreign twins out, and registrations, attachments and readings are rejected one by one.
+//! A twin that the caller may not read is treated as if it did not exist. Requests about many twins are not refused as
+//! a whole: listings omit the unreadable twins, and registrations, attachments and readings are rejected one by one.
 
 mod imports;
 mod moves;
@@ -97,8 +97,8 @@ impl<'a> Authorization<'a> {
         Ok(twin)
     }
 
-    /// Checks that the caller may take a device out of service, put it back or exempt it. These changes do not expire
-    /// and affect what others have set, so a vendor's permission to steer is not enough.
+    /// Checks that the caller may take a device out of service, put it back, or exempt it from a service's control.
+    /// These changes do not expire and affect what others have set, so the role `vendor` is not enough.
     pub(crate) fn check_availability(self, name: &str) -> Result<(), Failure> {
         let twin = self.twin(name, Permission::Steer)?;
         if self.rights.hold_max(twin.access_target()).is_some() {
@@ -128,12 +128,14 @@ impl<'a> Authorization<'a> {
         check_personal(self.rights, kind, names, twin.access_target())
     }
 
-    /// Checks new twins, and changes of the descriptions or the properties of existing ones. The names must differ.
+    /// Checks for each of `devices` whether the caller may register it, or update it if it exists. No name may occur
+    /// twice in `devices`.
     pub(crate) fn check_registrations(self, devices: &[message::DeviceRegistration]) -> Vec<Result<(), Failure>> {
         if self.rights.is_unrestricted {
             return devices.iter().map(|device| self.check_is_not_forwarded(&device.name)).collect();
         }
-        // A retired twin with this name is checked too, because its gateway would attach the new twin of the same name.
+        // The caller also needs permission for a retired twin of the same name, because that twin's gateway would start
+        // to serve the new twin.
         let retired = LazyCell::new(|| self.state.retired());
         let check = |device: &message::DeviceRegistration| {
             self.check_is_not_forwarded(&device.name)?;
@@ -204,8 +206,8 @@ impl<'a> Authorization<'a> {
         }
     }
 
-    /// Checks a service's step, which is allowed or refused as a whole. Devices that do not exist are skipped here; the
-    /// step itself reports them.
+    /// Checks the permissions for all changes that a service commits together (a step). They are allowed or refused as
+    /// a whole. Devices that do not exist are skipped here, and reported when the step is executed.
     fn check_step(self, step: &message::StepService) -> Result<(), Failure> {
         self.check_service(&step.name, &step.kind)?;
         for record in &step.records {
@@ -248,7 +250,8 @@ pub fn check_may_register(rights: &Rights, kind: &Kind, device: &message::Device
 /// The permission that `patch` needs to set or clear `attribute`.
 pub(crate) fn permission_to_patch(kind: &Kind, patch: &message::PatchDesired, attribute: &str) -> Permission {
     let is_default = Priority::from_message(patch.priority) == Some(Priority::Default);
-    // A property that is also writable is stored as the desired value of the default priority.
+    // A property (a configured value, such as a tank's capacity) may also be controllable. Then only a patch at the
+    // default priority counts as changing the property.
     let is_property = kind.attribute_named(attribute).is_some_and(|it| it.property && (!it.writable || is_default));
     match kind.class {
         Class::Service => Permission::Configure,
@@ -258,8 +261,8 @@ pub(crate) fn permission_to_patch(kind: &Kind, patch: &message::PatchDesired, at
     }
 }
 
-/// Changing a personal attribute needs the permission to read it, because the response reveals the attribute's other
-/// values.
+/// Checks that a caller who changes attributes with personal data may also read them, because the response reveals
+/// their other values.
 fn check_personal<'n>(
     rights: &Rights,
     kind: &Kind,
@@ -272,8 +275,9 @@ fn check_personal<'n>(
     Ok(())
 }
 
-/// Creating or rewriting an alarm needs the permission for all alarms. Otherwise a caller could choose the labels that
-/// define the alarm's scope, or write a cleared alarm that suppresses the alarm of any other twin.
+/// Checks that the caller may edit all alarms, which is needed to create or rewrite one. A caller with narrower rights
+/// could otherwise choose the labels that decide who has access to the alarm, or write a cleared alarm that suppresses
+/// the alarm of any other twin.
 fn require_all_alarms(rights: &Rights) -> Result<(), Failure> {
     if rights.allows_for_kind(Permission::EditRecords, Alarm::NAME) {
         return Ok(());

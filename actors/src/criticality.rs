@@ -15,8 +15,8 @@ pub enum Criticality {
     Normal,
     /// Commands and desired values of services and integrators, and opening of streams.
     High,
-    /// Emergency and operator commands, the devices' answers to them, and lease renewals of the parts of `kvarter
-    /// edge`. Callers cannot request this level.
+    /// Emergency and operator commands, the devices' answers to them, and the lease renewals of programs that run
+    /// beside the nodes, such as connectors. Callers cannot request this level.
     Vital,
 }
 
@@ -41,8 +41,8 @@ impl Criticality {
         }
     }
 
-    /// The criticality of `request`: that of its type, or a lower one set by its caller. For the readings of a stream
-    /// its client may set any up to `High`, since only the client knows its devices.
+    /// Returns the criticality of `request`. Each request type has a default, which the caller may lower. For submitted
+    /// readings, the caller may also raise it up to `High`, since only the caller knows how important its devices are.
     pub(crate) fn of(request: &message::ShardRequest) -> Self {
         let asked = Self::from_message(request.criticality);
         match (&request.request, asked) {

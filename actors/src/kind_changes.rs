@@ -1,7 +1,8 @@
-//! A list of the latest changes of kinds, from which a restore reconstructs the kinds at a time between two backups.
+//! A list of the latest changes to the definitions of device kinds. A restore uses it to reconstruct the definitions at
+//! a time between two backups.
 //!
-//! The list is a document of the meta group, and is written together with each changed kind. Earlier releases and the
-//! merge of built-in kinds do not write it.
+//! The list is stored in the meta group (the cluster's own Raft group), together with each changed kind. It lacks the
+//! changes that earlier releases made, and the automatic updates of built-in kinds.
 
 use std::collections::BTreeMap;
 
@@ -9,8 +10,8 @@ use bytes::Bytes;
 use prost::Message;
 use xxhash_rust::xxh3::xxh3_64;
 
-/// Maximum size of the list; the oldest changes are dropped first. A restore reports the kinds whose changes are
-/// missing.
+/// Maximum size of the list of changes to device kinds; the oldest changes are dropped first. A restore reports the
+/// kinds whose changes are missing.
 const KEPT_BYTES: usize = 128 << 10;
 
 #[derive(Clone, PartialEq, Message)]
@@ -43,7 +44,8 @@ impl KindChanges {
         decoded.inspect_err(|error| tracing::warn!(%error, "the list of changed kinds is damaged")).unwrap_or_default()
     }
 
-    /// Returns the document writes that store `kind` under `key` and add the change to the list.
+    /// Returns the key-value writes that store the definition `kind` under `key`. If the definition differs from the
+    /// stored one, they also append to the list of changes.
     pub fn put(
         documents: &BTreeMap<String, Bytes>,
         key: &str,

@@ -8,8 +8,8 @@ pub const RESTORE_WAITS: &str = "restore/waits";
 /// Key of the document that exists while nothing may be sent to devices, because no operator has confirmed the restore
 /// yet.
 pub const ORDERS_HELD: &str = "restore/holds-orders";
-/// Key of the document that lists the devices that a restored cluster has yet to take out of service again. While it
-/// exists, nothing is sent to any device.
+/// Key of the cluster-wide document that lists the devices that were under repair, and that a restored cluster has yet
+/// to mark as out of service again. While the document exists, nothing is sent to any device.
 pub const PENDING_REPAIRS: &str = "restore/repairs";
 /// Key of the document that exists if the latest backup is incomplete, and lists what is missing.
 pub const BACKUP_LACKS: &str = "backup/lacks";
@@ -18,13 +18,13 @@ pub const BACKUP_FAILED: &str = "backup/failed";
 
 const PENDING_MOVES_PREFIX: &str = "restore/moves/";
 
-/// The key of a document that exists while devices that moved to this restored shard may still have their old twins.
-/// Nothing is sent to any device during that time.
+/// Returns the key of a cluster-wide marker that is set after a restore. The marker exists while devices that moved to
+/// `shard` may still have a second twin under their old name. Nothing is sent to any device during that time.
 pub fn pending_moves(shard: ShardId) -> String {
     format!("{PENDING_MOVES_PREFIX}{}", shard.0)
 }
 
-/// Whether any shard has [`pending_moves`].
+/// Whether, after a restore, any moved device may still have a second twin under its old name.
 pub fn has_pending_moves(meta: &MetaView) -> bool {
     meta.documents.keys().any(|key| key.starts_with(PENDING_MOVES_PREFIX))
 }

@@ -1,4 +1,5 @@
-//! The replicated state of a shard, in pages. It is the same on every replica after the same facts.
+//! The replicated state of a shard, divided into copy-on-write pages. It is the same on every replica after the same
+//! log entries.
 //!
 //! This module has the tables and the reads; [`crate::apply`] changes them. Readers keep a clone, which never changes.
 
@@ -58,7 +59,7 @@ pub struct ShardState {
     pub(crate) moves: PageTable<moves::MovesPage>,
     /// Index of the twins by name. Derived from `twins`.
     pub(crate) names: names::NameIndex,
-    /// Index of the twins by district and kind ([`names::group`]). Derived from `twins`.
+    /// Index of the twins by district and kind. It is built from `twins`.
     pub(crate) groups: names::NameIndex,
     /// The page number of each service, by name. Derived from `services`.
     pub(crate) service_pages: Arc<BTreeMap<Arc<str>, u32>>,
@@ -69,7 +70,7 @@ pub struct ShardState {
 }
 
 impl ShardState {
-    /// Number of leaderships so far.
+    /// Returns the shard's epoch, which counts how often a leader has taken over.
     pub fn epoch(&self) -> Epoch {
         Epoch(self.header().map_or(0, |header| header.epoch))
     }
@@ -88,7 +89,8 @@ impl ShardState {
         self.header().into_iter().flat_map(Header::districts)
     }
 
-    /// The latest time at which any of the expired streams was issued, in microseconds since 1970.
+    /// Returns when the newest expired gateway stream got its id, in microseconds since 1970. An unknown stream whose
+    /// id is at least that old counts as expired too.
     pub fn streams_expired_us(&self) -> i64 {
         self.header().map_or(0, |header| header.streams_expired_us)
     }
@@ -171,8 +173,8 @@ impl ShardState {
         present.map(|(page, slot, twin)| TwinRef { state: self, number: device_at(page, slot), twin })
     }
 
-    /// The twins, retired or not, on the pages that entries after `index` have changed, or all twins if `index` is
-    /// `None`. Readings do not change these pages.
+    /// Returns all twins, retired or not, on the storage pages that were changed after the log entry `index`. With
+    /// `None`, returns every twin. Readings are stored elsewhere, so they do not count as changes.
     pub(crate) fn twins_changed_after(
         &self,
         index: Option<LogIndex>,
@@ -198,13 +200,15 @@ impl ShardState {
         twins.filter(move |twin| twin.kind() == kind && kvarter_conventions::district_of_short(twin.name()) == district)
     }
 
-    /// The records of a kind, in all districts.
+    /// Returns the twins of `kind` in all districts. The kind must be one of records: twins without a device, such as
+    /// alarms.
     pub(crate) fn records_of_kind<'a>(&'a self, kind: &'a str) -> impl Iterator<Item = TwinRef<'a>> {
         let districts = self.header().into_iter().flat_map(Header::districts_with_records);
         districts.flat_map(move |district| self.of_kind_in(kind, district, DeviceNumber(0)))
     }
 
-    /// Connected devices whose actors have work. A new leader starts these actors.
+    /// Returns the connected devices to which something has to be delivered, such as an open command. A new leader
+    /// starts their actors.
     pub fn live_devices(&self) -> impl Iterator<Item = DeviceNumber> {
         let devices = self.devices(DeviceNumber(0));
         devices.filter(|twin| twin.connectivity().0 && twin.has_work()).map(TwinRef::number)
@@ -225,7 +229,7 @@ impl ShardState {
         self.streams().filter(move |(_, stream)| stream.used_us <= horizon_us).map(|(id, _)| id)
     }
 
-    /// The service `{district}/{service}`.
+    /// Returns what the shard stores about the service `name`, which has the form `{district}/{service}`.
     pub fn service(&self, name: &str) -> Option<&ServiceRecord> {
         self.services.page(*self.service_pages.get(name)?)?.service.as_ref()
     }
@@ -241,7 +245,8 @@ impl ShardState {
         self.service_pages.values().filter_map(|number| self.services.page(*number)?.service.as_ref())
     }
 
-    /// When the sweep next has to expire a command or delete a receipt, microseconds since 1970.
+    /// Returns when the next open command expires or the next stored result of a command is deleted, in microseconds
+    /// since 1970.
     pub fn commands_due_us(&self) -> Option<i64> {
         self.commands.iter().filter_map(|(_, page)| page.due_us()).min()
     }
@@ -260,7 +265,8 @@ impl ShardState {
         })
     }
 
-    /// When the sweep next has to end a desired value or a twin, microseconds since 1970.
+    /// Returns the next time at which a desired value expires, a twin is due to be retired, or a retired twin is due to
+    /// be deleted. In microseconds since 1970.
     pub fn twins_due_us(&self) -> Option<i64> {
         self.twins.iter().filter_map(|(_, page)| page.due_us()).min()
     }
@@ -278,7 +284,8 @@ impl ShardState {
         self.twins_due(now).filter(move |(_, twin)| twin.until_us.is_some_and(|until_us| until_us <= now.0))
     }
 
-    /// All twins on the pages where a twin or a desired value has expired.
+    /// Returns every twin that shares a storage page with an expired twin or desired value. The caller must filter out
+    /// those that are not due.
     fn twins_due(&self, now: Timestamp) -> impl Iterator<Item = (DeviceNumber, &twins::Twin)> {
         let pages = self.twins.iter().filter(move |(_, page)| page.due_us().is_some_and(|due_us| due_us <= now.0));
         pages.flat_map(|(number, page)| page.iter().map(move |(slot, twin)| (device_at(number, slot), twin)))
@@ -311,7 +318,7 @@ impl ShardState {
     }
 }
 
-/// The device in a slot of a page of `twins`.
+/// Returns the number of the device whose twin is stored at position `slot` of the storage page `page`.
 fn device_at(page: u32, slot: usize) -> DeviceNumber {
     DeviceNumber(page * twins::PER_PAGE + u32::try_from(slot).expect("a page has 64 slots"))
 }

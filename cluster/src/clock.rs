@@ -1,4 +1,4 @@
-//! The units of time that this crate needs. The wall clock itself is a port: see `ports.rs`.
+//! The units of time that this crate needs. The interface to the wall clock is in `ports.rs`.
 //!
 //! The other crates take these from `kvarter_conventions::time`, which this one must not depend on.
 

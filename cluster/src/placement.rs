@@ -131,7 +131,7 @@ impl Layout {
         self.shards.iter().filter(|(_, shard)| shard.phase == Phase::Settled).map(|(shard, record)| (*shard, record))
     }
 
-    /// Whether the maximum number of shards is moving.
+    /// Whether so many shards are being moved between nodes that no further move may start.
     fn is_busy(&self) -> bool {
         self.shards.values().filter(|shard| shard.phase == Phase::Moving).count() >= plan::MOVES_MAX
     }
@@ -147,7 +147,7 @@ fn set(nodes: &[NodeId]) -> BTreeSet<NodeId> {
 }
 
 impl Goal {
-    /// Returns the goal of having exactly these replicas, all of them as voters.
+    /// Returns the target membership of a Raft group in which exactly these nodes are voters, with no learners.
     pub(crate) fn replicas(replicas: &[NodeId]) -> Self {
         Self { voters: set(replicas), learners: BTreeSet::new() }
     }

@@ -39,7 +39,7 @@ const REPLAY_ENTRY_BYTES: u64 = 2 << 10;
 /// therefore assumed to be no longer needed.
 const RECENT: Duration = Duration::from_secs(60);
 
-/// The state of one replica, shared by the Raft core, readers and the checkpoint.
+/// The state of one replica, shared by the Raft core, readers, and the task that writes checkpoints.
 pub(crate) struct Replica {
     shard: ShardId,
     checkpoints: CheckpointStore,
@@ -88,7 +88,7 @@ impl Position {
     }
 }
 
-/// Opens a replica for some type of state; see [`Replica::open`].
+/// The type of [`Replica::open`] once its state machine has been chosen, so that callers need not be generic.
 pub(crate) type Open = fn(ShardId, CheckpointStore) -> Result<Arc<Replica>, CheckpointError>;
 
 impl Replica {
@@ -131,7 +131,7 @@ impl Replica {
         self.shard
     }
 
-    /// Decodes a state of this replica's type, and applies the payloads committed after it.
+    /// Decodes a snapshot of the state from `pages`, and applies the later log entries in `behind` to it.
     pub(crate) fn restore(
         &self,
         pages: &mut Pages<'_>,
@@ -162,7 +162,7 @@ impl Replica {
         &*self.checkpoints.storage
     }
 
-    /// Ends the readers of the feed, since no more entries will be applied here.
+    /// Stops the subscribers that follow this replica's log, since no more entries will be applied here.
     pub(crate) fn close(&self) {
         self.closed.cancel();
     }
@@ -247,7 +247,8 @@ impl Replica {
         (position, self.content.state().1)
     }
 
-    /// Returns [`Replica::current`] as a snapshot. Call this only from the task that applies entries.
+    /// Returns the current state and its log position as a Raft snapshot. Call this only from the task that applies
+    /// entries, or the two may not match.
     pub(crate) fn current_snapshot(&self) -> Snapshot {
         let (position, state) = self.current();
         position.snapshot(state)
@@ -273,8 +274,9 @@ impl Replica {
         Ok(())
     }
 
-    /// Moves the last checkpoint from the journal into the database. This is separate from writing the checkpoint,
-    /// because Raft holds a view of the state until that ends, and every page that changes meanwhile has to be copied.
+    /// Moves the last checkpoint from the journal, where it was first written, into the database. This is a separate
+    /// step to keep the first write short: during that write, Raft holds a copy-on-write view of the state, so every
+    /// page that changes has to be copied.
     pub(crate) async fn merge_checkpoint(&self) {
         let checkpoints = self.checkpoints.clone();
         let merged = off_threads(self.storage(), move || in_no_hurry(&*checkpoints.storage, || checkpoints.merge()));
@@ -294,8 +296,8 @@ impl Replica {
         LogIndex(self.installed_end.load(Ordering::SeqCst))
     }
 
-    /// Whether this replica has all entries that readers of the feed may still need. It does not while it is empty, nor
-    /// shortly after a snapshot was installed.
+    /// Whether this replica has all log entries that subscribers may still need. That is false while the replica is
+    /// empty, and shortly after it has installed a snapshot.
     pub(crate) fn has_recent_entries(&self) -> bool {
         let is_filled = self.applied.borrow().0 > 0;
         is_filled && self.installed_at.lock().is_none_or(|at| at.elapsed() >= RECENT)

@@ -16,13 +16,14 @@ use crate::message::ConditionSubject;
 /// Minimum time that a device gets to reconnect after the cause of its alarm has ended. It is longer than the retry
 /// delays of gateways and connectors.
 const RECOVERY_MIN_S: u32 = 120;
-/// Maximum time that a device gets to recover. It is long enough for a sensor that reports once a day.
+/// Maximum time that a device gets to report again after the cause of its alarm, such as a lost gateway, has ended. It
+/// is long enough for a sensor that reports once a day.
 pub(super) const RECOVERY_MAX_S: u32 = 36 * HOUR_S;
 /// How long an alarm is given to clear by itself once its alarm condition is no longer detected. It is longer than the
 /// typical delays before an alarm is cleared.
 const CLEARING_S: u32 = 300;
-/// When no earlier alarm accounts for an alarm any more, it stays in its group of alarms with the same cause while its
-/// device may still recover, but for at most this long.
+/// Alarms with the same cause form a group. If the earlier alarms no longer explain a member, that member stays in the
+/// group for up to this long, because its device may still be recovering.
 const UNEXPLAINED_MAX_S: u32 = 1_200;
 
 /// Devices within this distance of each other count as being at the same site, such as one building or one pole.
@@ -53,8 +54,8 @@ pub(super) struct Candidate<'a> {
 }
 
 impl Candidate<'_> {
-    /// Returns a candidate that represents a cluster outage. An outage has no alarm record, since only notifiers can
-    /// report it.
+    /// Represents an outage of the whole cluster as an alarm that can explain later ones. No real alarm is stored for
+    /// an outage, since only the notifiers outside the cluster can report it.
     pub(super) fn outage(end_s: f64) -> Self {
         Self { name: OUTAGE, raised_s: end_s, cleared_s: Some(end_s), explains_all: true, ..Self::default() }
     }
@@ -80,8 +81,8 @@ enum Dependency<'a> {
 #[derive(Clone, Copy)]
 struct Explanation<'a> {
     first: &'a str,
-    /// The earlier alarm does not account for a device that showed a sign of life after this time. Such a device has a
-    /// fault of its own.
+    /// The alarm explains only the silence of devices whose last sign of life was at or before this time. A device that
+    /// was alive later has a fault of its own.
     until_s: f64,
     cleared_s: Option<f64>,
 }
@@ -96,8 +97,8 @@ struct Explanations<'a> {
 }
 
 impl<'a> Explanations<'a> {
-    /// Records which later faults `alarm` can account for. `first` is the first alarm of its group, and was raised at
-    /// `began_s`.
+    /// Indexes `alarm` as a possible cause of later alarms. It belongs to a group of alarms with one cause, whose
+    /// earliest member is named `first` and was raised at `began_s`.
     fn add(&mut self, alarm: &Candidate<'a>, first: &'a str, began_s: f64) {
         let own = Explanation { first, until_s: alarm.raised_s, cleared_s: alarm.cleared_s };
         if alarm.explains_all {
@@ -115,8 +116,9 @@ impl<'a> Explanations<'a> {
                 continue;
             }
             self.insert(Dependency::Named(&subject.name), own);
-            // Devices that share a link, such as a station or a Modbus server, only join the alarm group if they have
-            // been silent since the group began. Otherwise a group could keep spreading from one neighbour to the next.
+            // Another device at the same station or Modbus server joins this group of alarms only if it has been silent
+            // since the group's earliest alarm. Otherwise the group could keep spreading from one neighbour to the
+            // next.
             let shared = Explanation { until_s: began_s, ..own };
             subject.links.iter().for_each(|link| self.insert(Dependency::Named(link), shared));
             if first == alarm.name
@@ -167,8 +169,8 @@ impl<'a> Explanations<'a> {
     }
 }
 
-/// Maps each active alarm that is explained by an earlier one to the first alarm of its group. The `alarms` must be in
-/// the order in which they were raised.
+/// Groups the alarms by cause. Returns a map from the name of each active alarm that an earlier one explains to the
+/// name of the earliest alarm in its group. The `alarms` must be in the order in which they were raised.
 pub(super) fn first_alarms<'a>(
     alarms: &[Candidate<'a>],
     timers: &mut Timers,
@@ -179,7 +181,8 @@ pub(super) fn first_alarms<'a>(
     let mut firsts = BTreeMap::new();
     for alarm in alarms {
         let previous = alarm.first.and_then(|first| by_name.get(first).copied());
-        // If the group's first alarm has been raised again since, it is now about a different fault.
+        // Do not keep this alarm grouped under an alarm that has been raised again after it. That one is now about a
+        // different fault.
         let previous = previous.filter(|first| first.raised_s <= alarm.raised_s);
         let first = if alarm.cleared_s.is_some() {
             previous.map(|first| first.name)
@@ -195,8 +198,8 @@ pub(super) fn first_alarms<'a>(
     firsts
 }
 
-/// Whether `alarm` stays in the group of `first` although no earlier alarm accounts for it any more. It stays as long
-/// as it may still clear by itself.
+/// Whether `alarm` stays grouped under the earlier alarm `first`, although no earlier alarm explains it any more.
+/// `alarm` stays as long as it may still clear by itself.
 fn stays_with(alarm: &Candidate<'_>, first: &Candidate<'_>, timers: &mut Timers, now_s: f64) -> bool {
     if alarm.subjects.is_some_and(<[_]>::is_empty) {
         return false;

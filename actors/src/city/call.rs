@@ -33,7 +33,7 @@ enum Attempt {
     Again(Box<message::ShardRequest>, Failure),
 }
 
-/// Why no replica returned entries of a feed.
+/// Why no replica returned the requested entries of a shard's log.
 pub(super) struct Unserved {
     pub(super) failure: Failure,
     /// Whether a majority of the replicas lacks the requested entries, and at least one replica has purged them.
@@ -189,8 +189,9 @@ impl Inner {
             .filter(move |node| *node != here)
     }
 
-    /// Returns the other nodes with a replica of `shard`, starting with those that answered recently and are not
-    /// drained. A replica that was just added may be empty, and a replica that is leaving may already be gone.
+    /// Returns the other nodes with a replica of `shard`. Responsive nodes come first, and among them those that are
+    /// not being drained of leaderships. A replica that was just added may be empty, and one that is leaving may
+    /// already be gone.
     pub(super) fn other_replicas(&self, shard: ShardId) -> Vec<NodeId> {
         let meta = self.cluster.meta();
         let mut nodes: Vec<_> = self.replicas_elsewhere(&meta, shard).collect();

@@ -20,7 +20,8 @@ const REMAINING_MAX: Duration = Duration::from_secs(60);
 /// before the city has started are answered with `NOT_LEADER`.
 #[derive(Clone, Default)]
 pub struct PeerService {
-    /// The city that answers. The reference is weak, since the cluster owns this service and the city owns the cluster.
+    /// The node's `City`, which answers the requests. The reference is weak to avoid a cycle: the `City` owns the
+    /// `Cluster`, which owns this service.
     city: Arc<OnceLock<Weak<Inner>>>,
 }
 

@@ -29,16 +29,16 @@ const GONE_AFTER_US: i64 = 30_000_000;
 /// allows for a sender that pauses for a minute before it retries.
 const BACKLOG_PAUSE_MAX_US: i64 = 90_000_000;
 
-/// Maximum length of the client's name in the source text of a gateway's alarm. It leaves space for the start of the
-/// stream's id.
+/// Maximum length of the client's name in the text that identifies a gateway in an alarm. The other nine bytes hold a
+/// space and the first digits of the stream's id.
 const CLIENT_BYTES_MAX: usize = TEXT_BYTES_MAX - 9;
 
 pub(super) struct Gateways<'a> {
     state: &'a ShardState,
     now: Timestamp,
     by_stream: BTreeMap<StreamId, Gateway<'a>>,
-    /// The alarm conditions for devices that were moved to a new name and that their gateways have not attached again.
-    /// They are grouped by district, because this shard does not know their streams.
+    /// The alarm conditions for devices that were moved to a new name, and that no gateway has connected under that
+    /// name yet. There is one per district, because this shard does not know which gateways they had.
     unattached: BTreeMap<String, Condition>,
 }
 
@@ -93,8 +93,8 @@ impl<'a> Gateways<'a> {
         is_lost
     }
 
-    /// Adds a device that has no stream. Returns whether the device has moved and its gateway has not attached it again
-    /// in time.
+    /// Handles a device that has no gateway stream. If the device was moved to a new name and its gateway has not
+    /// reconnected it in time, adds it to an alarm condition and returns `true`.
     fn add_unattached(&mut self, twin: TwinRef<'_>, rules: &KindRules<'_>) -> bool {
         let since_us = twin.registered_us();
         let age_us = self.now.0.saturating_sub(since_us);
@@ -130,7 +130,8 @@ impl<'a> Gateways<'a> {
         Some(gateway)
     }
 
-    /// Whether [`Self::add`] may find that the gateway `id` is lost, for a device with this silence timeout.
+    /// A quick test of whether the gateway `id` might be lost: its stream is closed, or has been unused for longer than
+    /// `silent_after_us`.
     pub(super) fn may_be_lost(&self, id: StreamId, silent_after_us: Option<i64>) -> bool {
         let Some(stream) = self.state.stream(id) else { return false };
         !stream.is_open || silent_after_us.is_some_and(|after_us| self.now.0.saturating_sub(stream.used_us) > after_us)
@@ -158,8 +159,8 @@ impl<'a> Gateways<'a> {
         self.by_stream.values().filter_map(|gateway| gateway.lost.clone()).chain(self.unattached.values().cloned())
     }
 
-    /// Rules and causes of the alarms that must not be cleared, since their gateways have not recovered: they are not
-    /// connected, or have connected again without a new reading.
+    /// Returns the gateway alarms that must not be cleared yet, as pairs of rule name and gateway. Such a gateway is
+    /// still disconnected, or has reconnected without sending a new reading.
     pub(super) fn without_recovery(&self) -> HashSet<(&str, String)> {
         let mut keys = HashSet::new();
         for (id, gateway) in &self.by_stream {
@@ -174,8 +175,8 @@ impl<'a> Gateways<'a> {
         keys
     }
 
-    /// The time against which a device's silence is measured: the clock of its gateway if it has one, otherwise the
-    /// shard's time.
+    /// Returns the time that counts as now when a device's silence is measured: the time of the newest reading from
+    /// `gateway`, or the shard's time if there is none.
     pub(super) fn clock_us(&self, gateway: Option<StreamId>) -> i64 {
         gateway.and_then(|id| self.by_stream.get(&id)?.clock_us).unwrap_or(self.now.0)
     }

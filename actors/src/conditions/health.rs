@@ -1,8 +1,8 @@
-//! Counts the parts of `kvarter edge`, the alarm receivers, the services and the alarms of a shard by their state, for
-//! metrics. Pure.
+//! Counts a shard's services, alarms, receivers of alarm notifications, and the programs that `kvarter edge` runs
+//! beside the nodes (such as connectors). The counts are grouped by state, for metrics. Pure.
 //!
-//! It uses the index by kind, so its cost does not grow with the number of devices. Only the count of alarms depends on
-//! the `alarms` service. The other counts show a fault even while that service is stopped or the alarm is shelved.
+//! Twins are looked up by kind, so the cost does not grow with the number of devices. Only the count of alarms depends
+//! on the `alarms` service. The other counts show a fault even while that service is stopped or the alarm is shelved.
 
 use std::collections::BTreeMap;
 
@@ -41,7 +41,8 @@ pub struct TownHealth {
 impl TownHealth {
     pub const RECEIVER_STATES: [&str; 3] = ["served", "failing", "unserved"];
 
-    /// Adds the counts of one district, whose shard has this `state`. Drill districts are skipped.
+    /// Adds the counts of one district, whose shard has this `state`. Districts that only hold the test devices of
+    /// fault drills are skipped.
     pub fn add(&mut self, state: &ShardState, district: &str, catalog: &Catalog, now: Timestamp) {
         if !district.counts_for_town() {
             return;

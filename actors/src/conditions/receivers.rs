@@ -16,7 +16,8 @@ const RECEIVER: &str = "receiver";
 /// A receiver of alarm notifications counts as unserved if no notifier has renewed its lease for this long. That is
 /// twice the time after which a standby notifier takes over.
 const UNSERVED_AFTER_S: i64 = 60;
-/// Time for notifiers to renew their leases after an outage of the cluster.
+/// Delay before the alarm that no notifier (a program that sends alarm notifications) serves a receiver. It lets
+/// notifiers renew their leases after an outage of the cluster.
 const RENEWAL_DELAY_S: u32 = 30;
 
 pub(super) fn is_receiver(kind: &Kind) -> bool {

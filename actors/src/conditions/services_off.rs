@@ -15,7 +15,8 @@ use crate::kind::{Attribute, Class, Kind, MODE_NUMBER, Trigger};
 use crate::setting;
 use crate::state::TwinRef;
 
-/// The attributes that each built-in service derives, apart from reasons and plans.
+/// The device attributes that each built-in service computes, such as when a bin will be full. Attributes that only
+/// explain a service's decisions are not listed.
 const DERIVED: &[(&str, &[AttributeKey])] = &[
     (
         kinds::BinForecast::NAME,
@@ -54,7 +55,8 @@ fn built_in_service(kind: &Kind, attribute: &Attribute) -> Option<&'static str> 
     DERIVED.iter().find(|(_, keys)| keys.iter().any(is_it)).map(|(service, _)| *service)
 }
 
-/// Whether the service is off. It still counts as off until its first step in another mode has refreshed its values.
+/// Whether the service is switched off. After it is switched on, it still counts as off until it has run once and
+/// refreshed its values.
 fn is_off(kind: &Kind, service: TwinRef<'_>) -> bool {
     let of_last_step = service.reported_attribute(MODE_NUMBER).map(|reported| reported.value.as_ref());
     setting::mode(kind, Some(service)) == Mode::Off || Mode::named(of_last_step) == Mode::Off
@@ -111,8 +113,8 @@ impl<'a> Scan<'a> {
         let Some(Trigger::Beyond { attribute, .. } | Trigger::Is { attribute, .. }) = trigger else { return false };
         let Some(attribute) = rules.kind.attribute(*attribute) else { return false };
         if rules.kind.class == Class::Service {
-            // Alarm rules about a service's writable attributes stay active, because operators may want an alarm about
-            // its mode being off.
+            // Keep evaluating alarm rules about a service's settings (its writable attributes), because operators may
+            // want an alarm when the service is switched off.
             return !attribute.writable && is_off(rules.kind, twin);
         }
         is_derived_by_service(attribute) && self.services_off.include_source_of(rules.kind, attribute, twin)

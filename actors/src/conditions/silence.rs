@@ -17,7 +17,7 @@ use crate::kind::{AlarmRule, Class, Kind};
 use crate::message::Condition;
 use crate::state::TwinRef;
 
-/// The reference to the device through which a device is connected or powered.
+/// Name of the attribute in which a device names the other device through which it is connected or powered.
 const UPSTREAM: &str = "upstream";
 
 /// Minimum number of unconnected devices that are grouped into one alarm. Fewer get one alarm each.
@@ -27,7 +27,7 @@ pub(super) struct Silent<'a> {
     pub(super) twin: TwinRef<'a>,
     pub(super) kind: &'a Kind,
     pub(super) expectation: Expectation<'a>,
-    /// The silence rules whose timeout has passed. Never empty.
+    /// The alarm rules about missing readings whose timeout this device has exceeded. Never empty.
     pub(super) rules: Vec<&'a AlarmRule>,
     /// The device's last sign of life, or `None` if it has never reported.
     pub(super) last_us: Option<i64>,
@@ -87,8 +87,8 @@ fn interval_text(seconds: u32) -> String {
     }
 }
 
-/// Groups the silent devices into alarm conditions. A device or group that already has an `active` alarm keeps it, even
-/// if the number of unconnected devices crosses the threshold for grouping.
+/// Builds the alarm conditions for silent devices. Many devices that have no gateway or have never reported share one
+/// condition. An `active` alarm keeps its form, single or shared, even if the number of such devices changes.
 pub(super) fn by_cause(silent: &[Silent<'_>], active: &Keys<'_>) -> Vec<Condition> {
     let mut causes: BTreeMap<usize, Vec<&Silent<'_>>> = BTreeMap::new();
     for (index, root) in roots(&upstreams(silent)).into_iter().enumerate() {

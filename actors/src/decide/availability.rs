@@ -69,8 +69,8 @@ impl Decider<'_> {
         Ok(reply)
     }
 
-    /// Takes a device out of service again after a restore, as a later backup recorded it. Desired values that the
-    /// backup does not list as kept during the repair are ended.
+    /// Takes a device out of service again after a restore to an earlier time, because a later backup shows that the
+    /// device was under repair. Only the desired values that this backup lists as kept for the repair stay in force.
     pub(super) fn repeat_repair(&mut self, repair: &message::RepeatRepair) -> Result<Reply, Failure> {
         let twin = self.scratch.required(&repair.name)?;
         if twin.kind() != repair.kind {
@@ -112,8 +112,8 @@ impl Decider<'_> {
         for (device, mut desired_values) in devices {
             self.change_availability(device, |availability| availability.out_of_service = None);
             desired_values.iter().filter(|desired| desired.is_kept()).for_each(|kept| self.end_kept(device, kept));
-            // Set the bounds again so that they take effect. During the repair, they did not apply to attributes that
-            // were under local control.
+            // Set the desired minimum and maximum values again so that they take effect. While the device was out of
+            // service, they did not apply to attributes under local control.
             desired_values.retain(|desired| desired.bound != Bound::Exact);
             if !desired_values.is_empty() {
                 self.change_desired(device, &desired_values, &[]);
@@ -156,8 +156,8 @@ impl Decider<'_> {
         Ok(Reply::Done(message::Done { position: None }))
     }
 
-    /// Restores the kind's safe states for the attributes that `service` sets. The service may have replaced them, for
-    /// example a charger's safe state with a share of zero.
+    /// Resets the safe states (fallback values) of the attributes that `service` controls to those of the device's
+    /// kind. The service may have changed them, for example so that a charger falls back to a share of zero.
     fn reset_safe_states(&mut self, device: DeviceNumber, service: &str) {
         let Some(service) = self.catalog.kind(&service.replace('-', "_")) else { return };
         let Some((twin, kind)) = self.device_with_kind(device) else { return };
@@ -245,7 +245,8 @@ impl Decider<'_> {
         Ok(())
     }
 
-    /// Builds the out-of-service record. A device that is already out of service keeps its start time and its station.
+    /// Builds the note that a device is out of service. If the device is already out of service, the note keeps the
+    /// earlier values of `since_us` and `station`.
     fn noted(&self, twin: TwinRef<'_>, request: &message::TakeOutOfService, station: &str) -> message::OutOfService {
         let earlier = twin.out_of_service();
         let expected_us = i64::try_from(request.expected_ms.saturating_mul(1_000)).unwrap_or(i64::MAX);
@@ -315,7 +316,8 @@ impl Decider<'_> {
     }
 }
 
-/// The twin's desired values that are in force, except safe states.
+/// Returns the twin's desired values that are in force, except the fallback values (safe states) that apply when nobody
+/// controls the device.
 fn holds(twin: TwinRef<'_>) -> impl Iterator<Item = &DesiredValue> {
     twin.desired().filter(|desired| desired.holder.kind() != HolderKind::SafeState)
 }
@@ -333,8 +335,8 @@ fn check_note_and_end(request: &message::TakeOutOfService) -> Result<(), Failure
     Ok(())
 }
 
-/// Fails if the gateway has received a command that is still open, because it could still execute it, for example when
-/// the power returns.
+/// Fails if the device's gateway has received a command that has not ended yet. The gateway could still execute that
+/// command, for example when the power returns.
 fn check_has_no_delivered_command(twin: TwinRef<'_>) -> Result<(), Failure> {
     let Some(command) = twin.open_commands().find(|it| it.state == CommandState::Delivered.to_message()) else {
         return Ok(());
@@ -367,7 +369,8 @@ fn hold_changes(twin: TwinRef<'_>, kind: &Kind, choices: &[HoldChoice]) -> Resul
 
 fn restored_holds(twin: TwinRef<'_>, kind: &Kind, kept: &[message::DesiredAttribute]) -> HoldChanges {
     let kept = kept.iter().filter_map(DesiredValue::from_message);
-    // The restore has also rolled back the kind, so skip attributes that it does not have.
+    // The restore may have brought back an older definition of the device's kind, so skip attributes that this
+    // definition lacks.
     let set = kept.filter(|desired| kind.attribute(desired.attribute).is_some()).collect();
     let mut changes = HoldChanges { set, ended: Vec::new() };
     for held in holds(twin) {

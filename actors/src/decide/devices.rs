@@ -1,4 +1,4 @@
-//! Registers, retires and counts devices and records.
+//! Registers, retires and counts twins: those of devices, and records, which have no device (such as alarms).
 
 use kvarter_access::{ORDER_KIND, Rights};
 use kvarter_control::Time;
@@ -55,8 +55,8 @@ impl Decider<'_> {
         Ok(Reply::DevicesRegistered(message::DevicesRegistered { outcomes }))
     }
 
-    /// Fails with `CONFLICT` if the registration would replace an existing twin. Repeating a registration and replacing
-    /// a closed record are allowed.
+    /// Fails with `CONFLICT` if the registration would replace an existing twin. It may repeat the twin's current
+    /// properties, or replace a twin with a closed status, such as a finished work order.
     fn check_replaces_nothing(&self, device: &message::DeviceRegistration) -> Result<(), Failure> {
         let Some(known) = self.scratch.device_named(&device.name) else { return Ok(()) };
         let Some(kind) = self.catalog.kind(known.kind()) else { return Ok(()) };
@@ -81,8 +81,9 @@ impl Decider<'_> {
         }
     }
 
-    /// Registers a device, or changes the description and properties of an existing one. The kind never changes.
-    /// `limit` is the maximum number of twins of this class in the district.
+    /// Registers a device, or updates an existing one, for example its location, labels or properties. The kind never
+    /// changes. `limit` is the district's maximum number of twins of the same class (devices, or records such as
+    /// alarms).
     pub(super) fn register_device(&mut self, device: &message::DeviceRegistration, limit: u32) -> Result<u32, String> {
         let name = DeviceName::from_short(&device.name).map_err(|error| error.to_string())?;
         let kind = self.catalog.current(&device.kind);
@@ -185,8 +186,8 @@ impl Decider<'_> {
         self.check_is_no_order(twin.kind())?;
         self.check_voting_retirement(twin)?;
         self.check_is_no_trial(twin)?;
-        // A device that keeps a value during a repair cannot be retired, because its connector would then hand it back
-        // to local control.
+        // Refuse to retire a device that is out of service with a desired value pinned for the repair. Retiring it
+        // would make its connector drop that value and return the device to local control.
         if twin.desired_values().iter().any(crate::DesiredValue::is_kept) {
             twin.check_in_service()?;
         }
@@ -207,7 +208,8 @@ impl Decider<'_> {
             self.end_command(number, &id, CommandState::Failed, "the device was retired");
         }
         let until_us = if self.catalog.knows(RECORDS_VERSION) { self.name_kept_until_us() } else { 0 };
-        // A moved device's streams are stored in its departure, so they are not kept under its name.
+        // Normally the next device with this name inherits the gateway streams of the retired one. That does not apply
+        // if the twin is retired because its device has moved: the record of the move stores the streams.
         let has_moved = self.scratch.device(number).is_some_and(|twin| self.scratch.departure(twin.name()).is_some());
         let keeps_streams = self.catalog.knows(SESSIONS_VERSION) && !has_moved;
         let keeps_labels = self.catalog.knows(ACCESS_VERSION);
@@ -223,13 +225,14 @@ impl Decider<'_> {
         self.now.0.saturating_add(to_micros(self.limits.facts_age_max))
     }
 
-    /// When a record will be retired if it is closed now.
+    /// Returns when a record (a twin without a device, such as a work order) is due to be retired if it gets a closed
+    /// status now.
     pub(super) fn record_kept_until_us(&self, kind: &crate::Kind) -> i64 {
         self.now.0.saturating_add(i64::from(kind.kept_days) * DAY_US)
     }
 
-    /// Retires a closed record whose retention has ended, or deletes the name and kind of a twin that is already
-    /// retired.
+    /// Handles a twin whose retention has ended. An active one, such as a finished work order, is retired. For one that
+    /// is already retired, the remaining name and kind are deleted.
     pub(super) fn end_twin(&mut self, number: DeviceNumber) {
         if self.scratch.device(number).is_some() {
             self.retire(number);
@@ -238,8 +241,8 @@ impl Decider<'_> {
         }
     }
 
-    /// Starts a record's retention period when a change has closed the record, and cancels it when the record is
-    /// reopened.
+    /// Starts the retention period of a record (a twin without a device, such as a work order) when it gets a closed
+    /// status. Cancels the period when the record is reopened.
     pub(super) fn keep_record(&mut self, number: DeviceNumber) {
         let Some(record) = self.scratch.device(number).filter(|twin| twin.twin.identity.class == Class::Record) else {
             return;
@@ -253,8 +256,9 @@ impl Decider<'_> {
         }
     }
 
-    /// Counts the devices of a kind, including those of this batch. Unless the request allows it, fails with `CONFLICT`
-    /// if the kind is not retired, because new devices could then follow.
+    /// Counts the devices of a kind, including those registered in the log entry being built. Fails with `CONFLICT` if
+    /// the kind is not retired, because the count could then still rise. `retired_or_not` in the request skips that
+    /// check.
     pub(super) fn count_devices(&self, request: &message::CountDevices) -> Result<Reply, Failure> {
         let kind = &*request.kind;
         if !request.retired_or_not && self.catalog.kind(kind).is_none_or(|known| !known.is_retired) {
@@ -266,8 +270,9 @@ impl Decider<'_> {
     }
 }
 
-/// Checks that the `KNOWN_AS_LABEL` of a moved twin selects one of its names, since connectors would silently ignore
-/// any other value. Before a move, the label has no meaning and is not checked.
+/// Validates the label `known_as`, which chooses the name under which connectors serve a moved device. The label must
+/// be a current or former name of the twin, or the district of one, since connectors would silently ignore anything
+/// else. It is not checked for a twin that has never moved.
 fn check_known_as(twin: TwinRef<'_>, label: &str) -> Result<(), String> {
     if twin.former_names().is_empty() || twin.labels().get(KNOWN_AS_LABEL).is_some_and(|present| present == label) {
         return Ok(());

@@ -13,11 +13,11 @@ use crate::message::Failure;
 
 const AUTHOR: AttributeKey = link::AUTHOR_IDENTITY.key;
 
-/// The attributes that define who can use a link, for what, and for how long.
+/// The attributes that define who can use an access link for a driver or crew, for what, and for how long.
 const CONTENT: [AttributeKey; 6] =
     [link::DIGEST.key, link::VEHICLE.key, link::CREW.key, link::EXPIRES_AT.key, link::AUTHOR.key, AUTHOR];
 
-/// Refuses a registration or a patch that would reactivate a revoked link.
+/// Refuses a registration or a patch that would reactivate a revoked access link.
 pub(super) fn check_stays_revoked(change: &RecordChange<'_>) -> Result<(), Failure> {
     let status = link::STATUS.key;
     if change.kind.has(AUTHOR) && change.text_before(status) == "revoked" && change.text_after(status) != "revoked" {
@@ -26,8 +26,8 @@ pub(super) fn check_stays_revoked(change: &RecordChange<'_>) -> Result<(), Failu
     Ok(())
 }
 
-/// Refuses a patch of a link's content. A patch does not record a new author, so it would let its caller act under
-/// somebody else's name.
+/// Refuses a patch that changes who can use an access link, for what, or for how long. A patch does not record a new
+/// author, so its caller could act under the original author's name.
 pub(super) fn check_patch(change: &RecordChange<'_>) -> Result<(), Failure> {
     if change.kind.has(AUTHOR)
         && let Some(attribute) = change.first_of(&CONTENT)
@@ -37,7 +37,7 @@ pub(super) fn check_patch(change: &RecordChange<'_>) -> Result<(), Failure> {
     check_stays_revoked(change)
 }
 
-/// Refuses links that a service's step creates, because a step records no author.
+/// Fails if a service tries to create an access link, because no author would be recorded for the link.
 pub(super) fn check_is_for_services(kind: &Kind) -> Result<(), String> {
     if kind.has(AUTHOR) { Err("a service cannot make links".to_owned()) } else { Ok(()) }
 }

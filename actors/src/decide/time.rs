@@ -15,7 +15,8 @@ use crate::{Class, DeviceNumber};
 const SWEEP_DELAY_MAX_US: i64 = 5 * MINUTE_US;
 
 impl Decider<'_> {
-    /// Turns the shard's time back to `to`. No other fact may follow in this batch.
+    /// Resets the shard's time to the earlier time `to`, after a clock error. Nothing else may be added to this log
+    /// entry afterwards.
     pub(crate) fn turn_back(&mut self, to: Timestamp) {
         self.now = to;
         let records = self.catalog.kinds().filter(|kind| kind.class == Class::Record);
@@ -27,8 +28,8 @@ impl Decider<'_> {
         self.append(message::Fact { fact: Some(fact::Fact::TimeTurnedBack(turned)), ..Default::default() });
     }
 
-    /// The `set_us` to store for a desired value that is being set. It is the current time if a person sets the value
-    /// for a limited time. A value that an undo restores keeps its original time.
+    /// Returns the timestamp to store as `set_us` of a desired value. It is the current time if a person sets the value
+    /// for a limited time. A value that an undo restores keeps its original timestamp.
     pub(super) fn set_us(&self, device: DeviceNumber, desired: &DesiredValue) -> i64 {
         let is_hold = desired.is_order() && desired.until_us.is_some() && !self.is_personal(device, desired);
         if is_hold && desired.set_us == 0 && self.catalog.knows(TURN_BACK_VERSION) {
@@ -38,9 +39,9 @@ impl Decider<'_> {
         }
     }
 
-    /// Builds a record for each expired value among `ended` that a person had set, so that a clock error can be
-    /// reported. An attribute that already has the record of a value that expired too early gets no new one, because
-    /// that would end its alarm.
+    /// Returns a note for each expired desired value among `ended` that a person had set, so that an alarm can be
+    /// raised if a wrong clock ended the value early. An attribute that already has such an alarm is skipped, because a
+    /// new note would end the alarm.
     pub(super) fn expired_holds(&self, device: DeviceNumber, ended: &[&Place]) -> Vec<ExpiredHold> {
         let Some(twin) = self.with_noted_holds(device) else { return Vec::new() };
         let expired = ended.iter().filter_map(|place| twin.desired_values.at(place)?.expired(self.now.0));
@@ -49,8 +50,8 @@ impl Decider<'_> {
         new.map(|hold| ExpiredHold { found_early_us: found_early_us(&hold), ..hold }).collect()
     }
 
-    /// Whether the clocks have jumped over `time_us`. That is assumed if the time lies within this leadership but long
-    /// ago, because the leader's sweep would otherwise have handled it promptly.
+    /// Whether the clocks have jumped over the expiry time `time_us`. That is assumed if the time is long ago although
+    /// this node was already the leader then: without a jump, the node would have handled the expiry promptly.
     fn has_skipped(&self, time_us: i64) -> bool {
         (self.led_since_us..self.now.0.saturating_sub(SWEEP_DELAY_MAX_US)).contains(&time_us)
     }

@@ -63,9 +63,9 @@ impl Decider<'_> {
         }
     }
 
-    /// Whether a successful command may store its value as a desired value. Since the command was issued, a schedule
-    /// may have set a value of the same priority, which must stay. For a vendor's command, so must any other holder's
-    /// value.
+    /// Whether a successful command may store its value as a desired value, replacing the one of the same priority. It
+    /// may not replace a value that a schedule has set in the meantime. A vendor's command may not replace another
+    /// caller's value either.
     pub(super) fn may_hold(
         &self,
         number: DeviceNumber,
@@ -78,8 +78,8 @@ impl Decider<'_> {
     }
 }
 
-/// The part of the checks on a vendor's command that needs no shard state, so that an order can be refused before it
-/// starts.
+/// Checks a vendor's command against the limits on its priority and duration. This needs no shard state, so a bulk
+/// command can be refused before it reaches any device.
 pub fn check_vendor_command(
     rights: &Rights,
     kind: &Kind,
@@ -197,8 +197,9 @@ fn is_own(caller: &str, desired: &DesiredValue) -> bool {
     !caller.is_empty() && (desired.holder.is_named(caller) || desired.caller.as_deref() == Some(caller))
 }
 
-/// Whether a vendor may replace a value. Besides its own values, it may replace those that no caller has set: the safe
-/// state, and an ended value that continues until the safe state applies. Both return when the vendor's value ends.
+/// Whether the vendor `caller` may replace `desired`. A vendor may replace its own values, the device's fallback value
+/// (safe state), and an ended value that stays until that fallback applies. The last two return when the vendor's value
+/// ends.
 fn may_replace(caller: &str, desired: &DesiredValue) -> bool {
     let precedes_safe_state = desired.priority == Priority::Default
         && desired.holder.kind() == HolderKind::Unknown

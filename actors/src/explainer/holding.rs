@@ -12,7 +12,8 @@ pub struct Holding<'a> {
     pub attribute: &'a Attribute,
     pub value: Value,
     pub origin: Origin,
-    /// Whether the service being explained has set a value for this attribute, whether or not that value is in force.
+    /// Whether the service whose decision is being explained to a user has set a value for this attribute, even if
+    /// another value overrides it.
     pub(super) is_wanted: bool,
 }
 
@@ -24,7 +25,7 @@ impl Holding<'_> {
 
 #[derive(PartialEq)]
 pub enum Origin {
-    /// The service whose reason is being explained.
+    /// The value was set by the service whose decision is being explained to a user.
     Own,
     /// Another service, identified by its kind.
     Service(String),
@@ -45,7 +46,7 @@ pub enum Origin {
 }
 
 impl Origin {
-    /// Determines the origin of a desired value that was not set by the service being explained.
+    /// Determines who or what has set `desired`, such as an operator or a schedule. Never returns `Own`.
     pub(super) fn of(desired: &DesiredValue) -> Self {
         let holder = &desired.holder;
         match desired.priority {

@@ -23,11 +23,11 @@ const UNUSED_MAX: Duration = Duration::from_mins(1);
 
 #[derive(Default)]
 pub(super) struct Copies {
-    /// The name and the version of each record in `city`, by its number.
+    /// The name and version of each city-wide schedule, by the number of the twin that stores it.
     records: BTreeMap<u32, (String, u64)>,
-    /// The log index of the state from which `records` were read.
+    /// The applied log index of the replica from which the city-wide schedules (`records`) were last read.
     applied: u64,
-    /// When `records` were last read completely.
+    /// When the city-wide schedules (`records`) were last read completely.
     records_read: Option<Time>,
     sensors: BTreeMap<String, SensorCopy>,
 }
@@ -44,7 +44,7 @@ struct SensorCopy {
 pub(super) enum Sighting {
     Found(Arc<message::Twin>),
     NotRegistered,
-    /// The sensor is not in this shard, and there is no recent copy of it.
+    /// The sensor is not in this shard, and its twin has not been read from another shard recently.
     Unknown,
 }
 
@@ -53,8 +53,8 @@ impl Copies {
         self.records.iter().map(|(number, (_, version))| (*number, *version)).collect()
     }
 
-    /// Stores an answer about the schedule records, and returns the names of those that were removed. Returns `None` if
-    /// the answer is from a replica that is behind.
+    /// Records which city-wide schedules have changed according to `read`, and returns the names of the removed ones.
+    /// Returns `None` if `read` comes from a replica that is behind the one read before.
     pub(super) fn note_records(&mut self, read: &message::SchedulesRead, now: Time) -> Option<Vec<String>> {
         if read.applied < self.applied {
             return None;
@@ -69,7 +69,7 @@ impl Copies {
         Some(read.gone.iter().filter_map(|number| self.records.remove(number)).map(|(name, _)| name).collect())
     }
 
-    /// Whether the schedule records of `city` have been read completely at least once.
+    /// Whether the city-wide schedules have been read completely at least once.
     pub(super) fn has_records(&self) -> bool {
         self.records_read.is_some()
     }
@@ -86,7 +86,7 @@ impl Copies {
 
     pub(super) fn note_sensor(&mut self, name: &str, twin: Option<message::Twin>, now: Time) {
         let Some(copy) = self.sensors.get_mut(name) else { return };
-        // Ignore a twin that is older than the copy, since it comes from a replica that is behind.
+        // Ignore a twin that is older than the cached one, since it comes from a replica that is behind.
         let order = |twin: &message::Twin| (twin.device, twin.version);
         if twin.is_none() || twin.as_ref().map(order) >= copy.twin.as_deref().map(order) {
             copy.twin = twin.map(Arc::new);
@@ -100,8 +100,8 @@ impl Copies {
         ctx.state.device_named(name).map(TwinRef::version).or_else(copied).unwrap_or_default()
     }
 
-    /// Looks up a sensor in this shard or among the copies. A sensor that is not in this shard is read regularly from
-    /// now on.
+    /// Looks up a sensor's twin in this shard, or else in the cache of twins from other shards. A sensor that is not in
+    /// this shard is polled from now on.
     pub(super) fn sensor(&mut self, name: &str, ctx: &PlanContext<'_>) -> Sighting {
         let PlanContext { state, catalog, applied, now, .. } = *ctx;
         if let Some(twin) = state.device_named(name) {

@@ -1,4 +1,4 @@
-//! Tests how service modes and alarms in a drill district differ from those in a normal district.
+//! Tests how service modes and alarms behave in a drill district, which holds the test devices of fault drills.
 
 use kvarter_cluster::Timestamp;
 use kvarter_control::{Mode, Twins as _, ValueRef};

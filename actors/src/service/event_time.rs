@@ -5,18 +5,18 @@ use std::time::Duration;
 
 use kvarter_control::{Time, UNOBSERVED_MAX};
 
-/// A service that is catching up decides only once in this much event time, which is enough to keep its totals and to
-/// learn. Deciding in every period would be pointless: the service would see twins from a later time, and later
-/// decisions would replace the results anyway.
+/// A service that is working through old readings runs its control logic only once per this span of their timestamps.
+/// That is enough to keep its totals and to learn. Running more often would be pointless: the service would see twins
+/// from a later time, and later runs would replace the results anyway.
 const CATCH_UP: Duration = Duration::from_mins(15);
 
-/// Observations that are more than this much older than event time may mean that time was turned back, for example to
-/// replay old readings.
+/// A reading that is more than this much older than the service's last decision may mean that time was turned back, for
+/// example to replay old readings.
 const TURNED_BACK: Duration = Duration::from_hours(6);
 
-/// Event time is reset once only very old readings (see `TURNED_BACK`) have arrived for this long. If event time is
-/// close to the clock, [`UNOBSERVED_MAX`] applies instead, since device clocks may be wrong and gateways may send
-/// buffered readings.
+/// A service's time, which follows the timestamps of readings, is reset once only readings that are many hours older
+/// have arrived for this long. If the service's time is close to the wall clock, the wait is the longer
+/// [`UNOBSERVED_MAX`], since device clocks may be wrong and gateways may send buffered readings.
 const TURNED_BACK_FOR: Duration = Duration::from_mins(1);
 
 /// Readings that arrive with a longer delay than this are treated as a replay. In a replay, event time only advances
@@ -27,8 +27,8 @@ const LIVE_DELAY_MAX: Duration = Duration::from_mins(30);
 /// their silence.
 const SILENCE_MAX: Duration = Duration::from_mins(1);
 
-/// While the devices are silent, a larger advance of the clock than this counts as a clock jump, since no service has
-/// such a long period.
+/// While the devices are silent, a service's time follows the clock. An advance of more than this between two runs
+/// counts as a clock jump, since every service runs more often.
 const UNCONFIRMED_STEP_MAX: Duration = Duration::from_hours(2);
 
 pub(super) struct EventTime {
@@ -36,22 +36,24 @@ pub(super) struct EventTime {
     observed: Option<Time>,
     /// The beginning of the period of the last decision.
     pub(super) decided: Option<Time>,
-    /// The delay with which the newest reading arrived, or `None` in a replay.
+    /// How long after its measurement the newest reading arrived, or `None` while old readings are being replayed.
     pub(super) live_delay: Option<Duration>,
     /// The clock time at which the newest reading arrived. Before the first reading, it is the time at which the
     /// service started.
     last_arrival: Time,
-    /// The clock time since which all observations have been old enough to suggest that time was turned back.
+    /// The wall-clock time since which only very old readings have arrived. If that lasts, the service's time is reset
+    /// to theirs.
     old_since: Option<Time>,
-    /// How far the cluster's clock has jumped ahead without the devices following, while that jump is still in doubt.
-    /// Event time ignores it.
+    /// The size of a forward jump of the cluster's clock that neither the cluster nor any reading has confirmed yet. It
+    /// is subtracted from the clock to get the service's time.
     skipped: Duration,
 }
 
 /// A period in which the service has to decide.
 pub(super) struct Period {
     pub(super) begin: Time,
-    /// Time since the previous decided period, or zero if what happened in between is unknown.
+    /// Time since the start of the last period in which the service ran. Zero if there was none, or if the gap is too
+    /// long to know what happened in it.
     pub(super) elapsed: Duration,
 }
 
@@ -74,7 +76,8 @@ impl EventTime {
         time
     }
 
-    /// Whether a service that is catching up on old readings has to decide before it processes one made at `observed`.
+    /// Whether a service that is working through old readings must run its control logic before it processes the
+    /// reading measured at `observed`.
     pub(super) fn completes_period(&self, observed: Time) -> bool {
         let begin = observed.floor(self.period);
         let is_new = self.observed.is_some_and(|known| begin > known.floor(self.period));
@@ -102,8 +105,8 @@ impl EventTime {
         }
     }
 
-    /// Advances event time with the clock if all live devices are silent. A jump of the clock is not followed until the
-    /// cluster has confirmed that the new time is right.
+    /// Advances the service's time with the wall clock while no readings arrive, except during a replay of old
+    /// readings. A jump of the clock is not followed until the cluster has confirmed that the new time is right.
     pub(super) fn pass_silence(&mut self, clock: Time, confirmed: Time) {
         let Some(delay) = self.live_delay else { return };
         if clock.since(self.last_arrival) < SILENCE_MAX {
@@ -119,12 +122,14 @@ impl EventTime {
         self.observed = self.observed.max(Some(passed.plus_seconds(-self.skipped.as_secs_f64())));
     }
 
-    /// Returns the current event time, or `None` in a replay.
+    /// Returns the service's current time, which follows the timestamps of readings. Returns `None` while old readings
+    /// are being replayed.
     pub(super) fn live(&self) -> Option<Time> {
         self.live_delay.and(self.observed)
     }
 
-    /// Starts the current period and returns it, or returns `None` if the service has already decided in it.
+    /// A service runs once per period. Starts and returns the current period, or returns `None` if the service has
+    /// already run in it.
     pub(super) fn begin_period(&mut self) -> Option<Period> {
         let begin = self.observed?.floor(self.period);
         if self.decided >= Some(begin) {

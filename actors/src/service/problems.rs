@@ -1,4 +1,4 @@
-//! Problems of a service: limits that it has reached, stored data that it has lost, and steps that fail. Pure.
+//! Problems of a service: limits that it has reached, stored data that it has lost, and runs that fail. Pure.
 //!
 //! All of them appear in the attribute `problem` of the service's twin. [`conditions`] turns that attribute into an
 //! alarm, which ends when the attribute is empty again.
@@ -20,11 +20,12 @@ use crate::{ActorState, ActorStatus, Catalog, ShardState, TwinRef, setting};
 
 const FAILED: &str = "service_failed";
 
-/// Before cluster version 11, a service's record counted no failures, and its `problem` began with these bytes instead.
+/// Before cluster version 11, there was no failure counter. A failing service was recognised by this prefix in its
+/// attribute `problem`.
 const OLD_FAILURE_MARK: &str = "its steps fail: ";
 
-/// Delay before an external service that takes no steps raises an alarm. After a cluster outage, its program needs a
-/// few seconds for the next step.
+/// Delay before the alarm that a service which runs outside the cluster has gone silent. After a cluster outage, such a
+/// service needs a few seconds to commit again.
 const SILENCE_DELAY_S: u32 = 15;
 
 /// How long a loss of data is reported. A loss is a one-off event, so it is shown for a day to make sure that somebody
@@ -53,7 +54,7 @@ impl Problems {
         !self.standing.is_empty()
     }
 
-    /// Adds problems that were found between two decisions.
+    /// Adds to the service's ongoing problems, without replacing those that it reported when it last ran.
     pub(super) fn add_standing(&mut self, problems: &[String]) {
         let mut all: Vec<String> = problems.iter().filter(|new| !self.standing.contains(*new)).cloned().collect();
         if !self.standing.is_empty() {
@@ -94,12 +95,13 @@ impl Problems {
     }
 }
 
-/// The request that writes to a service's twin why its steps fail. The next committed step replaces that text.
+/// Builds the request that writes to a service's twin why the service is failing. The service's next successful commit
+/// replaces that text.
 pub(super) fn failure_report(name: &str, kind: &str, cause: &str) -> Request {
     Request::StepService(Box::new(failed_step(name, kind, cause)))
 }
 
-/// Builds a step which reports that the service is failing because of `cause`.
+/// Builds a commit (step) for a service that only reports that the service is failing because of `cause`.
 pub fn failed_step(name: &str, kind: &str, cause: &str) -> message::StepService {
     let (name, kind) = (name.to_owned(), kind.to_owned());
     let problem = Some(shortened(text::steps_fail(cause)));
@@ -111,12 +113,12 @@ pub(super) fn is_lasting(failure: &Failure) -> bool {
     matches!(failure.reason(), FailureReason::Invalid | FailureReason::Limit | FailureReason::Defect)
 }
 
-/// The cause for a [`failure_report`] after a failed request.
+/// Formats a failed request as the explanation of why a service is failing.
 pub(super) fn failure_cause(failure: &Failure) -> String {
     if failure.field.is_empty() { failure.message.clone() } else { format!("{}: {}", failure.field, failure.message) }
 }
 
-/// The cause for a [`failure_report`] after a panic.
+/// Formats a panic as the explanation of why a service is failing.
 pub(super) fn panic_cause(panic: Box<dyn Any + Send>) -> String {
     format!("its code panicked ({})", crate::decide::panic_text(panic))
 }
@@ -152,8 +154,8 @@ pub(crate) fn failure(kind: &Kind, twin: TwinRef<'_>, now: Timestamp) -> Option<
     conditions(kind, twin, now).next().filter(|condition| condition.rule == FAILED)
 }
 
-/// Returns the alarm condition for an external service whose program has stopped committing steps. The severity is
-/// lower if the service only advises.
+/// Returns the alarm condition for a service that runs outside the cluster and has not committed anything for too long.
+/// The severity is lower if the service only gives advice and controls no devices.
 fn silence(kind: &Kind, twin: TwinRef<'_>, now: Timestamp) -> Option<message::Condition> {
     let record = twin.state.service(twin.name())?;
     if !record.is_silent(now.0) || is_built_in_service(&kind.name) {
@@ -179,7 +181,8 @@ pub(crate) fn program_statuses(state: &ShardState, catalog: &Catalog, now: Times
         let state = match &failure {
             Some(_) if record.program.failures > 0 => ActorState::Restarting,
             Some(_) => ActorState::Stopped,
-            // A silent service without a failure is switched off. It need not run, so it is not listed.
+            // A service that has stopped committing but has no failure alarm is switched off. It need not run, so it is
+            // not listed.
             None if record.is_silent(now.0) => return None,
             None => ActorState::Running,
         };

@@ -16,7 +16,8 @@ use crate::message::{self, shard_request::Request};
 /// During a flood of more critical requests, each criticality still gets a minimum share of the inbox: its capacity
 /// divided by this number.
 const MINIMUM_SHARE_DIVISOR: usize = 128;
-/// The minimum share applies only until the oldest request has waited this multiple of [`Bounds::wait_max`].
+/// A small share of the inbox stays open to less critical requests during a flood of more critical ones. That share
+/// closes too once the oldest request has waited this multiple of [`Bounds::wait_max`].
 const MINIMUM_SHARE_WAITS: u32 = 2;
 
 /// Where a request comes from. Gateway streams are treated separately, since a stream sends no readings until its
@@ -47,8 +48,8 @@ impl RequestOrigin {
 pub(crate) struct Bounds {
     pub(crate) requests_max: usize,
     pub(crate) bytes_max: usize,
-    /// Once the oldest request has waited this long, new requests are refused, since they would wait as long. Vital
-    /// requests are exempt.
+    /// Once the oldest request has waited this long, new requests are refused, since they would wait as long. The most
+    /// critical ones (`Vital`), such as emergency commands, are exempt.
     pub(crate) wait_max: Duration,
 }
 
@@ -276,8 +277,9 @@ mod tests {
     }
 
     proptest! {
-        /// For any requests to an inbox that is too small for minimum shares, the bounds hold, the counts are correct,
-        /// and a refused request is never more critical than an equally large one that would be admitted.
+        /// The inbox never exceeds its limits and counts its requests correctly. If it admits a request, it would also
+        /// admit a more critical one of the same size. The inboxes here are too small to reserve a share for less
+        /// critical requests.
         #[test]
         fn bounds_hold_and_a_higher_criticality_is_admitted_whenever_a_lower_one_is(
             requests_max in 1usize..40,

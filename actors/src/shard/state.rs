@@ -34,16 +34,19 @@ use batch::Batch;
 /// Delay before `LeadershipBegan` is proposed again after a proposal with an unknown outcome.
 const BEGIN_RETRY: Duration = Duration::from_millis(200);
 
-/// Maximum number of facts from one sweep (the regular check for what has expired), so that its batch stays small.
+/// Maximum number of facts (changes of state) that one check for expired data may write, so that its log entry stays
+/// small.
 const SWEEP_FACTS_MAX: usize = 1_000;
 
-/// Interval of the search for devices whose service is gone, and for personal data that has no expiry time.
+/// How often the leader searches for desired values whose service has stopped running, and for personal data that still
+/// needs an expiry time.
 const ABANDONED_INTERVAL_US: i64 = 10 * SECOND_US;
 
-/// A batch is closed after this many panics, since each panic means that all its previous work is decided again.
+/// Maximum number of panics while one log entry is built. After each panic, the requests that are already in the entry
+/// must be evaluated again.
 const DEFECTS_MAX: usize = 8;
 
-/// A unit of work that the write path decides and commits.
+/// An item that the shard's leader evaluates against the state, and whose resulting changes it commits to the log.
 #[derive(Debug)]
 pub(crate) enum Work {
     Request(Box<message::ShardRequest>),
@@ -75,7 +78,7 @@ pub(crate) enum Answer {
     Unknown,
 }
 
-/// Why a proposal or a confirmation failed.
+/// Why proposing a log entry, or confirming that this node still leads, has failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Loss {
     NotLeader,
@@ -106,10 +109,10 @@ pub(crate) enum Action<T> {
     /// Propose `payload` as a log entry, and send `Committed` with the outcome.
     Propose {
         payload: Bytes,
-        /// Whether the entry holds readings that were sent on a tick, the moment at which all busy streams send. Other
-        /// shards then propose too, so the entry may wait to share a disk sync with theirs.
+        /// Whether the entry holds readings that were sent at the regular moment (a tick) at which all busy gateway
+        /// streams send. Other shards then propose too, so the entry may wait to share a disk sync with their entries.
         is_on_tick: bool,
-        /// The sampled traces that wait for the entry.
+        /// The distributed-tracing contexts of the sampled requests in this entry.
         traceparents: Vec<String>,
     },
     /// Confirm that this node is still the leader, and send `Confirmed` with the outcome.
@@ -117,10 +120,10 @@ pub(crate) enum Action<T> {
     Answer(T, Answer),
     /// Deciding panicked: report it to the operators.
     Report(Defect),
-    /// The entry is applied and has this effect on device actors.
+    /// The log entry has been applied: pass this consequence of it on to the actors of the devices.
     Effect(Effect),
-    /// The first entry of the leadership is applied. Deliveries are sent with this epoch, which is higher than that of
-    /// every earlier leadership and lower than that of every later one.
+    /// This leader's first log entry has been applied. The epoch rises with each change of leader. It is sent with
+    /// commands and desired values, so that those of a deposed leader can be refused.
     Begun(Epoch),
     /// All requests are answered and no more are accepted.
     End,
@@ -136,8 +139,8 @@ pub(crate) struct DecisionContext<'a> {
     /// The current time, ignoring any jump of the clocks that is still in doubt. Only data that was due by this time
     /// may be deleted.
     pub(crate) confirmed: Timestamp,
-    /// The cluster's time, if the shard's time is ahead and must be turned back to it. That requires starting a new
-    /// leadership.
+    /// `Some` if the shard's time is too far ahead of the cluster's, after a clock error. It holds the correct time, to
+    /// which the shard is reset by restarting its actors.
     pub(crate) turns_back_to: Option<Timestamp>,
     /// When this leadership began, microseconds since 1970.
     pub(crate) since_us: i64,
@@ -147,7 +150,8 @@ pub(crate) struct DecisionContext<'a> {
 
 #[derive(Debug)]
 pub(crate) struct BatchBounds {
-    /// Maximum batching delay after a batch with several requests. The other delays of [`Pace`] are multiples of it.
+    /// How long a batch may wait for more requests, if the previous batch had several. The other batching delays are
+    /// multiples of this.
     pub(crate) linger_max: Duration,
     pub(crate) payload_bytes_max: usize,
 }
@@ -171,14 +175,16 @@ pub(crate) struct WritePath<T> {
     /// The highest urgency of the queued work, while a batch is open.
     urgency: Urgency,
     in_flight: Option<Batch<T>>,
-    /// Whether the next entry must contain `LeadershipBegan` and no other work.
+    /// Whether the next log entry must be the one that announces this leader (`LeadershipBegan`). That entry contains
+    /// no requests.
     must_begin: bool,
     is_sweep_due: bool,
-    /// Time of the last search for devices whose service is gone.
+    /// When the leader last searched for desired values whose service has stopped running.
     searched_us: i64,
     holders: Holders,
-    /// Whether the last search found devices whose service is gone, or personal data without an expiry time, that have
-    /// not been dealt with yet. The regular expiry sweep repeats the search only then, since it may read all twins.
+    /// Whether the last search found work that is not done yet: desired values whose service has stopped running, or
+    /// personal data without an expiry time. Only then does the regular expiry check handle these, which may read all
+    /// twins.
     has_found: bool,
     /// Whether the last sweep for expired commands, values and streams panicked.
     has_sweep_failed: bool,
@@ -225,8 +231,8 @@ impl<T> WritePath<T> {
                 self.finish(outcome, ctx);
             }
             Event::Sweep if ctx.turns_back_to.is_none() => self.sweep(ctx),
-            // A shard whose time must be turned back ends like a deposed one. The timers of all its actors are wrong,
-            // so the whole tree has to restart.
+            // If the shard's time must be reset after a clock error, stop as if this node had lost the leadership. The
+            // timers of all the shard's actors are wrong, so all of them have to restart.
             Event::Sweep | Event::Deposed => {
                 self.is_deposed = true;
                 self.end();
@@ -402,7 +408,7 @@ impl<T> WritePath<T> {
         self.queue_bytes >= self.bounds.payload_bytes_max
     }
 
-    /// Hands back all queued work, and ends the write path once the batch in flight has been answered.
+    /// Answers all queued requests as not applied, and stops once the log entry in flight has an outcome.
     fn end(&mut self) {
         self.queue_bytes = 0;
         for submission in self.queue.drain(..) {
@@ -416,7 +422,8 @@ impl<T> WritePath<T> {
 }
 
 impl<'a> DecisionContext<'a> {
-    /// Returns the time that is used both to find due work and to decide. It is never before the state's time.
+    /// Returns the time for checking expiry and for evaluating requests. It is never before the time of the last
+    /// applied log entry.
     fn time(&self) -> Timestamp {
         self.now.max(self.state.time())
     }

@@ -11,7 +11,8 @@ use crate::DeviceNumber;
 /// Maximum number of traces per shard. When it is reached, the oldest trace is dropped.
 const DESIRED_TRACES_MAX: usize = 256;
 
-/// Maximum age of a trace. Without it, a device that never reports its desired value would extend its trace for ever.
+/// How long a change of a desired value is followed by distributed tracing. Without this limit, the trace would never
+/// end if the device never reports the value.
 const DESIRED_TRACE_AGE_MAX: Duration = Duration::from_secs(300);
 
 #[derive(Clone)]

@@ -11,7 +11,8 @@ use crate::{Description, message};
 
 static NO_LABELS: BTreeMap<String, String> = BTreeMap::new();
 
-/// The identity of a device, kept as long as facts about it may exist.
+/// A twin's name, kind and registered details. It is kept after the twin is retired, for as long as retained log
+/// entries may refer to the twin.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Identity {
     pub(crate) name: PackedName,
@@ -20,7 +21,7 @@ pub(crate) struct Identity {
     pub(crate) is_retired: bool,
     pub(crate) class: Class,
     pub(super) location: Option<message::Point>,
-    /// The optional parts of the description, or `None` if the twin has none of them.
+    /// The fields that most twins lack, such as labels and a title. `None` if the twin has none of them.
     details: Option<Arc<Details>>,
 }
 
@@ -36,7 +37,7 @@ struct Details {
 }
 
 impl Identity {
-    /// Creates the identity of a twin that is not retired and has no description.
+    /// Creates the identity of an active twin without a location, labels or other optional fields.
     pub(crate) fn new(name: String, kind: KindIndex, class: Class, registered_us: i64) -> Self {
         Self { name: name.into(), kind, registered_us, is_retired: false, class, location: None, details: None }
     }

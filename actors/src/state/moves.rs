@@ -48,12 +48,14 @@ impl ShardState {
         self.moves.page(page_of(name))?.records.get(name).map(Arc::as_ref)
     }
 
-    /// The name records on the pages that entries after `index` have changed, or all of them if `index` is `None`.
+    /// Returns the records of device moves (renames), one per name. With `Some(index)`, only the storage pages that
+    /// were changed after that log entry are read.
     pub fn name_records(&self, index: Option<LogIndex>) -> impl Iterator<Item = &NameRecord> {
         self.moves.changed_after(index).flat_map(|(_, page)| page.records.values().map(Arc::as_ref))
     }
 
-    /// The latest time at which a moved device arrived under a name that it has since left again.
+    /// Looks at the devices that were moved (renamed) more than once, and returns the latest time at which one got an
+    /// intermediate name. For moves from A to B to C, that is when the device became B.
     pub fn intermediate_arrival_us(&self) -> Option<i64> {
         self.name_records(None).flat_map(|record| record.former_names.iter().skip(1)).map(|it| it.since_us).max()
     }
@@ -62,12 +64,13 @@ impl ShardState {
         self.name_record(name)?.departure.as_ref()
     }
 
-    /// All departures from this shard's names. This scans every name record.
+    /// Returns the records of all devices that were moved away from a name in this shard. This scans the records of all
+    /// moves.
     pub(crate) fn departures(&self) -> impl Iterator<Item = &Departure> {
         self.name_records(None).filter_map(|record| record.departure.as_ref())
     }
 
-    /// Whether a device has moved to this name, and either still has it or was retired under it.
+    /// Whether the device called `name`, retired or not, got that name by being moved from another one.
     pub(crate) fn has_former_names(&self, name: &str) -> bool {
         self.name_record(name).is_some_and(|record| !record.former_names.is_empty())
     }
@@ -91,8 +94,8 @@ impl<'a> TwinRef<'a> {
         self.state.name_record(self.name()).map_or(&[], |record| &record.former_names)
     }
 
-    /// Whether the device had a gateway before its move, and no gateway has attached it since. The arrival sets the
-    /// session time and the registration time to the same value.
+    /// Whether the device had a gateway before it was moved to its current name, and no gateway has connected it since.
+    /// A move marks this case by setting `session_us` to the registration time.
     pub(crate) fn awaits_gateway(self) -> bool {
         self.twin.session_us == self.registered_us() && self.session().is_none() && !self.former_names().is_empty()
     }
@@ -137,7 +140,8 @@ impl Departure {
 }
 
 impl Arrival {
-    /// The ordering key of the move that this arrival belongs to, equal to that of its departure.
+    /// Returns a key for ordering a device's moves: a later move has a higher key. The source shard has the same key
+    /// for this move.
     pub(crate) fn sequence(&self) -> (u64, u32) {
         (self.epoch, self.device)
     }

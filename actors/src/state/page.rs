@@ -1,9 +1,9 @@
-//! The common format of all pages: a format number and protobuf bytes.
+//! The encoding that all pages (separately stored pieces) of a shard's state share: protobuf with a format number.
 
 use kvarter_cluster::DamagedBytes;
 use prost::Message;
 
-/// Version of the format of every page.
+/// Version of the format in which the pages of a shard's state are stored.
 pub(crate) const FORMAT: u32 = 1;
 
 /// Decodes a page and checks its format, which `format_of` returns.

@@ -1,4 +1,5 @@
-//! Forms a cluster: the first node initializes the meta group, and all follow the meta group from then on.
+//! Forms a cluster. The initial node with the lowest id initializes the meta group (the Raft group for the cluster's
+//! own state), and all nodes then follow that group.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -144,8 +145,8 @@ async fn form(core: Arc<Core>) {
     name_cluster(&core, core.meta.clone()).await;
 }
 
-/// Commits the record that forms the cluster, and then the cluster's version, once this node leads the meta group.
-/// These are two entries, since an older program would ignore a version inside the first one.
+/// Once this node leads the meta group, commits the entry that forms the cluster, and then one that sets the cluster's
+/// format version. The entries are separate because an older release would ignore a version inside the first one.
 async fn name_cluster(core: &Core, meta: ShardHandle) {
     let mut leadership = meta.leadership();
     while !meta.meta().has_version() {
@@ -193,7 +194,8 @@ async fn founders(meta: &ShardHandle) -> Vec<wire::Identity> {
     Vec::new()
 }
 
-/// The meta group's page in the backup from which the cluster starts; empty without a backup.
+/// Reads the meta group's encoded state from the backup that the cluster is restored from. Returns no bytes if there is
+/// no backup.
 async fn restored(core: &Core, nodes: &[wire::Identity]) -> Result<Bytes, io::Error> {
     // All nodes must restore the same backup, or their replicas would begin with different states.
     if let Some(other) = nodes.iter().find(|node| node.restored != core.peers.own.restored) {

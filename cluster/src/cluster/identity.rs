@@ -62,7 +62,8 @@ impl DirectoryIdentity {
         Self { who: who.clone(), node, disk, cluster: None, starts: 0, is_left: false }
     }
 
-    /// Returns the identity that this process presents to its peers, with a new incarnation for this start.
+    /// Returns the identity that this process presents to its peers. Its `incarnation` distinguishes this start of the
+    /// node from all others.
     pub(super) fn own(&self, config: &ClusterConfig, ports: &Ports) -> Own {
         Own {
             id: self.node.map(OnceLock::from).unwrap_or_default(),

@@ -23,8 +23,8 @@ const FAILURES_PER_WARNING: u64 = 20;
 /// An operator can confirm the time after a clock jump only by giving a time that is this close to the nodes' clocks.
 const CONFIRMATION_TOLERANCE: Duration = Duration::from_mins(10);
 
-/// Synchronises the calendar with the meta group's time record, as long as the node runs. `stored_time` is the latest
-/// timestamp in the shards with which the node started.
+/// Keeps this node's view of the cluster's time in sync with the replicated record that serves to detect clock jumps.
+/// Runs as long as the node does. `stored_time` is the latest timestamp in the shards with which the node started.
 pub(super) async fn keep_record(core: Arc<Core>, stored_time: Option<Timestamp>) {
     // Wait for an up-to-date read of the meta group, since the record in the local replica may be months old.
     while core.meta_client.read().await.is_err() {
@@ -58,8 +58,8 @@ pub(super) async fn keep_record(core: Arc<Core>, stored_time: Option<Timestamp>)
         } else {
             failures = 0;
         }
-        // Wake up as soon as the meta group has a new time record. This node counts elapsed time from the moment at
-        // which it takes the record over, so any delay would be lost from the count.
+        // Wake up as soon as a new record of the cluster's time is replicated here. This node adds the time that has
+        // elapsed since it read the record, so any delay in reading it would go uncounted.
         let deadline = Instant::now() + INTERVAL;
         while core.meta.meta().time == adopted {
             match tokio::time::timeout_at(deadline, applied.changed()).await {

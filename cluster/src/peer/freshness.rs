@@ -60,7 +60,8 @@ pub(crate) struct FreshnessReporter {
 }
 
 impl FreshnessReporter {
-    /// Connects to the metrics of the group's Raft core. Until this is called, the reports to followers are empty.
+    /// Connects to the metrics of the group's Raft core. Until this is called, the leader cannot tell followers how
+    /// stale they are.
     pub(crate) fn follow(&self, metrics: MetricsReceiver) {
         drop(self.metrics.set(metrics));
     }
@@ -80,7 +81,8 @@ impl FreshnessReporter {
     }
 }
 
-/// Builds the staleness report for a follower, from its last timestamp and the time at which that was received.
+/// Builds the report from which a follower computes its staleness. The report echoes the follower's last timestamp, and
+/// says how long before receiving that timestamp the leader was confirmed by a quorum.
 fn word(stamped: Option<(wire::Stamp, Instant)>, confirmed: Option<Confirmed>) -> wire::QuorumWord {
     let (Some((stamp, received)), Some(confirmed)) = (stamped, confirmed) else { return wire::QuorumWord::default() };
     let age = received.saturating_duration_since(confirmed.at);
@@ -107,8 +109,8 @@ impl Stamper {
         wire::Stamp { replica: self.replica, elapsed_us: u64::try_from(elapsed.as_micros()).unwrap_or(u64::MAX) }
     }
 
-    /// Converts the leader's report into a moment on this node's clock. Returns `None` if the report is unusable, for
-    /// example because its timestamp belongs to another replica.
+    /// Computes from the leader's report when, on this node's clock, a quorum last confirmed the leader. Returns `None`
+    /// if the report is unusable, for example because the timestamp that it echoes came from another replica.
     pub(super) fn read(&self, word: &wire::QuorumWord, now: Instant) -> Option<Confirmed> {
         let stamp = word.stamp.filter(|stamp| stamp.replica == self.replica)?;
         let taken = self.begun.checked_add(Duration::from_micros(stamp.elapsed_us)).filter(|taken| *taken <= now)?;

@@ -1,5 +1,5 @@
-//! Accepts a certificate that is valid by this machine's clock, or else at the earliest time that it can really be now,
-//! according to the cluster's records.
+//! Checks a certificate's validity period against this machine's clock. If that fails, checks it against the cluster's
+//! lower bound for the true time: the last confirmed time plus the running time since.
 //!
 //! Without this, a node whose clock is a year ahead would refuse all peers and clients, and so never learn that its
 //! clock is wrong. Everything but the choice of the time is left to rustls.

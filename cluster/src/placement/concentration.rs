@@ -37,7 +37,8 @@ impl MetaView {
     }
 }
 
-/// Returns the name that makes up more than half of `names`, provided that there are at least two.
+/// Returns the name that makes up more than half of `names`. Returns `None` if there is no such name, or if `names` has
+/// fewer than two elements.
 fn majority<'a>(names: &[&'a str]) -> Option<&'a str> {
     if names.len() < 2 {
         return None;

@@ -170,8 +170,8 @@ impl TestCluster {
         }
     }
 
-    /// Returns the ports for `node`. A node with a blocking disk gets its own threads, as in production, and so needs
-    /// real time.
+    /// Returns the clock, randomness, network and disk for `node`. A node with a blocking disk gets its own threads, as
+    /// in production, and so needs real time.
     fn ports(&self, node: u64) -> Ports {
         let mut ports = self.hosts[&node].ports();
         if self.real_disk.is_some() {
@@ -297,7 +297,7 @@ impl TestCluster {
         Cluster::start::<Notebook>(config, host.ports(), Arc::new(Echo)).await
     }
 
-    /// Starts `node`, and kills it as soon as node 1 knows of its admission.
+    /// Starts `node`, and kills it as soon as node 1 lists it as a member of the cluster.
     pub(crate) async fn kill_on_admission(&mut self, node: u64) {
         let mut meta = self.node(1).meta_changes();
         let is_admitted = tokio::select! {
@@ -459,7 +459,8 @@ impl TestCluster {
         self.try_propose_among(nodes, shard, note).await.unwrap()
     }
 
-    /// Like `propose_among`, but returns an error if the leader fails and the outcome is unknown.
+    /// Commits the text `note` through the leader among `nodes`. Returns an error if the leader fails and the outcome
+    /// is unknown.
     pub(crate) async fn try_propose_among(
         &self,
         nodes: &[u64],

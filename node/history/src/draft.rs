@@ -13,15 +13,16 @@ use texts::Texts;
 
 use crate::row::{AFTER_GAP, Event, IMPORT_PREFIX, Row, Series, UNCERTAIN, Value};
 
-/// A file ends at a log index whose hash has enough leading zero bits. The required number falls from this value to
-/// zero as the draft fills up.
+/// A history file ends at a log index whose hash has enough leading zero bits, so that replicas choose the same ends.
+/// The required number of bits falls from this value to zero as the buffer of rows fills up.
 const RARE: usize = 16;
 
-/// The distance between the fixed log indexes at which all replicas end a file, measured in full files. Under a steady
-/// load it is up to twice this. Each such end may leave a short file.
+/// All replicas end a history file at certain fixed log indexes. Those indexes are this many full files apart, or up to
+/// twice as many under a steady load. Each such end may leave a short file.
 const FIXED_END_FILES: usize = 4;
 
-/// This many bytes of text count as one more row, so that long texts cannot exhaust a node's memory.
+/// Towards the limit on buffered rows, this many bytes of text count as one more row, so that long texts cannot exhaust
+/// a node's memory.
 const ROW_TEXT_BYTES: usize = 64;
 
 /// The rows of the log entries `first` to `last`, held in memory until they are written to a file.
@@ -77,7 +78,7 @@ pub(crate) enum DraftValue<Text = TextId> {
 }
 
 impl Draft {
-    /// Creates an empty draft for the log entries after `last`.
+    /// Creates an empty buffer for the history rows of the log entries after the index `last`.
     pub fn after(last: u64) -> Self {
         Self { first: last + 1, last, ..Self::default() }
     }
@@ -96,10 +97,11 @@ impl Draft {
         self.rows.is_empty()
     }
 
-    /// Returns the end of the hour in which the draft began, or `None` if it has no entry. Any later entry belongs to
-    /// the next file.
+    /// Returns the end of the hour in which the first buffered log entry was committed, or `None` if there is none.
+    /// Entries from later hours belong to the next history file.
     ///
-    /// Entries without rows need a file too. Otherwise they would become a gap once the log has purged them.
+    /// Log entries that yield no rows need a file too. Otherwise they would look like missing history once the log has
+    /// purged them.
     pub fn hour_end_us(&self) -> Option<i64> {
         (self.last >= self.first).then(|| (self.first_us.div_euclid(HOUR_US) + 1) * HOUR_US)
     }
@@ -117,8 +119,8 @@ impl Draft {
         self.last >= self.first && (is_other_hour || self.is_at_fixed_end(rows_max) || is_large_enough && is_rare)
     }
 
-    /// Whether the last entry is one at which every replica ends a file. The result must not depend on where the draft
-    /// began.
+    /// Whether the last buffered log entry is one at which every replica ends a history file. The result must not
+    /// depend on the entry at which this replica began buffering.
     fn is_at_fixed_end(&self, rows_max: usize) -> bool {
         if self.last_entry_rows == 0 {
             return false;
@@ -155,7 +157,8 @@ impl Draft {
         Some(series)
     }
 
-    /// Creates a series by name, for rows without numeric ids, such as commands.
+    /// Adds a series by the names of its device and attribute, and returns its index. This is for rows without numeric
+    /// ids, such as commands.
     pub fn named_series(&mut self, device: &str, name: &str) -> u32 {
         let series = u32::try_from(self.series.len()).expect("a draft has fewer than 2^32 series");
         // Reuse the stored name of the previous series' device if possible, since a device usually reports its
@@ -209,7 +212,8 @@ impl Draft {
     }
 
     /// Marks the counter reading that was added last as following a gap: its value does not include what was consumed
-    /// since the previous reading. If it belongs to an import, call `assign_last_reading` first.
+    /// since the previous reading. For an imported reading, call `assign_last_reading` before this, or it would
+    /// overwrite the mark.
     pub fn put_gap_before_last_reading(&mut self) {
         let row = self.rows.last_mut().expect("a reading was added");
         let who = format!("{AFTER_GAP} {}", &self.texts[row.who]);
@@ -226,8 +230,8 @@ impl Draft {
         of_series.map(|row| self.row(row)).collect()
     }
 
-    /// For each of the sorted `series`, appends its readings and retirements to the matching element of `found`, in the
-    /// order of the log.
+    /// For each of the sorted `series`, appends its readings, and the rows that mark its device as retired, to the
+    /// matching element of `found`. Rows are appended in the order of the log.
     pub fn find_many(&self, series: &[Series<'_>], found: &mut [Vec<Row>]) {
         let mut indexes = Vec::new();
         for known in &self.series {

@@ -13,11 +13,11 @@ use crate::summary::Aggregation;
 /// Number of days for which sums (what remains of a service's expired readings) are kept: ten years.
 pub const SUMS_DAYS: u64 = 3_660;
 
-/// Marks, in the column `who`, a row that replaces several readings. The row's value is the mean of those readings, and
-/// applies until the next row.
+/// The marker of a history row that replaces several expired readings with their mean. That mean applies until the next
+/// row. The marker is stored in the column `who`.
 const MEAN: &str = "mean";
 
-/// How a series is summarised if it is kept beyond the retention of its readings.
+/// How to summarise a series whose summaries are kept after its readings have expired.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Lasting {
     pub aggregation: Aggregation,
@@ -28,8 +28,8 @@ pub struct Lasting {
 /// The settings for what remains after readings expire: daily sums for services, and summaries for devices.
 #[derive(Clone, Copy)]
 pub struct Sums<'a> {
-    /// Returns how a series is reduced to daily sums, or `None` if it gets none. To ask whether a device's retirement
-    /// rows are kept, pass a series with an empty attribute.
+    /// Returns how a series is reduced to daily sums when its readings expire, or `None` if nothing of it is kept. A
+    /// series with an empty attribute name stands for the rows that record when the device was retired.
     pub lasting: &'a dyn Fn(Series<'_>) -> Option<Lasting>,
     /// Maps a time to a number that identifies its day in local time.
     pub day_of: &'a dyn Fn(i64) -> i64,
@@ -67,7 +67,8 @@ impl Sums<'_> {
     }
 }
 
-/// Returns the rows that are needed for the summary of a day, besides its last reading.
+/// Returns the rows to keep, besides the day's last reading, so that the summary of `day` stays the same when its other
+/// readings are deleted.
 fn before_last(day: &[Row], aggregation: Aggregation) -> Vec<Row> {
     let earlier = &day[..day.len() - 1];
     if aggregation == Aggregation::Mean

@@ -72,7 +72,7 @@ impl Nodes for Neighbours {
     }
 }
 
-/// The port of the page, bound but not yet served.
+/// The TCP port of the node's web page, bound but not yet served.
 pub(crate) struct PagePort {
     listener: TcpListener,
     pub(crate) links: Arc<Links>,
@@ -212,7 +212,8 @@ impl PageTls {
         if self.has_own_files() { Ok(()) } else { self.port.renew(node) }
     }
 
-    /// Reloads the page's own certificate and key whenever their files change.
+    /// Reloads the web page's TLS certificate and key whenever their files change. Does nothing if the page uses the
+    /// node's certificate.
     pub(crate) async fn follow(tls: Option<Arc<Self>>) {
         let Some(tls) = tls.filter(|tls| tls.has_own_files()) else { return };
         let mut last: Result<TlsIdentity, String> = Err(String::new());

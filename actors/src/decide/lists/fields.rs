@@ -1,5 +1,5 @@
-//! Everything that a list can set on a device, as one map, so that titles, locations, labels and properties are
-//! compared and reverted in the same way.
+//! The fields that an imported list of devices can set on a twin, as one map, so that titles, locations, labels and
+//! properties are compared and reverted in the same way.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -67,7 +67,7 @@ impl Fields {
     }
 }
 
-/// The registration that gives these fields of `twin` their earlier values, and keeps the others.
+/// Builds the registration that undoes `changes` on `twin`, and leaves its other fields as they are.
 pub(super) fn restoring(twin: TwinRef<'_>, changes: &[&FieldChange]) -> message::DeviceRegistration {
     let mut device = message::DeviceRegistration {
         name: twin.name().to_owned(),

@@ -39,7 +39,8 @@ fn one_bad_reading_refuses_its_import() {
     }
 }
 
-/// A request that adds to the import `id` one reading for each device, and a shared reading for the first device.
+/// Builds a request that adds one reading for each device to the import `id`. The first device also gets a reading that
+/// is marked as belonging to another import too.
 fn extension(id: &str, devices: &[&str]) -> Request {
     let readings: Vec<_> = devices.iter().map(|device| (*device, "dimmingLevel", NOW_US - DAY_US, 20.0)).collect();
     let Request::ImportReadings(message::ImportReadings { readings }) = import(&readings) else { panic!("no import") };

@@ -1,4 +1,5 @@
-//! The stored state of an instance: how it is encoded, and how an instance continues from it. Pure.
+//! How the state of a service's instance in one district is encoded, and how the instance resumes from that state.
+//! Pure.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,7 +20,7 @@ use crate::service::trial::InstanceTrial;
 use crate::service::{ServiceContext, settings_hash};
 use crate::{CITY, Catalog, ShardState, TwinRef};
 
-/// The stored state of an instance.
+/// The state that a service's instance in one district stores, so that it can resume after a restart.
 #[derive(Clone, PartialEq, Message)]
 struct StoredInstance {
     /// Event time of the last decision in microseconds since 1970, or 0 if there was none.
@@ -32,7 +33,7 @@ struct StoredInstance {
     readings: u64,
     #[prost(message, required, tag = "4")]
     problems: Problems,
-    /// The delay with which the newest reading arrived, in seconds. Absent in a replay. See [`EventTime`].
+    /// How many seconds after its measurement the newest reading arrived. Absent while old readings are being replayed.
     #[prost(uint64, optional, tag = "5")]
     live_delay_s: Option<u64>,
     /// Hash of the settings with which the service last decided.
@@ -40,8 +41,8 @@ struct StoredInstance {
     settings_hash: Option<u64>,
     #[prost(message, optional, tag = "7")]
     trial: Option<Ledger>,
-    /// Whether the last decision was made while a trial let the devices run under their previous control. See
-    /// [`Instance`].
+    /// Whether the service last ran during the baseline phase of a trial. A trial measures what a service saves, by
+    /// regularly putting the devices back under their previous control.
     #[prost(bool, tag = "8")]
     has_run_baseline: bool,
 }
@@ -65,8 +66,8 @@ pub(crate) fn has_new_settings(twin: TwinRef<'_>, state: &ShardState, catalog: &
 }
 
 impl Instance {
-    /// Restores an instance from the shard's state. If no log position is stored for it, it starts reading after the
-    /// log entry `start`.
+    /// Restores a service's instance from the shard's state. If no log position is stored for the instance, it starts
+    /// reading after the log entry `start`.
     pub(in crate::service) fn new(
         definition: Definition,
         name: String,
@@ -97,7 +98,8 @@ impl Instance {
             problems.add_reset(text::STATE, &error, now);
         }
         let decided = (stored.decided_us != 0).then_some(Time(stored.decided_us));
-        // A service whose very first commit has failed has a record, but no log position (cursor) in it yet.
+        // If a service's very first commit has failed, the shard has stored that failure, but no log position (cursor)
+        // for the service yet.
         let cursor = record.map(|record| record.cursor).filter(|cursor| cursor.index > 0);
         let mut instance = Self {
             time: EventTime::new(definition.period, decided, stored.live_delay_s.map(Duration::from_secs), Time(now.0)),

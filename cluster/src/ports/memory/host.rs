@@ -1,8 +1,8 @@
 //! The simulated machine of one node in a test: a disk, a clock, seeded randomness and a connection to a
 //! [`MemoryNetwork`].
 //!
-//! All nodes run on the test's thread, usually in tokio's paused time. They share its runtime, so the end of a process
-//! does not drop its tasks: it takes the network and the disk away from them. Shut the node down afterwards.
+//! All nodes run on the test's thread, usually in tokio's paused time. They share one runtime, so ending a simulated
+//! process cannot drop its tasks. It only cuts them off from the network and the disk. Shut the node down afterwards.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
@@ -51,7 +51,7 @@ impl SimulatedHost {
         self.random = HashedCounter::seeded(seed);
     }
 
-    /// Returns the ports for the host's current process.
+    /// Returns the simulated clock, randomness, network and disk for the host's current process.
     pub fn ports(&self) -> Ports {
         Ports {
             clock: self.clock.clone(),

@@ -61,8 +61,9 @@ impl Endpoint {
         let body = match self.admit(request).await {
             Ok(body) => body,
             Err(problem) => {
-                // List the refusal by status instead of by path. Otherwise an unauthenticated client could vary the
-                // path and push the refusals of real devices off the list.
+                // The connector's status lists recent refusals by their source. Use the HTTP status as the source here,
+                // not the path. Otherwise an unauthenticated client could vary the path and push the refusals of real
+                // devices off the list.
                 self.health
                     .count_refused(&format!("a request with status {}", problem.status.as_u16()), &problem.detail);
                 return problem.response();
@@ -137,7 +138,8 @@ impl Endpoint {
         if body.is_empty() {
             message = Message::refused(topic, "it has no body".to_owned());
         }
-        // Many devices may post to one path, so add the device's id to the origin, under which refusals are listed.
+        // The connector's status lists refused messages by `origin`. Many devices may post to one path, so add the
+        // device's id to tell them apart.
         let device = message.observations.iter().flatten().next().map(|observation| &observation.address.id);
         message.origin = match device {
             Some(id) if !topic.contains(id) => format!("/{topic} for {id}"),

@@ -26,7 +26,8 @@ pub(super) struct Rule {
     /// A lookup table from the device's values to the attribute's values.
     #[serde(default)]
     pub(super) values: BTreeMap<String, Json>,
-    /// Where a desired value goes, within `down.fields`. Default: the last part of `pointer`.
+    /// The JSON pointer at which a desired value is put in a message to the device, relative to the mapping's
+    /// `down.fields`. It defaults to the last segment of `pointer`.
     pub(super) down: Option<Pointer>,
 }
 

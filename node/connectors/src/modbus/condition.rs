@@ -1,4 +1,4 @@
-//! The status of a device's Modbus line, as its twin shows it. Pure.
+//! The status of the Modbus connection to a device, as the device's twin shows it. Pure.
 
 use kvarter_api::v1::Kind;
 use kvarter_kit::printable;

@@ -21,7 +21,8 @@ pub(super) fn is_near(shown: f64, wanted: f64) -> bool {
 }
 
 pub(super) trait Model {
-    /// Returns the blocks that each poll reads: the readings, and the written registers that can be read back.
+    /// Returns the ranges of registers that each poll reads: those with readings, and the writable ones that can be
+    /// read back.
     fn blocks(&self) -> &[Block];
 
     /// Returns whether a device that refuses this block still counts as healthy.
@@ -34,16 +35,16 @@ pub(super) trait Model {
         block.to_string()
     }
 
-    /// Fails if these registers show that the device no longer has this layout.
+    /// Fails if the polled registers show that the device's register layout has changed since this model was built.
     fn check(&self, _registers: &Registers) -> Result<(), Refusal> {
         Ok(())
     }
 
-    /// The registers from which writes are computed.
+    /// Returns the registers whose contents must be known to compute a write.
     fn basis(&self) -> &[Block];
 
-    /// Returns the blocks that must be read just before a write because the write is computed from them, even when
-    /// there is no time for a full poll. They are a subset of `basis`.
+    /// Returns the registers that must be read again just before a write, even when there is no time for a full poll.
+    /// They are a subset of the registers from which writes are computed (`basis`).
     fn volatile_blocks(&self, _known: &Registers) -> Vec<Block> {
         self.basis().to_vec()
     }
@@ -72,9 +73,9 @@ pub(super) trait Model {
         false
     }
 
-    /// Returns whether the registers show approximately `value`: each number is near the written one (see [`is_near`]),
-    /// and everything else matches exactly. The default reads the registers as signed integers, and treats small ones
-    /// as switches or modes.
+    /// Returns whether the registers approximately match what writing `value` would put there. A number may be between
+    /// half and double of the written one; everything else must match exactly. The default implementation reads
+    /// registers as signed integers, and requires an exact match for small ones, which it takes for switches or modes.
     fn has_about(&self, attribute: &str, value: &Value, registers: &Registers) -> bool {
         let number = |words: &[u16]| match *words {
             [word] => f64::from(word.cast_signed()),
@@ -96,13 +97,13 @@ pub(super) trait Model {
     /// Returns the timer with which the device falls back to local control by itself, if it has one.
     fn timer(&self) -> Option<Timer>;
 
-    /// Returns whether the device's timer runs while the device has this value.
+    /// Returns whether the timer that returns the device to local control runs while the device follows this value.
     fn is_timed(&self, _value: &Value) -> bool {
         true
     }
 
-    /// Returns the writes that restart the device's timer. They are sent even if the device already contains them.
-    /// `beat` counts the feeds.
+    /// Returns the writes that restart the device's watchdog or revert timer. They are sent even if the registers
+    /// already have those contents. `beat` counts the restarts.
     fn feed(&self, held: &Held, beat: u16, registers: &Registers) -> Vec<Write>;
 }
 
@@ -116,7 +117,7 @@ pub(super) struct SharedOrder {
 /// A watchdog or revert timer, which returns the device to local control unless it is fed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Timer {
-    /// Time between two feeds of the timer.
+    /// Time between two writes that restart the device's watchdog or revert timer.
     pub(super) interval: Duration,
     /// After the last feed, the device is under local control within this time.
     pub(super) timeout: Duration,

@@ -67,7 +67,7 @@ pub(super) struct Discovery {
     /// Whether a request went unanswered.
     has_silence: bool,
     /// Whether the device may have an undetected battery: the registers of SolarEdge's first battery cannot be read,
-    /// and no battery is known. Some inverters refuse those registers although they have one
+    /// and no battery is known. Some inverters refuse to read those registers although they have a battery
     /// (WillCodeForCats/solaredge-modbus-multi#22).
     may_hide_battery: bool,
     batteries: BatterySearch,
@@ -132,7 +132,8 @@ impl Discovery {
         }
     }
 
-    /// Returns a fresh discovery that starts at the base address that this one has reached.
+    /// Returns a new scan of the device's SunSpec models. It first tries the base address that the current scan is
+    /// using.
     fn again(&self) -> Self {
         let mut discovery = Self { batteries: self.batteries.clone(), ..Self::new() };
         discovery.bases.rotate_left(BASES.iter().position(|base| *base == self.bases[0]).unwrap_or(0));
@@ -257,7 +258,8 @@ impl Discovery {
         Role::of(kind).map_or(0, |role| role.members(&self.sections).len())
     }
 
-    /// Builds the model for one of the unit's devices of `kind`. `index` counts from 1.
+    /// Builds the register layout for one of the devices of `kind` that share this Modbus unit id. `index` selects the
+    /// device, counting from 1.
     pub(super) fn model(&self, kind: &str, index: usize, settings: &Settings) -> Result<Plant, Refusal> {
         let Description { models, kinds, .. } = self.describe()?;
         let role = Role::of(kind).filter(|role| role.is_possible(&self.sections)).ok_or_else(|| {

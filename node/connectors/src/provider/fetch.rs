@@ -52,7 +52,7 @@ pub(crate) struct Failure {
     pub(crate) retry_at_s: Option<i64>,
     /// Whether the server sent an HTTP status, which shows that this machine can reach it.
     pub(super) is_answered: bool,
-    /// The settings that may be wrong, besides the address.
+    /// The names of the connector's settings, besides the server's address, that may have caused this failure.
     pub(crate) suspected_keys: &'static [&'static str],
 }
 

@@ -17,12 +17,14 @@ impl LoadedRows<'_> {
         if self.covers(span) { Ok(self.known(span)) } else { Err(SearchError::NotLoaded) }
     }
 
-    /// Returns the last wanted row in `span`, which must end within the loaded span.
+    /// Returns the last row in `span` that satisfies `is_wanted`. The end of `span` must lie within the time range that
+    /// was loaded into memory.
     pub(super) fn last(&self, span: Range<i64>, is_wanted: impl Fn(&Row) -> bool) -> Result<Option<Row>, SearchError> {
         self.if_certain(self.known(&span).iter().rfind(|row| is_wanted(row)), &span)
     }
 
-    /// Returns the first wanted row in `span`, which must begin within the loaded span.
+    /// Returns the first row in `span` that satisfies `is_wanted`. The start of `span` must lie within the time range
+    /// that was loaded into memory.
     pub(super) fn first(&self, span: Range<i64>, is_wanted: impl Fn(&Row) -> bool) -> Result<Option<Row>, SearchError> {
         self.if_certain(self.known(&span).iter().find(|row| is_wanted(row)), &span)
     }

@@ -1,7 +1,8 @@
 //! Searches many series in one pass over the files, with the same results as a [`Search`] for each.
 //!
-//! It loads the readings and retirements of as many series as fit into memory, with a margin around the span. The few
-//! series whose search needs more, such as those of a silent device, are loaded again with a wide margin.
+//! For as many series as fit into memory, this loads the readings and the rows that mark a device as retired. It covers
+//! the queried time span and a margin around it. The few series whose search needs more, such as those of a silent
+//! device, are loaded again with a wide margin.
 
 mod block;
 
@@ -24,8 +25,8 @@ const BLOCK_BYTES_MAX: usize = if cfg!(test) { 64 << 10 } else { 32 << 20 };
 /// How much time around the queried span is loaded at first, to find the neighbouring readings. Even a device that
 /// reports only daily has a reading within this time.
 const MARGIN_US: i64 = 2 * TYPICAL_PAUSE_US;
-/// How much time around the queried span is loaded for series for which the first margin was too short. Only a search
-/// for a last value of unlimited age needs more.
+/// How much time around the queried span is loaded in the second pass, for series that needed more than the narrow
+/// margin of the first pass. Only a search for a last value of unlimited age needs more.
 const WIDE_MARGIN_US: i64 = 2 * NEIGHBOUR_DISTANCE_MAX_US + MEMORY_US;
 
 /// Which rows the searches will probably read.
@@ -43,7 +44,7 @@ pub struct ManySeries<'a> {
     pub store: &'a SegmentStore,
     /// The series to search, sorted by name.
     pub series: &'a [Series<'a>],
-    /// For each series, its rows from [`Draft::find_many`](crate::Draft::find_many).
+    /// For each series, its newest rows, which are still in memory and not in a file yet.
     pub recent: &'a [Vec<Row>],
     pub undone_imports: &'a UndoneImports,
     /// Called before each file is read. The search is cancelled if it returns true.
@@ -62,7 +63,8 @@ impl ManySeries<'_> {
         self.search_within(reach, bytes_max, find)
     }
 
-    /// Like `search`, for a `find` that returns a [`Search::excerpt`].
+    /// Searches as many of the series as fit into one response, for a `find` that returns raw rows instead of
+    /// summaries.
     pub fn excerpts(&self, reach: &Reach, find: Find<'_>) -> Result<Vec<Found>, SearchError> {
         self.search_within(reach, PAGE_BYTES_MAX, find)
     }
@@ -102,8 +104,8 @@ impl ManySeries<'_> {
         }
     }
 
-    /// Loads `span` for as many of the series with these `indexes` as fit, and runs `find` on each. A result is `None`
-    /// if its search needs a longer span.
+    /// Loads the time `span` for as many of the series with these `indexes` as fit into `bytes_max`, and runs `find` on
+    /// each. The result for a series is `None` if its search needs rows outside `span`.
     fn search_block(
         &self,
         indexes: &[usize],
@@ -132,8 +134,8 @@ impl ManySeries<'_> {
         Ok(found)
     }
 
-    /// Runs `find` on one series, reading directly from the files. Unlike a shared pass, this also sees desired values
-    /// and commands.
+    /// Runs `find` on one series, reading directly from the files. Unlike a search of many series at once, this also
+    /// sees the rows for desired values and commands.
     pub fn search_alone(&self, index: usize, find: Find<'_>) -> Result<Found, SearchError> {
         let search = Search::new(self.store, self.recent[index].clone(), self.series[index], self.is_cancelled);
         find(index, search.without_imports(self.undone_imports))

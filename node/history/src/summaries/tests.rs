@@ -26,7 +26,8 @@ fn aggregation(attribute: &str) -> Aggregation {
     }
 }
 
-/// Settings under which devices of the kind `meter` get summaries. Only the device of [`METER`] is registered.
+/// Settings under which devices of the kind `meter` keep summaries when their readings expire. Only the device
+/// `quay/meter` is registered.
 const KEPT: Sums<'static> = Sums {
     day_of: &|time_us| (time_us + OFFSET_US).div_euclid(DAY_US),
     summaries: Summaries {

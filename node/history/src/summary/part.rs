@@ -6,7 +6,8 @@ use std::ops::Range;
 use super::{Aggregation, Point, Query, State};
 use crate::row::{Event, Row, Value};
 
-/// Maximum number of different values whose durations a point lists separately.
+/// For an attribute with discrete states, the maximum number of states whose durations are listed separately in one
+/// time bucket.
 const STATES_MAX: usize = 16;
 
 /// The value that vehicles report while their direction is unknown.
@@ -57,7 +58,8 @@ impl Part {
         self.point.count += reading.role().readings();
     }
 
-    /// Counts the value of `reading` for the time until `until_us`, as far as that time lies in this part's span.
+    /// Adds the value of `reading` to the time-weighted statistics, as lasting until `until_us`. Only the time within
+    /// this bucket counts.
     pub(super) fn hold(&mut self, reading: &Row, until_us: i64) {
         let held = reading.time_us.max(self.span.start)..until_us.min(self.span.end);
         if held.is_empty() {
@@ -72,7 +74,8 @@ impl Part {
         }
     }
 
-    /// For a counter, extends the time span whose increase is attributed to this point.
+    /// If the series is a counter, extends the time for which this bucket reports the counter's increase to include
+    /// `during`.
     pub(super) fn cover_count(&mut self, during: Range<i64>) {
         if self.aggregation == Aggregation::Counter {
             self.cover(&during);
@@ -146,8 +149,8 @@ impl Balance {
         balance
     }
 
-    /// Updates the last value from a reading or a retirement. A device that reuses the name of a retired one starts
-    /// from 0.
+    /// Updates the last value from a row. A row that marks the device as retired resets the value to 0, so that a new
+    /// device of the same name starts from there.
     pub(super) fn set(&mut self, row: &Row) {
         if self.aggregation == Aggregation::Balance {
             self.last = if row.event == Event::Retired { Some(0.0) } else { row.value.number() };

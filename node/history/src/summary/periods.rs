@@ -25,8 +25,8 @@ pub(crate) struct Periods {
 }
 
 impl Periods {
-    /// Begins a summary by periods. `borders_us` must ascend from the start of the span to its end. `before` is the
-    /// last reading or retirement before the span.
+    /// Begins a summary by periods. `borders_us` must ascend from the start of the queried span to its end. `before` is
+    /// the last row before the span: a reading, or the mark that the device was retired.
     pub(crate) fn new(query: Query, borders_us: &[i64], before: Option<Row>) -> Self {
         let balance = Balance::new(query.aggregation, before.as_ref());
         let initial = before.filter(|row| row.event == Event::Reported);
@@ -74,8 +74,9 @@ impl Periods {
         Ok(Found { points: points.points, ..self.found })
     }
 
-    /// Clears `has_all_hours` if the readings between the latest one and `until_us` were replaced by a summary of more
-    /// than an hour. `until_us` is the time of the `next` row, or else the present.
+    /// Notes in the result that hourly detail is missing, if the readings between the latest row and `until_us` have
+    /// expired and only a summary of more than an hour remains. `until_us` is the time of the `next` row, or else the
+    /// present.
     fn note_summary(&mut self, until_us: i64, next: Option<&Row>) {
         if let Some(held) = &self.held
             && until_us - held.time_us > HOUR_US
@@ -85,8 +86,8 @@ impl Periods {
         }
     }
 
-    /// Adds the value of the latest reading to each period before `until_us`, and advances to the period that contains
-    /// that time.
+    /// Counts the latest reading's value as lasting until `until_us`, in every period that it spans. Then advances to
+    /// the period that contains `until_us`.
     fn end_held(&mut self, until_us: i64) {
         let held = self.held.take();
         loop {

@@ -16,7 +16,8 @@ const PLAIN_STEP_MAX_US: i64 = DAY_US;
 
 pub(crate) struct Tally<'a> {
     query: Query,
-    /// The times that divide the queried span into points. They do not matter while each reading gets its own point.
+    /// The times that divide the queried span into buckets, one for each point of the result. They are ignored while
+    /// the result has a point for every reading.
     borders_us: &'a [i64],
     source: Source,
     counter: Counter,
@@ -62,11 +63,11 @@ impl Course {
     }
 }
 
-/// Consecutive changes of a counter that belong to the same point of the result, and so are added up.
+/// Consecutive changes of a counter that fall into the same time bucket of the result, and so are added up.
 struct Stretch {
     sum: Step,
     marks: BTreeSet<Mark>,
-    /// The time at which the next point begins. No change that ends later is added to this stretch.
+    /// The end of the time bucket. A change of the counter that ends later is not added to this sum.
     border_us: i64,
 }
 
@@ -93,19 +94,20 @@ impl<'a> Tally<'a> {
         }
     }
 
-    /// Returns the time before which later rows can no longer change the consumption, or `None` if the device has no
-    /// reading so far.
+    /// Returns the time up to which the computed consumption is final, whatever readings follow. Returns `None` if the
+    /// device has no reading so far.
     pub(crate) fn settled_until_us(&self) -> Option<i64> {
         self.counter.settled_until_us()
     }
 
-    /// Whether the counter has risen before the queried span, not counting changes that are still in doubt.
+    /// Whether the counter has risen before the queried span. Suspicious changes that await confirmation by further
+    /// readings do not count.
     pub(crate) fn has_risen(&self) -> bool {
         self.course.rises > 0
     }
 
-    /// Whether the counter has risen without any anomaly, so that reading earlier rows would not change the result for
-    /// the span.
+    /// Whether the counter has risen steadily and without anomalies. If so, loading older readings would not change the
+    /// consumption computed for the queried span.
     pub(crate) fn is_plain(&self) -> bool {
         let mut course = self.course;
         self.counter.pending().into_iter().for_each(|step| course.add(step, self.query));
@@ -124,8 +126,8 @@ impl<'a> Tally<'a> {
         }
     }
 
-    /// Marks past periods as incomplete if a meter's readings begin or end within them. Call this after
-    /// [`Self::share_out`].
+    /// Marks each past period as incomplete if the meter's readings cover only a part of it. Call this after
+    /// [`Self::share_out`] has set the consumption of the periods.
     pub(crate) fn mark_partial(&self, periods: &mut [Point]) {
         if self.source == Source::Program {
             return;

@@ -1,5 +1,5 @@
-//! AccessService: manages roles and credentials. The policy decides what a caller may change; this module converts
-//! requests and responses.
+//! AccessService: manages roles and credentials. This module only converts requests and responses. The rules for who
+//! may change what belong to the cluster's access `Policy`.
 
 mod conversion;
 mod credentials;
@@ -134,8 +134,8 @@ impl AccessService for AccessControl {
     }
 }
 
-/// Changes the policy for `caller`, unless that would remove the last admin. `apply` also receives the last uses of
-/// credentials and the current time.
+/// Changes the cluster's roles and credentials on behalf of `caller`, unless that would remove the last admin. `apply`
+/// makes the change. It also receives when each credential was last used, and the current time.
 pub(super) async fn change<T>(
     caller: &Caller,
     mut apply: impl FnMut(&mut Policy, &SeenUses, i64) -> Result<T, ChangeError>,

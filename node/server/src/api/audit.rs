@@ -22,7 +22,8 @@ use crate::audit::{Audit, AuditCursor, AuditFilter, AuditPage, Entry, Outcome};
 /// Maximum number of entries on one page.
 const PAGE_SIZE_MAX: u32 = 1_000;
 
-/// Implements AuditService. It filters nothing by rights: the boundary admits only callers that may read the whole log.
+/// Implements AuditService. It does not filter entries by the caller's rights, because only callers that may read the
+/// whole audit log reach these handlers.
 pub(crate) struct AuditEntries(pub(crate) Audit);
 
 #[tonic::async_trait]
@@ -91,8 +92,8 @@ fn given(text: &str) -> Option<&str> {
     (!text.is_empty()).then_some(text)
 }
 
-/// Converts a subject that a user typed to the form stored in audit entries. The pseudonym of an erased person is
-/// accepted too, and still finds that person's entries.
+/// Converts the name of a client or person, as a user typed it, to the form stored in audit entries. If a person's
+/// identity was erased, their pseudonym is accepted too, and still finds their entries.
 fn subject(typed: &str, policy: &Policy) -> Result<String, Status> {
     let subject = Subject::parse(typed).map_err(|error| status::invalid("subject", error.to_string()))?;
     match (policy.resolve(&subject), &subject) {

@@ -74,8 +74,8 @@ impl Boundary {
         }
     }
 
-    /// Recreates the caller of an earlier call to the method at `path`, for work that outlasts the call. The caller
-    /// gets its current rights. Whether the policy still admits it is not checked here.
+    /// Recreates the caller of an earlier call to the method at `path`, for work that outlasts the call. The result has
+    /// the caller's current rights. This does not check whether the caller's credential is still valid.
     pub(super) fn resume(&self, identity: &Identity, path: &str, request: &[u8]) -> Caller {
         let policy = self.access.policy();
         let groups = policy.credentials.get(&identity.credential).map(|it| it.groups.clone()).unwrap_or_default();

@@ -162,10 +162,11 @@ async fn undo_part(
     Ok(undone)
 }
 
-/// Undoes an import's changes to devices that have moved since, in the shards where they are now. `part` is the portion
-/// of the imported list that is being undone. Returns the request that finishes this portion in the import's own shard.
+/// Undoes the changes that an imported list made to devices that have since moved, in the shards where they are now.
+/// `part` is the portion of the list that is being undone. Returns the request that finishes this portion in the shard
+/// that stores the import.
 ///
-/// That shard remembers the changes until it gets the request, so an undo that fails here can be repeated.
+/// That shard remembers the changes until it gets the returned request, so an undo that fails here can be repeated.
 async fn follow_moves(
     caller: &Caller,
     undo: &message::UndoImport,

@@ -16,7 +16,8 @@ use tonic::{Request, Response, Status};
 use crate::api::caller::Caller;
 use crate::api::status;
 
-/// Maximum number of concurrent input checks on a node. Each holds the twins of a district, or of the city, in memory.
+/// Maximum number of `CheckInputs` calls that a node runs at once. Each holds the twins of a district, or of the city,
+/// in memory.
 const CHECKS_MAX: usize = 2;
 
 pub(crate) struct Results {
@@ -49,8 +50,8 @@ impl ServiceResults for Results {
     }
 }
 
-/// Returns the time after which no more services are added to a response. The rest of the deadline is left for the
-/// service in progress.
+/// Returns the time after which a call that reports on many services starts on no further one. The rest of the call's
+/// deadline is left for finishing the current service.
 fn enough(caller: &Caller) -> Instant {
     Instant::now() + caller.deadline() / 4
 }

@@ -31,7 +31,8 @@ pub(crate) struct AuditLog {
     files: Files,
     config: config::Audit,
     ports: Ports,
-    /// The cluster's time, which replaces the clock of `ports` once the cluster has started.
+    /// The time on which the cluster's nodes agree. It is used instead of this machine's clock once the cluster has
+    /// started.
     calendar: OnceLock<Arc<Calendar>>,
     /// Random id that distinguishes this process's audit files from all others.
     run: u64,
@@ -119,7 +120,8 @@ impl AuditLog {
         Ok(())
     }
 
-    /// Like [`Self::write`], but also writes the counts of repeated calls now, instead of at the end of their period.
+    /// Writes and syncs the pending entries. Repeated calls are normally only counted and logged together later; this
+    /// writes their counts now too.
     pub(super) fn write_with_counts(&self) -> io::Result<()> {
         let mut pending = self.pending.lock();
         for entry in pending.attempts.take_counts().into_iter().chain(pending.drills.take_counts()) {

@@ -37,11 +37,12 @@ pub(super) enum Part {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(super) struct FileList {
     pub(super) files: Vec<File>,
-    /// The files in the portal's store that the cluster's state refers to.
+    /// The files of the portal, such as photos in citizens' reports, that the cluster's state refers to. A complete
+    /// backup has all of them.
     #[serde(default)]
     pub(super) named: Vec<String>,
-    /// Why these files could not be read when the backup was taken. In that case, `files` are those of the previous
-    /// backup.
+    /// The error, if the files could not be read when the backup was taken. In that case, `files` lists the files of
+    /// the previous backup.
     pub(super) failure: Option<String>,
 }
 
@@ -122,7 +123,7 @@ impl<'a> Objects<'a> {
         format!("files/{}", self.town)
     }
 
-    /// Whether `name` has the form that backups give to this town's file objects and lists.
+    /// Whether `name` looks like that of a file's content or a file list that a backup of this installation has stored.
     pub(super) fn is_own(self, name: &str) -> bool {
         let parts = name.strip_prefix(&format!("{}/", self.folder())).and_then(|name| name.split_once('-'));
         parts.is_some_and(|(path, version)| {
@@ -130,7 +131,8 @@ impl<'a> Objects<'a> {
         })
     }
 
-    /// Lists all of the town's stored objects, each with the length of its content.
+    /// Lists all objects that hold backed-up files or file lists of this installation, each with the length of its
+    /// content.
     pub(super) async fn stored(self) -> anyhow::Result<BTreeMap<String, u64>> {
         let lengths = self.vault.lengths(&self.folder()).await?.into_iter();
         Ok(lengths.map(|(name, bytes)| (name, bytes.saturating_sub(SHA256_OUTPUT_LEN as u64))).collect())
@@ -147,12 +149,12 @@ impl<'a> Objects<'a> {
         Ok(false)
     }
 
-    /// Returns the names of the objects of all files in `list`.
+    /// Returns the names under which the backup storage holds the contents of all files in `list`.
     pub(super) fn of_list(self, part: Part, list: &FileList) -> Vec<String> {
         list.files.iter().flat_map(|file| self.of_file(part, file)).map(|(name, _)| name).collect()
     }
 
-    /// Returns the name prefix that the objects of all versions of `path` share.
+    /// Returns the common prefix of the names under which the backup storage holds all versions of the file `path`.
     pub(super) fn prefix(self, part: Part, path: &str) -> String {
         format!("{}/{}{}-", self.folder(), part.key(), short_digest(path))
     }

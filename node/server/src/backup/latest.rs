@@ -44,8 +44,8 @@ fn time_us(meta: &MetaView, document: &str) -> Option<i64> {
         .map(microseconds)
 }
 
-/// Records the outcome of a backup or of a rehearsed restore. The outcome is ignored if it began before the latest
-/// known backup, unless that backup is dated in the future. A start time in the future counts as now.
+/// Records the outcome of a backup or of a rehearsed restore. A run that began before the latest known backup is
+/// ignored, unless that backup is dated in the future. A start time in the future counts as now.
 pub(crate) async fn note(cluster: &Cluster, outcome: &NoteBackupRequest) -> Result<(), MetaError> {
     let now_us = cluster.ports().clock.now().0;
     let began_us = outcome.begin_time.map_or(now_us, microseconds).min(now_us);

@@ -19,9 +19,9 @@ pub(crate) async fn wait_until_reconciled(cluster: &Cluster) -> bool {
     timeout(RECONCILIATION_TIMEOUT, reconciled).await.unwrap_or(false)
 }
 
-/// Fails if a device moved twice during the backup, which a restore could not reconcile. `arrival_us` is when a device
-/// completed a move that was followed by another one. A time in the future is ignored, so that a wrong clock cannot
-/// block all backups.
+/// Fails if a device moved twice during the backup, which a restore could not reconcile. For moves from A to B to C,
+/// `arrival_us` is when the device reached B. A time in the future is ignored, so that a wrong clock cannot block all
+/// backups.
 pub(super) fn check_none_moved_twice(arrival_us: i64, began_us: i64, elapsed: Duration) -> anyhow::Result<()> {
     let after_begin = u64::try_from(arrival_us.saturating_sub(began_us)).map(Duration::from_micros);
     let is_during_backup = after_begin.is_ok_and(|after_begin| after_begin <= elapsed);

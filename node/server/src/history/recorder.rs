@@ -1,4 +1,4 @@
-//! Follows the log of a shard, collects its rows, and writes them to files.
+//! Follows the log of a shard, turns its entries into rows of device history, and writes those to files.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,15 +16,15 @@ use super::{History, RETRY_PAUSE, rows};
 const READ_PAUSE: Duration = Duration::from_millis(100);
 /// Deadline for asking the replicas which log entries they still have.
 pub(super) const BOUNDS_DEADLINE: Duration = Duration::from_secs(5);
-/// A shard without an entry for this long is idle.
+/// After this long without a new log entry, the recorder checks whether the hour's history file is due.
 const IDLE: Duration = Duration::from_secs(20);
 /// An idle shard writes its hourly history file this long after the full hour. By then, all replicas have the hour's
 /// last entry.
 const HOUR_DELAY_US: i64 = 10_000_000;
 
 impl History {
-    /// Follows the shard's log and records its rows. Returns when the replica is gone, or when writing a file fails for
-    /// a reason other than a disk error.
+    /// Follows the shard's log and writes its events to the history. Returns when the replica has left this node, or
+    /// when writing a file fails for a reason other than a disk error.
     pub(super) async fn record(&self, replica: &Arc<Replica>) -> Option<()> {
         let Replica { city, shard, .. } = &**replica;
         let mut feed = city.feed(*shard, LogIndex(replica.contents.lock().draft.last()));
@@ -40,7 +40,8 @@ impl History {
                         tokio::task::yield_now().await;
                     }
                 }
-                // Entries are gone on the first start, or when this node was down for longer than the logs are kept.
+                // The requested log entries have been purged. That can happen on this node's first start, or after it
+                // was down for longer than the logs are kept.
                 Ok(Err(failure)) if failure.reason() == FailureReason::Gone => {
                     match city.feed_bounds(*shard, BOUNDS_DEADLINE).await {
                         Ok(bounds) => {

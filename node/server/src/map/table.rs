@@ -23,7 +23,7 @@ use crate::api::{ask, route};
 /// time.
 const FAILING_MAX: Duration = Duration::from_secs(4);
 const STALENESS_MAX_MS: u32 = 2_000;
-/// Maximum number of devices in one message to watchers.
+/// Maximum number of devices in one message to the clients that watch the map.
 pub(super) const PART: usize = 50_000;
 
 const NO_LEVEL: u8 = 255;
@@ -62,8 +62,8 @@ struct Shard {
     /// is an opaque token: sending it back makes the shard report only what has changed since. It is therefore kept
     /// only while the rows still match that answer.
     memos: BTreeMap<u32, Bytes>,
-    /// The lowest number of a device that the shard reported but that has no row yet. This happens when new labels
-    /// bring an old device into the caller's scope.
+    /// The lowest number of a device that the shard has reported without a name and kind, so that it could not be added
+    /// to the map. This happens when a change of labels makes an existing device visible to the caller.
     undescribed: Option<u32>,
     /// When reads of this shard began to fail, if they are failing now.
     failing_since: Option<Instant>,
@@ -83,7 +83,8 @@ impl Table {
         let mut changed = Vec::new();
         let gateways = self.read_shards(map, &mut changed).await;
         if self.clocks.update(&gateways) {
-            // A gateway's clock has jumped, so the states were computed with the wrong time. Read them again.
+            // The clock of a gateway that replays recorded data has jumped, so the shards computed the devices' states
+            // for the wrong time. Read the states again.
             self.read_shards(map, &mut changed).await;
         }
         changed.sort_unstable();
@@ -160,8 +161,8 @@ impl Table {
                 longitude: read.longitudes[place],
                 state: MapState::try_from(i32::try_from(read.states[place]).unwrap_or_default()).unwrap_or_default(),
                 level: u8::try_from(read.levels[place]).unwrap_or(NO_LEVEL),
-                // Older releases do not say whether a device plays recorded data, so assume that it does if most of the
-                // city's devices do.
+                // Older releases do not report whether a device's readings are replayed from a recording. Assume that
+                // they are if that holds for most of the city's devices.
                 is_recorded: read.recorded.get(place).copied().unwrap_or(self.clocks.city_behind_us() > 0),
             };
             let identity = if number >= described_from { described.next() } else { None };
@@ -241,8 +242,8 @@ impl Table {
         all.chunks(PART).chain(none).map(|part| self.update(part, 0)).collect()
     }
 
-    /// Builds the message for the rows `numbers`, which must be ascending. Rows from `known` on are new to the
-    /// watchers, and so also get their names and kinds.
+    /// Builds the map update for the devices with the row `numbers`, which must be ascending. Clients already have the
+    /// first `known` rows. For later rows, the update also includes the name and kind.
     pub(super) fn update(&self, numbers: &[u32], known: usize) -> MapUpdate {
         let rows = || numbers.iter().map(|number| &self.rows[*number as usize]);
         let new_until = numbers.last().map_or(0, |last| *last as usize + 1);

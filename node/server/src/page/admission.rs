@@ -21,8 +21,8 @@ use crate::audit::{Audit, Entry, LOG_IN, Outcome};
 const YOUNG_US: u64 = 30_000_000;
 /// How long a browser's request waits for a new session to be replicated to this node.
 const ARRIVAL_WAIT: Duration = Duration::from_secs(2);
-/// Maximum number of attempts to store a session. The provider's authorisation code works only once, so a login waits
-/// out an election in the meta group instead of failing.
+/// Maximum number of attempts to store a login session. The authorisation code from the OpenID Connect provider works
+/// only once, so a login waits out a Raft election instead of failing.
 const STORE_ATTEMPTS_MAX: u32 = 5;
 /// Pause between two attempts to store a session. Jitter adds up to as much again.
 const STORE_PAUSE_MS: u64 = 300;
@@ -36,8 +36,8 @@ pub(super) struct PolicyAdmission {
 }
 
 impl PolicyAdmission {
-    /// Applies `change` to the policy, retrying while the meta group is unavailable. `change` must be safe to repeat,
-    /// even after it was applied.
+    /// Applies `change` to the cluster's roles and credentials, retrying while the Raft group that stores them is
+    /// unavailable. `change` must be safe to repeat, even after it was applied.
     async fn store<T>(&self, change: impl Fn(&mut Policy, i64) -> Result<T, ChangeError>) -> Result<T, AccessError> {
         for _ in 1..STORE_ATTEMPTS_MAX {
             match self.access.change(&change).await {
@@ -128,8 +128,8 @@ impl Admission for PolicyAdmission {
             Evidence::Link(linked) => {
                 let linked = self.identity(&linked)?;
                 let replace = |policy: &mut Policy, now_us| {
-                    // Logging in by link replaces the link's session with a new one. This closure may be retried, so
-                    // check whether an earlier attempt has already done that.
+                    // A login link contains a credential, which logging in replaces with a new session. This closure
+                    // may be retried, so check whether an earlier attempt has already done that.
                     let replaced = policy.holder_of(session.digest).ok().filter(|it| it.subject == linked.subject);
                     let identity = match replaced {
                         Some(identity) if !policy.credentials.contains_key(&linked.credential) => identity,

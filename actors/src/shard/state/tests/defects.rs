@@ -1,4 +1,4 @@
-//! Work that panics while it is decided does not affect other work.
+//! Tests that a request that panics while the leader evaluates it does not affect other requests.
 
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -186,7 +186,7 @@ impl ValidWork {
     }
 }
 
-/// Work that panics after some of its changes were applied to the scratch state.
+/// Returns a request that panics after it has made some of its changes to the leader's uncommitted copy of the state.
 fn poisoned(which: u8) -> Work {
     match which {
         0 => work(command(0, poison::WORD)),
@@ -248,8 +248,8 @@ proptest! {
             let (mut outcomes, mut rejections) = (valid.outcomes.iter().copied(), valid.rejections.iter().copied());
             let mut expected = (Vec::new(), Vec::new());
             for ((device, ..), is_poison) in rows.iter().map(|(row, is_poison)| (*row, *is_poison)) {
-                // A poisoned reading of an unknown device does not panic, since it is rejected when the device is
-                // looked up.
+                // A reading that is rigged to panic does not do so if its device is unknown, since the device lookup
+                // rejects the reading first.
                 let is_defect = is_poison && device < LAMPS;
                 let outcome = if is_poison { 4 } else { outcomes.next().unwrap() };
                 expected.0.push(outcome);

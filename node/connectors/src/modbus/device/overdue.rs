@@ -15,7 +15,8 @@ use crate::modbus::steering::Overdue;
 const BITS_AGE: Duration = Duration::from_mins(5);
 
 impl PolledDevice {
-    /// Returns when a request that began at `began_at` must be interrupted, so that this device gets the line.
+    /// Returns when a request that began at `began_at` must be interrupted, so that this device can use the shared
+    /// Modbus connection for an overdue write.
     pub(in crate::modbus) fn interrupts_at(&self, began_at: Instant) -> Option<Instant> {
         self.urgent().map(|overdue| overdue.at.max(began_at) + overdue.grace)
     }

@@ -36,7 +36,7 @@ pub(super) struct Target {
     pub(super) values: Values,
     pub(super) direction: Option<DirectionCodes>,
     pub(super) part: Option<SignedPart>,
-    /// The content that is written for any value that is not listed in `values`.
+    /// The raw register value to write for any desired value that the lookup table `values` does not list.
     pub(super) take: Option<u64>,
     pub(super) release: Option<u64>,
     pub(super) is_read_back: bool,
@@ -84,7 +84,8 @@ impl Target {
         })
     }
 
-    /// Adopts the attribute's type and unit, or returns why the target cannot be used for that attribute.
+    /// Adapts the encoding of this register to the attribute's type and unit. Fails if the attribute cannot be written
+    /// to this register.
     pub(super) fn fit(&mut self, attribute: &Attribute) -> Result<(), String> {
         self.scale.fit(attribute)?;
         if self.splits_sign() {
@@ -122,7 +123,7 @@ impl Target {
         takes_number && is_near(self.number(shown), self.number(wanted))
     }
 
-    /// Decodes a content to a number in the device's unit, with the offset removed.
+    /// Decodes a raw register value to a number in the device's unit, with the offset removed.
     pub(super) fn number(&self, content: u64) -> f64 {
         self.slot.decode(content) - self.scale.down(0.0)
     }
@@ -145,9 +146,9 @@ impl Target {
     }
 }
 
-/// Returns whether the register that is written for an attribute inherits the encoding of the register from which it is
-/// read. It does not if they are different bits or coils, because the encoding of a status bit implies nothing about a
-/// command.
+/// Returns whether the register for writing an attribute (`target`) inherits the encoding of the register for reading
+/// it (`rule`). Nothing is inherited between different bits or coils, because the encoding of a status bit implies
+/// nothing about a command bit.
 fn is_alike(target: SlotKeys<'_>, rule: SlotKeys<'_>) -> bool {
     let is_same = target.addresses == rule.addresses && target.bit.or(target.bits) == rule.bit.or(rule.bits);
     is_same || (target.is_whole() && rule.is_whole())

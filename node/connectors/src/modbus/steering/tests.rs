@@ -1,4 +1,4 @@
-//! Tests the steering against a simple simulated pump that misbehaves in various ways.
+//! Tests writing desired values over Modbus, against a simple simulated pump that misbehaves in various ways.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use super::{Answer, Command};
 use crate::modbus::condition::ModbusStatus;
 use crate::modbus::test_harness::{Bench, CONTROL, HEARTBEAT, Habit, REMOTE, SETPOINT, WATCHDOG};
 
-/// Returns a bench whose pump follows a service's desired speed of 80 %.
+/// Returns a test harness whose simulated pump follows a service's desired speed of 80 %.
 fn held(down: &str) -> Bench {
     let mut bench = Bench::new(down);
     bench.hold(80);
@@ -48,7 +48,7 @@ fn a_hold_is_written_once_and_the_watchdog_is_fed_until_its_release() {
 
 #[test]
 fn a_setpoint_is_repeated_outside_of_the_budget_until_its_hold_ends() {
-    // The register may be empty, or may still show the value of an expired order. The behaviour must be the same.
+    // The setpoint register may be 0, or may still show an expired desired value. The behaviour must be the same.
     for shown in [0, 80] {
         let mut bench = Bench::new("revert: {timeout_s: 6}, writes_per_day: 1");
         bench.holding[usize::from(SETPOINT)] = shown;

@@ -61,7 +61,8 @@ impl Role {
         needed.iter().any(|model| find(sections, *model).is_some())
     }
 
-    /// Returns the models of each device in the unit that can have this role.
+    /// Returns the SunSpec models of each device under one Modbus unit id that can act as `self`: a solar plant, a
+    /// battery or a meter.
     pub(super) fn members(self, all: &[Section]) -> Vec<Vec<Section>> {
         let mut members = if self == Self::Meter { members::meters(all) } else { members::inverters(all) };
         members.retain(|sections| self.is_possible(sections));
@@ -77,7 +78,7 @@ impl Role {
         }
     }
 
-    /// Returns the attribute that can be controlled in this role.
+    /// Returns the attribute that can be controlled on this type of device. A meter has none.
     fn steered(self) -> Option<&'static str> {
         match self {
             Self::Solar => Some(solar::POWER_LIMIT.key.name),
@@ -96,8 +97,8 @@ impl Plant {
         Self { role, maker, settings, sections, blocks }
     }
 
-    /// Returns a view of the polled registers, or `None` unless all blocks were read. The meaning of one model depends
-    /// on the others.
+    /// Returns a view of the polled registers, or `None` if any of them could not be read. All are needed, because the
+    /// meaning of one SunSpec model depends on the others.
     fn poll<'a>(&'a self, registers: &'a Registers) -> Option<Poll<'a>> {
         self.check(registers).ok()?;
         let is_whole = self.blocks.iter().all(|block| registers.words(*block).is_some());
@@ -174,7 +175,8 @@ impl Model for Plant {
         if self.settings.steers { &self.blocks } else { &[] }
     }
 
-    /// Returns the blocks of the SunSpec model that contains the control.
+    /// Returns the registers to read again just before a write: those of the SunSpec model that contains the power
+    /// limit or setpoint.
     fn volatile_blocks(&self, known: &Registers) -> Vec<Block> {
         let control = self.role.steered().and_then(|attribute| self.control(attribute, known).ok());
         let section = control.and_then(|(control, _)| find(&self.sections, control.model()));
@@ -208,7 +210,8 @@ impl Model for Plant {
         control.take(poll, value.number().ok_or("the value is not a number")?, self.settings.revert)
     }
 
-    /// Fronius applies a new value only when its enable point is written.
+    /// Always true, because Fronius inverters apply a new value only when the register that enables it is written
+    /// afterwards.
     fn applies_with_last_write(&self) -> bool {
         true
     }

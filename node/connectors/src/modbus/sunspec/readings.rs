@@ -154,8 +154,9 @@ fn battery_rating_w(poll: Poll<'_>) -> Option<f64> {
     ratings.into_iter().flatten().reduce(f64::min)
 }
 
-/// Returns whether a battery is connected. Many inverters have the storage models even without one, so their values
-/// must show it. Without those models, the plant type on the nameplate decides.
+/// Returns whether a battery is connected. Many inverters list SunSpec's storage models even without a battery, so
+/// those models must also report a charge, a capacity or a charging rate. If an inverter lacks them, the plant type on
+/// its nameplate decides.
 fn has_battery(poll: Poll<'_>) -> bool {
     let lacks_models = STORAGE.iter().all(|model| find(poll.sections, *model).is_none());
     find(poll.sections, solaredge::BATTERY).is_some()

@@ -18,8 +18,8 @@ pub(crate) struct Filter {
     kinds: BTreeSet<String>,
     labels: BTreeMap<String, String>,
     rights: Rights,
-    /// Whether to pass the attributes in which services store reasons and plans. Clients must ask for them, because
-    /// older clients would mistake them for readings of the device.
+    /// Whether the subscriber gets the attributes in which services explain their decisions. Clients must ask for
+    /// these, because older clients would mistake them for readings of the device.
     pub(crate) passes_reasons: bool,
 }
 
@@ -45,7 +45,8 @@ impl Filter {
         self.districts.iter().map(String::as_str)
     }
 
-    /// Returns the labels that the subscriber requires as a `TwinFilter`, or `None` if it requires none.
+    /// Returns a `TwinFilter` that matches the labels that the subscriber has asked for, or `None` if it has asked for
+    /// none.
     pub(crate) fn of_labels(&self) -> Option<message::TwinFilter> {
         let labels = self.labels.clone();
         (!labels.is_empty()).then(|| message::TwinFilter { labels, ..message::TwinFilter::default() })

@@ -21,8 +21,9 @@ use super::aliases::{Aliases, DEVICE_NONE};
 use super::stream::{BATCH_READINGS_MAX, Ended};
 use crate::api::conversion::value;
 
-/// Once a shard batch has this size, it takes no further client batch, so that it packs well into log entries. The
-/// client batch that crosses the limit is still added whole, unless the total might exceed [`JOINED_BYTES_MAX`].
+/// A gateway's batches of readings are joined into one request to a shard until the request has this size, which packs
+/// well into log entries. The batch that crosses the limit is still added whole, unless the total might exceed
+/// [`JOINED_BYTES_MAX`].
 pub(crate) const BATCH_BYTES_FULL: usize = 512 * 1024;
 
 /// Maximum size of a shard batch that joins several client batches. Leaders that support at most cluster version 8
@@ -46,7 +47,8 @@ const TEXT_BUFFER_BYTES_MAX: usize = 32 * 1024;
 /// batches, so the batch's sequence number alone tells the shard whether it already has them.
 #[derive(Default)]
 pub(crate) struct ShardBatch {
-    /// The readings in columns. Here, the column `device` holds aliases instead of device numbers.
+    /// The readings in columns. Here, the column `device` holds aliases (the gateway's own numbers for its devices)
+    /// instead of the shard's device numbers.
     readings: message::Readings,
     /// Preallocated buffer for the text values of further readings.
     text_buffer: BytesMut,
@@ -94,7 +96,8 @@ impl ShardBatch {
         Self { readings, text_buffer, indexes: Vec::with_capacity(batch.readings), ..Self::default() }
     }
 
-    /// Adds the reading numbered `index` of the batch `sequence`, which must not be below those added before.
+    /// Adds the reading at position `index` of the gateway's batch number `sequence`. `sequence` must not be lower than
+    /// in earlier calls.
     pub(crate) fn push(&mut self, sequence: u64, index: u32, reading: &Reading) {
         match self.shares.last_mut() {
             Some(share) if share.sequence == sequence => share.readings += 1,
@@ -131,7 +134,8 @@ impl ShardBatch {
         under_it.for_each(|alias| *alias = DEVICE_NONE);
     }
 
-    /// Returns the distinct aliases in this shard batch that satisfy the predicate.
+    /// Returns the aliases (the gateway's own numbers for its devices) that occur in these readings and satisfy
+    /// `is_so`.
     pub(crate) fn aliases(&self, is_so: impl Fn(u32) -> bool) -> BTreeSet<u32> {
         self.readings.device.iter().copied().filter(|alias| is_so(*alias)).collect()
     }
@@ -142,8 +146,8 @@ impl ShardBatch {
         self.is_closed = true;
     }
 
-    /// Returns the readings to send to the shard, with aliases replaced by device numbers. Call it only once the shard
-    /// has answered for all aliases.
+    /// Returns the readings to send to the shard, with the gateway's numbers for its devices (aliases) replaced by the
+    /// shard's numbers. Call this only once the shard has answered the lookup of every alias.
     pub(crate) fn readings(&self, aliases: &Aliases) -> message::Readings {
         let mut readings = self.readings.clone();
         readings.device.iter_mut().for_each(|device| *device = aliases.device(*device));
@@ -234,7 +238,8 @@ impl ShardBatch {
     }
 }
 
-/// The acknowledgement of readings whose aliases are not attached.
+/// Builds the acknowledgement that rejects readings because the gateway has not attached any device under their device
+/// numbers (aliases).
 pub(crate) fn unattached(sequence: u64, indexes: Vec<u32>) -> ReadingsAcknowledged {
     let outcomes = vec![ReadingOutcome::Rejected as i32; indexes.len()];
     let reason = ReadingRejectionReason::UnknownDevice.into();

@@ -312,8 +312,8 @@ fn an_open_request_marks_the_stream_as_new_to_a_shard_only_if_that_is_certain() 
     stream.answered(call, Ok(Reply::DevicesAttached(attached))).expect("the stream goes on");
     stream.refresh();
     assert_eq!(openings(&mut stream), [(ShardId(2), false)], "by now the shard has something of it");
-    // A device from an earlier connection cannot be located. It could have been in any shard, so the next open request
-    // must not claim that the stream is new to its shard.
+    // The gateway names a device from an earlier connection, whose shard cannot be found. Any shard may therefore know
+    // the stream already, so the next request to open it must not claim that it is new.
     let lost = Attaching { alias: 9, place: Err("there is no district".to_owned()), is_first: false };
     stream.attach(vec![lost, attaching(2, true)]).expect("a good request");
     assert_eq!(openings(&mut stream), [(ShardId(3), false)]);
@@ -369,7 +369,8 @@ fn deliveries_are_fenced() {
 fn deliveries_to_a_resumed_stream_wait_until_their_device_is_attached() {
     let mut test_harness = Chain::settled();
     let (first, later) = (test_harness.device("d/0"), test_harness.device("d/3"));
-    // The shard delivers as soon as the stream is open; the client attaches its devices in two requests.
+    // The shard sends commands as soon as the stream is open, but the gateway attaches its devices one at a time. Each
+    // command must wait until its device is attached.
     test_harness.stream = Stream::new(identity(), true);
     test_harness.calls.clear();
     test_harness.attach(vec![attaching(0, 0)]);

@@ -81,8 +81,8 @@ pub(super) enum StreamEvent {
     /// The device is registered, perhaps again.
     Register(u32),
     Refresh,
-    /// Time reaches a tick, at which held-back readings are sent. The first such event also enables ticks for the
-    /// current connection.
+    /// The regular moment arrives at which busy streams send the readings that they have held back. The first such
+    /// event also makes the current connection start to hold readings back.
     Tick,
     Reconnect,
 }
@@ -126,7 +126,7 @@ impl Chain {
         test_harness
     }
 
-    /// Returns a harness in which all attach requests have been answered.
+    /// Returns a harness in which the shards have answered all requests to attach the gateway's devices to its stream.
     pub(super) fn settled() -> Self {
         let mut test_harness = Self::new();
         test_harness.settle();

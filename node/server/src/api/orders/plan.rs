@@ -19,19 +19,22 @@ use crate::api::twins::batch;
 use crate::api::twins::list::{self, Selection};
 use crate::api::{name, status};
 
-/// Maximum number of devices that an order may select with a filter. All of them must be checked within one call.
+/// Maximum number of devices that an order (a bulk command) may select with a filter. All of them must be checked
+/// within one call.
 const SELECTED_MAX: u32 = 20_000;
-/// Maximum number of devices that an order or its preview may list by name. The order's record has to store them.
+/// Maximum number of devices that an order (a bulk command) or its preview may list by name. The names must fit into
+/// the stored order.
 pub(super) const LISTED_MAX: usize = 500;
-/// Maximum encoded size of a plan without its device list. The order's record has to store the plan too.
+/// Maximum encoded size of the definition of a bulk command, without its list of devices. The definition is stored with
+/// the command.
 pub(super) const PLAN_BYTES_MAX: usize = 2_048;
-/// Maximum timeout of an order's commands. Each group of commands (a wave) must end long before shards forget them, or
-/// repeating the wave would issue them twice.
+/// Maximum timeout of the individual commands in a bulk command. Each group of them (a wave) must end long before
+/// shards forget its commands, or repeating the wave would issue them twice.
 const TIMEOUT_MAX: Duration = Duration::from_secs(600);
 
 const PAGE_SIZE: u32 = 1_000;
 
-/// A validated plan that the caller is allowed to carry out, with its devices.
+/// A validated bulk command that the caller is allowed to send, with the devices that it selects.
 #[derive(Default)]
 pub(super) struct Selected {
     pub(super) preview: OrderPreview,
@@ -54,8 +57,8 @@ pub(super) async fn select(caller: &Caller, mut plan: OrderPlan) -> Result<Selec
     } else {
         return Err(status::invalid("devices", "give either devices, or `parent` and `filter`"));
     }
-    // Drop labels that exceed the limits of a record. That is safe: roles grant access by matching labels, so fewer
-    // labels make the order visible to fewer people.
+    // Drop the labels that are too long or too many to store with the bulk command. That is safe: roles grant access by
+    // matching labels, so fewer labels make the command visible to fewer people.
     selected.labels.retain(|key, _| key.len() <= LABEL_KEY_BYTES_MAX);
     selected.labels = selected.labels.into_iter().take(LABELS_MAX).collect();
     let declared = wave::kind_named(&catalog, &plan.kind)?.command(&plan.action);

@@ -1,4 +1,5 @@
-//! Reads and writes the record that stores a trial. The shard checks each write again, with the caller's rights.
+//! Reads and writes the twin that stores a trial, which is an experiment that measures how much a service saves. The
+//! shard checks each write again, with the caller's rights.
 
 use kvarter_actors::version::TRIALS_VERSION;
 use kvarter_actors::{TimeZone, message};
@@ -29,8 +30,8 @@ impl TrialRecord {
         }
     }
 
-    /// Reads the trial that a request's field `name` refers to, and fails if there is none. The name of a service means
-    /// its latest trial.
+    /// Reads the trial (an experiment that measures a service's savings) called `name`, and fails if there is none. If
+    /// `name` is that of a service, reads the service's latest trial.
     pub(super) async fn required(caller: &Caller, name: &str) -> Result<Self, Status> {
         let name = parse_name(name, "name")?;
         let short = name.short();
@@ -86,7 +87,7 @@ impl TrialRecord {
     }
 }
 
-/// Returns a trial's number among the trials of its service, counting from 1.
+/// Extracts the number from a trial's name, `{district}/trial-{service}-{number}`. Returns 0 for any other name.
 pub(super) fn number_of(record: &str) -> u32 {
     service_of(record).map_or(0, |(_, number)| number)
 }
@@ -95,7 +96,8 @@ pub(super) fn parse_name(name: &str, field: &str) -> Result<DeviceName, Status> 
     DeviceName::from_short(name).map_err(|error| status::invalid(field, error.to_string()))
 }
 
-/// Returns the name of the kind of trial records. Fails if the cluster's catalog lacks the built-in kind.
+/// Returns the name of the built-in kind of twin that stores trials (experiments with a service). Fails if the cluster
+/// lacks that kind, or has a custom kind of the same name.
 pub(super) fn kind(caller: &Caller) -> Result<String, Status> {
     match caller.catalog().kind(KIND) {
         Some(kind) if kind.is_trial() => Ok(kind.name.clone()),

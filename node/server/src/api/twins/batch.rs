@@ -39,8 +39,9 @@ pub(crate) async fn get(caller: &Caller, request: BatchGetTwinsRequest) -> Resul
     Ok(response)
 }
 
-/// Like [`get`], but if a requested device has moved, a linearizable read also returns its twin under the new name. The
-/// caller needs no rights for the old name, since that twin lists its former names anyway.
+/// Reads the requested twins. If a device has moved to another name and the read is linearizable, the response also has
+/// the twin under its new name. The caller needs no rights for the old name, since the new twin lists its former names
+/// anyway.
 pub(crate) async fn get_with_moved(
     caller: &Caller,
     request: BatchGetTwinsRequest,
@@ -61,7 +62,8 @@ pub(crate) async fn get_with_moved(
     Ok(response)
 }
 
-/// Follows the moves of the short `names`. Returns the devices' current full names, and whether any move has stalled.
+/// Finds the current names of devices that may have moved away from `names` (`{district}/{device}`). Returns them in
+/// the API's full form, and whether any move has been unfinished for too long.
 async fn present_names(caller: &Caller, mut names: BTreeSet<String>) -> Result<(Vec<String>, bool), Status> {
     let is_visible = |name: &str| caller.rights().allows_in(Permission::Read, district_of_short(name));
     let mut has_stalled = false;

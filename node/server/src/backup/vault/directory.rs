@@ -14,8 +14,8 @@ use crate::backup::state;
 
 /// Lists the files at or below `path`, with names relative to `root`. Follows symbolic links, and does blocking I/O.
 ///
-/// In a folder of manifests or of shard state, an entry that belongs to no backup and cannot be read is listed as an
-/// empty file.
+/// In the folders for backup manifests and shard state, an unrelated entry that cannot be read is listed as an empty
+/// file instead of causing an error.
 pub(super) fn objects(root: &Path, path: &Path) -> anyhow::Result<Vec<Object>> {
     let folder = path.strip_prefix(root)?.to_string_lossy();
     walk(root, path, folder == MANIFESTS || folder.starts_with(state::FOLDER_PREFIX))

@@ -64,8 +64,9 @@ impl ShardSession {
         }
     }
 
-    /// Finds the alias for a delivery by the device's name, and binds it to the new device number. This is needed when
-    /// a device was registered again and the shard has attached it to the stream by itself.
+    /// Finds the gateway's number (alias) for the device that `delivery` is addressed to, by the device's name, and
+    /// maps the alias to the shard's new number for that device. This is needed when a device was registered again and
+    /// the shard has attached it to the stream by itself.
     fn attach_named(&mut self, delivery: &message::Delivery, ctx: &mut StreamContext) -> Option<u32> {
         let alias = self.names.aliases(&delivery.name).find(|alias| !ctx.aliases.is_being_attached(*alias))?;
         self.attach(alias, delivery.device, ctx);
