@@ -75,8 +75,8 @@ pub(crate) use services::SERVICE_GONE_US;
 pub use services::STEP_PARTS_MAX;
 pub use vendors::check_vendor_command;
 
-/// Maximum number of deliveries that join the trace of one request. One step of a service may control thousands of
-/// devices.
+/// Maximum number of messages to devices that are included in the trace of one request. The limit is needed because one
+/// request from a service may control thousands of devices.
 const TRACED_DELIVERIES_MAX: usize = 16;
 
 /// Placeholder for the log index of the entry that is being built, which is not known until it is committed.
@@ -88,11 +88,12 @@ pub struct Limits {
     /// Maximum number of devices in a district, not counting retired ones. The same limit applies separately to
     /// records. Default: 20,000.
     pub district_devices_max: u32,
-    /// Maximum number of streams in a shard. Default: 4,096.
+    /// Maximum number of gateway streams in a shard. Default: 4,096.
     pub streams_max: usize,
-    /// Streams expire after this time without use (1 day).
+    /// A gateway stream expires after this time without use. Default: 1 day.
     pub stream_age_max: Duration,
-    /// Longest retention of facts; this long after its retirement a device's name is deleted (1 day).
+    /// The longest time for which the log retains facts (committed changes). A retired device's name is deleted this
+    /// long after its retirement. Default: 1 day.
     pub facts_age_max: Duration,
 }
 
@@ -108,7 +109,7 @@ impl Default for Limits {
     }
 }
 
-/// An effect on device actors, once the entry is applied.
+/// An event that is passed to a device's actor once the log entry that causes it has been applied.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Effect {
     /// The device's actor has something to deliver: a command, desired values, or a release to local control.
@@ -130,7 +131,8 @@ pub struct Decision {
 }
 
 impl Decision {
-    /// The reply, in which the log index is still a placeholder.
+    /// Returns the reply to the request. Any log index in it is still a placeholder, since the entry is not committed
+    /// yet.
     pub(crate) fn reply(&self) -> &Reply {
         &self.reply
     }
@@ -156,7 +158,7 @@ impl Decision {
     }
 }
 
-/// Decides one batch.
+/// Turns one batch of requests into replies and into the changes (facts) for one Raft log entry.
 pub struct Decider<'a> {
     catalog: &'a Catalog,
     limits: &'a Limits,
@@ -166,19 +168,22 @@ pub struct Decider<'a> {
     pub(crate) confirmed: Timestamp,
     /// When this leadership began.
     pub(crate) led_since_us: i64,
-    /// The applied state with the facts of this batch, except for readings.
+    /// A working copy of the shard's state, to which this batch's changes are applied as they are decided. Readings are
+    /// not applied to it.
     scratch: ShardState,
-    /// Kinds by their index in the state, cached for readings.
+    /// A cache of the device kinds that readings have needed, indexed by the number that the shard's state gives each
+    /// kind.
     kinds: Vec<Option<Arc<Kind>>>,
-    /// Changes by this batch's readings, by device.
+    /// For each device, what the readings in this batch have changed.
     touched: touched::TouchedDevices,
     facts: Vec<message::Fact>,
-    /// Ordinal of the next fact.
+    /// The position that the next fact (change) will have within the log entry.
     ordinal: u32,
     payload_bytes: usize,
-    /// The sampled traces that have facts in the entry.
+    /// The trace contexts of the sampled requests that have added a change to this batch's log entry.
     pub(crate) traceparents: Vec<String>,
-    /// The trace context of the current request, repeated once for each delivery that may still join the trace.
+    /// The current request's trace context, repeated once for each further message to a device that may be included in
+    /// that trace.
     delivery_traceparents: RepeatN<String>,
     /// The authenticated caller of the request that is being decided, or empty.
     caller: String,
@@ -186,7 +191,8 @@ pub struct Decider<'a> {
 }
 
 impl<'a> Decider<'a> {
-    /// A decider on an applied state. Shard time is `now`, or the state's time if that is later.
+    /// Creates a decider that starts from `state`. It uses `now` as the current time, or the state's time if that is
+    /// later.
     pub fn new(state: &ShardState, catalog: &'a Catalog, limits: &'a Limits, now: Timestamp) -> Self {
         let mut scratch = state.clone();
         let now = now.max(state.time());
@@ -299,12 +305,12 @@ impl<'a> Decider<'a> {
         self.facts.len()
     }
 
-    /// Approximate length of the entry, bytes.
+    /// Returns the approximate size in bytes of the log entry that is being built.
     pub fn payload_bytes(&self) -> usize {
         self.payload_bytes
     }
 
-    /// The batch's entry.
+    /// Finishes the batch, and returns its changes (facts) as the payload of one log entry.
     pub fn finish(self) -> message::Facts {
         let facts = joining::join_readings(self.facts);
         message::Facts {

@@ -27,17 +27,19 @@ pub struct Explainer {
     pub is_inactive: BTreeMap<&'static str, bool>,
 }
 
-/// A twin's stored reason, whether it still applies, and the values that apply in addition or instead.
+/// The reason that a service has stored on a twin for its decision, whether that reason still applies, and the desired
+/// values that apply in addition or instead.
 pub struct Explained<'a> {
     pub kind: &'a Kind,
     pub reason: StoredReason<'a>,
     pub observed_us: i64,
     pub standing: Standing,
-    /// The values in force that the reason does not explain.
+    /// The desired values in force that the service's `reason` does not explain, such as those that a schedule has set.
     pub holdings: Vec<Holding<'a>>,
 }
 
-/// Whether a stored reason still explains its twin.
+/// Whether the reason that a service has stored for its last decision still explains the device's desired values, and
+/// if not, why.
 #[derive(Clone, Copy, PartialEq)]
 pub enum Standing {
     Current,
@@ -58,7 +60,8 @@ impl Explainer {
         Self { time_zone, currency: Currency::default(), is_inactive: BTreeMap::new() }
     }
 
-    /// Explains why a twin has the values that are in force now. Returns `None` if the twin has no stored reason.
+    /// Explains why a twin has the desired values that are in force now. Returns `None` if no service has stored a
+    /// reason for a decision on the twin.
     pub fn explain<'a>(&self, twin: &'a message::Twin, catalog: &'a Catalog) -> Option<Explained<'a>> {
         let kind = catalog.kind(&twin.kind)?;
         let number = kind.attribute_named(REASON).filter(|attribute| attribute.is_reason())?.number.to_message();
@@ -69,9 +72,9 @@ impl Explainer {
         let is_inactive = self.is_inactive.get(reason.service).copied().unwrap_or(twin.lacks_service);
         let mut holdings = holdings(twin, kind, reason.service, catalog);
         let is_steering = !is_inactive && !reason.is_advice;
-        // The stored reason is about the first attribute for which its service has set a value, so check who controls
-        // that attribute. If the service has set no value, the reason explains why not, and any value but the safe
-        // state replaces it.
+        // The service's reason is about the lowest-numbered attribute for which it has set a value, so check who
+        // controls that attribute now. If the service has set no value, its reason explains why not, and is outdated
+        // once any value other than the device's fallback (safe state) is in force.
         let is_replaced = match holdings.iter().find(|holding| holding.is_wanted) {
             Some(first) => first.origin != Origin::Own,
             None => holdings.iter().any(|holding| holding.origin != Origin::SafeState),
@@ -94,7 +97,8 @@ impl Explainer {
         Some(Explained { kind, reason, observed_us: reported.observed_us, standing, holdings })
     }
 
-    /// Returns the values in force that schedules have set. They explain a twin that has no stored reason.
+    /// Returns the desired values in force that schedules have set. They serve as the explanation for a twin on which
+    /// no service has stored a reason for a decision.
     pub fn scheduled<'a>(twin: &message::Twin, kind: &'a Kind, catalog: &Catalog) -> Vec<Holding<'a>> {
         // Fast path: most twins in a list have no value from a schedule.
         if twin.desired.iter().all(|desired| desired.priority != Priority::Schedule.to_message()) {
@@ -110,7 +114,8 @@ impl Explainer {
 fn holdings<'a>(twin: &message::Twin, kind: &'a Kind, service: &str, catalog: &Catalog) -> Vec<Holding<'a>> {
     let is_own = |desired: &DesiredValue| {
         let holder = last_part(desired.holder.as_str()).replace('-', "_");
-        // The twin of an external service may have any name, so it cannot be matched by name.
+        // An external service may run under any name. So if both `service` and the value's owner are external, assume
+        // that they are the same.
         let may_be_renamed = !catalog.runs_inside(service) && !catalog.runs_inside(&holder);
         desired.priority == Priority::Service && (holder == service || may_be_renamed)
     };
@@ -135,8 +140,9 @@ fn holdings<'a>(twin: &message::Twin, kind: &'a Kind, service: &str, catalog: &C
     holdings
 }
 
-/// Whether the twin has a stored reason, but its district has no running service of that kind in advising or automatic
-/// mode. This is also true for reasons from city-wide services, which have no twin in the district.
+/// Whether a service has stored a reason for a decision on `twin`, but no service of that kind is running and switched
+/// on in the twin's district. This is also true for reasons from city-wide services, which have no twin in the
+/// district.
 pub(crate) fn lacks_service(twin: TwinRef<'_>, state: &ShardState, catalog: &Catalog, now_us: i64) -> bool {
     let attribute = catalog.kind(twin.kind()).and_then(|kind| kind.attribute_named(REASON));
     let stored = attribute.and_then(|attribute| twin.reported_attribute(attribute.number)?.value.text());

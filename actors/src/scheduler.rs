@@ -34,7 +34,7 @@ pub(crate) use records::read;
 pub(crate) use selection::count;
 pub use watch::sensor_of;
 
-/// The inputs of a plan.
+/// The inputs from which the scheduler works out the values that schedules give the shard's devices.
 #[derive(Clone, Copy)]
 struct PlanContext<'a> {
     state: &'a ShardState,

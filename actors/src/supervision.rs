@@ -37,7 +37,7 @@ pub enum ActorState {
     Restarting,
     /// The actor has failed too often. A service is restarted once a minute, and a device only under the next leader.
     Quarantined,
-    /// The actor is an external service whose program is taking no steps.
+    /// The entry stands for an external service, which runs outside the cluster and is not committing any decisions.
     Stopped,
 }
 
@@ -66,7 +66,8 @@ impl Restarts {
         self.in_a_row >= FAILURES_MAX
     }
 
-    /// The actor's last failure, from the start of its quarantine until it has recovered. Otherwise `None`.
+    /// Returns the reason for the actor's last failure if it has failed too often in a row (is quarantined) and has not
+    /// recovered yet.
     pub(crate) fn lasting_failure(&self, now: Timestamp) -> Option<&str> {
         (self.is_quarantined() && !self.has_recovered(now)).then_some(self.last_failure.as_str())
     }

@@ -47,7 +47,8 @@ pub(crate) struct CheckpointStore {
 
 struct Opened {
     database: Arc<dyn Database>,
-    /// For each shard, the page parts in its stored checkpoint, once this process has read or written that checkpoint.
+    /// For each shard, an index of the parts into which its checkpoint's pages are split in the database. A shard has
+    /// an entry once this process has read or written its checkpoint.
     parts: BTreeMap<ShardId, Parts>,
 }
 

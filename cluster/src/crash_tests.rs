@@ -28,7 +28,7 @@ use crate::{LogIndex, MemoryStorage, ShardId, StateMachine as _, Storage, Storag
 const SEEDS: u64 = 2;
 const GROUPS: usize = 2;
 const STEPS: usize = 60;
-/// The stores are scrubbed after this many steps.
+/// Number of steps between two scrubs, which rewrite the log and checkpoint files to remove deleted data from the disk.
 const SCRUB_STEPS: usize = 19;
 /// Number of power cuts after every operation. Each keeps a different part of the unsynced data.
 const OUTCOMES: u64 = 2;
@@ -172,8 +172,8 @@ impl Workload {
         self.logs.push(Expected { operations, is_acknowledged, stored });
     }
 
-    /// Runs `step`, and records that the logs may have their new content from its start, and must have it once it is
-    /// acknowledged.
+    /// Runs `step`, and records what a power cut may leave: the step's changes to the logs may survive from the moment
+    /// it starts, and must survive once it is acknowledged.
     async fn take(&mut self, step: impl Future<Output = ()> + Send + 'static) {
         self.remember(false);
         let step = step.boxed().shared();

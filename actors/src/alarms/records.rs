@@ -70,8 +70,8 @@ impl<'a> Alarm<'a> {
         is_acknowledged(self.0.acknowledged_at(), self.0.raised_at())
     }
 
-    /// Whether the acknowledgement is dated in the future. The service cannot change a value that a person has set, so
-    /// such a record would count as acknowledged whenever it is raised again.
+    /// Whether the alarm's acknowledgement is dated in the future. The alarm service cannot change a value that a
+    /// person has set, so the alarm would count as acknowledged even when it is raised again.
     pub(super) fn is_acknowledged_ahead(self, now_s: f64) -> bool {
         is_ahead(self.0.acknowledged_at(), now_s)
     }
@@ -165,7 +165,7 @@ impl<'a> Records<'a> {
         Self { cleared: cleared.collect(), names: filled.map(|alarm| alarm.name().to_owned()).collect() }
     }
 
-    /// Whether a person has forced the alarm for this alarm condition to the status `cleared`, so that the service
+    /// Whether a person has forced the status of the alarm for `condition` to `cleared`, so that the alarm service
     /// cannot raise it.
     pub(super) fn is_held_cleared(&self, condition: &Condition) -> bool {
         let earlier = self.cleared.get(&record_key(&condition.rule, &condition.cause));

@@ -10,21 +10,22 @@ use super::records::Alarm;
 use super::{Alarms, Run};
 use crate::message::Condition;
 
-/// The rules of `flood_level` and `basin`, from the first warning to the flood.
+/// The alarm rules for rising water of the device kinds `flood_level` and `basin`, in order of increasing danger.
 const STAGES: [&str; 4] = ["rising", "rising_fast", "high_water", "flood"];
 
 fn stage(rule: &str) -> Option<usize> {
     STAGES.iter().position(|stage| *stage == rule)
 }
 
-/// Returns the lowest stage if `rule` is one of the stages, and otherwise `rule` itself.
+/// Returns `rising`, the lowest flood stage, if `rule` is any of the flood alarm rules. Otherwise returns `rule`
+/// itself.
 pub(super) fn first_stage(rule: &str) -> &str {
     stage(rule).map_or(rule, |_| STAGES[0])
 }
 
 impl Run<'_, '_> {
-    /// Reduces the flood alarm conditions of each device to the highest stage that is met. If that changes the stage of
-    /// an active alarm, its record is written here, and it is removed from `active`.
+    /// Keeps only the highest flood stage among each device's alarm `conditions`. If that changes the stage of an
+    /// active alarm, this function updates the alarm's record and removes the alarm from `active`.
     pub(super) fn change_stages(
         &mut self,
         city: &mut Scope<'_, Alarms>,

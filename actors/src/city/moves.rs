@@ -91,7 +91,8 @@ impl City {
         })
     }
 
-    /// Frees the names that a device had before `name`, if it was retired under `last_name`.
+    /// Makes the names that a device had before `name` available to other devices. `last_name` is the device's most
+    /// recent name. Does nothing unless the device has been retired.
     async fn free_older_names(&self, name: &str, last_name: &str, context: &CallContext) -> Result<(), Failure> {
         let unrestricted = CallContext { rights: None, ..context.clone() };
         let mut older = self.read_name(last_name, &unrestricted).await?.former_names;

@@ -18,8 +18,8 @@ use crate::state::changes::devices_on;
 use crate::state::{ShardState, TwinRef};
 use crate::{Catalog, Class, DeviceNumber, Kind, StreamId};
 
-/// Number of scans, about an hour's worth, after which the cached notes are rebuilt. Rebuilding frees the entries for
-/// gateways that no longer exist.
+/// Number of alarm scans, about an hour's worth, after which the cache of scan results is rebuilt. Rebuilding frees the
+/// entries for gateways that no longer exist.
 const RENEWAL_SCANS: u32 = 720;
 
 #[derive(Default)]
@@ -29,15 +29,16 @@ pub(crate) struct Notes {
     scans: u32,
     kinds: Vec<Arc<Kind>>,
     expectations_hash: u64,
-    /// A note for each slot of each page of twins.
+    /// The cached scan result of each twin, by the number of the state page that holds the twin and then by its slot in
+    /// that page.
     pages: BTreeMap<u32, Box<[Note]>>,
     groups: Vec<Group>,
     group_indexes: FnvHashMap<Group, u32>,
-    /// The twins that other twins refer to. When one is retired, the referring twins have a broken reference without
-    /// having changed, so the notes must be rebuilt.
+    /// The twins that other twins refer to. Retiring one breaks those references without changing the referring twins,
+    /// so this cache must then be rebuilt.
     targets: BTreeSet<DeviceNumber>,
-    /// The streams of those twins that are attached to several, each with whether it was open and since when. If that
-    /// changes, a twin may have another gateway, so the notes must be rebuilt.
+    /// For twins that are attached to several gateway streams: whether each of those streams was open, and since when.
+    /// If that changes, a twin may have another gateway, so this cache must be rebuilt.
     shared_streams: BTreeMap<StreamId, (bool, i64)>,
 }
 
@@ -45,20 +46,20 @@ pub(crate) struct Notes {
 struct Note {
     /// The lower 32 bits of the twin's version.
     version: u32,
-    /// Index in [`Notes::groups`].
+    /// Index in [`Notes::groups`] of the data that this twin shares with similar twins, such as their gateway.
     group: u32,
-    /// The time of the twin's last sign of life or of its registration, as in [`Expected`].
+    /// The time of the twin's last sign of life, or of its registration if there has been none.
     since_us: i64,
 }
 
-/// The fields of a twin's note that are equal for many twins, and so are stored only once. The default group is for
-/// twins that can have no alarm condition, and for empty slots.
+/// The part of a twin's cached alarm scan result that is equal for many twins, and so is stored only once. The default
+/// group is for twins that can raise no alarm, and for empty slots.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Hash)]
 struct Group {
-    /// Whether every scan has to check the twins of this group.
+    /// Whether every scan for alarms has to check the twins of this group, even if they have not changed.
     is_suspect: bool,
     gateway: Option<StreamId>,
-    /// Whether it is an alarm condition for the twins of this group if their gateway is lost.
+    /// Whether losing their gateway is cause for an alarm for the twins of this group.
     needs_gateway: bool,
     has_reported: bool,
     is_learning: bool,
@@ -75,8 +76,9 @@ impl Group {
         silent_after_us: None,
     };
 
-    /// Whether a twin must be checked again although it has not changed. While its reporting interval is still being
-    /// learned, that of similar devices applies, and may have changed since the note was taken.
+    /// Whether an alarm scan must check a twin again although the twin has not changed. While a device's reporting
+    /// interval is still being learned, the interval of similar devices is used, and that may have changed since the
+    /// last scan.
     fn depends_on_peers(&self, note: &Note, now: Timestamp) -> bool {
         self.is_learning && now.0.saturating_sub(note.since_us) > LEARNING_SILENT_MIN_US
     }
@@ -87,7 +89,8 @@ impl Group {
 }
 
 impl Notes {
-    /// Brings the notes up to date with `state`. Returns the number of twin slots that were read.
+    /// Brings the cached scan results of all twins up to date with `state`. Returns the number of twin slots that were
+    /// read.
     fn update(&mut self, state: &ShardState, catalog: &Catalog, kinds: &RulesByKind<'_>) -> usize {
         if self.is_outdated(state, catalog) {
             *self = Self {
@@ -121,7 +124,8 @@ impl Notes {
         read
     }
 
-    /// Whether the notes of twins that have not changed may be wrong, or are due for renewal.
+    /// Whether the whole cache of scan results must be rebuilt, because it is old or may be wrong even for twins that
+    /// have not changed.
     fn is_outdated(&self, state: &ShardState, catalog: &Catalog) -> bool {
         self.scans >= RENEWAL_SCANS
             || !self.kinds.iter().map(Arc::as_ptr).eq(catalog.kinds().map(Arc::as_ptr))
@@ -139,8 +143,8 @@ impl Notes {
         Note { version: short_version(state, device), group: *index, since_us }
     }
 
-    /// Computes what to note about a twin: its group and [`Note::since_us`]. Returns `None` if the twin can have no
-    /// alarm condition until it changes.
+    /// Computes what alarm scans cache about a twin: the data that it shares with similar twins, and the time of its
+    /// last sign of life. Returns `None` if the twin can raise no alarm until it changes.
     fn classify(&mut self, twin: TwinRef<'_>, kinds: &RulesByKind<'_>) -> Option<(Group, i64)> {
         if !twin.counts_for_town() {
             return None;
@@ -174,7 +178,7 @@ impl Notes {
         Some((group, last_us.unwrap_or(twin.registered_us())))
     }
 
-    /// All notes, in the order of the devices' numbers.
+    /// Returns each device's cached scan result, in the order of the device numbers.
     fn iter(&self) -> impl Iterator<Item = (DeviceNumber, &Note)> {
         self.pages.iter().flat_map(|(page, notes)| devices_on(*page).zip(notes))
     }
@@ -186,8 +190,8 @@ fn short_version(state: &ShardState, device: DeviceNumber) -> u32 {
 }
 
 impl<'a> Scan<'a> {
-    /// Finds the same alarm conditions as [`Self::new`], but uses `notes` to skip twins, and updates them. The notes
-    /// may have been taken on an earlier or a later state of this shard.
+    /// Finds the same alarm conditions as a full scan, but skips twins with the help of `notes`, a cache of earlier
+    /// scan results, and updates that cache. The cache may come from an earlier or a later state of this shard.
     pub(crate) fn with_notes(state: &'a ShardState, catalog: &'a Catalog, now: Timestamp, notes: &mut Notes) -> Self {
         let mut scan = Self::empty(state, catalog, now);
         scan.twins_read = notes.update(state, catalog, &scan.kinds);
@@ -201,8 +205,9 @@ impl<'a> Scan<'a> {
         scan
     }
 
-    /// Fully checks the twins that need a check in every scan, and those that may have lost their gateway. For each
-    /// group, returns the latest [`Note::since_us`] (last sign of life) among the twins that were skipped.
+    /// Checks for alarm conditions on the twins that need this in every scan, and on those that may have lost their
+    /// gateway. For each group of similar twins, returns the time of the latest sign of life among the twins that were
+    /// skipped.
     fn check_suspects(&mut self, notes: &Notes) -> Vec<Option<i64>> {
         let may_be_lost = |group: &Group| {
             group.needed_gateway().is_some_and(|id| self.gateways.may_be_lost(id, group.silent_after_us))
@@ -220,8 +225,9 @@ impl<'a> Scan<'a> {
         newest_us
     }
 
-    /// Adds those skipped twins to `expected` that may be silent, or whose gateway sends no new readings. Call this
-    /// after all devices have been added to their gateways, because silence is measured by the gateways' clocks.
+    /// Among the twins that the scan has skipped, finds those that may have stopped reporting or whose gateway sends no
+    /// new readings, and adds them to `self.expected`. Call this after all devices have been added to their gateways,
+    /// because silence is measured by the gateways' clocks.
     fn expect_overdue(&mut self, notes: &Notes, newest_us: &[Option<i64>]) {
         let groups = notes.groups.iter().zip(newest_us);
         let overdue_us: Vec<_> = groups.map(|(group, newest_us)| newest_us.and(self.overdue_us(group))).collect();
@@ -243,8 +249,8 @@ impl<'a> Scan<'a> {
         self.expected.sort_by_key(|expected| expected.device);
     }
 
-    /// The cut-off time for silence in this group: a twin may be part of an alarm condition if its [`Note::since_us`]
-    /// (last sign of life) is no later. Returns `None` if the twins need not report regularly.
+    /// Returns a cut-off time for `group`: a twin whose last sign of life is at or before it may be overdue with its
+    /// reports. Returns `None` if the group's twins need not report regularly.
     fn overdue_us(&self, group: &Group) -> Option<i64> {
         let after_us = group.silent_after_us?;
         if group.gateway.is_some_and(|id| self.gateways.stalled_since_us(id, after_us).is_some()) {

@@ -15,13 +15,13 @@ pub(crate) enum PanicIsolation {
     Fast,
     /// A reading whose check panics is rejected without side effects.
     EachReading,
-    /// All readings are rejected without a check.
+    /// The last resort after repeated panics: all readings of the request are rejected without being checked.
     NoReading,
 }
 
 impl PanicIsolation {
-    /// The next isolation level to try after a panic. The two further levels exist for readings, each of which needs
-    /// its own outcome.
+    /// Returns the stricter isolation level with which to retry a request that has panicked. The levels after `Fast`
+    /// exist for requests with readings, since each reading needs its own outcome.
     pub(crate) fn next(self) -> Option<Self> {
         match self {
             Self::Fast => Some(Self::EachReading),
@@ -30,15 +30,16 @@ impl PanicIsolation {
         }
     }
 
-    /// Runs `decide` with [`guarded`]. At any level but the first, a panic counts as already reported.
+    /// Runs `decide`, and returns the message of a panic as `Err`. Every level but `Fast` is a retry, so a panic there
+    /// counts as already reported.
     pub(crate) fn guarded<T>(self, decide: impl FnOnce() -> T) -> Result<T, String> {
         guarded(self != Self::Fast, decide)
     }
 }
 
-/// Runs `decide`, and returns the message of a panic as `Err`. After a panic its changes are incomplete, so the caller
-/// must discard them or restore the previous data. The flag states that a panic would only repeat one that was already
-/// reported.
+/// Runs `decide`, and returns the message of a panic as `Err`. After a panic, the changes that `decide` made are
+/// incomplete, so the caller must discard them or restore the previous data. `is_reported` means that a panic would
+/// only repeat one that was already reported.
 pub(crate) fn guarded<T>(is_reported: bool, decide: impl FnOnce() -> T) -> Result<T, String> {
     let was_reported = IS_REPORTED.replace(is_reported);
     let decided = catch_unwind(AssertUnwindSafe(decide));

@@ -39,8 +39,8 @@ pub(super) struct Candidate<'a> {
 }
 
 impl Candidate<'_> {
-    /// Applies the rule and returns the reading's mark. The previous reading is taken from `checked` if this batch has
-    /// one, and otherwise from the device's page.
+    /// Applies the plausibility rule to the reading, and returns the reading's quality and flags. The previous reading
+    /// for the comparison comes from `checked` if this batch has one, and otherwise from the stored state in `page`.
     pub(super) fn check(self, checked: &mut Vec<Checked>, page: &RecentPage, slot: usize) -> ReadingMark {
         if self.mark.is_late() {
             // A late reading is checked on its own, because the readings just before and after it are not known.
@@ -85,8 +85,8 @@ impl Candidate<'_> {
 }
 
 impl Checked {
-    /// Records a stored reading that its gateway has marked as uncertain. `trusted` is the last trusted number before
-    /// it.
+    /// Records in `checked` an accepted reading that its gateway has marked as uncertain. `trusted` is the attribute's
+    /// last value that was not uncertain.
     pub(super) fn doubt(
         checked: &mut Vec<Self>,
         reading: Observation,
@@ -101,8 +101,8 @@ impl Checked {
         checked.push(Self { attribute, number, observed_us, unchanged_s, is_uncertain: true, pace, trusted });
     }
 
-    /// Whether this state was computed from `reading`. It can be from an older reading, because good readings do not
-    /// update the state of an attribute that has no plausibility rule.
+    /// Whether `self` describes `reading`. It may describe an older reading instead, because for an attribute without a
+    /// plausibility rule, only uncertain readings are recorded.
     pub(super) fn is_about(self, reading: Observation) -> bool {
         let Observation { attribute, observed_us, fingerprint } = reading;
         let own = ValueRef::Number(self.number).fingerprint();
@@ -132,8 +132,8 @@ impl Checked {
 
     fn as_previous(self, next: Time) -> Previous {
         if self.is_withdrawn() {
-            // The gateway marked the previous value as uncertain, so the next one counts neither as a jump nor as
-            // frozen. A drop to zero is still suspect.
+            // The gateway marked the previous value as uncertain, so the next value is not flagged as a sudden jump or
+            // as a stuck sensor. A drop to zero is still suspect.
             let value = self.trusted.unwrap_or(self.number);
             return Previous { value, observed: Time(0), unchanged_since: next, is_uncertain: false, pace: self.pace };
         }

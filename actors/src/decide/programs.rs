@@ -1,5 +1,5 @@
-//! The rules that the shard enforces for the programs of external services: only one copy of a program takes steps, and
-//! a failed program loses control of its devices.
+//! Rules for external services, which run as separate programs outside the cluster. If several processes run the same
+//! service, only one may commit decisions. If that process fails, the service loses control of its devices.
 
 use std::collections::BTreeSet;
 
@@ -16,7 +16,8 @@ use crate::state::desired_values::Place;
 use crate::version::PROGRAMS_VERSION;
 use crate::{AttributeNumber, DeviceNumber, Priority, ShardState};
 
-/// After an outage, programs get this long to reach the new leader.
+/// After a node becomes the shard's leader, external services get this long to reconnect before they can count as
+/// failed.
 const RECONNECTION_US: i64 = 30 * SECOND_US;
 
 /// Maximum number of times that a service can renew a timed desired value within its duration. More frequent renewals
@@ -24,8 +25,9 @@ const RECONNECTION_US: i64 = 30 * SECOND_US;
 const RENEWALS_PER_HOLD_MAX: i64 = 10;
 
 impl Decider<'_> {
-    /// Checks that this copy of an external service's program may take the step, and returns the stored program.
-    /// Returns `None` for a built-in service, and before the cluster stores programs.
+    /// Checks that the process that sent `step` may act for its external service, which several processes may be
+    /// running. Returns what the shard has stored about the service's process, such as its lease and step count.
+    /// Returns `None` for a built-in service, or if the cluster version is too old to store this.
     pub(super) fn admit_program(&self, step: &message::StepService) -> Result<Option<ServiceProgram>, Failure> {
         if self.catalog.runs_inside(&step.kind) || !self.catalog.knows(PROGRAMS_VERSION) {
             return Ok(None);
@@ -44,8 +46,9 @@ impl Decider<'_> {
         Ok(Some(program))
     }
 
-    /// Whether the service already holds these values for nearly as long as it asks. Such a renewal is skipped, because
-    /// each one reaches the device, whose report may trigger the next step at once.
+    /// Whether `patch` only renews desired values that `service` has already set, and would barely extend their expiry.
+    /// Such a renewal is skipped: it would be sent to the device, whose report may at once make the service renew
+    /// again.
     pub(super) fn is_early_renewal(&self, service: &str, patch: &message::PatchDesired) -> bool {
         if patch.for_ms == 0 {
             return false;
@@ -118,7 +121,8 @@ impl Decider<'_> {
         self.device_with_kind(device).and_then(|(_, kind)| kind.attribute(number)).is_some_and(Attribute::is_reason)
     }
 
-    /// Ends the commands and up to `values_max` desired values of failed programs.
+    /// For external services whose process has failed, cancels the commands that no gateway has received yet, and ends
+    /// up to `values_max` desired values in total.
     pub(super) fn hand_back_failed(&mut self, led_since_us: i64, mut values_max: usize) {
         let failed: Vec<_> = failed_programs(&self.scratch, self.now.0, led_since_us).cloned().collect();
         for record in failed {
@@ -134,8 +138,8 @@ impl Decider<'_> {
         }
     }
 
-    /// Stores the program's data without a step. This also creates the service's record, without which lists of
-    /// services would not show it.
+    /// Stores `program`, the lease and counters of an external service's process, without counting a step of the
+    /// service. This also creates the service's record if needed, so that the service appears in lists.
     pub(super) fn store_program(&mut self, service: &str, program: Option<ServiceProgram>) {
         let cursor = self.scratch.service(service).map(|record| record.cursor).unwrap_or_default();
         self.push(fact::Fact::ServiceStepped(message::ServiceStepped {
@@ -148,8 +152,8 @@ impl Decider<'_> {
     }
 }
 
-/// The external services whose most recent program instance has failed, and that may still have desired values on
-/// devices.
+/// Returns the external services whose process has stopped committing decisions, and that may still have desired values
+/// on devices.
 pub(super) fn failed_programs(
     state: &ShardState,
     now_us: i64,
@@ -161,8 +165,8 @@ pub(super) fn failed_programs(
         .filter(move |record| could_reconnect && !record.program.holder.is_empty() && record.is_silent(now_us))
 }
 
-/// Counts the step in `program`. If the program had failed before, this also clears its `problem` attribute, unless the
-/// step sets one.
+/// Updates `program`, the stored lease and counters of an external service's process, for a successful `step`. If the
+/// process had reported failures, this also clears the service's `problem` attribute, unless the step sets it.
 pub(super) fn advance(program: &mut ServiceProgram, step: &message::StepService, kind: &Kind, metrics: &mut Metrics) {
     if program.failures > 0
         && let Some(problem) = kind.problem_attribute()

@@ -25,7 +25,8 @@ use kvarter_control::{STATE_BYTES_MAX, Value, listed};
 /// Maximum number of desired values, commands and derived values in one step, which bounds the size of the log entry.
 pub const STEP_PARTS_MAX: usize = 20_000;
 
-/// A service in automatic mode takes a step within this time; otherwise it counts as gone.
+/// A service that controls devices must commit a step (its decisions and state) at least this often, or it is
+/// considered dead.
 pub(crate) const SERVICE_GONE_US: i64 = MINUTE_US;
 
 /// A value that a service reports for its own twin or derives for another twin.
@@ -84,7 +85,8 @@ impl Decider<'_> {
         let mut refused = if steered {
             self.steer(step, &guard)
         } else {
-            // Outside automatic mode, apply the step to a throwaway decider, only to find out what would be refused.
+            // The service is not in automatic mode, so its changes must not take effect. Apply them to a throwaway copy
+            // of the state, only to find out which would be refused.
             Decider::new(&self.scratch, self.catalog, self.limits, self.now).steer(step, &guard)
         };
         refused.extend(unknown);
@@ -192,7 +194,8 @@ impl Decider<'_> {
         Ok((reported, unknown))
     }
 
-    /// Marks the refusals that are not the service's fault as transient, and returns the others as a text for its twin.
+    /// Marks the `refused` changes that are not the service's fault as transient. Returns a description of the
+    /// remaining ones, to be shown on the service's twin.
     fn classify_refusals(&self, step: &message::StepService, refused: &mut [message::RefusedPart]) -> String {
         if refused.is_empty() {
             return listed(step.refused_elsewhere.iter().cloned(), step.refused_elsewhere.len());
@@ -333,8 +336,8 @@ fn refused_part(place: usize, attribute: &str, failure: Failure) -> message::Ref
     message::RefusedPart { place, failure: Some(failure), attribute: attribute.to_owned(), transient: false }
 }
 
-/// Validates named values against `kind`. Fails if the kind lacks one of the attributes, if the predicate rejects it,
-/// or if its value is invalid.
+/// Validates named values against `kind`. Fails if the kind lacks one of the attributes, if `may_be_reported` returns
+/// false for one, or if a value is invalid.
 pub(super) fn values_of(
     kind: &Kind,
     values: &[message::NamedValue],
@@ -365,8 +368,8 @@ fn check_size(step: &message::StepService) -> Result<(), Failure> {
     }
 }
 
-/// The advice text of a step: the first few changes that it would make, and the number of the others. Personal values
-/// are hidden.
+/// Describes what a service that only advises would have done in `step`: the first few changes, and the number of
+/// further ones. Values that are personal data are hidden.
 fn advice(step: &message::StepService, is_personal: impl Fn(&str, &str) -> bool) -> String {
     let shown = |value: Option<&message::Value>| match value.and_then(Value::from_message) {
         Some(Value::Number(number)) => number.to_string(),

@@ -1,4 +1,5 @@
-//! The periodic sweep, which expires commands, receipts, desired values, records and streams.
+//! The periodic sweep, which expires commands, the stored outcomes of old commands, desired values, records and gateway
+//! streams.
 //!
 //! Commands and desired values end by the shard's time. Deletions wait until the cluster's clocks have confirmed that
 //! time, so that a wrong clock destroys no data.
@@ -9,8 +10,9 @@ use crate::state::CommandState;
 use crate::version::FREED_PAGES_VERSION;
 
 impl Decider<'_> {
-    /// Expires commands and streams, ends desired values and records, and deletes old receipts and names. Creates about
-    /// `facts_max` facts at most; the rest is left for the next sweep.
+    /// Expires commands, gateway streams, desired values and records. Also deletes the stored outcomes of old commands
+    /// and the names of retired devices. Adds roughly `facts_max` changes to the log entry at most, and leaves the rest
+    /// for the next sweep.
     pub fn sweep(&mut self, facts_max: usize) -> Vec<Effect> {
         let facts_before = self.facts.len();
         let due: Vec<_> = self

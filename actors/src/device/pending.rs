@@ -17,8 +17,8 @@ pub(crate) struct PendingDeliveries {
     /// The desired values in force, and for each value that has ended, a release that hands the device back to its
     /// local control.
     pub(crate) desired: Vec<DeliveredValue>,
-    /// Whether the device's reported values differ from some desired values, or it has not confirmed a hand-back to its
-    /// local control. If neither applies, a single delivery is enough.
+    /// Whether the device has yet to report some of its desired values, or to confirm that it is back under local
+    /// control. If this is false, sending it the values once is enough.
     pub(crate) is_diverging: bool,
 }
 
@@ -91,7 +91,8 @@ fn following(twin: TwinRef<'_>, kind: &Kind, wanted: &DesiredValue) -> Vec<Desir
     following
 }
 
-/// Converts a desired value of any priority for delivery, limited to the bounds that apply to it.
+/// Converts a desired value into the form that is sent to the device, clamped to any minimum or maximum that applies at
+/// its priority.
 fn held(twin: TwinRef<'_>, kind: &Kind, desired: &DesiredValue) -> DeliveredValue {
     let attribute = kind.attribute(desired.attribute);
     let bounded =

@@ -1,4 +1,5 @@
-//! Checks the document of a playbook against the catalog.
+//! Validates a playbook, the document that defines the triggers of an incident and the steps to take, against the
+//! catalog of device kinds.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;

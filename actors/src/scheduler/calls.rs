@@ -1,5 +1,5 @@
-//! Sends a planner's [`Questions`] to other shards. Any sufficiently fresh replica may answer, usually the one on this
-//! node.
+//! Fetches what a shard's scheduler needs from other shards: schedules, sensor values and device counts. Any
+//! sufficiently fresh replica may answer, usually the one on this node.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -47,7 +47,7 @@ const FAILING_MAX: Duration = Duration::from_secs(30);
 /// Time limit for reading the feed of one shard. Remaining entries are read the next time that the service runs.
 const READ_MAX: Duration = Duration::from_secs(10);
 
-/// Time limit for a service's computations between two decisions.
+/// Time limit for the computations that a service does between two of its decisions.
 const COMPUTATION_TIME_MAX: Duration = Duration::from_secs(10);
 
 /// While the service waits for its next run, the feeds of local replicas are read at this interval. It is short enough
@@ -139,7 +139,8 @@ impl Actor for CityActor {
 }
 
 impl Running {
-    /// Waits for the next run, runs the service, and lets it compute.
+    /// Waits until the next run is due, and runs the service. Afterwards, the service gets a limited time for the
+    /// computations that it does between decisions.
     async fn turn(&mut self) -> std::io::Result<()> {
         self.wait().await;
         if self.ctx.city.cluster.meta().version() < RECORDS_VERSION {
@@ -244,8 +245,9 @@ impl Running {
         let mut shard_sources = BTreeMap::new();
         let mut is_needed = false;
         let seen = self.service.seen_by(&*self.memory.controller);
-        // Skip a kind that the service declares if the town has defined its own kind under that name. Additional kinds
-        // that the town has chosen for the service are kept, since they may well be its own.
+        // Do not list twins of a built-in kind that the service expects if an operator has defined a custom kind with
+        // the same name. Kinds that the service's settings add are always listed, since they may be custom kinds on
+        // purpose.
         let is_shadowed = |kind: &String| self.service.sees.contains(kind) && catalog.shadows_built_in(kind);
         let seen: Vec<&str> = seen.iter().filter(|kind| !is_shadowed(kind)).map(String::as_str).collect();
         for shard in city.cluster.meta().shards.keys() {
@@ -276,8 +278,8 @@ impl Running {
             is_needed = is_needed || self.home_has(Rota::NAME).await.unwrap_or(false);
             findings = Some(found);
         }
-        // A service that already has a twin keeps running even if it is not needed, or else it would be considered
-        // gone.
+        // A service that already has a twin keeps running even if nothing needs it. If it stopped committing steps, it
+        // would be considered dead.
         if !is_needed && !self.has_twin().await? {
             return Ok(());
         }
@@ -354,8 +356,7 @@ impl Running {
         Mode::named(Some(ValueRef::Text(own.content(kvarter_control::TwinId(0), Mode::ATTRIBUTE))))
     }
 
-    /// Lets the service decide. Returns the step to commit and the values to send to other districts, like
-    /// [`CityMemory::decide`].
+    /// Lets the service decide. Returns two messages: the step to commit, and the values to send to other districts.
     fn decide(
         &mut self,
         twins: &ListedTwins<'_>,
@@ -414,7 +415,8 @@ impl Running {
         Ok(())
     }
 
-    /// Lets the service process what the `sources` of a shard have reported since the last run.
+    /// Passes to the service the readings that the twins in `sources` have reported to `shard` since the service last
+    /// ran.
     async fn read_feed(&mut self, city: &Inner, shard: ShardId, sources: Sources) -> Result<(), Failure> {
         let end = Instant::now() + READ_MAX;
         let bounds = city.feed_bounds(shard, end).await?;

@@ -28,9 +28,10 @@ const NAMES_PER_CALL: usize = 250;
 
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Listing {
-    /// Lists possibly stale twins from any replica, without closed records.
+    /// Lists possibly stale twins from any replica. Leaves out records with a closed status, such as finished work
+    /// orders.
     Followed,
-    /// Lists all twins in their current state, including closed records.
+    /// Lists all twins in their current state, including records with a closed status, such as finished work orders.
     Own,
 }
 

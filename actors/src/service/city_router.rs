@@ -58,8 +58,8 @@ struct Route {
     service: Definition,
     /// The twins whose readings the service processes, as it last listed them.
     listed: Arc<Sources>,
-    /// The log index up to which the service has taken its readings. `readings` holds those after `taken`, up to
-    /// `read`.
+    /// The log index up to which readings have been handed to the service. Later readings, up to the index `read`, are
+    /// buffered in `readings`.
     taken: LogIndex,
     read: LogIndex,
     readings: Vec<CityReading>,

@@ -10,8 +10,8 @@ use tokio::time::Instant;
 use crate::Criticality;
 use crate::shard::admission::RequestOrigin;
 
-/// Spacing between the retries of requests with the same origin and criticality. Refusing a request takes about a tenth
-/// of this time.
+/// Spacing between the retry times that are assigned to refused requests of the same criticality. Calls and gateway
+/// streams are spaced separately. Refusing a request takes about a tenth of this time.
 const INTERVAL: Duration = Duration::from_millis(1);
 
 /// Maximum retry delay on top of the minimum delay. When all retry times within this span are assigned, further retries

@@ -36,8 +36,9 @@ const SLOTS: usize = PER_PAGE as usize;
 /// long it has been unchanged.
 pub(crate) const WITHDRAWN_S: u32 = u32::MAX;
 
-/// The new [`ReportedValue::unchanged_s`] after a value last observed at `last_us` is observed again. It adds the
-/// number of second boundaries between the two times, so that rounding errors do not accumulate.
+/// Returns for how many seconds a value has been unchanged, after it was observed at `last_us` and again at
+/// `observed_us`. It adds the number of second boundaries between the two times to `unchanged_s`, so that rounding
+/// errors do not accumulate.
 pub(crate) fn still_unchanged_s(unchanged_s: u32, last_us: i64, observed_us: i64) -> u32 {
     let total_s = i64::from(unchanged_s) + observed_us / SECOND_US - last_us / SECOND_US;
     u32::try_from(total_s.max(0)).unwrap_or(u32::MAX)
@@ -52,7 +53,8 @@ pub(crate) struct RecentPage {
     cadences: [Cadence; SLOTS],
     values: ValueColumns,
     rings: PageRings,
-    /// For uncertain attributes, by slot and attribute: the last number that was not uncertain.
+    /// For each attribute whose latest reading is of uncertain quality, the last value that was not. Keyed by the
+    /// device's slot and the attribute.
     trusted: BTreeMap<(u8, AttributeNumber), f64>,
 }
 
@@ -134,7 +136,8 @@ impl RecentPage {
         self.trusted.retain(|(of_slot, _), _| usize::from(*of_slot) != slot);
     }
 
-    /// An encoded page that has the device of `slot` in its first slot, with the attributes that `keeps` accepts.
+    /// Exports the device in `slot` as an encoded page with that device in slot 0. Only the attributes that `keeps`
+    /// accepts are included.
     pub(crate) fn export(&self, slot: usize, keeps: &dyn Fn(AttributeNumber) -> bool) -> bytes::Bytes {
         let mut page = Self::default();
         page.copy_device(0, self, slot, keeps);
@@ -166,8 +169,8 @@ impl RecentPage {
     /// Changes the times of the reported values of a device.
     pub(crate) fn change_times(&mut self, slot: usize, change: impl Fn(i64) -> i64) {
         self.values.change_times(slot, change);
-        // Clear the ring. A restored replica may represent it differently (by references to the reported values or by
-        // copies), so changing the times could make replicas diverge.
+        // Clear the ring buffer of the device's last readings. One replica may hold its elements as references to the
+        // reported values and a restored one as copies, so changing the times could make the replicas diverge.
         self.rings.clear(slot);
         self.raise_version(slot);
     }

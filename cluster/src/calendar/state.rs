@@ -17,8 +17,8 @@ const STEP_MAX_US: i64 = MINUTE_US;
 /// How far this node can rely on its value of the cluster's time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Trust {
-    /// The node has not read the meta group's time record yet, or knows no clock but its own. It adopts the result of
-    /// each clock comparison at once, even a jump.
+    /// The node has not yet read the cluster's confirmed time from the meta group, or knows no clock but its own. It
+    /// adopts the result of each clock comparison at once, even a jump.
     Provisional,
     /// The clocks have just jumped. For now the cluster's time ignores them and advances with the monotonic clock.
     Doubting {
@@ -36,9 +36,11 @@ pub(super) struct State {
     at: Instant,
     pub(super) trust: Trust,
     pub(super) vote: Vote,
-    /// The meta group's time record, advanced to the instant `at`. `None` until the node has read it.
+    /// The meta group's record of the cluster's confirmed time, advanced to the instant `at`. `None` until the node has
+    /// read it.
     pub(super) record: Option<TimeRecord>,
-    /// Approximately when this node last ran, if it ever did. Used in place of the time record until that is read.
+    /// Approximately when this node last ran, if it ever did. It stands in for the cluster's confirmed time until that
+    /// has been read from the meta group.
     pub(super) last_run_us: Option<i64>,
     /// Number of clocks that must have reached a time to confirm it: two, or one in a single-node cluster.
     pub(super) witnesses_min: usize,
@@ -74,9 +76,9 @@ impl State {
         }
     }
 
-    /// Creates the cluster's first time record once enough clocks agree. The record starts at the node's last run, or
-    /// else at its latest stored timestamp. It never starts later than the clocks, because older programs stored
-    /// timestamps from unchecked clocks.
+    /// Creates the cluster's first record of its confirmed time, once enough clocks agree. That time starts at the
+    /// node's last run or, if that is unknown, at `stored_us`, the latest stored timestamp. It never starts later than
+    /// the clocks, because older releases stored timestamps from unchecked clocks.
     pub(super) fn begin_record(&mut self, clocks_us: &[i64], stored_us: Option<i64>) {
         let Vote { time_us, is_split, witnesses } = vote(clocks_us, i64::MIN);
         if self.record.is_none() && !is_split && witnesses >= self.witnesses_min {

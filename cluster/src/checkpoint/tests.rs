@@ -210,8 +210,8 @@ fn a_page_in_the_large_parts_of_earlier_programs_is_read_and_replaced() {
     let store = open(&storage);
     let part = vec![7; 90 << 10];
     let value = [&xxhash_rust::xxh3::xxh3_64(&part).to_le_bytes(), &part[..]].concat();
-    // An encoded header as earlier programs wrote it: format 1, last entry 1, no members, one page, and no overall
-    // checksum.
+    // An encoded checkpoint header as earlier releases wrote it: format 1, last entry 1, no members, one page, and no
+    // overall checksum.
     let header = b"\x08\x01\x12\x02\x18\x01\x1a\x02\x12\x00\x20\x01".to_vec();
     let stored = [(&b"header"[..], header), (b"p\0\0\0\0\x05\0\0", value.clone()), (b"p\0\0\0\0\x05\0\x01", value)];
     let tree = storage.open_database(Path::new(DIRECTORY)).unwrap().tree("shard-1").unwrap();

@@ -40,15 +40,17 @@ pub struct ClusterConfig {
     pub peer_address: String,
     /// `host:port` of the public API, advertised to all nodes.
     pub api_address: String,
-    /// The nodes that form the cluster, the same list on each. Empty for a node with a name.
+    /// The nodes that form the cluster, the same list on each. Empty if this node is configured with a name instead of
+    /// a fixed id.
     pub initial: Vec<InitialNode>,
-    /// Addresses (`host:port`) of members that can admit this node if it is not one of `initial`. A node with a name
-    /// lists all nodes here, including itself. If none of them is in a cluster yet, the first three form one.
+    /// Addresses (`host:port`) of members that can admit this node if it is not one of `initial`. A node that is
+    /// configured with a name instead of a fixed id lists all nodes here, including itself. If none of them is in a
+    /// cluster yet, the first three form one.
     pub join: Vec<String>,
     /// Directory of the backup from which the cluster starts when it is formed.
     pub restore_from: Option<PathBuf>,
-    /// A new node with a name replaces an unreachable node of the same name after waiting this long. With `None`, it
-    /// does so only on an operator's command.
+    /// How long a new node waits before it replaces an unreachable node that has the same name. With `None`, it does so
+    /// only on an operator's command.
     pub replace_silent_after: Option<Duration>,
     /// Number of shards when the cluster is formed without a backup.
     pub shards: u32,

@@ -140,7 +140,7 @@ async fn retain(core: Arc<Core>) {
     }
 }
 
-/// The limits of retention.
+/// The limits that decide how many old entries each Raft log keeps.
 struct Limits {
     now: Timestamp,
     age: Duration,

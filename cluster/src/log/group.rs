@@ -52,7 +52,8 @@ struct State {
     tail_bytes: usize,
     /// All entries below this index are durable. Entries from here on are never evicted from `tail`.
     synced_end: u64,
-    /// The period that was last set with [`GroupLog::set_tick`].
+    /// The period of the timer on which the application proposes entries, or zero if it uses none. This affects only
+    /// when entries are synced.
     tick: Duration,
 }
 
@@ -121,7 +122,7 @@ impl GroupLog {
         self.state.lock().committed
     }
 
-    /// The last value of [`GroupLog::set_tick`].
+    /// Returns the period of the timer on which the application proposes entries, or zero if it uses none.
     pub(crate) fn tick(&self) -> Duration {
         self.state.lock().tick
     }
@@ -179,8 +180,8 @@ impl GroupLog {
         Ok(entries)
     }
 
-    /// [`GroupLog::read`] for the Raft core. An error stops the core, so it also ends the process, to make the failure
-    /// visible.
+    /// Reads entries for the Raft core. A read error stops the core, so this function then also ends the process, to
+    /// make the failure visible.
     async fn read_for_core(&self, start: u64, end: u64) -> io::Result<Vec<Entry>> {
         let read = self.read(start, end).await;
         read.inspect_err(|error| self.storage.fail(&format!("the log of {} cannot be read: {error}", self.shard)))
@@ -193,7 +194,8 @@ impl GroupLog {
         self.reset(vote).await
     }
 
-    /// Like [`GroupLog::forget`], but also deletes the vote, for a directory that will belong to another node.
+    /// Deletes all of the group's entries and stored values, including its Raft vote. This is for a data directory that
+    /// will belong to another node.
     pub(crate) async fn forget_vote_as_well(&self) -> io::Result<()> {
         self.reset(None).await
     }

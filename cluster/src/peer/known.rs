@@ -72,7 +72,7 @@ impl Known {
     /// clock.
     pub(super) fn on_probe_answer(&self, identity: &wire::Identity, asked: Instant, wall: Timestamp) {
         let round_trip = asked.elapsed();
-        // The earliest programs sent no version, which means version 1.
+        // The earliest releases sent no version. Treat that as version 1.
         *self.identity.write() = wire::Identity { version: identity.version.max(1), ..identity.clone() };
         *self.round_trip.lock() = Some(round_trip);
         // The peer read its clock at some moment of the round trip. Assume the moment that agrees best with our clock,
@@ -104,7 +104,7 @@ impl Peers {
     }
 
     /// Whether the peer `node` is reachable, and has the recent log entries of `shard` that readers may still need.
-    /// Always false for older programs, which do not report this.
+    /// Always false for peers that run an older release, which does not report this.
     pub(crate) fn has_recent_entries(&self, node: NodeId, shard: ShardId) -> bool {
         let known = self.known.read();
         known
@@ -112,7 +112,8 @@ impl Peers {
             .is_some_and(|peer| peer.is_reachable() && peer.identity.read().with_recent_entries.contains(&shard.0))
     }
 
-    /// The highest cluster version that the program of `node` supports; `None` while it does not answer.
+    /// Returns the highest cluster version that the software on `node` supports, or `None` while the node does not
+    /// answer.
     pub(crate) fn version(&self, node: NodeId) -> Option<u32> {
         if node == self.own.node() {
             return Some(self.own.version_max);
@@ -209,7 +210,8 @@ impl Peers {
         self.reported(node, |report| report.release.clone())
     }
 
-    /// Returns the application's last notice from `node`, which is empty if there was none.
+    /// Returns the opaque bytes that the application on `node` last published to the other nodes. Empty if it has
+    /// published none.
     pub(crate) fn notice(&self, node: NodeId) -> Bytes {
         self.reported(node, |report| report.notice.clone())
     }

@@ -74,9 +74,9 @@ pub(crate) fn append_from_wire(request: wire::AppendRequest) -> Result<AppendEnt
     })
 }
 
-/// Decodes append requests, each with the leader's staleness report, and ends at the first one that is malformed or
-/// lost. The answer to the last valid request shows the leader where to continue. Calls `broken` when the connection
-/// breaks.
+/// Decodes a stream of append requests, each with the data from which a follower computes how stale it is. The stream
+/// ends at the first request that is malformed or lost, and the answer to the last valid one shows the leader where to
+/// continue. Calls `broken` when the connection breaks.
 fn well_formed(
     requests: impl Stream<Item = Result<wire::AppendRequest, Status>> + Send + Unpin + 'static,
     broken: impl Fn() + Send + 'static,
@@ -128,8 +128,9 @@ impl PeerServer {
     fn append(&self, requests: Streaming<wire::AppendRequest>, broken: impl Fn() + Send + 'static) -> Appends {
         use wire::append_response::Result as Answer;
         let (replica, stamper) = (Arc::clone(&self.replica), self.stamper);
-        // Queue the leader's staleness reports until their appends are answered. The queue stays short: the Raft core
-        // answers in order, and accepts only a few dozen unanswered requests.
+        // Each append carries data from which this follower computes how stale it is. Queue that data until the append
+        // is answered. The queue stays short: the Raft core answers in order, and accepts only a few dozen unanswered
+        // requests.
         let reports = Arc::new(Mutex::new(VecDeque::new()));
         let incoming_reports = Arc::clone(&reports);
         let log = self.log.clone();
@@ -156,7 +157,8 @@ impl PeerServer {
                                 replica.record_freshness(confirmed);
                             }
                         }
-                        // The leader runs an older program, which sends no staleness reports.
+                        // The leader runs an older release, which sends no data from which this replica could compute
+                        // how stale it is.
                         (Ok(_), Some(None)) => replica.clear_freshness(),
                         (Err(_), _) | (Ok(_), None) => {}
                     }

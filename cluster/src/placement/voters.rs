@@ -9,11 +9,12 @@ use crate::NodeId;
 /// larger loss of nodes.
 const VOTERS_MAX: usize = 5;
 
-/// The nodes that should vote, given those that do now: an odd number, in as many zones and machines as possible, with
-/// as few changes as possible. Two nodes both vote, so that each has all the data.
+/// Chooses the nodes that should vote in the meta group: an odd number, spread over as many zones and machines as
+/// possible, and as close to the current `voters` as possible. If there are only two nodes, both vote, so that each has
+/// all the data.
 pub(crate) fn meta_voters(layout: &Layout, voters: &BTreeSet<NodeId>) -> BTreeSet<NodeId> {
     let candidates = layout.sites.iter().filter(|(node, site)| {
-        // An unreachable or full node may keep its vote, but does not get one.
+        // A node that is unreachable or has a full disk may remain a voter, but is not made one.
         !site.is_leaving && (site.may_receive || voters.contains(node))
     });
     let candidates: Vec<NodeId> = candidates.map(|(node, _)| *node).collect();

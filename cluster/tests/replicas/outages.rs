@@ -9,8 +9,8 @@ use kvarter_testing::eventually;
 use crate::SHARD;
 use crate::test_harness::TestCluster;
 
-/// Forms the cluster and commits the note `before`. Returns the cluster and the shard's preferred leader, once that
-/// node leads.
+/// Forms the cluster and commits an entry with the text `before`. Returns the cluster and the shard's preferred leader,
+/// once that node leads.
 pub(crate) async fn settled(mut cluster: TestCluster) -> (TestCluster, u64) {
     cluster.start_all().await;
     cluster.propose(SHARD, "before").await;
@@ -62,7 +62,7 @@ pub(crate) async fn fail_syncs_and_writes(cluster: TestCluster) {
         cluster.disk(leader).set_hook(move |operation| {
             if fails(operation) { Err(io::Error::other("the disk is broken")) } else { Ok(()) }
         });
-        // This commits whichever node leads, since the two nodes with working disks are a quorum.
+        // This write commits no matter which node leads, since the two nodes with working disks are a quorum.
         cluster.propose(SHARD, &format!("round-{round}")).await;
         eventually("the process must end", async || cluster.disk(leader).failure().is_some()).await;
         cluster.crash([leader], round).await;

@@ -51,7 +51,7 @@ async fn a_cut_off_leader_acknowledges_nothing_and_nothing_acknowledged_is_lost(
     let rounds = (0..10).map(|round| format!("acknowledged-{round}"));
     let expected: Vec<_> = ["before".to_owned()].into_iter().chain(rounds).chain(["healed".to_owned()]).collect();
     for node in 1..=3 {
-        // Neither note of the deposed leader ever left that node, so both must be gone.
+        // Neither of the deposed leader's two writes ever left that node, so both must be gone.
         assert_eq!(cluster.notes(node, SHARD), expected, "node {node}");
     }
 }
@@ -117,9 +117,9 @@ async fn a_one_way_cut_stops_a_shard_only_temporarily() {
     assert_eq!(cluster.notes(others[0], SHARD), expected);
 }
 
-/// Waits until the cut-off `node` reports a staleness above `age`. Meanwhile it checks that the node has exactly the
-/// notes in `has`. The reported staleness must also be at least the time since this call, because the node lacks a
-/// write that was committed before it.
+/// Waits until the cut-off `node` reports a staleness above `age`. Meanwhile it checks that the node has applied
+/// exactly the writes in `has`. The reported staleness must also be at least the time since this call, because the node
+/// lacks a write that was committed before the call.
 async fn await_reported_age(cluster: &TestCluster, node: u64, has: &[String], age: Duration) {
     let committed = Instant::now();
     eventually("the age is told", async || {
@@ -139,7 +139,7 @@ fn is_fresh(cluster: &TestCluster, node: u64) -> bool {
     cluster.shard(node, SHARD).staleness().unwrap() < Duration::from_secs(1)
 }
 
-/// Waits until `node` reports a staleness below one second, and has more notes than `had`.
+/// Waits until `node` reports a staleness below one second, and has applied more writes than those in `had`.
 async fn catches_up(cluster: &TestCluster, node: u64, had: &[String]) {
     let has_more = || is_fresh(cluster, node) && cluster.notes(node, SHARD).len() > had.len();
     eventually("it is fresh and has the note", async || has_more()).await;

@@ -196,7 +196,8 @@ impl Health {
         self.state().has_run_before
     }
 
-    /// Counts a message that could not be sent to a device, and lists it among the refusals.
+    /// Counts a message that could not be sent to a device, and adds it to the list of refused messages on the
+    /// connector's twin.
     pub(crate) fn count_unsent(&self, origin: &str, reason: &str) {
         self.state().unsent += 1;
         self.keep_refusal(origin, reason);
@@ -214,8 +215,9 @@ impl Health {
         self.keep_refusal(origin, reason);
     }
 
-    /// Adds a refusal to the twin's list without counting a refused message. Also logs it, unless it repeats the last
-    /// refusal of the same origin.
+    /// Adds an entry to the list of refused messages on the connector's twin, without increasing their counter.
+    /// `origin` is where the message came from, such as an MQTT topic. The entry is also logged, unless the previous
+    /// entry for `origin` had the same reason.
     pub(crate) fn keep_refusal(&self, origin: &str, reason: &str) {
         let origin = printable(origin, ORIGIN_BYTES);
         let reason = printable(reason, REASON_BYTES);
@@ -225,14 +227,16 @@ impl Health {
         }
     }
 
-    /// Adds a notice to the twin's list of refusals, replacing the previous one about `subject`, and logs only the
-    /// first. Subjects are remembered forever, so there must be few of them.
+    /// Shows a notice in the list of refused messages on the connector's twin, replacing any earlier notice about
+    /// `subject`. Only the first notice about each subject is logged. Subjects are remembered forever, so there must be
+    /// few of them.
     pub(crate) fn keep_notice(&self, subject: &str, notice: &str) {
         self.warn_once(subject, format_args!("{subject}: {notice}"));
         self.list_notice(subject, notice);
     }
 
-    /// Like `keep_notice`, but does not log the notice.
+    /// Shows a notice in the list of refused messages on the connector's twin, replacing any earlier notice about
+    /// `subject`. The notice is not logged.
     pub(crate) fn list_notice(&self, subject: &str, notice: &str) {
         self.state().list(subject, &printable(notice, REASON_BYTES));
     }
@@ -338,8 +342,8 @@ async fn logging_outage(commit: impl Future<Output = anyhow::Result<()>>) -> any
 }
 
 impl State {
-    /// Puts a refusal at the top of the list. Returns whether its reason differs from the previous one of the same
-    /// origin.
+    /// Puts an entry at the top of the list of refused messages, replacing any earlier entry for `origin` (where the
+    /// message came from, such as an MQTT topic). Returns `false` if the replaced entry had the same reason.
     fn list(&mut self, origin: &str, reason: &str) -> bool {
         let index = self.refusals.iter().position(|refusal| refusal.origin == origin);
         let before = index.and_then(|index| self.refusals.remove(index));

@@ -27,8 +27,8 @@ const MESSAGES_MAX: usize = IN_FLIGHT_BYTES_MAX / MESSAGE_OVERHEAD_BYTES;
 /// Maximum number of messages that are processed in one batch (a round). The new devices of a batch are registered
 /// together.
 const ROUND_MESSAGES: usize = 1_000;
-/// If no message arrives for this long, an empty batch is processed anyway, so that the connector notices replaced
-/// hardware and sends commands to its new id.
+/// If no message arrives for this long, an empty batch is processed anyway. That lets the connector notice when a
+/// device's hardware has been replaced, and send commands to the new hardware's id.
 const ROUND_PAUSE: Duration = Duration::from_millis(250);
 /// A reading that is this much older than the twin's current value causes a notice that a clock may be wrong.
 const SUSPECT_LATENESS: SignedDuration = SignedDuration::from_hours(1);
@@ -333,8 +333,8 @@ async fn queue(
     }
 }
 
-/// Returns whether this is a new message from a device that was offline. Not every source reports that a device is back
-/// online.
+/// Returns whether this message shows that a device which was offline is back. This has to be inferred, since not every
+/// source reports that a device is back online.
 fn has_returned(name: &DeviceName, observation: &Observation, arrived: Timestamp, directory: &Directory<'_>) -> bool {
     let time = observation.time.unwrap_or(arrived);
     let was_offline = directory.with_readings(name, |last| last.was_offline_before(time)) == Some(true);

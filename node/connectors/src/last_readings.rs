@@ -22,8 +22,8 @@ pub(crate) struct LastReadings {
     readings: Vec<LastReading>,
     /// When the device's last message arrived, if one has since the connector started.
     pub(crate) last_seen_at: Option<Timestamp>,
-    /// The sequence number of the device's last message, and (below) whether one of its values was given a slightly
-    /// later time, to keep it apart from another value with the same timestamp.
+    /// The sequence number of the device's last message. `is_shifted` is true if one of that message's values was given
+    /// a slightly later time, to keep it apart from another value with the same timestamp.
     message: u64,
     is_shifted: bool,
 }

@@ -1,4 +1,5 @@
-//! Finds the late readings of a draft that earlier files already have, for example after a logger's second upload.
+//! Finds readings that arrived late and are already in an earlier history file, so that they are not written to the
+//! next file again. This happens, for example, when a data logger uploads the same data twice.
 
 use std::collections::BTreeMap;
 use std::ops::Bound::Included;
@@ -75,7 +76,8 @@ impl<'a> LateReadings<'a> {
             let row = self.rows[*index];
             let is_same_attribute = self.draft.names(row.series).1.as_bytes() == attribute;
             let late = self.draft.row(row);
-            // Readings of different imports are no duplicates, since one of the imports may be undone.
+            // Equal readings from different bulk imports are not duplicates, since one of the imports may be undone
+            // later.
             let is_same = late.value == stored.value && late.import() == stored.import();
             if stored.event == Event::Reported && is_same_attribute && is_same {
                 self.is_stored[*index] = true;

@@ -15,8 +15,8 @@ pub(crate) struct Reduction<'a> {
     /// Looks up a device's kind by its name, as of the end of the files that are being reduced. The name may belong to
     /// another device by now.
     last_kind: &'a dyn Fn(&str) -> Option<String>,
-    /// The name and the retirement rows of the last device for which `keep` saw such rows. They are needed for that
-    /// device's readings, which `keep` gets next.
+    /// A device name, and the history rows that record when devices of that name were retired. `keep` gets these rows
+    /// just before the readings for that name, and needs them to tell apart devices that reused the name.
     retired: (String, Vec<Row>),
 }
 
@@ -28,14 +28,14 @@ impl<'a> Reduction<'a> {
         Self { sums, detail, last_kind, retired: Default::default() }
     }
 
-    /// Returns the rows of `series` to keep, sorted by time. Pass the series sorted by device and attribute. A device's
-    /// retirements, which have an empty attribute, then come first; otherwise a summary could mix two devices that had
-    /// the same name.
+    /// Returns the rows of `series` to keep, sorted by time. Call this for the series in order of device and attribute.
+    /// The rows that record when a device was retired have an empty attribute, and so arrive before its readings.
+    /// Without them, a summary could mix two devices that had the same name.
     pub(crate) fn keep(&mut self, series: Series<'_>, sources: &Sources<'_>) -> Vec<Row> {
         if series.attribute.is_empty() {
             self.retired = (series.device.to_owned(), select(sources, |_, row| row.event == Event::Retired));
             let kept = select(sources, |detail, row| detail == Detail::Sums || self.keeps_retirement(series, row));
-            // Drop the author: a person's pseudonym must not be kept for longer than the readings.
+            // Remove who caused each event: a person's pseudonym must not be kept for longer than the readings.
             return kept.into_iter().map(|row| Row { who: Arc::default(), ..row }).collect();
         }
         let mut kept = Vec::new();

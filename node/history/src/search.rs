@@ -1,5 +1,5 @@
-//! Summarises one series, or lists its readings. Its rows come from the files (`stored`), or were loaded together with
-//! those of other series (`many`).
+//! Summarises or lists the readings of one series (one attribute of one device). The module `stored` reads them from
+//! the history files, and `many` preloads them for many series at once.
 
 mod counting;
 mod excerpt;
@@ -68,8 +68,8 @@ impl<'a> Search<'a> {
         Self { rows, has_only_changes: false, counted_by: Source::Program }
     }
 
-    /// Leaves out the readings of these imports. This has no effect on a search from [`ManySeries`], which has its own
-    /// list.
+    /// Makes the search skip the readings of bulk imports that were undone. This has no effect on a search created by
+    /// [`ManySeries`], which has its own list of such imports.
     pub fn without_imports(mut self, undone_imports: &'a UndoneImports) -> Self {
         if let Rows::Stored(rows) = &mut self.rows {
             rows.undone_imports = undone_imports;
@@ -83,14 +83,14 @@ impl<'a> Search<'a> {
         Self { has_only_changes, ..self }
     }
 
-    /// Sets whether a counter's values come from a meter, which may report false ones, or from a program. The default
-    /// is a program.
+    /// Sets whether a counter's values come from a physical meter, which may report false values, or from software such
+    /// as a service, whose values are all trusted. The default is software.
     pub fn counted_by(self, counted_by: Source) -> Self {
         Self { counted_by, ..self }
     }
 
-    /// Returns the retirements of devices with this name from `from_us` on, as events. The value of each is the
-    /// device's kind.
+    /// Returns an event for each time since `from_us` that a device with this name was retired (taken out of the
+    /// system). The event's value is that device's kind.
     pub fn retirements(&self, from_us: i64) -> Result<Found, SearchError> {
         let span = from_us..i64::MAX;
         let is_retirement = |row: &Row| row.event == Event::Retired;
@@ -135,8 +135,8 @@ impl<'a> Search<'a> {
         Ok(found)
     }
 
-    /// Returns the first readings of a span, as many as fit into an answer. Where only summaries remain, it returns the
-    /// real readings among them, but no computed values.
+    /// Returns the earliest readings in `span`, as many as fit into an answer. Where old readings have been reduced to
+    /// summaries, it returns the real readings that the summaries include, but no computed values.
     pub fn page(&self, span: Range<i64>) -> Result<Found, SearchError> {
         let points = |rows: &[Row]| {
             let readings = rows.iter().filter(|row| row.event == Event::Reported && row.role().is_observed());
@@ -159,8 +159,9 @@ impl<'a> Search<'a> {
 
     /// The last reading or retirement before the span.
     fn row_before(&self, query: Query) -> Result<Option<Row>, SearchError> {
-        // A service's total saving may stay unchanged for a whole season, and its baseline for years. For such series,
-        // look back without limit for the last value.
+        // Some series rarely change: the total that a service has saved may stay the same for a whole season, and the
+        // baseline that the service is compared with for years. For such series, look back without limit for the last
+        // value.
         let is_of_any_age = match query.aggregation {
             Aggregation::Balance => true,
             Aggregation::Counter => false,

@@ -32,9 +32,9 @@ pub enum Aggregation {
     Mean,
     /// For levels in decibels: the time-weighted mean of their energy.
     Decibel,
-    /// For angles in degrees: the time-weighted circular mean. `minimum` is the attribute's lower limit. A limit of -1
-    /// means that readings of -1 mark an unknown direction. With a lower limit, such as -180, the range of results
-    /// starts at that limit instead of at 0.
+    /// For angles in degrees: the time-weighted circular mean. `minimum` is the attribute's smallest valid value. If it
+    /// is -1, a reading of -1 means that the direction is unknown. If it is below -1, such as -180, the results range
+    /// from `minimum` upwards instead of from 0.
     Direction { minimum: f64 },
     /// For a counter: the mean, and also [`Point::increase`] and [`Point::marks`].
     Counter,
@@ -103,7 +103,7 @@ pub struct Point {
     pub states: Vec<State>,
     /// Whether the point is a single reading of uncertain quality.
     pub is_uncertain: bool,
-    /// The id of the import to which the point belongs, if it is a single imported reading.
+    /// If the point is a single reading that was imported in bulk, the id of that import.
     pub import: Option<String>,
     /// Whether the point is a single counter reading that follows a gap: its value does not include what was consumed
     /// since the previous reading.
@@ -135,8 +135,8 @@ pub struct Found {
     pub uncertain: u64,
     /// The time at which the next page of readings begins, if there is one.
     pub next_us: Option<i64>,
-    /// Whether a search by periods found at least hourly detail throughout. It is false if some of the data survives
-    /// only as daily summaries.
+    /// For a search that summarises given periods: whether all the data had at least hourly resolution. It is false if
+    /// some of the data survives only as daily summaries.
     pub has_all_hours: bool,
 }
 

@@ -111,8 +111,8 @@ pub(crate) async fn follow(
     }
 }
 
-/// Like [`follow`], but only for the connections between nodes. It runs during startup, because a node that starts with
-/// an expired certificate needs the renewed one to become ready.
+/// Watches the TLS files, and applies renewed certificates to the connections between nodes only. This runs during
+/// startup, because a node that starts with an expired certificate needs the renewed one to become ready.
 pub(crate) async fn follow_for_peers(
     config: &Config,
     in_use: &TlsIdentity,

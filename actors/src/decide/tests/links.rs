@@ -1,4 +1,5 @@
-//! Tests of the rules that protect the access links of drivers and crews.
+//! Tests the access links of drivers and work crews: a link cannot be altered, a service cannot create one, and
+//! revoking one is final.
 
 use super::commands::{step, taken};
 use super::rounds::record;

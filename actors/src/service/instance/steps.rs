@@ -12,7 +12,8 @@ use crate::kind::READINGS_HEARD;
 use crate::message::{self, shard_request::Request};
 use crate::service::step;
 
-/// If the state has changed but there are no new desired values, it is stored this long after the last step.
+/// If the service's state has changed but it has no new desired values, the state is stored this long after the
+/// service's last commit.
 const CHANGE_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Even without changes, a step is committed at this interval, to show that the service runs and how far it has read.

@@ -1,5 +1,5 @@
-//! Reads the facts of a replay, and records when alarms, work orders and series of doubted readings begin and end.
-//! Pure.
+//! Follows a shard's changes while recorded readings are replayed through it, and records when alarms, work orders and
+//! runs of doubtful readings begin and end. This module does no I/O.
 
 use std::collections::BTreeMap;
 
@@ -27,7 +27,7 @@ pub struct Episode {
     pub last_text: String,
     /// The severity of an alarm. Empty for other episodes.
     pub severity: String,
-    /// The number of doubted readings.
+    /// For a run of readings of doubtful quality, the number of those readings.
     pub readings: usize,
 }
 
@@ -132,7 +132,8 @@ impl Journal {
     }
 }
 
-/// Starts an episode for a doubted reading. Returns `None` if the value is not a number or was derived by a service.
+/// Starts the record of a run of doubtful readings, with `reading` as its first. Returns `None` if the value is not a
+/// number or was derived by a service.
 fn new_doubt(reading: &crate::Reading<'_>, state: &ShardState, catalog: &Catalog) -> Option<Episode> {
     let (device, kind) = state.identity(reading.device)?;
     let attribute = catalog.kind(kind)?.attribute(AttributeNumber::from_message(reading.attribute)?)?;

@@ -41,9 +41,9 @@ pub(super) async fn has_successor(loss: Loss, accepts_guest: impl Future<Output 
     }
 }
 
-/// Waits until an instance without the connector's lease should reconnect, although that may disconnect an instance
-/// that has taken over. It should only if it has given desired values to devices, since it may have to end them. Fails
-/// if the broker is unreachable.
+/// Waits until this instance, which has lost the connector's lease, should reconnect to the broker. Reconnecting may
+/// disconnect an instance that has taken over. So this never returns unless this instance has sent desired values to
+/// devices, which it may have to end. Fails if the broker is unreachable.
 pub(super) async fn wait_for_need(broker: &Broker, publisher: &Publisher<'_>) -> anyhow::Result<()> {
     Box::pin(broker.try_login()).await?;
     sleep_awake(HEALING_PAUSE).await;

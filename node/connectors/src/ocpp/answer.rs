@@ -192,11 +192,12 @@ impl StationLink {
         outlet.observe_live(&address, report, now)
     }
 
-    /// Handles a message about a charging transaction. The readings are stored before the session's record. So if the
-    /// record already includes a repeated message, its readings need not be stored again.
+    /// Handles a station's message about a charging transaction. Its readings are stored first, and then the record of
+    /// the charging session. So if a resent message leaves that record unchanged, its readings are already stored.
     async fn transact(&self, message: &Transaction, report: OutletReport) -> anyhow::Result<Json> {
-        // An unknown transaction id may come from a previous central system and belong to another outlet. So match it
-        // to an open session only if the token or a single outlet makes that unambiguous.
+        // An unknown transaction id may come from the OCPP server that the station used before, and belong to another
+        // outlet. So match it to an open session only if the message has the driver's token or the station has just one
+        // outlet.
         let is_unambiguous = message.token.is_some() || self.station.twins().len() == 1;
         let may_have_own_id = self.version == OcppVersion::V16 && is_unambiguous;
         let before = self.central.records.session_of(&self.id, message, may_have_own_id).await?;

@@ -1,4 +1,5 @@
-//! Tests which roles, files and placement a connector's table requires, and which key an error is attributed to.
+//! Tests what a connector's `[connect.NAME]` table in `edge.toml` implies: the roles and files that it needs, whether
+//! it runs on one server or on all, and which key an error is attributed to.
 
 use kvarter_kit::part::{Needs, Placement};
 use kvarter_testing::FrozenTime;
@@ -21,7 +22,8 @@ fn fault(keys: &str) -> Fault {
     read_table(keys).err().unwrap().remove(0)
 }
 
-/// Returns the grants that a table needs, each as one line with its role, districts and kinds.
+/// Returns the access rights that a connector configured with the TOML `keys` needs, each as one line with its role,
+/// districts and kinds.
 fn grants(keys: &str) -> Vec<String> {
     let grants = needs(keys).grants.into_iter();
     let words = grants.map(|grant| [vec![grant.role.to_owned()], grant.scope.districts, grant.scope.kinds].concat());

@@ -1,4 +1,5 @@
-//! The files that a backup takes from this node, and those that it has to find in the portal's store.
+//! Lists and reads the history and audit files that a backup copies from this node. Also lists the files of the
+//! citizens' web portal, such as photos, that the backup must include.
 
 use kvarter_actors::{Catalog, City, DeviceNumber, ShardState, TwinRef};
 use kvarter_api::v1::list_backup_files_response::File;

@@ -17,7 +17,8 @@ use prost_types::Timestamp;
 /// "after all facts of the entry".
 pub(crate) const ORDINAL_LAST: u32 = u32::MAX;
 
-/// Like [`timestamp`], but returns `None` for 0, which stands for an event that has not happened.
+/// Converts microseconds since 1970 to a timestamp. Returns `None` for 0, which stands for an event that has not
+/// happened.
 pub(crate) fn timestamp_if_any(time_us: i64) -> Option<Timestamp> {
     (time_us != 0).then(|| timestamp(time_us))
 }

@@ -21,7 +21,8 @@ use crate::api::caller::Caller;
 use crate::api::conversion::{self, command, twin};
 use crate::api::{ask, name, status};
 
-/// The kind of the records in which notifiers renew their leases every few seconds.
+/// The kind of the records in which notifiers (the programs that send alarm notifications) renew their leases every few
+/// seconds.
 const LEASE_KIND: &str = "receiver";
 
 /// The kind of the records for citizens' voting rounds.
@@ -145,7 +146,8 @@ pub(super) async fn patch(caller: &Caller, request: PatchDesiredRequest) -> Resu
     Ok(PatchDesiredResponse { version: answer.version, position, outranked_by: outranked_by.collect() })
 }
 
-/// Whether the caller has the role `portal` for the voting rounds in the district of `twin`.
+/// Whether the caller has the role `portal`, meant for the citizens' web portal, and that role lets it edit the voting
+/// rounds in the district of `twin`.
 fn has_role_portal(caller: &Caller, twin: &str) -> bool {
     let policy = caller.access().policy();
     let mut bindings = policy.bindings_of(caller.identity(), caller.access().now_us());
@@ -153,8 +155,9 @@ fn has_role_portal(caller: &Caller, twin: &str) -> bool {
     Rights::of(bindings).allows(Permission::EditRecords, Target::without_labels(twin, ROUND_KIND))
 }
 
-/// Whether the caller may be a notifier, the program that sends alarm notifications. Either it may edit only lease
-/// records, or it has all rights through a certificate, as notifiers of earlier releases do.
+/// Whether the caller could be a notifier, the program that sends alarm notifications. That is so if the only records
+/// that the caller may edit are leases, or if it has a certificate with all rights, as notifiers of earlier releases
+/// do.
 fn may_be_notifier(caller: &Caller) -> bool {
     let rights = caller.rights();
     let is_lease = |kinds: &[String]| kinds == [LEASE_KIND] || kinds == [Part::NAME];

@@ -33,7 +33,8 @@ struct Tally {
 }
 
 impl DrillCalls {
-    /// Returns `call`, which has no timestamp yet, if it should be written to the log now. Otherwise only counts it.
+    /// Returns `call`, which has no timestamp yet, if it should get its own entry in the audit log. Otherwise counts
+    /// the call and returns `None`.
     pub(super) fn add(&mut self, call: Entry) -> Option<Entry> {
         let Some(district) = drill_district(&call) else { return Some(call) };
         let summary = "further calls in drill districts".to_owned();

@@ -33,8 +33,8 @@ pub(crate) type Documents = BTreeMap<String, Bytes>;
 /// The meta group's stored documents, such as the roles, from a backup other than the one being restored.
 pub(super) struct OtherBackup {
     pub(super) began_us: i64,
-    /// The time at which the history of this backup's cluster diverges from that of the cluster being restored, if a
-    /// restore separates the two.
+    /// If a restore has made this backup's cluster and the cluster being restored into two separate timelines, the time
+    /// at which they diverge.
     pub(super) restored_to_us: Option<i64>,
     pub(super) documents: Documents,
 }
@@ -90,8 +90,8 @@ pub(super) fn carry_over(
     Ok(sentences)
 }
 
-/// Corrects roles in `documents` that a wrong clock has dated after `backup`, although that backup already has them.
-/// `saved` are the meta group's documents in `backup`. See [`Policy::correct_dates`].
+/// Corrects the dates of roles and credentials in `documents` that already existed in `backup`, but that a wrong clock
+/// has dated after it. `saved` are the meta group's documents in `backup`.
 pub(super) fn correct_dates(documents: &mut Documents, saved: &Documents, backup: &Manifest) -> anyhow::Result<()> {
     let saved = read_policy(saved)?;
     let before = read_policy(documents)?;

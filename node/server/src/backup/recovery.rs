@@ -36,11 +36,12 @@ use crate::{access, history};
 pub struct Wanted {
     /// The time to restore, in microseconds since 1970, or `None` for the latest state.
     pub until_us: Option<i64>,
-    /// A prefix of the id of the installation (town) to restore. With `None`, it is that of the last backup before
-    /// `until_us`.
+    /// A prefix of the id of the installation (town) to restore. `None` selects the installation that took the last
+    /// backup before `until_us`.
     pub town: Option<String>,
     pub holds_orders: bool,
-    /// A new id for the installation, used to restore a copy that nothing in the real installation should accept.
+    /// A new id for the restored installation. It is set when restoring a separate copy, so that nothing in the real
+    /// installation accepts that copy as its own cluster.
     pub new_town: Option<String>,
 }
 
@@ -68,8 +69,8 @@ pub struct Recovery {
 pub struct RestoredShard {
     pub shard: u32,
     pub bytes: u64,
-    /// When the backup used for this shard began. The restored state also contains later entries from that backup, as
-    /// far as the requested time includes them.
+    /// When the backup that this shard is restored from began. The restored state also includes that backup's log
+    /// entries from after this time, up to the requested time.
     pub began_us: i64,
 }
 
@@ -139,18 +140,20 @@ impl Recovery {
         })
     }
 
-    /// Describes what the restore contains. Damaged files are only taken into account once they have been read.
+    /// Describes what the restore contains. Damaged files still count as present until an attempt to read them has
+    /// revealed the damage.
     pub fn contents(&self) -> Contents {
         let contents = contents::of(&self.vault, &self.manifests, self.choice.main(), &self.lists);
         Contents { time_us: state_us(&self.choice, self.wanted.until_us), ..contents }
     }
 
-    /// The date of the town's last backup, microseconds since 1970.
+    /// Returns when the most recent backup of this installation began, in microseconds since 1970.
     pub fn latest_us(&self) -> i64 {
         self.choice.later.last().unwrap_or(self.choice.main()).began_us
     }
 
-    /// Describes the installations (towns) in the vault, if it has backups of more than one.
+    /// If the backup storage has backups of more than one installation (town), returns a description of those
+    /// installations.
     pub fn several_towns(&self) -> Option<String> {
         (choice::last_of_each_town(&self.manifests).len() > 1).then(|| choice::towns(&self.manifests))
     }
@@ -192,7 +195,8 @@ impl Recovery {
         self.lists.values().any(|list| list.failure.is_some())
     }
 
-    /// Whether the portal's store had any files besides the one with the installation's id.
+    /// Whether the backup has any files of the citizens' web portal, apart from the file that holds the installation's
+    /// id.
     pub fn has_portal_files(&self) -> bool {
         self.portal_files().iter().any(|file| file.path != TOWN)
     }
@@ -353,8 +357,8 @@ async fn read_others(vault: &Vault, choice: &Choice) -> Result<(Option<OtherBack
     let later = others.split_off(usize::from(choice.earlier.is_some()));
     let mut earlier = others.pop();
     let following_us = later.iter().map(|later| later.began_us).fold(choice.main().began_us, i64::min);
-    // A restore repeats only the erasures of personal data since the earlier backup. If that backup is dated after the
-    // ones that follow it, its date is wrong, so repeat all erasures.
+    // A restore erases again the personal data that was erased since the backup before the chosen one. If that earlier
+    // backup is dated after the ones that follow it, its date is wrong, so reset the date to repeat all erasures.
     if let Some(earlier) = earlier.as_mut().filter(|earlier| earlier.began_us > following_us) {
         earlier.began_us = 0;
     }
@@ -391,8 +395,8 @@ fn is_of_shard(file: &File, shard: u32) -> bool {
     Path::new(&file.path).starts_with(history::folder(ShardId(shard)))
 }
 
-/// Adds the audit log, the portal's store and the settings of a later backup, since a restore does not set these back
-/// in time. The later backup also fills in for any of them that the chosen backup failed to copy.
+/// Adds a later backup's audit log, web portal files and settings to the files to restore, since a restore does not set
+/// these back in time. The later backup also fills in for any of the three that the chosen backup failed to copy.
 fn add_later(lists: &mut BTreeMap<Part, FileList>, mut later: BTreeMap<Part, FileList>) {
     lists.extend(later.remove_entry(&Part::Settings).filter(|(_, settings)| settings.failure.is_none()));
     for part in [Part::Audit, Part::Portal] {

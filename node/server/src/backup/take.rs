@@ -1,5 +1,5 @@
-//! Takes one backup. It stores the state, then the files of each part, and finally the manifest. The backup only exists
-//! once its manifest is written.
+//! Takes one backup. It stores the shards' state, then the other files (history, audit log, web portal files,
+//! settings), and finally the manifest. The backup only exists once its manifest is written.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -322,7 +322,8 @@ fn with_vanished(mut files: Vec<File>, earlier: &[File], named: &[String]) -> Ve
     files
 }
 
-/// Once a portal has destroyed the sealed key of a vote, deletes that key from all backups too.
+/// Once the citizens' web portal has destroyed its encrypted copy of the key to a vote's ballots, deletes that copy
+/// from all backups too.
 async fn remove_destroyed_keys(objects: Objects<'_>, store: &FileList) -> anyhow::Result<()> {
     let erased = store.files.iter().filter_map(|file| portal_store::erased_by(&file.path));
     let keys = erased.filter(|path| portal_store::vote_extension(path) == Some(VOTE_SEALED_KEY));

@@ -1,4 +1,5 @@
-//! Translates between kinds, searches and the public API. Pure.
+//! Chooses how an attribute's history is aggregated, and converts the results of history searches to and from the
+//! messages of the public API. This module does no I/O.
 
 use std::sync::Arc;
 
@@ -64,8 +65,8 @@ pub(super) fn add_sentences(history: &mut TwinHistory, found: &Found, catalog: &
     }
 }
 
-/// Adds warnings about values that may be missing. A damaged file causes a failure instead, since an operator has to
-/// decide what to do about it.
+/// Adds a warning to `history` for each of the `gaps`, and another if this node is still reading its log. Returns an
+/// error if a gap is due to a damaged file, since an operator has to restore or delete that file.
 pub(super) fn with_warnings(
     mut history: TwinHistory,
     gaps: &[Gap],
@@ -125,7 +126,7 @@ fn event(row: &Row) -> HistoryEvent {
     }
 }
 
-/// Converts events back into rows. This is the inverse of the conversion in [`history`].
+/// Converts the events of a history response from the public API back into rows as the history stores them.
 pub(super) fn rows(events: Vec<HistoryEvent>) -> Vec<Row> {
     let row = |event: HistoryEvent| {
         let value = match event.value.and_then(|value| value.kind) {

@@ -47,7 +47,7 @@ impl Tenure {
 }
 
 impl WantedSeries {
-    /// Whether rows under a former name can change the answer.
+    /// Whether `query` reaches back far enough to need history that is stored under one of the device's former names.
     pub(crate) fn reaches_a_move(&self, query: &HistoryQuery, catalog: &Catalog) -> bool {
         !self.former_names.is_empty()
             && Subject::of(self, catalog).earliest_us(query) < self.registered_us.saturating_add(CLOCK_MARGIN_US)
@@ -73,7 +73,7 @@ impl WantedSeries {
     }
 }
 
-/// The rows of a series under one name.
+/// The part of a renamed device's history that is stored under one of its names, for one series.
 struct Excerpt {
     shard: ShardId,
     series: WantedSeries,

@@ -165,7 +165,8 @@ impl History {
         Ok(Some(after))
     }
 
-    /// Copies the files with entries after `last`, and advances `last` after each file.
+    /// Copies to `store` the shard's history files that cover log entries after the index `last`. Advances `last` after
+    /// each file.
     async fn upload_shard(&self, shard: ShardId, store: &Vault, folder: &str, last: &mut u64) -> anyhow::Result<()> {
         let Some(replica) = self.replica(shard) else { return Ok(()) };
         let city = &replica.city;
@@ -204,8 +205,8 @@ impl History {
     }
 }
 
-/// Stores a history file, unless it has hourly or daily summaries of devices. An admin must be able to delete those,
-/// but history in the store never expires.
+/// Uploads a history file to `store`, unless the file has hourly or daily summaries of devices. An admin must be able
+/// to delete such summaries, but uploaded files never expire.
 async fn put(store: &Vault, name: &str, content: Vec<u8>) -> anyhow::Result<()> {
     let content = Bytes::from(content);
     if footer_of(&content)?.has_summaries() {

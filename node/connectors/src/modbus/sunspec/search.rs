@@ -49,7 +49,8 @@ impl ModelSearch {
         }
     }
 
-    /// Returns a warning if the readings of a twin of `kind` may be wrong.
+    /// Returns a warning if `kind` is a solar kind and the discovery may have missed a battery, whose power would then
+    /// count as solar power.
     pub(in crate::modbus) fn doubt(&self, kind: &str) -> Option<&'static str> {
         (self.may_hide_battery && Role::of(kind) == Some(Role::Solar)).then_some(HIDDEN_BATTERY)
     }

@@ -29,9 +29,10 @@ const REMOVAL_ATTEMPTS: u32 = 3;
 /// What is known about the station's profiles. It is reset on each connection and boot.
 #[derive(Default)]
 pub(super) struct StationProfiles {
-    /// The forms of profile that the station may accept. Empty until its settings have been read.
+    /// The ways of expressing a limit as OCPP charging profiles (unit, stacking) that the station may accept. Empty
+    /// until the station's settings have been read.
     candidates: Vec<ProfileForm>,
-    /// The form that the station accepted last.
+    /// The way of expressing a limit as OCPP charging profiles that the station accepted most recently.
     form: Option<ProfileForm>,
     accepted: BTreeMap<u32, Accepted>,
 }
@@ -82,9 +83,9 @@ impl Steering<'_> {
         Ok(Some(until_end.map_or(POLL_PAUSE, |pause| pause.unsigned_abs().min(POLL_PAUSE))))
     }
 
-    /// Applies one twin's charging limit to its outlet. If the twin has no limit, the outlet returns to its fallback
-    /// limit or its own control only if the cluster has announced that the limit has ended (`is_released`). A missing
-    /// twin or limit alone changes nothing.
+    /// Applies one twin's charging limit to its outlet. If the twin has no limit, nothing is sent unless the cluster
+    /// has announced that the limit has ended (`is_released`). In that case the outlet returns to its fallback limit or
+    /// to the station's own control.
     async fn follow_twin(&mut self, outlet: u32, twin: &Twin, is_released: bool) -> Result<(), SteeringError> {
         let link = self.link;
         link.station.state().restore(outlet, twin);
@@ -150,7 +151,8 @@ impl Steering<'_> {
         }
     }
 
-    /// Sets the profiles in the first form that the station accepts, and then reports the limit.
+    /// Sends a charging limit to the station, trying different ways to express it as OCPP profiles until one is
+    /// accepted. Then reports the accepted limit to the outlet's twin.
     async fn allow(&mut self, allowance: Allowance, recipient: Recipient) -> Result<(), SteeringError> {
         let outlet = recipient.outlet;
         let mut before = self.profiles.accepted.remove(&outlet);
@@ -174,7 +176,7 @@ impl Steering<'_> {
         let mut is_cleared = true;
         if form_before != Some(form) && !form.is_stacked() && self.profiles.candidates.iter().any(|it| it.is_stacked())
         {
-            // Remove any earlier stacked limit, because it would override the new profile.
+            // Remove any earlier limit at the higher OCPP stack level, because it would override the new profile.
             is_cleared &= self.clear(&recipient, Slot::Upper).await?;
         }
         if !form.is_of_transaction && recipient.transaction.is_some() {
@@ -196,7 +198,8 @@ impl Steering<'_> {
         Ok(self.report(outlet, OutletReport { limit: Some(limit), ..OutletReport::default() }).await?)
     }
 
-    /// Returns the forms of profile to try, starting with the one that was accepted last.
+    /// Returns the ways of expressing a limit as OCPP charging profiles, in the order in which to try them. The one
+    /// that the station accepted most recently comes first.
     async fn forms_for(&mut self, recipient: &Recipient) -> anyhow::Result<Vec<ProfileForm>> {
         if self.profiles.candidates.is_empty() {
             let units = self.read(&call::RATE_UNITS).await?;

@@ -12,7 +12,8 @@ pub(super) struct Block<'a> {
     series: Vec<Series<'a>>,
     /// The rows of each series, in the order of the log.
     rows: Vec<Vec<Packed>>,
-    /// Templates with all fields of a row except its time and its number. Most rows share the same template.
+    /// Rows that supply the fields which packed rows leave out to save memory: all but the time and the numeric value.
+    /// Most packed rows refer to the same one.
     patterns: Vec<Row>,
     span: Range<i64>,
     bytes: usize,
@@ -22,7 +23,8 @@ pub(super) struct Block<'a> {
 #[derive(Clone, Copy)]
 struct Packed {
     time_us: i64,
-    /// The row's numeric value. It is used only if the row's template has a number.
+    /// The row's numeric value. It is ignored unless the shared row at index `pattern`, which supplies the other
+    /// fields, has a numeric value.
     number: f64,
     pattern: usize,
 }

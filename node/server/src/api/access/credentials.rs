@@ -1,4 +1,5 @@
-//! Lists, adds and revokes credentials: those of the policy, and the certificates that nodes have seen.
+//! Lists, adds and revokes credentials: both those stored in the cluster's access policy, and the client certificates
+//! that nodes have seen in use.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -72,8 +73,8 @@ pub(super) async fn add(caller: &Caller, request: AddCredentialRequest) -> Resul
         if grace_us.is_some() {
             check_is_known(&subject, policy, uses)?;
         }
-        // Refuse a name that differs only in case from another client's. This applies only to tokens, since the name in
-        // a certificate can no longer be changed.
+        // Refuse a client name that differs only in case from another client's. Check this only for tokens, since a
+        // certificate has already been issued with its name.
         if proof == Proof::Token {
             check_is_distinct(&subject, policy, uses, now_us)?;
         }
@@ -119,8 +120,8 @@ pub(super) async fn revoke(
     Ok(RevokeCredentialsResponse { revoked: revoked.await? })
 }
 
-/// Returns one identity for each credential in the policy, and for each other certificate or login that a node has
-/// seen.
+/// Returns one identity for each credential stored in the access `policy`, and one for each other certificate or login
+/// that a node has seen in use.
 pub(super) fn known(policy: &Policy, uses: &SeenUses) -> Vec<Identity> {
     let is_stored = |identity: &Identity| identity.proof() != Proof::Certificate && !identity.credential.is_empty();
     let seen = uses.latest.iter().map(|(key, seen)| (key, seen.identity.clone())).filter(|(_, it)| !is_stored(it));

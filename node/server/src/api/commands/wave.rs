@@ -37,7 +37,7 @@ pub(crate) struct Template {
     pub(crate) hold_time: Option<prost_types::Duration>,
 }
 
-/// The result of a wave's command for one device.
+/// The result for one device of a command that is sent to many.
 pub(crate) enum WaveOutcome {
     Dry,
     Ended(Box<Command>),
@@ -45,7 +45,8 @@ pub(crate) enum WaveOutcome {
 }
 
 impl Template {
-    /// Validates the template against `kind`, and returns the command with its device name and id left empty.
+    /// Validates the command's action and arguments against the device `kind`. Returns the request to issue it, with
+    /// the device name and the command id left empty.
     pub(crate) fn checked(self, kind: &Kind) -> Result<message::IssueCommand, Status> {
         let arguments = command::arguments_from_public(self.arguments, "arguments")?;
         check_command(kind, &self.action, &arguments).map_err(|failure| status::of_failure(&failure))?;
@@ -96,7 +97,8 @@ pub(crate) fn audited_outcome<T>(answer: &Result<T, Failure>) -> audit::Outcome 
     answer.as_ref().err().map_or(audit::Outcome::Done, |failure| audit::Outcome::of(&status::of_failure(failure)))
 }
 
-/// Issues `template` to `device`. If a command with this `id` was issued before, returns that command instead.
+/// Issues a copy of the command `template` to `device`, and returns a watch on its state. If a command with this `id`
+/// was issued before, watches that command instead.
 pub(crate) async fn issue(
     caller: &Caller,
     shard: ShardId,

@@ -1,8 +1,9 @@
-//! Carries out as much of a move as fits into one call. No progress is stored: each call plans again from the current
-//! state.
+//! Moves devices to new names, as many as fit into one API call. No progress is stored: each call plans again from the
+//! current state.
 //!
-//! References and schedules are written before the devices move. So after a failure, a person only has to select the
-//! devices that still have their old names again. If the devices are refused, those writes are reverted.
+//! The new names are written into schedules and into other twins' references before the devices move. So after a
+//! failure, a person only has to repeat the move for the devices that still have their old names. If a shard refuses to
+//! move a device, those writes are reverted.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -58,8 +59,8 @@ impl Run {
         for (DeviceMove { from, to, .. }, outcome) in moves.iter().zip(&outcomes) {
             match survey.twins.get(if outcome.is_repeated { to } else { from }) {
                 Some(twin) => movers.push(Mover { twin, from, to: Some(to) }),
-                // The twin was not found, which is expected in two cases: it is between two shards, and the actual move
-                // will wait for it, or it has moved to a different name.
+                // The twin was not found, which is expected in two cases. Either it is in transit between two shards,
+                // and the real move (after this dry run) will wait for it, or it has already moved to some other name.
                 None if outcome.is_repeated || outcome.failure.is_some() => {}
                 None => return Err(status::unknown(format!("`{from}` has changed meanwhile: repeat the move"))),
             }
@@ -96,7 +97,7 @@ impl Run {
         self.finish(caller, progress, &audited).await
     }
 
-    /// Writes the devices' new names into references and schedules.
+    /// Writes the new names of the devices into the twins that refer to them, and into schedules.
     async fn write_new_names(&self, caller: &Caller, audited: &Items) -> Result<(), Status> {
         for patches in self.plan.patches.chunks(BATCH_PATCHES) {
             let written = join_all(patches.iter().map(|patch| write_reference(caller, patch, audited))).await;
@@ -128,8 +129,8 @@ impl Run {
         Ok(MoveProgress { unmoved, first_refusal })
     }
 
-    /// Cleans up at the end of a call. If a move was refused, reverts the references and schedules that were written
-    /// for it. If all devices have moved, removes their old names from schedules.
+    /// Cleans up at the end of a call. If a device's move was refused, removes its new name again from schedules and
+    /// from twins that refer to it. If all devices have moved, removes their old names from schedules.
     async fn finish(
         &self,
         caller: &Caller,
@@ -149,7 +150,8 @@ impl Run {
     }
 }
 
-/// Reverts the writes that were made only for devices that still have their old names.
+/// Reverts the changes to schedules and to other twins' references that were made only for `unmoved` devices, which
+/// still have their old names.
 async fn undo(caller: &Caller, plan: &Plan, unmoved: &BTreeSet<String>, audited: &Items) -> Result<(), Status> {
     for (causes, patch) in &plan.patches_undone {
         if causes.iter().all(|name| unmoved.contains(name)) {

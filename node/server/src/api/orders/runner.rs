@@ -49,7 +49,7 @@ pub(in crate::api) struct Runner {
 }
 
 impl Runner {
-    /// Carries out orders forever. The future may be dropped at any moment.
+    /// Carries out orders (durable bulk commands) in an endless loop. The future may be dropped at any moment.
     pub(in crate::api) async fn run(self) {
         let mut names = BTreeSet::<DeviceName>::new();
         let mut running = FuturesUnordered::<BoxFuture<'_, DeviceName>>::new();
@@ -77,8 +77,8 @@ impl Runner {
         }
     }
 
-    /// Waits for the poll interval, and returns the unfinished orders. Returns `None` if another node is responsible
-    /// for orders.
+    /// Waits for the poll interval, and returns the names of the unfinished orders (durable bulk commands). Returns
+    /// `None` if another node is responsible for running them.
     async fn find_work(&self) -> Option<Vec<DeviceName>> {
         sleep(POLL_INTERVAL).await;
         if !self.records.is_led_here() {
@@ -89,7 +89,8 @@ impl Runner {
         Some(active.unwrap_or_default().into_iter().map(|record| record.name).collect())
     }
 
-    /// Carries out one order until it has ended or a step has failed, and then returns its name.
+    /// Carries out one order (a durable bulk command) until it has ended or an error interrupts it. Returns the order's
+    /// name.
     async fn carry_out(&self, name: DeviceName) -> DeviceName {
         match AssertUnwindSafe(self.take_steps(&name)).catch_unwind().await {
             Ok(Ok(())) => {}
@@ -117,14 +118,15 @@ impl Runner {
                 }
                 Err(status) => return Err(status),
             }
-            // If a concurrent halt was stored first, this write has no effect, and the next read finds the halt.
+            // If somebody has halted the order since its record was read, this write has no effect, and the next
+            // iteration sees the halt.
             self.records.replace(&record).await?;
         }
         Ok(())
     }
 
-    /// Returns the caller on whose behalf the order runs, with its current rights. Its requests appear in the audit log
-    /// under the call that started or undid the order.
+    /// Returns the caller on whose behalf an order (a durable bulk command) runs, with that caller's current rights.
+    /// The order's requests appear in the audit log under the call that started or undid it.
     fn caller(&self, checkpoint: &Checkpoint) -> Caller {
         let (method, request) = if checkpoint.is_restoring {
             ("UndoOrder", UndoOrderRequest { name: checkpoint.order.name.clone() }.encode_to_vec())
@@ -161,7 +163,8 @@ impl Runner {
         Ok(WaveEnd::Commanded(wave.names().zip(outcomes?).collect()))
     }
 
-    /// Stores the progress of the wave while it waits for devices. Returns when somebody has asked for a halt.
+    /// While a group of devices (a wave) executes its commands, periodically stores how many have succeeded. Returns
+    /// when somebody has asked to halt the bulk command.
     async fn follow_wave(&self, name: &DeviceName, begun_us: i64, succeeded: &AtomicU64) {
         loop {
             if let Ok(Some(mut record)) = self.records.read(name).await {
@@ -181,7 +184,8 @@ impl Runner {
     }
 }
 
-/// Checks that the caller behind the order may still control devices, and lists further devices if the queue is empty.
+/// Checks that the caller who started the order (a durable bulk command) may still control devices. If the order's
+/// queue of devices is empty, refills it with the next matching ones.
 async fn select_wave(caller: &Caller, record: &mut Record) -> Result<(), Status> {
     let (identity, now_us) = (caller.identity(), caller.access().now_us());
     caller.access().policy().admit(identity, now_us).map_err(|refusal| refused(identity, refusal))?;
@@ -205,8 +209,8 @@ async fn select_wave(caller: &Caller, record: &mut Record) -> Result<(), Status>
     let page = list::page(caller, &selection, token, record.checkpoint.wave_size()).await?;
     let mut devices = Vec::new();
     for twin in &page.twins {
-        // Skip devices that lack the order's labels. Those labels decide who may see and halt the order, so it must
-        // stay within them.
+        // Skip devices that lack the labels of this bulk command's record. Those labels decide who may see and halt the
+        // bulk command, so it must not affect devices without them.
         let is_within = record.labels.iter().all(|(key, value)| plan::access_target(twin).has_alarm_label(key, value));
         if is_within || record.checkpoint.is_restoring {
             devices.push(plan::queued(caller, twin).await?);
@@ -216,7 +220,7 @@ async fn select_wave(caller: &Caller, record: &mut Record) -> Result<(), Status>
     Ok(())
 }
 
-/// The requests for the devices of one wave.
+/// Sends a bulk command's requests to one wave: a group of devices that are commanded at the same time.
 struct Wave<'a> {
     caller: &'a Caller,
     id: CommandId,

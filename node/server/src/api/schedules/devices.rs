@@ -16,8 +16,9 @@ use crate::api::twins::list::{self, Selection};
 /// Maximum number of a schedule's devices that are counted and checked for warnings.
 pub(super) const CHECKED_MAX: usize = 1_000;
 
-/// Returns the devices that `document` selects, listing one more than [`CHECKED_MAX`] to detect an excess. Fills in the
-/// document's `kind` if it is empty. `district` is the schedule's district, and must exist.
+/// Returns the devices that the schedule `document` selects. It lists up to one more than [`CHECKED_MAX`], so that the
+/// caller can tell if there are too many. Fills in the schedule's `kind` if that is empty. `district` is the schedule's
+/// district, and must exist.
 pub(super) async fn select(
     caller: &Caller,
     district: &str,
@@ -64,8 +65,8 @@ pub(super) async fn read(caller: &Caller, names: &[String]) -> Result<BTreeMap<S
     Ok(batch::read(caller, &names, None).await?.0)
 }
 
-/// Returns the first `count` matching twins of `district`. The district `-` means all except drill districts, and an
-/// empty `kind` means any kind.
+/// Returns up to `count` twins of `district` that match `filter`. The district `-` means all districts except those
+/// reserved for fault drills, and an empty `kind` means any kind.
 pub(super) async fn first(
     caller: &Caller,
     district: &str,
@@ -122,7 +123,8 @@ fn named(
     devices
 }
 
-/// Gives the document the kind of the first twin, and keeps only twins of that kind. Adds an error if there are others.
+/// Sets the device kind of the schedule `document` to that of `twins[0]`, and returns only the twins of that kind. Adds
+/// an error if `twins` has other kinds too.
 fn of_one_kind(
     mut twins: Vec<message::Twin>,
     document: &mut Document,
