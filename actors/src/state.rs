@@ -65,7 +65,8 @@ pub struct ShardState {
     pub(crate) service_pages: Arc<BTreeMap<Arc<str>, u32>>,
     /// The range of entries that this state has applied. It differs between replicas, and is not stored in any page.
     applied: Option<changes::AppliedSpan>,
-    /// The traces of recently changed desired values. They differ between replicas, and are not stored in any page.
+    /// The OpenTelemetry trace contexts of recently changed desired values. They differ between replicas, and are kept
+    /// only in memory.
     pub(crate) desired_traces: desired_traces::DesiredTraces,
 }
 
@@ -200,8 +201,8 @@ impl ShardState {
         twins.filter(move |twin| twin.kind() == kind && kvarter_conventions::district_of_short(twin.name()) == district)
     }
 
-    /// Returns the twins of `kind` in all districts. The kind must be one of records: twins without a device, such as
-    /// alarms.
+    /// Returns the twins of `kind` in all districts. The kind must describe records, which are twins without a device,
+    /// such as alarms.
     pub(crate) fn records_of_kind<'a>(&'a self, kind: &'a str) -> impl Iterator<Item = TwinRef<'a>> {
         let districts = self.header().into_iter().flat_map(Header::districts_with_records);
         districts.flat_map(move |district| self.of_kind_in(kind, district, DeviceNumber(0)))

@@ -22,7 +22,8 @@ fn text(record: TwinRef<'_>, key: AttributeKey) -> Option<&str> {
     record.in_force(AttributeNumber::from_message(key.number)?)?.text()
 }
 
-/// Whether the record is a trial of the service `{district}/{service}`.
+/// Whether this twin stores a trial of the service `{district}/{service}`. A trial is an experiment that switches a
+/// service on and off to measure what it saves.
 pub(crate) fn is_of(record: TwinRef<'_>, service: &str) -> bool {
     service_of(record.name()).is_some_and(|(own, _)| own == service)
 }

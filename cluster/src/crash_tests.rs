@@ -47,8 +47,8 @@ struct Stored {
 }
 
 impl Stored {
-    /// Whether both logs have the same vote and entries. Ignores the commit index and the samples, which are not synced
-    /// by themselves and may be lost.
+    /// Whether both logs have the same vote and entries. Ignores the commit index and the time samples for log
+    /// retention, which are not synced by themselves and may be lost.
     fn is_like(&self, other: &Self) -> bool {
         (self.vote, self.purged, &self.entries) == (other.vote, other.purged, &other.entries)
     }

@@ -50,7 +50,8 @@ pub(crate) async fn load_built_in(cluster: Arc<Cluster>, loaded: watch::Sender<u
             if is_complete {
                 return log_refused(&refused);
             }
-            // The remaining additions wait for a higher cluster version, since older releases could not read them.
+            // Some parts of the built-in kinds are not stored yet, because older releases could not read them. Wait for
+            // a higher cluster version.
             match stop.run_until_cancelled(changes.wait_for(|later| later.version() > meta.version())).await {
                 Some(Ok(_)) => continue,
                 Some(Err(_)) | None => return,

@@ -1,9 +1,10 @@
 //! Tracks the gateways of a shard's devices: which gateways are lost, and against which time the silence of their
 //! devices is measured.
 //!
-//! A gateway may replay what happened long ago, so its clock is taken to be the newest observation of its devices. A
-//! connector's own status twin keeps that clock at the present, so for connectors a backlog is recognised by the
-//! arrival times of readings.
+//! A gateway may replay what happened long ago, so its clock is taken to be the newest observation of its devices. That
+//! does not work for Kvarter's own gateways, the connectors, because each also reports its own status with the present
+//! time. A connector therefore counts as catching up on a device for as long as newer readings of that device keep
+//! arriving.
 
 use std::collections::{BTreeMap, HashSet};
 

@@ -2,7 +2,8 @@
 //! changed or may have such a condition. Start at [`Scan::with_notes`].
 //!
 //! Notes only select which twins to read. [`Scan`] still finds the conditions, so the result is the same as that of a
-//! full scan. Silence needs no timers: a note takes 16 bytes, and each scan compares all notes with the clocks.
+//! full scan. Finding devices that have stopped reporting needs no timer for each device. A note takes only 16 bytes,
+//! so each scan can afford to compare the time in every note with the present.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

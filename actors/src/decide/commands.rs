@@ -377,8 +377,8 @@ pub fn check_command(
 }
 
 /// Returns for how many milliseconds the values set by `action` stay in force, where 0 means until somebody clears
-/// them. An `asked_ms` of zero selects the command's default time. Fails with `INVALID` if a time is given for a
-/// command that sets no attribute.
+/// them. An `asked_ms` of zero selects the command's default time. Fails with `INVALID` if a time other than zero is
+/// given for a command that sets no attribute.
 pub fn check_hold(kind: &Kind, action: &str, asked_ms: Option<u64>) -> Result<u64, Failure> {
     let command = kind.command(action).filter(|command| !command.sets.is_empty());
     match (asked_ms, command) {

@@ -11,8 +11,8 @@ use crate::version::FREED_PAGES_VERSION;
 
 impl Decider<'_> {
     /// Expires commands, gateway streams, desired values and records. Also deletes the stored outcomes of old commands
-    /// and the names of retired devices. Adds roughly `facts_max` changes to the log entry at most, and leaves the rest
-    /// for the next sweep.
+    /// and the names of retired devices. Handles at most `facts_max` each of commands, desired values and twins, and
+    /// expires streams only while it has added fewer than `facts_max` facts. The rest is left for the next sweep.
     pub fn sweep(&mut self, facts_max: usize) -> Vec<Effect> {
         let facts_before = self.facts.len();
         let due: Vec<_> = self

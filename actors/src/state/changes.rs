@@ -54,8 +54,8 @@ impl ShardState {
 }
 
 impl Changes<'_> {
-    /// Whether identities, desired values or sessions on a page may have changed. Some of these changes do not raise a
-    /// twin's version.
+    /// Whether a twin on this storage page may have changed its registration, its desired values or its gateway
+    /// session. A twin's version would not show all of these changes.
     pub(crate) fn has_changed_twins(&self, page: u32) -> bool {
         self.state.twins.changed(page).is_none_or(|changed| changed > self.after)
     }

@@ -3,15 +3,17 @@
 //! Several parties want to control the same attribute: a service dims a lamp to 50 percent, and an operator asks for 93
 //! percent. If the last write won, the lamp would alternate between the two, and nobody could tell who controls it. So
 //! each attribute has a priority array, as in BACnet, with one slot for each `Priority`. A desired value records its
-//! holder and, optionally, its end time. Only the value with the highest priority is *in force* and is sent to the
-//! device. The lower ones stay stored, so the next one takes over when it ends. After the last one, the device goes to
-//! its kind's safe state or back to its local control (`safe_state.rs`).
+//! holder and, optionally, its end time. Only the value with the highest priority is *in force*. The lower ones stay
+//! stored, so the next one takes over when it ends. They are delivered along with it, so that a gateway can continue
+//! without the cluster. After the last one, the device goes to its kind's safe state or back to its local control
+//! (`safe_state.rs`).
 //!
 //! Priorities alone cannot express "at most 60 percent" or "do not switch every few seconds". For that, a desired value
 //! can be a *bound*, which clamps the values of its own and lower priorities, and a kind can declare interlocks and
 //! rate limits. When one of these applies, `decide/limits.rs` stores the resulting value in the top slot,
-//! `Priority::Limit`. The requested value stays below it, and returns when the limit ends. Readers therefore need no
-//! knowledge of limits: the first exact value of an attribute is always the one to deliver.
+//! `Priority::Limit`. The requested value stays below it, and returns when the limit ends. So the first exact value of
+//! an attribute is the one in force, with the limits already applied. Its end time must be read from the requested
+//! value (`TwinRef::wanted`), because the end time of a limited value only marks when the next change is allowed.
 //!
 //! Properties, which describe the asset, use the same storage. A property is a marked value of the default priority,
 //! and is never sent to the device.

@@ -59,8 +59,8 @@ impl State {
         }
     }
 
-    /// Returns the cluster's time. That is the node's own clock, unless it is far from the time that the last
-    /// comparison predicts.
+    /// Returns the cluster's time. That is the node's own clock, unless it is far from the time predicted by the last
+    /// comparison with the other nodes' clocks.
     pub(super) fn now_us(&self, wall_us: i64, at: Instant) -> i64 {
         let expected_us = self.time_us.saturating_add(self.passed_us(at));
         if wall_us.abs_diff(expected_us) <= FAR_US { wall_us } else { expected_us }

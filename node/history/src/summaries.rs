@@ -64,7 +64,8 @@ impl Summaries<'_> {
     };
 }
 
-/// Reduces `readings` to a few rows per hour or day. They must be valid numeric readings of one device, sorted by time.
+/// Reduces `readings` to a few rows per hour or day. They must be numeric readings of one attribute of one twin, sorted
+/// by time, and neither uncertain nor out of range.
 pub(crate) fn thin(
     readings: &[Row],
     aggregation: Aggregation,

@@ -53,8 +53,9 @@ pub(super) enum Kept {
     Earlier(Observation),
 }
 
-/// An entry of a ring. It is 0 if empty, the number of a reported attribute, or [`RingLink::EARLIER`] plus an index in
-/// [`PageRings::earlier`].
+/// One of the last observations of a device, packed into 16 bits. It is 0 if there is none. If the observation is still
+/// the reported value of an attribute, it is that attribute's number. Otherwise it is [`RingLink::EARLIER`] plus the
+/// index of a copy in [`PageRings::earlier`].
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 struct RingLink(u16);
 

@@ -52,9 +52,9 @@ fn keep_borders(readings: &[Row], period_of: &dyn Fn(i64) -> i64, is_needed: &mu
     }
 }
 
-/// Keeps the readings around possible anomalies. Of consecutive readings with the same value, it keeps the first and
-/// the last, unless `Counter` immediately accepted both the change to that value and the change from it as ordinary
-/// consumption.
+/// Marks the meter readings around possible anomalies, such as a reset, as needed. A run of equal readings keeps its
+/// first and last reading if the change before or after it was not plainly ordinary consumption. So do the last run,
+/// and runs that lasted at least `PAUSE_KEPT_US`. This function marks nothing in other runs.
 fn keep_doubts(readings: &[Row], source: Source, is_needed: &mut [bool]) {
     let mut counter = Counter::new(source);
     let mut first = 0;
