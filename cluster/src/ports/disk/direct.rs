@@ -180,13 +180,14 @@ mod tests {
         Read { offset: u64, length: usize },
     }
 
-    fn step() -> impl Strategy<Value = FileOperation> {
+    fn operation() -> impl Strategy<Value = FileOperation> {
         let offset = 0..20_000_u64;
         prop_oneof![
             4 => (offset.clone(), prop::collection::vec(any::<u8>(), 1..9_000))
                 .prop_map(|(offset, bytes)| FileOperation::Write { offset, bytes }),
             1 => offset.clone().prop_map(FileOperation::SetLength),
-            1 => (offset.clone(), 1..20_000_u64).prop_map(|(offset, length)| FileOperation::Allocate { offset, length }),
+            1 => (offset.clone(), 1..20_000_u64)
+                .prop_map(|(offset, length)| FileOperation::Allocate { offset, length }),
             2 => (offset, 0..20_000_usize).prop_map(|(offset, length)| FileOperation::Read { offset, length }),
         ]
     }
@@ -194,16 +195,18 @@ mod tests {
     proptest! {
         #![proptest_config(ProptestConfig::with_cases(64))]
         #[test]
-        fn a_direct_file_behaves_like_an_ordinary_file(steps in prop::collection::vec(step(), 1..24)) {
+        fn a_direct_file_behaves_like_an_ordinary_file(operations in prop::collection::vec(operation(), 1..24)) {
             let directory = tempfile::tempdir().unwrap();
             let buffered = directory.path().join("buffered");
             let buffered = File::options().read(true).write(true).create_new(true).open(buffered).unwrap();
             // There is nothing to test on a file system without direct I/O.
             let Some(direct) = DirectFile::create_new(&directory.path().join("direct")).unwrap() else { return Ok(()) };
             let files: [&dyn StoredFile; 2] = [&buffered, &direct];
-            for step in &steps {
-                let [left, right] = files.map(|file| match step {
-                    FileOperation::Write { offset, bytes } => file.write_at(bytes, *offset).map(|()| Vec::new()).unwrap(),
+            for operation in &operations {
+                let [left, right] = files.map(|file| match operation {
+                    FileOperation::Write { offset, bytes } => {
+                        file.write_at(bytes, *offset).map(|()| Vec::new()).unwrap()
+                    }
                     FileOperation::SetLength(length) => file.set_length(*length).map(|()| Vec::new()).unwrap(),
                     FileOperation::Allocate { offset, length } => {
                         file.allocate(*offset, *length).map(|()| Vec::new()).unwrap()
@@ -219,7 +222,7 @@ mod tests {
                 prop_assert_eq!(buffered.length().unwrap(), direct.length().unwrap());
             }
             direct.sync().unwrap();
-            let [left, right] = ["usual", "direct"].map(|name| std::fs::read(directory.path().join(name)).unwrap());
+            let [left, right] = ["buffered", "direct"].map(|name| std::fs::read(directory.path().join(name)).unwrap());
             prop_assert!(left == right, "the files differ");
         }
     }
