@@ -1,11 +1,11 @@
 //! Checkers: pure functions over recorded observations. They report violations, and fail if there were too few
 //! observations to check.
 //!
-//! `feed` compares the devices' own ledgers with the facts, `twins` with the twins, `history` with what nodes show of the
-//! past. `replicas` compares state hashes.
-//! `commands` compares the records of operators, devices and the feed, `registers` writes with reads, and `hand_back` the ends
-//! of holds with what their devices received. `recovery` compares a restored town with the one that was backed up.
-//! `edge` checks the moves of a part, and what its pump received meanwhile.
+//! `feed` compares the devices' own ledgers with the facts, `twins` with the twins, `history` with what nodes show of
+//! the past. `replicas` compares state hashes. `commands` compares the records of operators, devices and the feed,
+//! `registers` writes with reads, and `hand_back` the ends of holds with what their devices received. `recovery`
+//! compares a restored town with the one that was backed up. `edge` checks the moves of a part, and what its pump
+//! received meanwhile.
 mod commands;
 mod copies;
 mod edge;

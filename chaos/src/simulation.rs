@@ -2,10 +2,10 @@
 //! from one seed.
 //!
 //! Start at [`simulate`]. The nodes run `cluster`, `actors`, and the server's gateway sessions and history as in
-//! production, each as a `process` on one of the `hosts`. Only the interfaces to the outside differ: `ports`, `network`,
-//! and the cluster's own disk in memory. Gateways with lamps (`gateway`) and people (`desk`) use the city while
-//! `nemesis` causes faults. Then all faults are undone, and every shard must serve at every node. `verification` compares the
-//! clients' records (`history`) with the feeds, and with each node's files of history (`history_files`).
+//! production, each as a `process` on one of the `hosts`. Only the interfaces to the outside differ: `ports`,
+//! `network`, and the cluster's own disk in memory. Gateways with lamps (`gateway`) and people (`desk`) use the city
+//! while `nemesis` causes faults. Then all faults are undone, and every shard must serve at every node. `verification`
+//! compares the clients' records (`history`) with the feeds, and with each node's files of history (`history_files`).
 //!
 //! The same seed produces the same trace. Some clusters first live through a `past`. Checkpoints are written and logs
 //! are truncated during the faults, so that replicas install snapshots and copy history. Deliberately not here: the rest

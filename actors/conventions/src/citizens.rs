@@ -15,7 +15,8 @@ pub const CANCELLED_ROUND_KEPT_S: i64 = 30 * DAY_S;
 /// The `group` of the further attributes of a report that the portal's form asks for. They are erased with its text.
 pub const FORM_GROUP: &str = "form";
 
-/// The statuses, by kind, of records that count against none of these limits. Shards retire them early to free capacity.
+/// The statuses, by kind, of records that count against none of these limits. Shards retire them early to free
+/// capacity.
 pub const DISCARDED: [(&str, &[&str]); 4] = [
     ("idea", &["rejected", "withdrawn"]),
     ("report", &["rejected"]),

@@ -1,8 +1,9 @@
 //! The districts and the label of the devices that drills and load tests register.
 //!
 //! Such devices must not count in a town's services, gains, open data or notifications. Code that reads twins or
-//! districts for one of these purposes passes them through [`without_drills`]. The client, the server and the shard each
-//! implement [`InDistrict`] for their own form of a twin. `actors/docs/decisions/drill-districts.md` has the reasons.
+//! districts for one of these purposes passes them through [`without_drills`]. The client, the server and the shard
+//! each implement [`InDistrict`] for their own form of a twin. `actors/docs/decisions/drill-districts.md` has the
+//! reasons.
 use crate::name::{district_of, district_of_short};
 
 /// Every device that a drill registers has this label, with the value `true`.

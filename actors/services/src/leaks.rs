@@ -1,9 +1,9 @@
 //! Leaks in a water network: finds them, locates them, and proposes the valves to close. It closes none.
 //!
 //! Each hour, `comparison` evaluates the last day of each gauge. A zone's inflow that stays above its recent days is a
-//! `burst`. Where a zone follows its weekly baseline (`series`, `regularity`), a far smaller rise of its night flow is a leak
-//! (`alarm`, `night`, `steady`). With a map of the pipes (`survey`, `network`), the pattern of all gauges finds and places it
-//! (`fit`), without their `drift`. `suspicion` turns these findings into work orders.
+//! `burst`. Where a zone follows its weekly baseline (`series`, `regularity`), a far smaller rise of its night flow is
+//! a leak (`alarm`, `night`, `steady`). With a map of the pipes (`survey`, `network`), the pattern of all gauges finds
+//! and places it (`fit`), without their `drift`. `suspicion` turns these findings into work orders.
 
 mod alarm;
 mod burst;

@@ -228,7 +228,8 @@ impl Counter {
         self.observed_us = now_us;
     }
 
-    /// Why the count cannot be trusted. This is not a rule of the kind, since it needs the garage's size and weekly profile.
+    /// Why the count cannot be trusted. This is not a rule of the kind, since it needs the garage's size and weekly
+    /// profile.
     fn fault(&self, places: f64) -> Option<&'static str> {
         if self.cars == 0.0 && self.cars_before > DROP_SHARE_MAX * places {
             return Some(text::DROPPED);
@@ -242,9 +243,9 @@ impl Counter {
         (misses_cars && !is_full || unchanged >= UNCHANGED_MAX).then_some(text::FROZEN)
     }
 
-    /// The current number plus the typical change until then. In eight garages of Aarhus, from May to November 2014, the
-    /// error was 4, 8 and 12 places after 15, 30 and 60 minutes; for "as now" it was 5, 11 and 21, for "as a week ago"
-    /// 52.
+    /// The current number plus the typical change until then. In eight garages of Aarhus, from May to November 2014,
+    /// the error was 4, 8 and 12 places after 15, 30 and 60 minutes; for "as now" it was 5, 11 and 21, for "as a week
+    /// ago" 52.
     fn expected_at(&self, at_us: i64, typical: impl Fn(i64) -> Option<f64>) -> Option<f64> {
         Some((self.cars + typical(at_us)? - typical(self.observed_us)?).max(0.0))
     }

@@ -1,4 +1,5 @@
-//! Trials: a service and the town's previous control take turns in blocks of random order, and meters show the gain. Pure.
+//! Trials: a service and the town's previous control take turns in blocks of random order, and meters show the gain.
+//! Pure.
 //!
 //! ```text
 //! TrialPlan::new ─► announce ─► the record's `plan`          the API starts a trial

@@ -1,9 +1,9 @@
 //! The check for gateways: runs a vendor's program through the situations that a gateway must survive.
 //!
-//! Start at [`check_gateway`]. `rules` lists what is checked, and `situations` causes and checks each. A `round` is one rule
-//! with a new `program` and new twins. The `testbed` is the cluster, and causes the faults of its nodes. The program reaches
-//! each node only through a `relay`. Nodes drop most late and stale deliveries, so the relays' `tap` inserts them. It also
-//! records the evidence.
+//! Start at [`check_gateway`]. `rules` lists what is checked, and `situations` causes and checks each. A `round` is one
+//! rule with a new `program` and new twins. The `testbed` is the cluster, and causes the faults of its nodes. The
+//! program reaches each node only through a `relay`. Nodes drop most late and stale deliveries, so the relays' `tap`
+//! inserts them. It also records the evidence.
 mod program;
 mod relay;
 mod round;

@@ -90,8 +90,8 @@ pub(crate) struct SimulatedCity {
 }
 
 impl SimulatedCity {
-    /// The city of `plan` from `start` on. Its devices report `signals`, with the faults of `defaults` unless a scenario
-    /// changes them.
+    /// The city of `plan` from `start` on. Its devices report `signals`, with the faults of `defaults` unless a
+    /// scenario changes them.
     pub(crate) fn new(
         plan: Plan,
         start: Timestamp,

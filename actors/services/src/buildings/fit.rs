@@ -29,8 +29,8 @@ const INDOOR_MAX_C: f64 = 24.0;
 const TIME_CONSTANT_MIN_H: f64 = 5.0;
 
 /// People bring heat just when the air takes it, so readings hardly tell the two apart. The factor of the air therefore
-/// leans towards that of a typical plant, kW/K for each kW of its fans: 1.8 kW for 1 m³/s, 70 % heat recovery, and a heat pump
-/// that gives three times what it draws. Assumed.
+/// leans towards that of a typical plant, kW/K for each kW of its fans: 1.8 kW for 1 m³/s, 70 % heat recovery, and a
+/// heat pump that gives three times what it draws. Assumed.
 const PRIOR_AIR_PER_K: f64 = 1.2 / 1.8 * 0.3 / 3.0;
 
 /// The weight of that assumption beside the readings. With less, a few stale readings can double the factor. Tuned.

@@ -11,9 +11,9 @@ use crate::storage::Choice;
 /// The cost of moving a kWh into or out of a battery.
 const WEAR: f64 = 0.05;
 
-/// The extra cost of storing a bought kWh, for each unit of `co2Weight`, where the batteries hold all that is bought in a
-/// day. Such energy is partly lost, and may take the battery capacity needed for solar power. That adds little to the CO2 of a district with
-/// smaller batteries, so its cost is lower in proportion. Chosen on CityLearn's phases 1 and 2.
+/// The extra cost of storing a bought kWh, for each unit of `co2Weight`, where the batteries hold all that is bought in
+/// a day. Such energy is partly lost, and may take the battery capacity needed for solar power. That adds little to the
+/// CO2 of a district with smaller batteries, so its cost is lower in proportion. Chosen on CityLearn's phases 1 and 2.
 const BOUGHT: f64 = 5.0;
 
 /// The extra cost of a kWh that a site buys or exports in the present step, scaled like [`BOUGHT`]. Following the load

@@ -1,7 +1,7 @@
 //! Forecasts a load, which is negative where solar plants give more than is used.
 //!
-//! It is the typical load of that hour, corrected by the forecast of sun and by a fading part of the current residual. The
-//! effect of the sun is learnt, so it includes plants that have no twin.
+//! It is the typical load of that hour, corrected by the forecast of sun and by a fading part of the current residual.
+//! The effect of the sun is learnt, so it includes plants that have no twin.
 
 use prost::Message;
 
@@ -11,7 +11,8 @@ use crate::rate::DailyRates;
 /// What was observed so many hours ago counts a third.
 const MEMORY_H: f64 = 14.0 * 24.0;
 
-/// The sun is assumed to have no effect, with the weight of two hours that differ by 100 W/m² from the typical radiation.
+/// The sun is assumed to have no effect, with the weight of two hours that differ by 100 W/m² from the typical
+/// radiation.
 const ASSUMED_SQUARES: f64 = 2.0 * 100.0 * 100.0;
 
 /// A linear regression of the residual load on the residual radiation.

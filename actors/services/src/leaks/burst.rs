@@ -1,7 +1,7 @@
 //! Finds a burst: a zone's inflow stays above that of its recent days for hours on end.
 //!
-//! The reference is a median of the last week, so it follows seasons and needs no leak-free weeks. Irrigation, holidays and
-//! wrong readings raise only some hours, while a burst raises all.
+//! The reference is a median of the last week, so it follows seasons and needs no leak-free weeks. Irrigation, holidays
+//! and wrong readings raise only some hours, while a burst raises all.
 
 use kvarter_control::{mean, median};
 use prost::Message;

@@ -61,7 +61,8 @@ impl Nights {
         (confirmed_m3_h > EXCESS_SHARE_MIN * excess.flow_m3_h).then_some(excess)
     }
 
-    /// Also learns the night, unless it is an outlier. A night that is high for the second week is a new use, and has no excess.
+    /// Also learns the night, unless it is an outlier. A night that is high for the second week is a new use, and has
+    /// no excess.
     pub(super) fn evaluate(&mut self, day: &Day, today: i64) -> Option<Excess> {
         self.flows_m3_h.retain(|known, _| *known > today - KEPT_DAYS);
         self.outlier_days.retain(|outlier| *outlier >= today - 7);

@@ -1,7 +1,7 @@
 //! The weekly baseline and the last day of a gauge, and how pumps and tanks influence it (least squares).
 //!
-//! An hour is learnt when it is a day old, so that a leak is found before it enters the baseline. Lists of series have the
-//! gauges first, and then the influences.
+//! An hour is learnt when it is a day old, so that a leak is found before it enters the baseline. Lists of series have
+//! the gauges first, and then the influences.
 
 use kvarter_control::mean;
 use kvarter_conventions::time::{DAY_H, WEEK_H};

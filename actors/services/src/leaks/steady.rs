@@ -1,7 +1,8 @@
 //! Finds a steady extra flow in a zone's inflow of the last hours: a generalised likelihood ratio test over its start.
 //!
-//! A leak adds the same flow to each hour, while higher use adds a share of each hour's baseline flow. So the quiet hours
-//! tell them apart. Each hour is weighted by its own noise. All variances are learnt from the zone's leak-free days.
+//! A leak adds the same flow to each hour, while higher use adds a share of each hour's baseline flow. So the quiet
+//! hours tell them apart. Each hour is weighted by its own noise. All variances are learnt from the zone's leak-free
+//! days.
 
 use kvarter_control::mean;
 use kvarter_conventions::time::DAY_H;
@@ -186,8 +187,9 @@ fn samples(day: &Day, hour: Hour) -> Vec<Sample> {
 mod tests {
     use super::*;
 
-    /// Whether a day is a leak, after 30 days whose use differs by up to 2 %, and whose hours by up to 3 % more. The zone
-    /// draws 20 m³/h at night and 100 by day. `extra_m3_h` gets the hour, with the last night from 18 on, and its baseline flow.
+    /// Whether a day is a leak, after 30 days whose use differs by up to 2 %, and whose hours by up to 3 % more. The
+    /// zone draws 20 m³/h at night and 100 by day. `extra_m3_h` gets the hour, with the last night from 18 on, and its
+    /// baseline flow.
     fn is_leak(extra_m3_h: impl Fn(i32, f64) -> f64) -> bool {
         let mut steady = SteadyFlow::default();
         let mut evaluate = |today: i32, extra_m3_h: &dyn Fn(i32, f64) -> f64| {

@@ -1,5 +1,5 @@
-//! The way from one stop to the next, and the stand there. A small filter: the baseline time, and how much the latest buses
-//! have differed from it.
+//! The way from one stop to the next, and the stand there. A small filter: the baseline time, and how much the latest
+//! buses have differed from it.
 
 use super::timetable::Journey;
 

@@ -16,8 +16,8 @@ const STEP_H: f64 = 1.0 / STEPS_AN_HOUR as f64;
 /// The plan stays this far above `levelMin`, since the use is a forecast and sensors drift, percent.
 const RESERVE_PERCENT: f64 = 3.0;
 
-/// The plan expects so many times the typical use. Too little water costs several pumps in dear hours, and too much only
-/// moves some pumping from the next day.
+/// The plan expects so many times the typical use. Too little water costs several pumps in dear hours, and too much
+/// only moves some pumping from the next day.
 const USE_FACTOR: f64 = 1.1;
 
 /// Least width of the band, so that pumps do not switch in each step, percent.

@@ -1,4 +1,5 @@
-//! What the sensors of a tank and its pumps show about the period since the last decision, and which of them have a gap.
+//! What the sensors of a tank and its pumps show about the period since the last decision, and which of them have a
+//! gap.
 
 use kvarter_control::kinds::{WaterTank, water_pump, water_tank};
 use kvarter_control::{Scope, Service as _, Twin};

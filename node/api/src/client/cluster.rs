@@ -112,7 +112,8 @@ impl Client {
         self.call(None, ConfirmRestoreRequest {}).await
     }
 
-    /// Confirms that the nodes' clocks are right, which ends the wait after a jump. Fails unless they show about `time`.
+    /// Confirms that the nodes' clocks are right, which ends the wait after a jump. Fails unless they show about
+    /// `time`.
     pub async fn confirm_time(&self, time: std::time::SystemTime) -> Result<(), ApiError> {
         self.call(None, ConfirmTimeRequest { time: Some(time.into()) }).await.map(drop)
     }

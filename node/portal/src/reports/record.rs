@@ -156,7 +156,8 @@ pub(crate) fn with_given<K: kvarter_control::Kind>(
     new_record::<K>(name.as_str(), content.into_iter().filter(|(_, value)| value.text() != Some("")))
 }
 
-/// Marks whether a follower or a comment is from the report's author, so that `kvarter erase` finds what a person wrote.
+/// Marks whether a follower or a comment is from the report's author, so that `kvarter erase` finds what a person
+/// wrote.
 pub(super) fn with_authorship(mut record: Device, is_author: bool) -> Device {
     record.labels.insert(kvarter_conventions::AUTHOR_LABEL.to_owned(), is_author.to_string());
     record

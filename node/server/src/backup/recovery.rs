@@ -101,8 +101,8 @@ impl Recovery {
                 Some(earlier) => format!("the backup after that of {}", time(earlier.began_us)),
                 None => "the first backup".to_owned(),
             })?;
-            // Build the catalog before going back in time, since it is also needed to read the entries after the requested
-            // time.
+            // Build the catalog before going back in time, since it is also needed to read the entries after the
+            // requested time.
             let catalog = Catalog::default().updated(&meta.documents)?;
             if let Some(until_us) = wanted.until_us {
                 notes.extend(go_back(&mut meta.documents, &choice, earlier.as_ref(), until_us)?);

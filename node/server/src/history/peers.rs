@@ -19,8 +19,8 @@ use super::{History, HistoryQuery, run_blocking};
 const PART_BYTES: u64 = 1 << 20;
 const DEADLINE: Duration = Duration::from_secs(10);
 
-/// A history request to another node. Its encoding begins with [`crate::peer_router::HISTORY_TAG`], by which the receiver
-/// recognises it.
+/// A history request to another node. Its encoding begins with [`crate::peer_router::HISTORY_TAG`], by which the
+/// receiver recognises it.
 #[derive(Clone, PartialEq, Message)]
 struct Request {
     #[prost(message, required, tag = "4")]

@@ -1,7 +1,8 @@
 //! Notices detectors that have failed, and estimates the traffic that they miss.
 //!
 //! A lane's detector is *blind* if its picture, or the counts of its loops, do not change although vehicles must have
-//! come. The lane then counts with its typical share of the junction's traffic, so that the estimate follows the time of day.
+//! come. The lane then counts with its typical share of the junction's traffic, so that the estimate follows the time
+//! of day.
 
 use prost::Message;
 

@@ -53,8 +53,8 @@ pub(super) struct Complaints {
 }
 
 impl Complaints {
-    /// What is also reported in the `healthy` play, such as that a device lacks a rating, names no fault. Without faulty
-    /// devices, any text counts.
+    /// What is also reported in the `healthy` play, such as that a device lacks a rating, names no fault. Without
+    /// faulty devices, any text counts.
     pub(super) fn naming(&self, healthy: &Self) -> Naming {
         let baseline_clauses: BTreeSet<&str> = healthy.texts.iter().flat_map(|(_, text)| text.split(", ")).collect();
         let is_separator = |letter: char| !letter.is_alphanumeric() && letter != '-';
