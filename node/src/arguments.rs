@@ -21,8 +21,6 @@ use crate::{
 };
 pub use groups::COMMAND_GROUPS;
 
-pub(crate) const LOCALES: &[(&str, &str)] = &include!(concat!(env!("OUT_DIR"), "/files.rs"));
-
 const HELP_COLUMNS: usize = 120;
 
 /// For `--version`. Scripts rely on one line whose second word is the release; `-V` ends there.
@@ -105,7 +103,8 @@ pub fn command() -> clap::Command {
     program.help_template(template)
 }
 
-pub fn run() -> ExitCode {
+/// Runs the command in the process's arguments. `locales` has the path and the content of each built-in text file.
+pub fn run(locales: &'static [(&str, &str)]) -> ExitCode {
     let matches = command().try_get_matches();
     let export = matches.as_ref().ok().and_then(telemetry::defaults);
     let parsed = matches.and_then(|mut matches| Arguments::from_arg_matches_mut(&mut matches));
@@ -116,7 +115,7 @@ pub fn run() -> ExitCode {
             return error.print().map_or(ExitCode::FAILURE, |()| code);
         }
     };
-    match dispatch(arguments.subject, export.as_ref()) {
+    match dispatch(arguments.subject, export.as_ref(), locales) {
         Ok(code) => code,
         Err(error) if kvarter_kit::output::is_closed(&error) => ExitCode::SUCCESS,
         Err(error) => {
@@ -129,12 +128,16 @@ pub fn run() -> ExitCode {
     }
 }
 
-fn dispatch(subject: Subject, export: Option<&ExportDefaults>) -> anyhow::Result<ExitCode> {
+fn dispatch(
+    subject: Subject,
+    export: Option<&ExportDefaults>,
+    locales: &'static [(&str, &str)],
+) -> anyhow::Result<ExitCode> {
     Arc::unwrap_or_clone(kvarter_kit::tls::provider())
         .install_default()
         .map_err(|_installed| anyhow::anyhow!("another cryptography provider is installed"))?;
     let _providers = export.map(telemetry::start);
-    let languages = Source::of_environment(LOCALES);
+    let languages = Source::of_environment(locales);
     match subject {
         Subject::Node(arguments) => server::run(&arguments, &languages),
         Subject::Dev(arguments) => runtime()?.block_on(dev::run(arguments, &languages)),

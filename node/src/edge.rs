@@ -163,7 +163,7 @@ mod tests {
     fn the_file_in_the_help_has_a_valid_part_of_each_sort() {
         kvarter_testing::use_ring();
         let dir = tempfile::tempdir().unwrap();
-        let languages = Source { built_in: crate::arguments::LOCALES, town: None };
+        let languages = Source { built_in: crate::locales::LOCALES, town: None };
         let sorts: Vec<_> = sorts(&languages).into_iter().map(Arc::new).collect();
         let secrets = dir.path().join("secrets");
         for name in sorts.iter().map(|sort| sort.table).chain(["backup-encryption"]) {

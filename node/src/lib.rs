@@ -11,6 +11,8 @@ mod doctor;
 mod edge;
 mod kubernetes;
 mod languages;
+#[cfg(test)]
+mod locales;
 mod packaging;
 mod replay;
 mod restore;

@@ -1,4 +1,6 @@
-//! The program `kvarter`. All code is in the library, starting at [`kvarter_node::run`].
+//! The program `kvarter`. It has the built-in texts, and all code is in the library, starting at [`kvarter_node::run`].
+
+mod locales;
 
 use std::process::ExitCode;
 
@@ -7,5 +9,5 @@ use std::process::ExitCode;
 static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 
 fn main() -> ExitCode {
-    kvarter_node::run()
+    kvarter_node::run(locales::LOCALES)
 }

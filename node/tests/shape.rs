@@ -215,6 +215,25 @@ fn drill_districts_are_left_out_through_one_helper() {
 }
 
 #[test]
+fn the_program_includes_every_file_of_the_locales() {
+    let directory = root().join("node/locales");
+    let mut open = vec![directory.clone()];
+    let mut files = Vec::new();
+    while let Some(path) = open.pop() {
+        if path.is_dir() {
+            open.extend(std::fs::read_dir(path).unwrap().map(|entry| entry.unwrap().path()));
+        } else if path.extension().is_some_and(|ending| ending == "ftl" || ending == "po") {
+            files.push(path.strip_prefix(&directory).unwrap().to_str().unwrap().to_owned());
+        }
+    }
+    files.sort();
+    let source = std::fs::read_to_string(root().join("node/src/locales.rs")).unwrap();
+    let (_, list) = source.split_once("= files!").unwrap();
+    let listed: Vec<_> = list.split('"').skip(1).step_by(2).collect();
+    assert_eq!(listed, files, "node/src/locales.rs must list these files");
+}
+
+#[test]
 fn the_portal_includes_no_file_of_the_page() {
     for file in sources().iter().filter(|file| file.starts_with(root().join("node/portal"))) {
         assert!(!std::fs::read_to_string(file).unwrap().contains("../page/"), "{}", file.display());

@@ -36,7 +36,7 @@ pub(crate) fn set_up(dir: &Path, changed: &[(&str, &str)]) -> anyhow::Result<Str
 }
 
 fn source() -> Source {
-    Source { built_in: crate::arguments::LOCALES, town: None }
+    Source { built_in: crate::locales::LOCALES, town: None }
 }
 
 /// The content of all files below `dir`, without those behind links.
