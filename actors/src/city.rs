@@ -152,8 +152,9 @@ impl City {
     pub fn start(cluster: Arc<Cluster>, peer_service: &PeerService, mut config: CityConfig) -> City {
         config.services.push(Definition::of::<Alarms>());
         let (tasks, stop) = (TaskTracker::new(), CancellationToken::new());
-        let first = kinds::compile(&cluster.meta(), &Catalog::default());
-        let (published, catalog) = watch::channel(first.unwrap_or_default());
+        let empty = Catalog::default().in_zone(config.time_zone.clone());
+        let first = kinds::compile(&cluster.meta(), &empty);
+        let (published, catalog) = watch::channel(first.unwrap_or_else(|| Arc::new(empty)));
         tasks.spawn(kinds::follow(cluster.meta_changes(), published, stop.clone()));
         let (loaded, kinds_loaded) = watch::channel(0);
         tasks.spawn(kinds::load_built_in(Arc::clone(&cluster), loaded, stop.clone()));

@@ -23,6 +23,7 @@ mod rules;
 mod schedules;
 mod services_off;
 mod silence;
+mod silent_hours;
 mod subjects;
 mod survey;
 
@@ -167,7 +168,8 @@ impl<'a> Scan<'a> {
             self.conditions.extend(schedules::problem(rules.kind, twin));
             return;
         }
-        self.conditions.extend(rules.met_by(twin));
+        let now_us = self.now.0;
+        self.conditions.extend(rules.met_by(twin).into_iter().filter(|it| !rules.excuses(&it.rule, twin, now_us)));
         self.conditions.extend(releases::not_handed_back(rules.kind, twin, self.now));
         self.conditions.extend(holds::ended_early(rules.kind, twin, self.now));
         self.references.add(twin, rules);
@@ -239,10 +241,12 @@ impl<'a> Scan<'a> {
             let stalled = expected.gateway.and_then(|id| self.gateways.stalled_since_us(id, expected.silent_after_us));
             if let Some(since_us) = stalled
                 && let Some(twin) = self.state.device(expected.device)
+                && self.kinds[twin.kind()].is_overdue(twin, since_us, expected.silent_after_us, self.now.0)
             {
                 self.gateways.add_stalled(twin, &self.kinds[twin.kind()], since_us);
+                return false;
             }
-            stalled.is_none()
+            true
         });
         conditions.extend(self.gateways.conditions());
         conditions.extend(self.references.take());
@@ -316,7 +320,12 @@ impl<'a> Scan<'a> {
         let last_us = expected.has_reported.then_some(expected.since_us);
         let of_kind = self.kinds.get(twin.kind())?;
         let expectation = of_kind.expectation(twin)?;
-        let rules = expectation.rules_met(silent_us).collect();
+        let is_met =
+            |rule: &&AlarmRule| of_kind.is_overdue(twin, expected.since_us, expectation.met_after_us(rule), clock_us);
+        let rules: Vec<&AlarmRule> = expectation.rules_met(silent_us).filter(is_met).collect();
+        if rules.is_empty() {
+            return None;
+        }
         Some(Silent { twin, kind: of_kind.kind, expectation, rules, last_us })
     }
 
@@ -345,6 +354,10 @@ impl<'a> Scan<'a> {
             Some(_) if self.is_switched_off(&alarm.rule, &alarm.cause) => false,
             Some(rule) if rule.trigger == Trigger::Silent => {
                 rules.expectation(twin).is_some_and(|expectation| is_overdue(expectation.met_after_us(rule)))
+            }
+            Some(rule) if silent_hours::is_about_contact(&rule.name) => {
+                !matches!(rules::evaluate(rule, rules.kind, twin), Verdict::NotMet)
+                    || moves::awaits_derived_value(rule, rules.kind, twin, self.now)
             }
             Some(rule) if moves::awaits_derived_value(rule, rules.kind, twin, self.now) => true,
             Some(rule) => matches!(rules::evaluate(rule, rules.kind, twin), Verdict::Unknown),

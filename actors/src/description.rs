@@ -18,6 +18,8 @@ pub struct Description {
     pub title: Option<String>,
     pub route: Option<Box<message::Route>>,
     pub expected_interval_s: Option<u32>,
+    /// The hours in which the device may send nothing, such as `17:00..08:00`.
+    pub silent_hours: Option<String>,
     /// The sensor that is installed in the device. Only a sensor exchange changes it.
     pub sensor: Option<Box<message::Sensor>>,
     /// Whether the device is out of service (for example under repair), or is excluded from control by services.
@@ -37,6 +39,7 @@ macro_rules! described {
                     title: self.title.clone(),
                     route: self.route.clone(),
                     expected_interval_s: self.expected_interval_s,
+                    silent_hours: self.silent_hours.clone(),
                     sensor: self.sensor.clone(),
                     availability: self.availability.clone(),
                     binding: self.binding.clone(),
@@ -53,6 +56,7 @@ macro_rules! described {
                     title: description.title,
                     route: description.route,
                     expected_interval_s: description.expected_interval_s,
+                    silent_hours: description.silent_hours,
                     sensor: description.sensor,
                     availability: description.availability,
                     binding: description.binding,
@@ -73,6 +77,7 @@ impl message::DeviceRegistration {
             title: self.title.clone(),
             route: self.route.clone(),
             expected_interval_s: self.expected_interval_s,
+            silent_hours: self.silent_hours.clone(),
             sensor: None,
             availability: None,
             binding: None,

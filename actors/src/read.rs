@@ -130,7 +130,7 @@ impl Reader<'_> {
             name: twin.name().to_owned(),
             kind: twin.kind().to_owned(),
             reported: self.reported(twin, expectation),
-            reporting: expectation.map(reporting),
+            reporting: expectation.map(|expectation| self.reporting(twin, expectation)),
             desired: desired.map(DesiredValue::to_message).collect(),
             releases: twin.releases().to_vec(),
             hand_back: twin.hand_back().into(),
@@ -159,6 +159,17 @@ impl Reader<'_> {
             return None;
         }
         twin.expectation(self.catalog.kind(twin.kind())?, self.catalog.silence_rules(twin.kind())?)
+    }
+
+    fn reporting(&self, twin: TwinRef<'_>, expectation: Expectation<'_>) -> message::Reporting {
+        let moment_us = self.now.0..self.now.0.saturating_add(1);
+        message::Reporting {
+            interval_s: expectation.interval_s,
+            source: expectation.source as u32,
+            silent_after_s: u32::try_from(expectation.silent_after_us() / SECOND_US).unwrap_or(u32::MAX),
+            sleeps_at_night: twin.sleeps_at_night(self.catalog),
+            is_in_silent_hours: twin.silent_times(self.catalog).is_some_and(|times| times.overlaps(moment_us)),
+        }
     }
 
     fn reported(&self, twin: TwinRef<'_>, expectation: Option<Expectation<'_>>) -> Vec<message::ReportedAttribute> {
@@ -324,14 +335,6 @@ impl Reader<'_> {
 
     fn age_ms(&self) -> u32 {
         u32::try_from(self.age.as_millis()).unwrap_or(u32::MAX)
-    }
-}
-
-fn reporting(expectation: Expectation<'_>) -> message::Reporting {
-    message::Reporting {
-        interval_s: expectation.interval_s,
-        source: expectation.source as u32,
-        silent_after_s: u32::try_from(expectation.silent_after_us() / SECOND_US).unwrap_or(u32::MAX),
     }
 }
 

@@ -62,6 +62,7 @@ impl ReadingMark {
     const SHARED: u32 = 128;
     const WITHDRAWN: u32 = 256;
     const AFTER_GAP: u32 = 512;
+    const AFTER_SILENT_HOURS: u32 = 1 << 22;
     /// If this flag is set, the highest byte of the mark holds the new [`SensorPace`]: how long the sensor may repeat a
     /// value before it counts as frozen.
     const PACED: u32 = 1 << 23;
@@ -119,6 +120,15 @@ impl ReadingMark {
 
     pub(crate) fn is_sign_of_life(self) -> bool {
         self.0 & Self::SIGN_OF_LIFE != 0
+    }
+
+    /// Marks a sign of life that follows silent hours, so that replicas learn nothing from the pause before it.
+    pub(crate) fn after_silent_hours(self) -> Self {
+        Self(self.0 | Self::AFTER_SILENT_HOURS)
+    }
+
+    pub(crate) fn is_after_silent_hours(self) -> bool {
+        self.0 & Self::AFTER_SILENT_HOURS != 0
     }
 
     pub(crate) fn is_withdrawn(self) -> bool {

@@ -15,7 +15,7 @@ use crate::version::{
     DEVICE_IDS_VERSION, DEVICE_MOVES_VERSION, GUARDS_VERSION, HAND_BACK_VERSION, HOLD_TIMES_VERSION,
     IMPORT_UNDO_VERSION, IMPORTS_VERSION, INTERVALS_VERSION, LIMITS_VERSION, MAP_VERSION, ORDERS_VERSION,
     PRIORITY_ARRAYS_VERSION, PROPERTIES_VERSION, RECORDS_VERSION, RETIREMENT_VERSION, SCHEDULES_VERSION,
-    SENSORS_VERSION,
+    SENSORS_VERSION, SILENT_HOURS_VERSION,
 };
 use crate::{Criticality, DeviceNumber, Priority, StreamId};
 
@@ -73,6 +73,9 @@ impl Request {
     pub(crate) fn properties(&self) -> Properties {
         use Criticality::{High, Low, Normal, Vital};
         match self {
+            Self::RegisterDevices(register) if register.devices.iter().any(|it| it.silent_hours.is_some()) => {
+                RequestKind::Intake.of(Low).since(SILENT_HOURS_VERSION)
+            }
             Self::RegisterDevices(register) if register.devices.iter().any(|it| it.expected_interval_s.is_some()) => {
                 RequestKind::Intake.of(Low).since(INTERVALS_VERSION)
             }

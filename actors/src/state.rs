@@ -32,6 +32,7 @@ mod reported;
 mod restore;
 mod safe_state;
 pub(crate) mod services;
+mod silent_times;
 pub(crate) mod streams;
 mod twin_ref;
 pub(crate) mod twins;

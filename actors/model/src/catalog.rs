@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock, OnceLock};
 
 use bytes::Bytes;
+use jiff::tz::TimeZone;
 use kvarter_control::kinds::DOCUMENTS;
 use kvarter_conventions::upgrade;
 
@@ -36,6 +37,8 @@ pub struct Catalog {
     cluster_version: Option<u32>,
     /// The cluster was restored, and sends devices nothing until somebody confirms that.
     pub holds_orders: bool,
+    /// The town's time zone, to which the silent hours of devices refer. `None` stands for UTC.
+    time_zone: Option<TimeZone>,
 }
 
 impl Catalog {
@@ -71,6 +74,15 @@ impl Catalog {
     /// The same catalog for a cluster of this version, and for this version of its documents.
     pub fn at(self, cluster_version: u32, documents_version: u64) -> Self {
         Self { documents_version, cluster_version: Some(cluster_version), silence: Arc::default(), ..self }
+    }
+
+    /// The same catalog for a town in this time zone.
+    pub fn in_zone(self, time_zone: TimeZone) -> Self {
+        Self { time_zone: Some(time_zone), ..self }
+    }
+
+    pub fn time_zone(&self) -> TimeZone {
+        self.time_zone.clone().unwrap_or(TimeZone::UTC)
     }
 
     /// Whether every program of the cluster supports the features of cluster version `needed`.

@@ -9,7 +9,7 @@ use kvarter_conventions::time::as_u32::DAY_S;
 use kvarter_conventions::time::{HOUR_US, SECOND_US};
 
 use crate::kind::{AlarmRule, Trigger};
-use crate::version::INTERVALS_VERSION;
+use crate::version::{INTERVALS_VERSION, SILENT_HOURS_VERSION};
 use crate::{Attribute, AttributeNumber, Catalog, Class, Input, Kind};
 
 /// The longest interval that can be set, seconds: that of a meter that is read monthly.
@@ -25,7 +25,7 @@ pub const LEARNING_SILENT_US: i64 = 30 * HOUR_US;
 pub const LEARNING_SILENT_MIN_US: i64 = 210 * 60 * SECOND_US;
 
 /// Services of the whole city act on these kinds, and a shard cannot see whether those run.
-/// A cabinet must be silent no later than its lamps, since its alarm stands for theirs.
+/// A cabinet must not learn to be silent later than its lamps, since its alarm stands for theirs.
 const NEVER_LEARNT: [&str; 6] = [
     kinds::Bus::NAME,
     kinds::Cabinet::NAME,
@@ -34,6 +34,9 @@ const NEVER_LEARNT: [&str; 6] = [
     kinds::FloodLevel::NAME,
     kinds::Weather::NAME,
 ];
+
+/// A town may have these plants without the service that steers them, which starts only with a transformer.
+const OPTIONALLY_STEERED: [&str; 3] = [kinds::Battery::NAME, kinds::Solar::NAME, kinds::WindTurbine::NAME];
 
 /// Where an expected interval comes from. The numbers are those of `IntervalSource` in the API.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -56,6 +59,49 @@ pub enum ObservedInterval {
     Seconds(u32),
 }
 
+/// What a shard knows about one twin, as far as it decides the twin's interval.
+pub struct Evidence<'a> {
+    /// The interval that a person has set, seconds.
+    pub set_s: Option<u32>,
+    pub observed: ObservedInterval,
+    /// Whether the twin has never reported.
+    pub is_new: bool,
+    pub has_desired_value: bool,
+    pub has_reported: &'a dyn Fn(AttributeNumber) -> bool,
+    /// Whether the twin's district has a service of this kind.
+    pub has_service: &'a dyn Fn(&str) -> bool,
+}
+
+/// Which twins of a kind are steered plants or level gauges.
+#[derive(Debug)]
+enum Plants {
+    All,
+    /// Those in a district with one of the `setters`, which are kinds of services. If the kind can be steered, also
+    /// those that a steering service reads.
+    BesideService {
+        setters: Vec<String>,
+        is_steerable: bool,
+    },
+    /// Those that report one of these attributes. For example, a `building` that reports a set point is a plant, and
+    /// one that reports only its temperature is a room sensor.
+    Reporting(Vec<AttributeNumber>),
+}
+
+impl Plants {
+    /// Classifies a kind before the services' inputs are considered.
+    fn of(kind: &Kind, shortest_s: Option<u32>, catalog: &Catalog) -> Self {
+        if kind.name == kinds::FloodLevel::NAME {
+            return Self::All;
+        }
+        if kind.name == kinds::Building::NAME && catalog.knows(SILENT_HOURS_VERSION) {
+            // The fastest attribute of a building is the power of its heat pump.
+            let of_plant = kind.attributes.iter().filter(|it| it.writable || Some(it.interval_s) == shortest_s);
+            return Self::Reporting(of_plant.filter(|it| kind.is_sign_of_life(it)).map(|it| it.number).collect());
+        }
+        Self::BesideService { setters: Vec::new(), is_steerable: kind.is_steerable() }
+    }
+}
+
 /// What a catalog says about the silence of one kind.
 #[derive(Debug)]
 pub struct SilenceRules {
@@ -65,7 +111,10 @@ pub struct SilenceRules {
     is_watched: bool,
     /// Of the signs of life, seconds; zero: none has an interval.
     shortest_s: u32,
+    /// The signs of life that have an interval, each with its seconds, the shortest first.
+    intervals: Vec<(u32, AttributeNumber)>,
     may_learn: bool,
+    plants: Plants,
     is_always_steering_input: bool,
     /// The kinds of steering services, each with an attribute that it reads in its district.
     readers: Vec<(String, AttributeNumber)>,
@@ -104,7 +153,10 @@ impl SilenceRules {
         let rules = kind.alarms.iter().filter_map(|text| AlarmRule::parse(text, kind).ok());
         let mut rules: Vec<AlarmRule> = rules.filter(|rule| rule.trigger == Trigger::Silent).collect();
         let signs = kind.attributes.iter().filter(|attribute| kind.is_sign_of_life(attribute));
-        let shortest_s = signs.map(|attribute| attribute.interval_s).filter(|interval_s| *interval_s > 0).min();
+        let regular = signs.filter(|attribute| attribute.interval_s > 0);
+        let mut intervals: Vec<_> = regular.map(|attribute| (attribute.interval_s, attribute.number)).collect();
+        intervals.sort_by_key(|(interval_s, _)| *interval_s);
+        let shortest_s = intervals.first().map(|(interval_s, _)| *interval_s);
         let is_regular = kind.class == Class::Device && shortest_s.is_some();
         let is_watched = is_regular || !rules.is_empty();
         let has_own_time = rules.iter().any(|rule| !rule.lasting.is_zero());
@@ -121,6 +173,8 @@ impl SilenceRules {
             rules,
             is_watched,
             shortest_s: shortest_s.unwrap_or(0),
+            intervals,
+            plants: Plants::of(kind, shortest_s, catalog),
             may_learn: is_regular && !has_own_time && catalog.knows(INTERVALS_VERSION),
             is_always_steering_input: NEVER_LEARNT.contains(&kind.name.as_str()),
             readers: Vec::new(),
@@ -132,7 +186,20 @@ impl SilenceRules {
     fn add_reader(&mut self, service: &Kind, kind: &Kind, catalog: &Catalog) {
         for input in service.inputs.iter().filter(|input| input.kind == kind.name) {
             let is_built_in = catalog.runs_inside(&service.name);
-            self.is_always_steering_input |= is_built_in && is_vital(input);
+            if is_built_in && matches!(self.plants, Plants::Reporting(_)) {
+                // The built-in services have a fallback for each value of a room sensor.
+                continue;
+            }
+            self.is_always_steering_input |= is_built_in && input.required;
+            if input.follows_within_s > 0 {
+                let is_optional =
+                    OPTIONALLY_STEERED.contains(&kind.name.as_str()) && catalog.knows(SILENT_HOURS_VERSION);
+                if is_built_in && !is_optional {
+                    self.plants = Plants::All;
+                } else if let Plants::BesideService { setters, .. } = &mut self.plants {
+                    setters.push(service.name.clone());
+                }
+            }
             // An external service does not declare whether it steers.
             let steers = !is_built_in || service.inputs.iter().any(is_vital);
             if steers
@@ -148,30 +215,56 @@ impl SilenceRules {
         self.rules.iter().find(|rule| rule.name == name)
     }
 
-    /// `None`: nothing is expected regularly. `is_read` says whether a service of a kind reads an attribute of the twin.
-    pub fn expectation(
-        &self,
-        set_s: Option<u32>,
-        observed: ObservedInterval,
-        is_read: impl Fn(&str, AttributeNumber) -> bool,
-    ) -> Option<Expectation<'_>> {
-        let is_steering_input =
-            || self.is_always_steering_input || self.readers.iter().any(|(service, number)| is_read(service, *number));
-        let (interval_s, source) = match (set_s, observed) {
-            (Some(set_s), _) => (set_s, IntervalSource::Set),
-            _ if !self.is_watched => return None,
-            _ if !self.may_learn => (self.shortest_s, IntervalSource::Kind),
-            (_, ObservedInterval::Seconds(seconds)) if seconds == self.shortest_s && !is_steering_input() => {
-                (self.shortest_s, IntervalSource::Learnt)
-            }
-            (_, ObservedInterval::Seconds(seconds)) if seconds <= self.shortest_s => {
-                (self.shortest_s, IntervalSource::Kind)
-            }
-            _ if is_steering_input() => (self.shortest_s, IntervalSource::Steering),
-            (_, ObservedInterval::Seconds(seconds)) => (seconds, IntervalSource::Learnt),
-            (_, ObservedInterval::Pending) => (self.shortest_s, IntervalSource::Learning),
+    /// What is expected of a twin, or `None` if it need not report regularly.
+    pub fn expectation(&self, twin: &Evidence<'_>) -> Option<Expectation<'_>> {
+        let (interval_s, source) = match twin.set_s {
+            Some(set_s) => (set_s, IntervalSource::Set),
+            None if self.is_watched => self.automatic_interval(twin),
+            None => return None,
         };
         Some(Expectation { interval_s, source, learning_us: LEARNING_SILENT_US, of_kind: self })
+    }
+
+    fn automatic_interval(&self, twin: &Evidence<'_>) -> (u32, IntervalSource) {
+        let is_plant = self.is_plant(twin);
+        let usual_s = if is_plant { self.shortest_s } else { self.shortest_reported_s(twin) };
+        let is_steering_input = || is_plant || self.is_always_steering_input || self.is_read(twin);
+        match twin.observed {
+            _ if !self.may_learn => (usual_s, IntervalSource::Kind),
+            ObservedInterval::Seconds(seconds) if seconds == usual_s && !is_steering_input() => {
+                (usual_s, IntervalSource::Learnt)
+            }
+            ObservedInterval::Seconds(seconds) if seconds <= usual_s => (usual_s, IntervalSource::Kind),
+            _ if is_steering_input() => (usual_s, IntervalSource::Steering),
+            ObservedInterval::Seconds(seconds) => (seconds, IntervalSource::Learnt),
+            ObservedInterval::Pending => (usual_s, IntervalSource::Learning),
+        }
+    }
+
+    /// The shortest interval among the attributes that the twin has reported, or else the kind's shortest.
+    fn shortest_reported_s(&self, twin: &Evidence<'_>) -> u32 {
+        let reported = self.intervals.iter().find(|(_, number)| (twin.has_reported)(*number));
+        reported.map_or(self.shortest_s, |(interval_s, _)| *interval_s)
+    }
+
+    /// Whether the twin is a steered plant or a level gauge. It then keeps its kind's shortest interval, whatever it
+    /// reports.
+    fn is_plant(&self, twin: &Evidence<'_>) -> bool {
+        match &self.plants {
+            Plants::All => true,
+            Plants::BesideService { setters, is_steerable } => {
+                setters.iter().any(|service| (twin.has_service)(service)) || *is_steerable && self.is_read(twin)
+            }
+            Plants::Reporting(attributes) => {
+                twin.is_new && twin.has_desired_value || attributes.iter().any(|number| (twin.has_reported)(*number))
+            }
+        }
+    }
+
+    /// Whether a steering service of the twin's district reads one of its values.
+    fn is_read(&self, twin: &Evidence<'_>) -> bool {
+        let may_report = |number: AttributeNumber| twin.is_new || (twin.has_reported)(number);
+        self.readers.iter().any(|(service, number)| may_report(*number) && (twin.has_service)(service))
     }
 }
 

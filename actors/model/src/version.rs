@@ -68,4 +68,5 @@ versions! {
     CORRECTIONS_VERSION = 12: "correcting exchanges",
     ADDRESSES_VERSION = 12: "addresses of receivers as personal data",
     BINDINGS_VERSION = 12: "bindings of devices to connectors",
+    SILENT_HOURS_VERSION = 12: "silent hours",
 }

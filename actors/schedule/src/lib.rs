@@ -10,6 +10,7 @@ mod error;
 mod hours;
 pub mod rota;
 mod schedule;
+mod silent_hours;
 pub mod test_harness;
 mod times;
 
@@ -18,4 +19,5 @@ pub use document::{
 };
 pub use error::{Mistake, ScheduleError};
 pub use schedule::{CONDITIONS_MAX, Rank, Schedule};
+pub use silent_hours::{SilentHours, SilentTimes};
 pub use times::{DAY_ENTRIES_MAX, HOURS_MAX, Switching, Times};

@@ -35,6 +35,9 @@ impl ShardState {
                 {
                     page.report(slot, attribute, reading.observed_us, value, mark);
                     if mark.is_sign_of_life() {
+                        if mark.is_after_silent_hours() {
+                            page.skip_pause(slot, reading.observed_us, moment.time_us);
+                        }
                         page.add_sign_of_life(slot, reading.observed_us, moment.time_us);
                     }
                 }

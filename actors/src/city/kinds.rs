@@ -93,7 +93,7 @@ pub(crate) fn compile(meta: &MetaView, before: &Catalog) -> Option<Arc<Catalog>>
             catalog.holds_orders = meta.documents.contains_key(recovery::ORDERS_HELD)
                 || meta.documents.contains_key(recovery::PENDING_REPAIRS)
                 || recovery::has_pending_moves(meta);
-            Some(Arc::new(catalog.at(meta.version(), meta.documents_version)))
+            Some(Arc::new(catalog.at(meta.version(), meta.documents_version).in_zone(before.time_zone())))
         }
         Err(error) => {
             tracing::error!(%error, "the catalog is damaged; the last good one stays in use");

@@ -89,8 +89,11 @@ impl<'a> Gateways<'a> {
         gateway.is_connector |= is_connector(twin);
         let stream = gateway.stream;
         let since_us = if stream.is_open { stream.used_us } else { twin.connectivity().1 };
-        let after_us = if stream.is_open { silent_after_us } else { Some(GONE_AFTER_US) };
-        let is_lost = after_us.is_some_and(|after_us| now.0.saturating_sub(since_us) > after_us);
+        let is_lost = if stream.is_open {
+            silent_after_us.is_some_and(|after_us| rules.is_overdue(twin, since_us, after_us, now.0))
+        } else {
+            now.0.saturating_sub(since_us) > GONE_AFTER_US && !rules.may_be_away(twin, since_us, now.0)
+        };
         if is_lost {
             gateway.lose(id, twin, rules, since_us, now);
         }
@@ -117,6 +120,7 @@ impl<'a> Gateways<'a> {
         let (rule, cause) = match joined {
             Some(alarm) => alarm,
             None if was_silent || self.now.0.saturating_sub(arrived_us) <= GONE_AFTER_US => return false,
+            None if rules.may_be_away(twin, arrived_us, self.now.0) => return false,
             None => (GONE, district_of_short(twin.name())),
         };
         let condition =

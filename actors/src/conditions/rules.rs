@@ -30,6 +30,7 @@ const CASES: [(AttributeKey, &[AttributeKey]); 4] = [
 
 pub(crate) struct KindRules<'a> {
     pub(super) kind: &'a Kind,
+    pub(super) catalog: &'a Catalog,
     pub(super) of_values: Vec<AlarmRule>,
     of_silence: &'a SilenceRules,
     /// The properties that name other twins.
@@ -46,7 +47,7 @@ impl<'a> KindRules<'a> {
         let of_silence = catalog.silence_rules(&kind.name).expect("the kind is from this catalog");
         let has_gateway = kind.attribute_named("hasGateway").filter(|it| it.property).map(|it| it.number);
         let references = kind.attributes.iter().filter(|it| it.property && it.is_reference()).collect();
-        Self { kind, of_values, of_silence, references, has_gateway }
+        Self { kind, catalog, of_values, of_silence, references, has_gateway }
     }
 
     pub(super) fn named(&self, name: &str) -> Option<&AlarmRule> {

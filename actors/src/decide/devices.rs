@@ -5,6 +5,7 @@ use kvarter_control::Time;
 use kvarter_conventions::time::{DAY_US, to_micros};
 use kvarter_conventions::{DeviceName, KNOWN_AS_LABEL, district_of_short};
 use kvarter_model::interval::check_interval;
+use kvarter_schedule::SilentHours;
 
 use crate::decide::record_change::RecordChange;
 use crate::decide::retirement::LastOrders;
@@ -22,6 +23,23 @@ const DEVICES_MAX: usize = 1_000;
 const REGISTERED: u32 = 1;
 const UNCHANGED: u32 = 2;
 const REJECTED: u32 = 3;
+
+/// The silent hours that a twin has after this registration.
+fn silent_hours(
+    device: &message::DeviceRegistration,
+    class: Class,
+    known: Option<TwinRef<'_>>,
+) -> Result<Option<String>, String> {
+    let Some(typed) = &device.silent_hours else { return Ok(known.and_then(|known| known.description().silent_hours)) };
+    let hours = SilentHours::normalise(typed)?;
+    if hours.is_empty() {
+        return Ok(None);
+    }
+    if class != Class::Device {
+        return Err(format!("only devices have silent hours, and a `{}` is none", device.kind));
+    }
+    Ok(Some(hours))
+}
 
 impl Decider<'_> {
     pub(super) fn register_devices(
@@ -127,6 +145,7 @@ impl Decider<'_> {
         let interval_s = description.expected_interval_s.or_else(|| known?.description().expected_interval_s);
         check_interval(interval_s.unwrap_or(0), kind)?;
         description.expected_interval_s = interval_s.filter(|interval_s| *interval_s > 0);
+        description.silent_hours = silent_hours(device, kind.class, known)?;
         description.availability = known.and_then(|known| known.description().availability);
         description.binding = known.and_then(|known| known.description().binding);
         let mut changes = self.property_changes(kind, device, known)?;

@@ -52,6 +52,7 @@ mod safe_states;
 mod schedules;
 mod sensors;
 mod services;
+mod silent_hours;
 mod stored_times;
 mod streams;
 mod subjects;

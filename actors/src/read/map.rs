@@ -34,6 +34,7 @@ enum State {
     NeverReported = 5,
     Gone = 6,
     OutOfService = 7,
+    SilentHours = 8,
 }
 
 /// The information about a kind that is needed to show its twins on the map.
@@ -248,14 +249,20 @@ fn of_device(
     if shown.rules.lacks_gateway(twin) {
         return State::Normal;
     }
-    if !gateway.stream.is_empty() && !gateway.is_open && !twin.has_reported_only_properties(shown.kind) {
-        return State::NoContact;
+    let is_closed = !gateway.stream.is_empty() && !gateway.is_open && !twin.has_reported_only_properties(shown.kind);
+    if is_closed {
+        let due_us = shown.rules.return_due_us(twin, gateway.state_us);
+        if due_us.is_none_or(|due_us| gateway.has_passed(due_us, clock_us)) {
+            return State::NoContact;
+        }
     }
     match (shown.rules.silent_after_us(twin), newest_us) {
         (Some(_), None) => State::NeverReported,
         (Some(after_us), Some(newest_us)) if gateway.has_passed(newest_us.saturating_add(after_us), clock_us) => {
-            State::NoContact
+            let is_overdue = gateway.has_passed(shown.rules.overdue_at_us(twin, newest_us, after_us), clock_us);
+            if is_overdue { State::NoContact } else { State::SilentHours }
         }
+        _ if is_closed => State::SilentHours,
         _ => State::Normal,
     }
 }

@@ -1,10 +1,10 @@
 //! Computes how often a twin is expected to report, by applying the [`SilenceRules`] of its kind.
 
-use kvarter_model::interval::{Expectation, IntervalSource, ObservedInterval, SilenceRules};
+use kvarter_model::interval::{Evidence, Expectation, IntervalSource, ObservedInterval, SilenceRules};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::state::{ShardState, TwinRef, page, recent};
-use crate::version::INTERVALS_VERSION;
+use crate::version::{INTERVALS_VERSION, SILENT_HOURS_VERSION};
 use crate::{AttributeNumber, Catalog, Kind};
 
 /// A twin's peers are the twins of its kind within this many pages of its own, which were registered at about the same
@@ -30,11 +30,18 @@ impl TwinRef<'_> {
             // reporter and not as still learning, so that an existing silence alarm stays.
             None => ObservedInterval::Seconds(0),
         };
-        let is_read = |service: &str, attribute: AttributeNumber| {
-            (is_new || self.reported_attribute(attribute).is_some())
-                && self.state.of_kind_beside(service, self.name()).any(|it| self.state.service(it.name()).is_some())
+        let has_reported = |attribute: AttributeNumber| self.reported_attribute(attribute).is_some();
+        let has_service = |service: &str| {
+            self.state.of_kind_beside(service, self.name()).any(|it| self.state.service(it.name()).is_some())
         };
-        let expectation = rules.expectation(self.twin.identity.expected_interval_s(), observed, is_read)?;
+        let expectation = rules.expectation(&Evidence {
+            set_s: self.twin.identity.expected_interval_s(),
+            observed,
+            is_new,
+            has_desired_value: self.desired().next().is_some(),
+            has_reported: &has_reported,
+            has_service: &has_service,
+        })?;
         if expectation.source == IntervalSource::Learning
             && let Some(interval_s) = self.interval_of_peers_s(number)
         {
@@ -74,9 +81,9 @@ impl TwinRef<'_> {
 
 impl ShardState {
     /// A hash that changes when the expected reporting intervals may change without any change to twins or kinds. It
-    /// covers the names of the shard's services, and whether the cluster version learns intervals.
+    /// covers the names of the shard's services, and whether the cluster version has learnt intervals and silent hours.
     pub(crate) fn expectations_hash(&self, catalog: &Catalog) -> u64 {
-        let seed = u64::from(catalog.knows(INTERVALS_VERSION));
+        let seed = u64::from(catalog.knows(INTERVALS_VERSION)) + u64::from(catalog.knows(SILENT_HOURS_VERSION));
         self.services().fold(seed, |hash, service| xxh3_64_with_seed(service.name.as_bytes(), hash))
     }
 }

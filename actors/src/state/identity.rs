@@ -46,6 +46,7 @@ struct RareDetails {
     route: Option<Box<message::Route>>,
     sensor: Option<Box<message::Sensor>>,
     availability: Option<Box<message::Availability>>,
+    silent_hours: Option<String>,
 }
 
 impl Identity {
@@ -96,6 +97,10 @@ impl Identity {
         self.details.as_ref()?.expected_interval_s
     }
 
+    pub(super) fn silent_hours(&self) -> Option<&str> {
+        self.details.as_ref()?.rare.as_ref()?.silent_hours.as_deref()
+    }
+
     pub(super) fn sensor(&self) -> Option<&message::Sensor> {
         self.details.as_ref()?.rare.as_ref()?.sensor.as_deref()
     }
@@ -115,6 +120,7 @@ impl Identity {
             title: self.title().map(str::to_owned),
             route: self.route().cloned().map(Box::new),
             expected_interval_s: self.expected_interval_s(),
+            silent_hours: self.silent_hours().map(str::to_owned),
             sensor: self.sensor().cloned().map(Box::new),
             availability: self.availability().cloned().map(Box::new),
             binding: self.binding().cloned().map(Box::new),
@@ -122,10 +128,19 @@ impl Identity {
     }
 
     pub(crate) fn describe(&mut self, description: Description) {
-        let Description { location, labels, title, route, expected_interval_s, sensor, availability, binding } =
-            description;
+        let Description {
+            location,
+            labels,
+            title,
+            route,
+            expected_interval_s,
+            silent_hours,
+            sensor,
+            availability,
+            binding,
+        } = description;
         let labels = (!labels.is_empty()).then_some(labels);
-        let rare = RareDetails { route, sensor, availability };
+        let rare = RareDetails { route, sensor, availability, silent_hours };
         let details = Details {
             labels,
             title: title.map(String::into_boxed_str),

@@ -76,6 +76,10 @@ impl RecentPage {
         self.cadences[slot].observe(observed_us, arrived_us);
     }
 
+    pub(crate) fn skip_pause(&mut self, slot: usize, observed_us: i64, arrived_us: i64) {
+        self.cadences[slot].skip_pause(observed_us, arrived_us);
+    }
+
     /// Whether `observation` is among the last observations of the device in `slot`, and so is a duplicate. `added` has
     /// the observations that were accepted but are not in the page yet.
     pub(crate) fn is_recent(&self, slot: usize, added: &Ring, observation: Observation) -> bool {

@@ -198,6 +198,8 @@ fn stored_form(device: Device, kind: &Kind) -> anyhow::Result<Registration> {
     check_description(registration.location, registration.title.as_deref(), route, &registration.labels)
         .map_err(anyhow::Error::msg)?;
     check_interval(registration.expected_interval_s.unwrap_or(0), kind).map_err(anyhow::Error::msg)?;
+    let has_silent_hours = registration.silent_hours.as_ref().is_some_and(|hours| !hours.is_empty());
+    ensure!(!has_silent_hours || kind.class == Class::Device, "only devices have silent hours");
     let twin = registration.name.short();
     for (name, given) in &mut registration.properties {
         let (_, value) = kind.accept_registered(name, given, &twin).map_err(anyhow::Error::msg)?;
@@ -216,5 +218,6 @@ fn has(before: Device, wanted: &Registration) -> bool {
         && before.labels == wanted.labels
         && wanted.title.as_ref().is_none_or(|title| *title == before.title.unwrap_or_default())
         && wanted.expected_interval_s.is_none_or(|seconds| seconds == before.expected_interval_s.unwrap_or(0))
+        && wanted.silent_hours.as_ref().is_none_or(|hours| *hours == before.silent_hours.unwrap_or_default())
         && wanted.properties.iter().all(has_property)
 }

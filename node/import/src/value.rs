@@ -34,6 +34,16 @@ pub fn parse_interval(text: &str) -> Result<u32, String> {
     seconds.ok_or_else(|| format!("`{text}` is no interval: write a time from 1s to 31d, such as 15m or 1h, or `auto`"))
 }
 
+/// Reads a device's silent hours, and returns them as they are stored. `auto` is the empty text, which removes them.
+pub fn parse_silent_hours(text: &str) -> Result<String, String> {
+    kvarter_records::SilentHours::normalise(text)
+}
+
+/// The reverse of [`parse_silent_hours`].
+pub fn silent_hours(stored: &str) -> &str {
+    if stored.is_empty() { "auto" } else { stored }
+}
+
 /// The reverse of [`parse_interval`].
 pub fn interval(seconds: u32) -> String {
     match seconds {

@@ -12,6 +12,7 @@ export const NO_CONTACT = 4;
 export const NEVER_REPORTED = 5;
 export const GONE = 6;
 export const OUT_OF_SERVICE = 7;
+export const SILENT_HOURS = 8;
 
 const UNKNOWN_LEVEL = 255;
 /** Latitude of a device without a known place. */
@@ -167,7 +168,7 @@ export const tallies = computed(() => {
     tally.twins += 1;
     if (all.isSilent(device)) {
       tally.silent += 1;
-    } else if (all.level[device] !== UNKNOWN_LEVEL && all.state[device] !== OUT_OF_SERVICE) {
+    } else if (all.level[device] !== UNKNOWN_LEVEL && all.state[device] !== OUT_OF_SERVICE && all.state[device] !== SILENT_HOURS) {
       tally.levelSum += all.level[device];
       tally.levels += 1;
     }

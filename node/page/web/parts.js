@@ -269,7 +269,7 @@ export function patch(request) {
   return change("TwinService/PatchDesired", { priority: "PRIORITY_OPERATOR", ...request });
 }
 
-const SHAPES = { normal: "●", warning: "▲", alarm: "◆", noContact: "○", neverReported: "○", gone: "×", outOfService: "■" };
+const SHAPES = { normal: "●", warning: "▲", alarm: "◆", noContact: "○", neverReported: "○", gone: "×", outOfService: "■", silentHours: "◐" };
 
 /** A state as shape, colour and word. @param {{state: keyof typeof SHAPES, children?: any}} props */
 export function Badge({ state, children }) {

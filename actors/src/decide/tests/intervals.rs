@@ -135,6 +135,44 @@ fn a_learnt_interval_does_not_delay_the_silence_alarm_of_a_service_input() {
 }
 
 #[test]
+fn a_room_sensor_is_expected_as_often_as_its_attributes_and_a_steered_building_as_its_kind() {
+    let mut shard = attached("building", &["a/room", "a/hourly", "a/plant"]);
+    let step = message::StepService { name: "a/buildings".into(), kind: "buildings".into(), ..Default::default() };
+    super::commands::taken(&mut shard, step);
+    let all = [(0, 1), (1, 1), (2, 1), (2, 6)];
+    for round in 0..13 {
+        let due: Vec<_> = all.into_iter().filter(|(device, _)| *device != 1 || round % 6 == 0).collect();
+        report(&mut shard, &due, HOUR_US / 6);
+    }
+    assert_expected(&shard, "a/room", 600, IntervalSource::Learnt);
+    assert_expected(&shard, "a/hourly", 3_600, IntervalSource::Learnt);
+    assert_expected(&shard, "a/plant", 60, IntervalSource::Steering);
+}
+
+#[test]
+fn only_plants_and_level_gauges_keep_the_interval_of_attributes_that_they_do_not_report() {
+    for (kind, attribute, interval_s) in
+        [("cabinet", "energyConsumed", 3_600), ("luminaire", "temperature", 900), ("flood_level", "batteryLevel", 600)]
+    {
+        let mut shard = attached(kind, &["a/one"]);
+        let number = shard.catalog.kind(kind).unwrap().attribute_named(attribute).unwrap().number;
+        report(&mut shard, &[(0, number.0)], 0);
+        assert_expected(&shard, "a/one", interval_s, IntervalSource::Steering);
+    }
+}
+
+#[test]
+fn a_solar_plant_learns_its_interval_only_while_no_service_steers_it() {
+    let mut shard = attached("solar", &["a/roof"]);
+    shard.now.0 += 11 * HOUR_US;
+    (0..3).for_each(|_| report(&mut shard, &[(0, 2)], HOUR_US));
+    assert_expected(&shard, "a/roof", 3_600, IntervalSource::Learnt);
+    let step = message::StepService { name: "a/grid".into(), kind: "grid".into(), ..Default::default() };
+    super::commands::taken(&mut shard, step);
+    assert_expected(&shard, "a/roof", 300, IntervalSource::Steering);
+}
+
+#[test]
 fn nothing_is_learnt_while_older_programs_apply_the_log() {
     let mut shard = attached("noise", &["a/meter"]);
     shard.catalog = Catalog::built_in().at(INTERVALS_VERSION - 1, 1);

@@ -40,7 +40,7 @@ impl Shard {
     pub(super) fn new(catalog: Catalog, time_zone: TimeZone, now: Time) -> Self {
         Self {
             state: ShardState::default(),
-            catalog,
+            catalog: catalog.in_zone(time_zone.clone()),
             now,
             applied: LogIndex(0),
             unread: Vec::new(),

@@ -5,6 +5,8 @@
 //!
 //! This is part of `apply`. Any change of its results needs a new cluster version.
 
+use std::ops::Range;
+
 use kvarter_conventions::time::SECOND_US;
 
 /// The reporting intervals that can be learned, in minutes. Rounding to a few values keeps alarm texts stable, and lets
@@ -27,6 +29,10 @@ const ROUNDS_MIN: [u32; ROUNDS + 1] = [58, 118, 178, 238, 298, 358, 358, 358];
 /// A pause of this many reporting intervals ends the current measurement period (round) at once. So the new interval of
 /// a device that was slowed down is learned quickly, with few false alarms.
 const LONG_PAUSE_INTERVALS: u32 = 3;
+
+/// A pause of more than this many minutes is always compared with the device's silent hours. Otherwise an interval that
+/// was learned from nights, before the device had silent hours, would never be corrected.
+const SHORT_PAUSE_MIN: u32 = 30;
 
 /// The learned reporting rhythm of one device. Times are in seconds since 1970. Pauses are stored as an index in
 /// [`STEPS_MIN`] plus one, and zero means none.
@@ -75,6 +81,33 @@ impl Cadence {
             // The pause between arrivals counts too, because a device that sends its readings in batches is silent
             // between them.
             self.add_pause((observed_s - self.observed_s).max(arrived_s - self.arrived_s));
+            self.observed_s = observed_s;
+            self.arrived_s = arrived_s;
+        }
+    }
+
+    /// The time since the previous reading, if it is long enough for silent hours to be its cause. As in `observe`,
+    /// this is the longer of the pauses between the observations and between the arrivals.
+    #[inline]
+    pub(crate) fn long_pause_us(self, observed_us: i64, arrived_us: i64) -> Option<Range<i64>> {
+        let observations = i64::from(self.observed_s) * SECOND_US..observed_us.min(arrived_us);
+        let arrivals = self.arrived_us()..arrived_us;
+        let is_of_arrivals = arrivals.end - arrivals.start > observations.end - observations.start;
+        let pause_us = if is_of_arrivals { arrivals } else { observations };
+        let pause_s = seconds(pause_us.end - pause_us.start);
+        if !self.has_begun() || pause_s <= step_s(1) {
+            return None;
+        }
+        let usual_s = step_s(self.median().unwrap_or(1)).min(SHORT_PAUSE_MIN * 60);
+        (pause_s > usual_s + usual_s / TOLERANCE_PARTS).then_some(pause_us)
+    }
+
+    /// Moves on to a reading without counting the pause before it, either as a pause or as time of the current round.
+    pub(super) fn skip_pause(&mut self, observed_us: i64, arrived_us: i64) {
+        let arrived_s = seconds(arrived_us);
+        let observed_s = seconds(observed_us).min(arrived_s);
+        if observed_s > self.observed_s && arrived_s >= self.arrived_s {
+            self.round_began_s = self.round_began_s.saturating_add(observed_s - self.observed_s);
             self.observed_s = observed_s;
             self.arrived_s = arrived_s;
         }

@@ -28,7 +28,7 @@ pub(crate) struct ListArguments {
 Examples:
   kvarter import undo 3f9a01c2
 
-A list: devices get their earlier properties, titles, places, labels and intervals back, and those that it added are \
+A list: devices get their earlier properties, titles, places, labels, intervals and silent hours back, and those that it added are \
 retired. Values that were changed since, added devices that are in use, and records stay, and are named.
 
 Readings: queries, exports and open data no longer have its values. Live readings and other imports stay. Services keep what they \

@@ -30,6 +30,7 @@ Examples:
   kvarter twin set works/pump-1 tank=tower-1
   kvarter twin set street/bin-1 --at 56.15,10.21 --label street=Algade
   kvarter twin set street/noise-1 --expected-interval 1h
+  kvarter twin set centre/garage-1 --silent-hours 17:00..08:00
   kvarter twin set centre/school 'openingHours=monday,7:30,16; tuesday,7:30,16'
   kvarter twin set city/forecast prices=@prices.csv
   kvarter twin set harbour/order-7 'expectedBy=2026-12-28 14:00'
@@ -48,7 +49,7 @@ pub(crate) struct Change {
     #[arg(value_parser = crate::device_name::parse)]
     device: DeviceName,
     /// Attributes to set
-    #[arg(value_name = "ATTRIBUTE=VALUE", value_parser = value::parse_assignment, required_unless_present_any = ["clear", "at", "labels", "expected_interval_s"])]
+    #[arg(value_name = "ATTRIBUTE=VALUE", value_parser = value::parse_assignment, required_unless_present_any = ["clear", "at", "labels", "expected_interval_s", "silent_hours"])]
     set: Vec<(String, String)>,
     /// Place of the twin, e.g. 56.15,10.21
     #[arg(long, value_name = "LAT,LON", value_parser = value::parse_place, allow_hyphen_values = true)]
@@ -59,6 +60,10 @@ pub(crate) struct Change {
     /// How often the device reports, e.g. 1h; `auto`: as learnt from its readings
     #[arg(long = "expected-interval", value_name = "TIME", value_parser = value::parse_interval)]
     expected_interval_s: Option<u32>,
+    /// Hours in which the device may send nothing, e.g. 17:00..08:00 or 'sunset..sunrise, sat..sun'; `auto`: only the
+    /// night of a solar plant; `never`: not even that
+    #[arg(long, value_name = "HOURS", value_parser = value::parse_silent_hours)]
+    silent_hours: Option<String>,
     /// Deprecated: `kvarter twin release`
     #[arg(long, value_name = "ATTRIBUTE", hide = true)]
     clear: Vec<String>,
@@ -82,6 +87,7 @@ struct Description {
     title: Option<String>,
     place: Option<Point>,
     expected_interval_s: Option<u32>,
+    silent_hours: Option<String>,
     /// An empty value removes its label.
     labels: BTreeMap<String, String>,
 }
@@ -103,14 +109,26 @@ impl Change {
             let is_interval = name.replace(['_', '-'], "").eq_ignore_ascii_case("expectedinterval");
             let is_attribute = kind.attributes.iter().any(|attribute| attribute.name == *name);
             ensure!(is_attribute || !is_interval, "`{name}` is no attribute: write --expected-interval {typed}");
+            let is_hours = name.replace(['_', '-'], "").eq_ignore_ascii_case("silenthours");
+            ensure!(is_attribute || !is_hours, "`{name}` is no attribute: write --silent-hours {typed}");
         }
         let expected_interval_s = self.expected_interval_s;
         if expected_interval_s.is_some() {
             ensure!(kind.class() == kvarter_api::v1::KindClass::Device, "only devices have an expected interval");
             ensure!(matches!(self.hold_time, HoldTime::Forever), "an expected interval has no end: leave out --for");
         }
-        let description =
-            Description { title, place: self.at, expected_interval_s, labels: self.labels.into_iter().collect() };
+        let silent_hours = self.silent_hours.take();
+        if silent_hours.is_some() {
+            ensure!(kind.class() == kvarter_api::v1::KindClass::Device, "only devices have silent hours");
+            ensure!(matches!(self.hold_time, HoldTime::Forever), "silent hours have no end: leave out --for");
+        }
+        let description = Description {
+            title,
+            place: self.at,
+            expected_interval_s,
+            silent_hours,
+            labels: self.labels.into_iter().collect(),
+        };
         let set = self.set.iter().map(|(name, typed)| desired(&kind, name, typed, &zone));
         let set = set.collect::<anyhow::Result<Vec<_>>>()?;
         let is_property =
@@ -254,7 +272,8 @@ impl Description {
         });
         let interval =
             self.expected_interval_s.map(|seconds| format!("expected interval {}", value::interval(seconds)));
-        title.chain(place).chain(interval).chain(labels)
+        let hours = self.silent_hours.iter().map(|hours| format!("silent hours {}", value::silent_hours(hours)));
+        title.chain(place).chain(interval).chain(hours).chain(labels)
     }
 
     /// Registers the twin again with all that is not changed, and returns its version.
@@ -263,6 +282,7 @@ impl Description {
             ("the title", self.title.is_some()),
             ("the place", self.place.is_some()),
             ("the expected interval", self.expected_interval_s.is_some()),
+            ("the setting of silent hours", self.silent_hours.is_some()),
             ("a label", !self.labels.is_empty()),
         ];
         let parts: Vec<_> = parts.into_iter().filter_map(|(part, is_changed)| is_changed.then_some(part)).collect();
@@ -278,6 +298,7 @@ impl Description {
             labels,
             title: self.title,
             expected_interval_s: self.expected_interval_s,
+            silent_hours: self.silent_hours,
             ..Device::default()
         };
         match client.register_all(vec![device]).await? {

@@ -36,6 +36,10 @@ pub(crate) struct Registration {
     /// How often the device reports, e.g. 1h; `auto`: as learnt from its readings
     #[arg(long = "expected-interval", value_name = "TIME", value_parser = value::parse_interval)]
     expected_interval_s: Option<u32>,
+    /// Hours in which the device may send nothing, e.g. 17:00..08:00 or 'sunset..sunrise, sat..sun'; `auto`: only the
+    /// night of a solar plant; `never`: not even that
+    #[arg(long, value_name = "HOURS", value_parser = value::parse_silent_hours)]
+    silent_hours: Option<String>,
     /// Bind the device to this connector, as DISTRICT/NAME: see `kvarter twin bind --help`
     #[arg(long, value_name = "CONNECTOR", value_parser = crate::device_name::parse_connector)]
     connector: Option<DeviceName>,
@@ -60,6 +64,7 @@ impl Registration {
             labels: self.labels.into_iter().collect(),
             title: self.title,
             expected_interval_s: self.expected_interval_s,
+            silent_hours: self.silent_hours,
             ..Device::default()
         };
         let mut warnings = Vec::new();

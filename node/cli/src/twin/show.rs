@@ -157,6 +157,16 @@ fn expectation(reporting: Reporting) -> String {
     format!("expected every {} ({source}); {silent}", value::interval(reporting.interval_s))
 }
 
+fn silent_hours(set: Option<&str>, reporting: Reporting) -> Option<String> {
+    let hours = match set {
+        Some(hours) => hours,
+        None if reporting.sleeps_at_night => "from 2h before sunset until 2h after sunrise",
+        None => return None,
+    };
+    let now = if reporting.is_in_silent_hours { " (in effect now)" } else { "" };
+    Some(format!("silent hours: {hours}{now}"))
+}
+
 struct Shown<'a> {
     twin: &'a Twin,
     kind: &'a Kind,
@@ -207,6 +217,7 @@ impl Shown<'_> {
             lines.push(labels(&device));
         }
         lines.extend(self.twin.reporting.map(expectation));
+        lines.extend(silent_hours(device.silent_hours.as_deref(), self.twin.reporting.unwrap_or_default()));
         if !self.twin.device_id.is_empty() {
             lines.push(format!("id {}", self.twin.device_id));
         }

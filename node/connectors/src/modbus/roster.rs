@@ -50,6 +50,7 @@ pub(super) struct ListedTwin {
     pub(super) status: String,
     pub(super) error: String,
     pub(super) is_out_of_service: bool,
+    pub(super) is_in_silent_hours: bool,
     /// Number of Modbus writes on the day `writes_day` that count against the device's daily limit on writes.
     pub(super) writes: u32,
     pub(super) writes_day: i64,
@@ -208,6 +209,7 @@ impl ListedTwin {
             status: text(twin.value(STATUS)),
             error: text(twin.value(ERROR)),
             is_out_of_service: twin.out_of_service.is_some(),
+            is_in_silent_hours: twin.reporting.is_some_and(|reporting| reporting.is_in_silent_hours),
             writes: count.and_then(|count| u32::try_from(count).ok()).unwrap_or(0),
             writes_day: observed.map_or(0, day_of),
             held: twin.desired.iter().map(|desired| desired.attribute.clone()).collect(),

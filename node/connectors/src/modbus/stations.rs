@@ -57,7 +57,8 @@ struct Member {
     place: Option<(Rc<Station>, usize)>,
     /// The device's address and mapping, or `None` if it is currently not served.
     assignment: Option<Assignment>,
-    is_out_of_service: bool,
+    /// Whether the device should answer now: it is in service, and is not asleep in its silent hours.
+    is_expected: bool,
     /// The device's desired values, each with the time of its delivery. They are kept in case the address changes,
     /// because the cluster does not send them again.
     holds: Vec<(DesiredSetting, Instant)>,
@@ -186,7 +187,9 @@ impl<'a> Stations<'a> {
     fn serve(&mut self, assignment: Assignment, twin: &ListedTwin, listed_at: Instant) {
         let station = self.station(&assignment.endpoint);
         let member = self.members.entry(assignment.name.clone()).or_default();
-        member.is_out_of_service = twin.is_out_of_service;
+        // A device that had failed before its silent hours began is still expected, so that they clear no alarm.
+        let has_failed = member.is_expected && member.with_served(|served| served.device.is_dead()) == Some(true);
+        member.is_expected = !twin.is_out_of_service && (has_failed || !twin.is_in_silent_hours);
         // End the desired values that the twin no longer has. After a restore from a backup, or after the name was
         // registered anew, the cluster does not announce that they have ended.
         let is_gone =
@@ -219,7 +222,7 @@ impl<'a> Stations<'a> {
         station
     }
 
-    /// Reports the connector as failing only if all its devices are dead and at least one of them is in service.
+    /// Reports the connector as failing only if all its devices are dead and at least one of them should answer.
     fn report_health(&self, served: usize) {
         let health = self.uplink.directory.health;
         let is_dead = |member: &Member| member.with_served(|served| served.device.is_dead()) == Some(true);
@@ -227,7 +230,7 @@ impl<'a> Stations<'a> {
         if served == 0 {
             health.keep_notice("devices", &format!("none has the kind of a mapping and a usable `{ADDRESS}` yet"));
             health.succeed();
-        } else if assigned().all(is_dead) && assigned().any(|member| !member.is_out_of_service) {
+        } else if assigned().all(is_dead) && assigned().any(|member| member.is_expected) {
             health.fail(format_args!("no answer from its {}: see their `modbusError`", counted(served, "device")));
         } else {
             health.succeed();

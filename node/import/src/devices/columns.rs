@@ -86,11 +86,12 @@ pub(super) enum Field {
     Place,
     Geometry,
     ExpectedInterval,
+    SilentHours,
 }
 
 impl Field {
     /// The known headings of each field by preference, normalised by [`plain`]. The first is the field's name.
-    const NAMES: [(Self, &[&str]); 9] = [
+    const NAMES: [(Self, &[&str]); 10] = [
         (Self::Id, &["id", "device", "deviceid", DEV_EUI, "maalepunkt", "maalepunktsid", "meteringpointid"]),
         (Self::Kind, &["kind"]),
         (Self::District, &["district"]),
@@ -104,10 +105,15 @@ impl Field {
         (Self::Geometry, &["geometry", "wkt", "wkbgeometry", "geom", "thegeom", "geometri", "geoshape", "geojson"]),
         // A column `interval` may as well be about emptying or maintenance.
         (Self::ExpectedInterval, &["expectedinterval", "reportinginterval", "forventetinterval", "sendeinterval"]),
+        (Self::SilentHours, &["silenthours", "tavsetimer"]),
     ];
 
     pub(super) fn name(self) -> &'static str {
-        if self == Self::ExpectedInterval { "expected_interval" } else { self.names()[0] }
+        match self {
+            Self::ExpectedInterval => "expected_interval",
+            Self::SilentHours => "silent_hours",
+            _ => self.names()[0],
+        }
     }
 
     fn names(self) -> &'static [&'static str] {

@@ -173,6 +173,9 @@ impl Cells {
         if let Some(seconds) = device.expected_interval_s {
             cells.insert((Role::Property, Field::ExpectedInterval.name().to_owned()), json!(value::interval(seconds)));
         }
+        if let Some(hours) = &device.silent_hours {
+            cells.insert((Role::Property, Field::SilentHours.name().to_owned()), json!(hours));
+        }
         for attribute in &kind.attributes {
             let name = &attribute.name;
             let reading = twin.reported.iter().find(|one| one.attribute == *name);

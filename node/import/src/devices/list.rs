@@ -241,6 +241,7 @@ impl List {
             device.title = Some(title.to_owned());
         }
         device.expected_interval_s = self.expected_interval_s(row)?;
+        device.silent_hours = self.silent_hours(row)?;
         let labels_left_out = add_labels(&mut device.labels, row, layout, foreign_id);
         if layout.is_dev_eui_guessed && device.labels.get(DEV_EUI_LABEL).is_some_and(|id| eui(id).is_none()) {
             device.labels.remove(DEV_EUI_LABEL);
@@ -284,6 +285,15 @@ impl List {
             _ => cell.to_owned(),
         };
         value::parse_interval(&typed).map(Some).map_err(|reason| Refusal::cell(column, reason.into()))
+    }
+
+    fn silent_hours(&self, row: &StringRecord) -> Result<Option<String>, Refusal> {
+        let Some(column) = self.columns.index(Field::SilentHours) else { return Ok(None) };
+        let cell = self.columns.cell(row, Field::SilentHours);
+        if is_missing(cell) {
+            return Ok(None);
+        }
+        value::parse_silent_hours(cell).map(Some).map_err(|reason| Refusal::cell(column, reason.into()))
     }
 }
 

@@ -329,6 +329,15 @@ fn a_column_sets_the_expected_interval() {
 }
 
 #[test]
+fn a_column_sets_the_silent_hours() {
+    let list = b"id,Silent hours\na,17:00-8:00\nb,auto\nc,\nd,at night\n";
+    let imported = import(list, "--kind waste_container --district quay").unwrap();
+    let hours: Vec<_> = imported.devices.iter().map(|device| device.silent_hours.as_deref()).collect();
+    assert_eq!(hours, [Some("17:00..08:00"), Some(""), None]);
+    assert!(imported.refused[0].contains("`at night` is not valid"), "{:?}", imported.refused);
+}
+
+#[test]
 fn an_exported_row_does_not_change_another_device_with_its_name() {
     const RETIRED: &str = "dev_0000000000000001";
     const SUCCESSOR: &str = "dev_0000000000000002";

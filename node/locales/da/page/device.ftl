@@ -111,6 +111,12 @@ page-device-interval-learning = Intervallet er endnu ikke lært.
 page-device-interval-kind = { $interval }, som normalt for dens type.
 page-device-interval-steering = { $interval }, som normalt for dens type. Der læres ikke et andet, da en tjeneste styrer efter denne enhed.
 page-device-interval-silent = Der udløses en alarm efter { $time } uden en måling.
+page-device-silent-hours-adjust = Angiv tavse timer
+page-device-silent-hours-input = Tavse timer, fx 17:00..08:00, sat..sun (tomt: automatisk)
+page-device-silent-hours-never = Den forventes at melde hele døgnet.
+page-device-silent-hours-set = Den må være tavs på disse tidspunkter: { $hours }.
+page-device-silent-hours-solar = Den må være tavs fra to timer før solnedgang til to timer efter solopgang.
+page-device-silent-hours-now = Det gælder nu.
 
 page-holder-repair = reparationen
 page-repair-out = Ude af drift

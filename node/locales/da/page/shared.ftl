@@ -23,6 +23,7 @@ page-state-warning = Advarsel
 page-state-alarm = Alarm
 page-state-noContact = Ingen kontakt
 page-state-outOfService = Ude af drift
+page-state-silentHours = Tavse timer
 page-state-neverReported = Aldrig meldt
 page-state-gone = Nedlagt
 page-devices-count = { $count ->

@@ -117,6 +117,12 @@ page-device-interval-learning = The interval is not learnt yet.
 page-device-interval-kind = { $interval }, as usual for its kind.
 page-device-interval-steering = { $interval }, as usual for its kind. No other is learnt, since a service steers by this device.
 page-device-interval-silent = An alarm is raised after { $time } without a reading.
+page-device-silent-hours-adjust = Set silent hours
+page-device-silent-hours-input = Silent hours, such as 17:00..08:00, sat..sun (empty: automatic)
+page-device-silent-hours-never = It is expected at all hours.
+page-device-silent-hours-set = It may be silent at these times: { $hours }.
+page-device-silent-hours-solar = It may be silent from two hours before sunset until two hours after sunrise.
+page-device-silent-hours-now = That applies now.
 
 ## Repairs and exemptions.
 

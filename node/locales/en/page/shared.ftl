@@ -27,6 +27,7 @@ page-state-warning = Warning
 page-state-alarm = Alarm
 page-state-noContact = No contact
 page-state-outOfService = Out of service
+page-state-silentHours = Silent hours
 page-state-neverReported = Never reported
 page-state-gone = Retired
 page-devices-count = { $count ->

@@ -1,5 +1,5 @@
 // Many thousand devices as squares of a few pixels, written straight into an image.
-import { NEVER_REPORTED, NO_CONTACT, OUT_OF_SERVICE, city } from "../city.js";
+import { NEVER_REPORTED, NO_CONTACT, OUT_OF_SERVICE, SILENT_HOURS, city } from "../city.js";
 import { channels, mix, palette } from "./palette.js";
 
 /** Indexes of shades; those up to 100 are the levels of lamps. */
@@ -35,7 +35,7 @@ export class Dots {
     for (let place = 0; place < devices.length; place += 1) {
       const device = devices[place];
       let shade = kind[device] === lamp ? Math.min(level[device], PLAIN) : PLAIN;
-      if (state[device] === NO_CONTACT || state[device] === OUT_OF_SERVICE) shade = SILENT;
+      if (state[device] === NO_CONTACT || state[device] === OUT_OF_SERVICE || state[device] === SILENT_HOURS) shade = SILENT;
       if (state[device] === NEVER_REPORTED) shade = UNHEARD;
       const across = Math.round((x[device] - left) / resolution - size / 2);
       const down = Math.round((top - y[device]) / resolution - size / 2);

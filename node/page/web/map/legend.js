@@ -1,5 +1,5 @@
 // What the symbols mean. A click on an entry hides its kind.
-import { OUT_OF_SERVICE, present } from "../city.js";
+import { OUT_OF_SERVICE, SILENT_HOURS, present } from "../city.js";
 import { kindName } from "../parts.js";
 import { refine } from "../place.js";
 import { iconOf } from "../systems.js";
@@ -45,6 +45,7 @@ export function Legend({ system }) {
     </button>`)}
     ${system && html`<span><${Swatch} symbol=${["hollow", 4]} />${t("state-noContact")}</span>`}
     ${present().state.includes(OUT_OF_SERVICE) && html`<span><${Swatch} symbol=${["silent", "wrench"]} />${t("state-outOfService")}</span>`}
+    ${present().state.includes(SILENT_HOURS) && html`<span><${Swatch} symbol=${["silent", "clock"]} />${t("state-silentHours")}</span>`}
     <span><${Swatch} symbol=${["warning"]} /><${Swatch} symbol=${["badge", iconOf("alarm"), "yellow"]} />${t("map-legend-alarm")}</span>
     <span><${Swatch} symbol=${["alarm", ""]} />${t("map-legend-serious-alarm")}</span>
   </div>`;

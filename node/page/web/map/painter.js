@@ -1,5 +1,5 @@
 // Draws one frame of the map, and finds what is at a place in it. The cost of a frame is bounded: a kind with many twins in view loses its symbols.
-import { ALARM, GONE, OUT_OF_SERVICE, WARNING, city } from "../city.js";
+import { ALARM, GONE, OUT_OF_SERVICE, SILENT_HOURS, WARNING, city } from "../city.js";
 import { iconOf } from "../systems.js";
 import { pointOf } from "./details.js";
 import { Dots } from "./dots.js";
@@ -128,7 +128,7 @@ export class Painter {
     const { metresPerPixel } = view;
     const radius = metresPerPixel < 1 ? 3.5 : 2.5;
     /** @type {(device: number) => MapSymbol} */
-    const dot = (device) => (city.value.isSilent(device) || state[device] === OUT_OF_SERVICE ? ["hollow", radius] : ["dot", "edge", radius]);
+    const dot = (device) => (city.value.isSilent(device) || state[device] === OUT_OF_SERVICE || state[device] === SILENT_HOURS ? ["hollow", radius] : ["dot", "edge", radius]);
     if (this.small.length > SPRITES_MAX) {
       this.dots.paint(context, this.small, view);
     } else {
@@ -142,6 +142,7 @@ export class Painter {
       if (state[device] === ALARM) return ["alarm", iconOf(name)];
       if (state[device] === WARNING) return ["badge", iconOf(name), "yellow"];
       if (state[device] === OUT_OF_SERVICE) return ["silent", "wrench"];
+      if (state[device] === SILENT_HOURS) return ["silent", "clock"];
       if (city.value.isSilent(device)) return isIcon(name) ? ["silent", iconOf(name)] : (looks[kind[device]].silent ?? dot(device));
       return looks[kind[device]].symbol({ kind: name, level: level[device], twin: this.scene.details.get(names[device]), metresPerPixel }) ?? dot(device);
     };

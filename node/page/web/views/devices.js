@@ -21,7 +21,7 @@ const ROWS = 100;
 /** The most devices that are listed for a search, a condition or a label. */
 const MATCHES_MAX = 1000;
 
-const STATES = /** @type {const} */ (["normal", "normal", "warning", "alarm", "noContact", "neverReported", "gone", "outOfService"]);
+const STATES = /** @type {const} */ (["normal", "normal", "warning", "alarm", "noContact", "neverReported", "gone", "outOfService", "silentHours"]);
 
 /** The state of a device: whether it has an alarm, and whether there is contact. @param {{device: number}} props */
 export function State({ device }) {

@@ -1,4 +1,4 @@
-// How often a device is expected to report, and a form to set that.
+// How often a device is expected to report and when it may be silent, with forms to set both.
 import { may } from "../../access.js";
 import { InputError } from "../../parse.js";
 import { InlineForm } from "../../parts.js";
@@ -46,6 +46,26 @@ function IntervalForm({ shown: { twin, again }, close }) {
   <//>`;
 }
 
+/** The node checks the hours, and its refusal says how to write them. @param {{shown: Shown, close: () => void}} props */
+function SilentHoursForm({ shown: { twin, again }, close }) {
+  const { name, silentHours } = twin.device;
+  const [initial] = useState(silentHours ?? "");
+  const submit = async (/** @type {FormData} */ form) => {
+    await register({ ...(await readRegistration(name)), silentHours: String(form.get("hours")) });
+    again();
+  };
+  return html`<${InlineForm} submit=${submit} close=${close}>
+    <label>${t("device-silent-hours-input")} <input name="hours" autocomplete="off" defaultValue=${initial} /></label>
+  <//>`;
+}
+
+/** @param {Twin} twin */
+function silentHoursText({ device: { silentHours }, reporting }) {
+  if (silentHours === "never") return t("device-silent-hours-never");
+  if (silentHours) return t("device-silent-hours-set", { hours: silentHours });
+  return reporting?.sleepsAtNight ? t("device-silent-hours-solar") : "";
+}
+
 /** @param {Twin} twin */
 function expectation({ reporting }) {
   if (!reporting?.intervalS) return t("device-interval-none");
@@ -63,11 +83,16 @@ function expectation({ reporting }) {
 export function Interval({ shown }) {
   const { twin, kind } = shown;
   const [isEditing, setEditing] = useState(false);
+  const [isEditingHours, setEditingHours] = useState(false);
   if (!twin.reporting && kind.attributes?.every((one) => one.property || one.derived)) return null;
   const silentAfterS = twin.reporting?.silentAfterS;
+  const hours = silentHoursText(twin);
   return html`<${Card} title=${t("device-interval")}>
     <p>${expectation(twin)} ${silentAfterS && t("device-interval-silent", { time: exactDuration(silentAfterS * 1000) })}</p>
-    ${may("register", twin.device) && html`<p><button type="button" aria-expanded=${isEditing} onClick=${() => setEditing(!isEditing)}>${t("device-interval-adjust")}</button></p>`}
+    ${hours && html`<p>${hours} ${twin.reporting?.isInSilentHours && t("device-silent-hours-now")}</p>`}
+    ${may("register", twin.device) && html`<p><button type="button" aria-expanded=${isEditing} onClick=${() => setEditing(!isEditing)}>${t("device-interval-adjust")}</button>${" "}
+      <button type="button" aria-expanded=${isEditingHours} onClick=${() => setEditingHours(!isEditingHours)}>${t("device-silent-hours-adjust")}</button></p>`}
     ${isEditing && html`<${IntervalForm} shown=${shown} close=${() => setEditing(false)} />`}
+    ${isEditingHours && html`<${SilentHoursForm} shown=${shown} close=${() => setEditingHours(false)} />`}
   <//>`;
 }

@@ -95,6 +95,8 @@ pub(crate) fn to_public(twin: message::Twin, catalog: &Catalog, wording: &Wordin
             interval_s: reporting.interval_s,
             source: named::<v1::IntervalSource>(reporting.source).into(),
             silent_after_s: reporting.silent_after_s,
+            sleeps_at_night: reporting.sleeps_at_night,
+            is_in_silent_hours: reporting.is_in_silent_hours,
         }),
         record_state: None,
         advice: None,
@@ -176,7 +178,7 @@ fn properties(twin: &message::Twin, kind: &Kind) -> BTreeMap<String, v1::Value> 
 
 /// Builds the public description of a device. `name` is the short name, `{district}/{device}`.
 pub(crate) fn device_to_public(name: &str, kind: &str, description: Description) -> v1::Device {
-    let Description { location, labels, title, route, expected_interval_s, .. } = description;
+    let Description { location, labels, title, route, expected_interval_s, silent_hours, .. } = description;
     let labels = std::sync::Arc::unwrap_or_clone(labels);
     let location = location.map(|location| value::point_to_public(location.into()));
     v1::Device {
@@ -187,6 +189,7 @@ pub(crate) fn device_to_public(name: &str, kind: &str, description: Description)
         title,
         route: route.map(|route| v1::Route { gateway: route.gateway, address: route.address }),
         expected_interval_s,
+        silent_hours,
         ..v1::Device::default()
     }
 }
@@ -226,7 +229,7 @@ pub fn registration_from_public(
     device: v1::Device,
     field: &str,
 ) -> Result<(DeviceName, message::DeviceRegistration), Status> {
-    let Registration { name, kind, location, labels, title, properties, route, expected_interval_s } =
+    let Registration { name, kind, location, labels, title, properties, route, expected_interval_s, silent_hours } =
         Registration::from_public(device, field).map_err(status::of_invalid)?;
     let route = route.map(|v1::Route { gateway, address }| Box::new(message::Route { gateway, address }));
     let registration = message::DeviceRegistration {
@@ -238,6 +241,7 @@ pub fn registration_from_public(
         properties,
         route,
         expected_interval_s,
+        silent_hours,
     };
     Ok((name, registration))
 }
