@@ -7,6 +7,8 @@
 mod cases;
 mod causes;
 mod groups;
+mod outages;
+mod pauses;
 mod records;
 mod sources;
 mod stages;
@@ -23,6 +25,7 @@ use prost::Message;
 
 use self::cases::CaseCounts;
 use self::groups::{Raised, Uptime};
+use self::outages::Outages;
 use self::records::{Alarm, Content, RETURN_S, Records};
 use self::timers::{Starts, Timers};
 use crate::conditions::Findings;
@@ -70,6 +73,8 @@ pub(crate) struct Alarms {
     case_counts: BTreeMap<String, CaseCounts>,
     #[prost(message, required, tag = "9")]
     uptime: Uptime,
+    #[prost(message, required, tag = "10")]
+    outages: Unstored<Outages>,
 }
 
 impl Service for Alarms {
@@ -85,6 +90,8 @@ impl Service for Alarms {
         let found = std::mem::take(&mut findings.conditions);
         let alarms = sources::identify(city.twins(), &found, &findings);
         let active: Vec<Alarm<'_>> = alarms.iter().copied().filter(|alarm| alarm.is_active()).collect();
+        let active_keys: BTreeSet<String> = active.iter().map(|alarm| alarm.key()).collect();
+        let found = self.outages.0.share_conditions(found, &findings.sources, &active_keys, city.now.0);
         let mut conditions = by_key(found);
         let suspended = conditions.extract_if(.., |_, condition| condition.is_suspended).collect();
         let subjects = groups::take_subjects(&mut conditions);

@@ -15,6 +15,7 @@ mod names;
 mod nodes;
 mod notes;
 mod parts;
+mod promises;
 mod receivers;
 mod references;
 mod releases;
@@ -24,6 +25,7 @@ mod schedules;
 mod services_off;
 mod silence;
 mod silent_hours;
+mod sources;
 mod subjects;
 mod survey;
 
@@ -38,6 +40,7 @@ use prost::Message as _;
 
 use self::gateways::Gateways;
 use self::moves::Memberships;
+use self::promises::MissingInputs;
 use self::references::BrokenReferences;
 use self::rules::Verdict;
 use self::services_off::ServicesOff;
@@ -51,6 +54,7 @@ pub use health::{CountsByName, TownHealth};
 pub(crate) use moves::follows_device;
 pub(crate) use notes::Notes;
 pub(crate) use rules::KindRules;
+pub(crate) use sources::{CONNECTOR_RULES, SHARED_RULE, devices_of, share};
 pub(crate) use survey::{Findings, begin_survey, members, survey, survey_alone};
 
 /// Maximum total size of the device names that one alarm condition lists. Further devices are only counted.
@@ -72,6 +76,7 @@ pub(crate) struct Scan<'a> {
     conditions: Vec<Condition>,
     gateways: Gateways<'a>,
     references: BrokenReferences,
+    missing_inputs: MissingInputs,
     services_off: ServicesOff<'a>,
     /// The twins that should report regularly, in the order of their device numbers.
     expected: Vec<Expected>,
@@ -124,6 +129,7 @@ impl<'a> Scan<'a> {
             conditions: Vec::new(),
             gateways: Gateways::new(state, now),
             references: BrokenReferences::default(),
+            missing_inputs: MissingInputs::default(),
             services_off: ServicesOff::default(),
             expected: Vec::new(),
             unattached: Vec::new(),
@@ -173,6 +179,7 @@ impl<'a> Scan<'a> {
         self.conditions.extend(releases::not_handed_back(rules.kind, twin, self.now));
         self.conditions.extend(holds::ended_early(rules.kind, twin, self.now));
         self.references.add(twin, rules);
+        self.missing_inputs.add(twin, rules.kind);
         if rules.kind.class == Class::Service {
             self.conditions.extend(crate::service::conditions(rules.kind, twin, self.now));
             self.services_off.note(rules.kind, twin);
@@ -250,9 +257,10 @@ impl<'a> Scan<'a> {
         });
         conditions.extend(self.gateways.conditions());
         conditions.extend(self.references.take());
-        let silent = self.expected.iter().filter_map(|expected| self.silent(expected));
+        conditions.extend(self.missing_inputs.take());
+        let silent: Vec<Silent<'_>> = self.expected.iter().filter_map(|expected| self.silent(expected)).collect();
         let active_keys: Keys<'_> = active.iter().map(|alarm| (&*alarm.rule, &*alarm.cause)).collect();
-        conditions.extend(silence::by_cause(&silent.collect::<Vec<_>>(), &active_keys, &memberships, self.now));
+        conditions.extend(silence::by_cause(&silent, &active_keys, &memberships, self.now));
 
         for condition in &mut conditions {
             self.finish_labels(condition);
@@ -262,6 +270,9 @@ impl<'a> Scan<'a> {
             }
         }
         self.add_subjects(&mut conditions);
+        self.mark_lost_contacts(&mut conditions, &silent);
+        let sources = self.source_contacts(&silent);
+        sources::share_excess(&mut conditions, &sources, &active_keys);
 
         let omitted = split_off_excess(&mut conditions);
         let answered_keys = keys(&conditions);
@@ -273,7 +284,7 @@ impl<'a> Scan<'a> {
             let is_unknown = is_out_of_service
                 || omitted_keys.contains(&(&*alarm.rule, &*alarm.cause))
                 || unproven_keys.contains(&(&*alarm.rule, alarm.cause.clone()))
-                || self.lacks_evidence(alarm);
+                || (self.lacks_evidence(alarm) && !self.is_left_to_device(alarm, &silent));
             let clear_after = self.rule_of(alarm).and_then(|rule| rule.clear_after);
             if is_unknown || clear_after.is_some() {
                 let source = moves::source(&alarm.rule, &alarm.cause, self.state);
@@ -288,7 +299,7 @@ impl<'a> Scan<'a> {
             }
         }
         let leaving = moves::leaving(self.state, self.now);
-        message::ConditionsRead { conditions, absences, omitted: omitted_keys.len() as u64, outdated, leaving }
+        message::ConditionsRead { conditions, absences, omitted: omitted_keys.len() as u64, outdated, leaving, sources }
     }
 
     /// Removes the labels of an alarm condition that the twin which caused it does not have, or that exceed the limits
@@ -338,6 +349,12 @@ impl<'a> Scan<'a> {
 
     fn rule_of(&self, alarm: &ActiveAlarm) -> Option<&AlarmRule> {
         self.kinds.get(self.twin_of(alarm)?.kind())?.named(&alarm.rule)
+    }
+
+    /// Whether `alarm` is that of a silent source, and its first device is found silent by itself. Unless the source still
+    /// explains that, the device gets its own alarm, and must not keep the shared one active.
+    fn is_left_to_device(&self, alarm: &ActiveAlarm, silent: &[Silent<'_>]) -> bool {
+        alarm.rule == gateways::SILENT && silent.iter().any(|device| device.twin.name() == alarm.member)
     }
 
     /// Whether an active alarm must stay although the scan no longer finds its problem. That is the case if the
@@ -399,6 +416,7 @@ fn is_suspect(twin: TwinRef<'_>, rules: &KindRules<'_>) -> bool {
                 || twin.is_out_of_service()
                 || twin.awaits_gateway()
                 || connectors::may_conflict(twin)
+                || promises::has_missing_input(twin)
                 || holds::unwatched(rules, twin).is_some()
                 || !twin.releases().is_empty()
                 || twin.twin.expired_holds.early().next().is_some()

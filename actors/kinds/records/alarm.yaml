@@ -130,6 +130,7 @@ alarm_titles:
   broken_reference: {en: Broken reference}
   gateway_gone: {en: Gateway is disconnected}
   gateway_silent: {en: Gateway sends no readings}
+  missing_input: {en: Promised input never arrives}
   hold_ended_early: {en: Holds ended early}
   hold_undelivered: {en: Hold does not reach the device}
   connector_conflict: {en: Two connectors steer one plant}
@@ -233,6 +234,14 @@ texts:
     en: the gateway is connected, but sends nothing
   gateway_gone:
     en: the gateway is not connected
+  source_silent:
+    en: gets no readings from these devices
+  source_returned:
+    en: 'gets readings again, but not yet from these devices'
+  promised_input:
+    en: '{attribute:attribute} from the connector {connector:word}'
+  never_arrives:
+    en: 'is promised by the mapping but never arrives, for example from {twin:name}: check the sensor and the mapping, or make the rule `optional`'
   hold_undelivered:
     en: 'does not get the value that is held for {attribute:attribute}, since no gateway serves it'
   same_point:

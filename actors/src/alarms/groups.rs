@@ -17,7 +17,8 @@ use crate::kind::severity_rank;
 use crate::message::{Condition, ConditionSubject};
 
 /// The alarm rules which mean that contact is lost with the alarm's source, and with all devices that the alarm covers.
-const LOSS_RULES: [&str; 5] = ["gateway_gone", "gateway_silent", "silent", "offline", "modbus_unreachable"];
+const LOSS_RULES: [&str; 7] =
+    ["gateway_gone", "gateway_silent", "source_failing", "connector_gone", "silent", "offline", "modbus_unreachable"];
 /// The alarm rules that even healthy devices trigger if they receive no commands or desired values.
 const ORDER_RULES: [&str; 3] = ["ignored", "not_handed_back", "service_problem"];
 const RESTORE_RULE: &str = "restore_waits";

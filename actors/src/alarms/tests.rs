@@ -2,6 +2,7 @@
 
 mod causes;
 mod moves;
+mod outages;
 
 use std::time::Duration;
 

@@ -5,6 +5,9 @@
 //! does not work for Kvarter's own gateways, the connectors, because each also reports its own status with the present
 //! time. A connector therefore counts as catching up on a device for as long as newer readings of that device keep
 //! arriving.
+//!
+//! A connector that is connected is never found lost here, since it may be busy in other shards. Its devices are found
+//! silent one by one, and [`super::sources`] lets the alarm service put them together.
 
 use std::collections::{BTreeMap, HashSet};
 
@@ -16,6 +19,7 @@ use kvarter_conventions::district_of_short;
 use super::moves::Memberships;
 use super::rules::KindRules;
 use super::silence;
+use super::sources::Heard;
 use crate::StreamId;
 use crate::message::Condition;
 use crate::state::{ShardState, Stream, TwinRef};
@@ -40,6 +44,7 @@ pub(super) struct Gateways<'a> {
     state: &'a ShardState,
     now: Timestamp,
     by_stream: BTreeMap<StreamId, Gateway<'a>>,
+    heard: BTreeMap<StreamId, Heard>,
     /// The alarm conditions for devices that were moved to a new name, and that no gateway has connected under that
     /// name yet, by rule and cause. This shard does not know which gateways they had, so the cause is their district
     /// unless an active alarm names the gateway.
@@ -60,7 +65,7 @@ pub(super) struct Gateway<'a> {
 impl Gateway<'_> {
     /// Whether the gateway is replaying a recording: all the readings that it sends are older than its stream.
     fn is_replaying(&self) -> bool {
-        let is_sending = self.stream.is_open && self.stream.totals.stored > 0;
+        let is_sending = self.stream.is_open && self.stream.totals.stored > 0 && !self.stream.is_connector;
         is_sending && self.clock_us.is_some_and(|clock_us| clock_us < self.stream.issued_us)
     }
 
@@ -73,7 +78,7 @@ impl Gateway<'_> {
 
 impl<'a> Gateways<'a> {
     pub(super) fn new(state: &'a ShardState, now: Timestamp) -> Self {
-        Self { state, now, by_stream: BTreeMap::new(), unattached: BTreeMap::new() }
+        Self { state, now, by_stream: BTreeMap::new(), heard: BTreeMap::new(), unattached: BTreeMap::new() }
     }
 
     /// Records that a device belongs to its gateway. Returns whether that gateway is lost: disconnected or silent for
@@ -84,10 +89,16 @@ impl<'a> Gateways<'a> {
         if twin.has_reported_only_properties(rules.kind) {
             return false;
         }
+        if !is_connector(twin) {
+            self.hear(id, Heard { devices: silent_after_us.is_some().into(), last_us });
+        }
         let now = self.now;
         let Some(gateway) = self.add_in_contact(id, silent_after_us, last_us) else { return false };
         gateway.is_connector |= is_connector(twin);
         let stream = gateway.stream;
+        if stream.is_open && stream.is_connector {
+            return false;
+        }
         let since_us = if stream.is_open { stream.used_us } else { twin.connectivity().1 };
         let is_lost = if stream.is_open {
             silent_after_us.is_some_and(|after_us| rules.is_overdue(twin, since_us, after_us, now.0))
@@ -143,7 +154,7 @@ impl<'a> Gateways<'a> {
             clock_us: None,
             silent_after_us: None,
             lost: None,
-            is_connector: false,
+            is_connector: stream.is_connector,
         });
         if let Some(after_us) = silent_after_us {
             gateway.clock_us = gateway.clock_us.max(last_us);
@@ -152,17 +163,31 @@ impl<'a> Gateways<'a> {
         Some(gateway)
     }
 
+    /// Adds devices to those that report through the gateway `id`.
+    pub(super) fn hear(&mut self, id: StreamId, more: Heard) {
+        let heard = self.heard.entry(id).or_default();
+        heard.devices += more.devices;
+        heard.last_us = heard.last_us.max(more.last_us);
+    }
+
+    /// What was heard through each gateway that does not replay a recording.
+    pub(super) fn heard(&self) -> impl Iterator<Item = (StreamId, Heard)> {
+        let heard = self.heard.iter().map(|(id, heard)| (*id, *heard));
+        heard.filter(|(id, _)| !self.by_stream.get(id).is_some_and(Gateway::is_replaying))
+    }
+
     /// A quick test of whether the gateway `id` might be lost: its stream is closed, or has been unused for longer than
     /// `silent_after_us`.
     pub(super) fn may_be_lost(&self, id: StreamId, silent_after_us: Option<i64>) -> bool {
         let Some(stream) = self.state.stream(id) else { return false };
-        !stream.is_open || silent_after_us.is_some_and(|after_us| self.now.0.saturating_sub(stream.used_us) > after_us)
+        let is_idle = silent_after_us.is_some_and(|after_us| self.now.0.saturating_sub(stream.used_us) > after_us);
+        !stream.is_open || (is_idle && !stream.is_connector)
     }
 
     /// The time since which a connected gateway has sent nothing new, for example only cached values, if that is more
     /// than `after_us` ago. Call this after all devices have been added.
     pub(super) fn stalled_since_us(&self, id: StreamId, after_us: i64) -> Option<i64> {
-        let gateway = self.by_stream.get(&id)?;
+        let gateway = self.by_stream.get(&id).filter(|gateway| !gateway.stream.is_connector)?;
         let since_us = gateway.clock_us?.max(gateway.stream.issued_us);
         let is_overdue = self.now.0.saturating_sub(since_us) > after_us;
         (is_overdue && gateway.stream.is_open && !gateway.is_replaying()).then_some(since_us)
@@ -198,9 +223,10 @@ impl<'a> Gateways<'a> {
     }
 
     /// Returns the time that counts as now when a device's silence is measured: the time of the newest reading from
-    /// `gateway`, or the shard's time if there is none.
+    /// `gateway`. For a connector, or if there is no such reading, it is the shard's time.
     pub(super) fn clock_us(&self, gateway: Option<StreamId>) -> i64 {
-        gateway.and_then(|id| self.by_stream.get(&id)?.clock_us).unwrap_or(self.now.0)
+        let gateway = gateway.and_then(|id| self.by_stream.get(&id)).filter(|gateway| !gateway.stream.is_connector);
+        gateway.and_then(|gateway| gateway.clock_us).unwrap_or(self.now.0)
     }
 
     /// The current time to use when checking whether a silent device has recovered. This is the shard's time, because a

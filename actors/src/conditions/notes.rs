@@ -14,6 +14,7 @@ use kvarter_model::interval::{Expectation, IntervalSource, LEARNING_SILENT_MIN_U
 
 use kvarter_conventions::InDistrict as _;
 
+use super::sources::Heard;
 use super::{Expected, RulesByKind, Scan, gateways, is_suspect, references};
 use crate::state::changes::devices_on;
 use crate::state::{ShardState, TwinRef};
@@ -219,16 +220,24 @@ impl<'a> Scan<'a> {
         };
         let is_checked: Vec<bool> = notes.groups.iter().map(|group| group.is_suspect || may_be_lost(group)).collect();
         let mut newest_us = vec![None; notes.groups.len()];
+        let mut skipped = vec![0; notes.groups.len()];
         notes.iter().for_each(|(device, note)| {
             let group = note.group as usize;
             if !is_checked[group] && !notes.groups[group].depends_on_peers(note, self.now) {
                 newest_us[group] = newest_us[group].max(Some(note.since_us));
+                skipped[group] += 1;
             } else if let Some(twin) = self.state.device(device) {
                 self.check(twin);
             } else if let Some(twin) = self.state.handed_back(device) {
                 self.check_retired(twin);
             }
         });
+        for ((group, newest_us), skipped) in notes.groups.iter().zip(&newest_us).zip(skipped) {
+            if let Some((id, newest_us)) = group.needed_gateway().zip(*newest_us) {
+                let devices = if group.silent_after_us.is_some() { skipped } else { 0 };
+                self.gateways.hear(id, Heard { devices, last_us: group.has_reported.then_some(newest_us) });
+            }
+        }
         newest_us
     }
 

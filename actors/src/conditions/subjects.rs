@@ -44,7 +44,7 @@ const CONNECTOR_LABEL: &str = "connector";
 const EDGE: &str = "edge";
 
 /// An alarm that covers more devices than this is too large to be explained by the alarms of single devices.
-const STATION_DEVICES_MAX: u32 = 20;
+pub(super) const STATION_DEVICES_MAX: u32 = 20;
 /// Maximum length of a chain of `upstream` references that is followed. This also ends a cycle.
 const UPSTREAM_DEPTH_MAX: usize = 4;
 

@@ -12,7 +12,7 @@ use kvarter_conventions::{DeviceId, InDistrict as _};
 
 use super::names::{KnownAs, Names};
 use super::{Scan, nodes};
-use crate::message::{self, Absence, ActiveAlarm, Condition, Failure, ReadConditions};
+use crate::message::{self, Absence, ActiveAlarm, Condition, Failure, ReadConditions, SourceContact};
 use crate::message::{shard_reply::Reply, shard_request::Request};
 use crate::service::{FIRST_SHARD, ListedTwins};
 use crate::{Bearers, Catalog, ShardState};
@@ -40,6 +40,8 @@ pub(crate) struct Findings {
     pub(crate) names: Names,
     /// The ids of the devices that may be between two shards, so that their conditions are missing.
     pub(crate) moving: BTreeSet<u64>,
+    /// What the shards have heard through each connector and gateway.
+    pub(crate) sources: Vec<SourceContact>,
 }
 
 impl Findings {
@@ -58,6 +60,7 @@ impl Findings {
         self.conditions.extend(read.conditions);
         self.absences.extend(read.absences);
         self.moving.extend(read.leaving);
+        self.sources.extend(read.sources);
         if read.omitted > 0 {
             let count = read.omitted;
             let text = text::too_many_conditions(count);

@@ -11,6 +11,8 @@
 mod addresses;
 mod handover;
 
+use std::collections::BTreeSet;
+
 use kvarter_access::{Permission, Rights};
 use kvarter_conventions::district_of_short;
 
@@ -52,6 +54,9 @@ impl Decider<'_> {
                 BindingAction::Yield => self.yield_device(name, &asked.connector, rights),
                 BindingAction::Declare => self.amend(name, &asked.connector, rights, |it| it.points = asked.points),
                 BindingAction::NameRivals => self.amend(name, &asked.connector, rights, |it| it.rival = asked.rival),
+                BindingAction::DeclareMissingInputs => {
+                    self.declare_missing_inputs(name, &asked.connector, asked.missing_inputs, rights)
+                }
                 BindingAction::Unspecified => Err(Failure::invalid("action", "it is missing")),
             });
             outcomes.push(match result {
@@ -161,6 +166,23 @@ impl Decider<'_> {
         settled.previous = binding.previous.iter().filter(|previous| !is_caller(previous)).cloned().collect();
         self.store_binding(twin.number(), Some(settled), ChangedBy::Others);
         Ok(BindingState::Done)
+    }
+
+    /// Stores which promised attributes one of the calling connector's devices has never delivered.
+    fn declare_missing_inputs(
+        &mut self,
+        name: &str,
+        connector: &str,
+        mut inputs: Vec<String>,
+        rights: &Rights,
+    ) -> Result<BindingState, Failure> {
+        let kind = self.kind_of(self.device_to_attach(name, rights)?)?;
+        let mut seen = BTreeSet::new();
+        inputs.retain(|input| seen.insert(input.clone()));
+        if inputs.iter().any(|input| kind.attribute_named(input).is_none()) {
+            return Err(Failure::invalid("attributes", format!("they must be attributes of the kind `{}`", kind.name)));
+        }
+        self.amend(name, connector, rights, |binding| binding.missing_inputs = inputs)
     }
 
     /// Applies `change` to the binding of one of the calling connector's devices.

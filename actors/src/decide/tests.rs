@@ -53,6 +53,7 @@ mod schedules;
 mod sensors;
 mod services;
 mod silent_hours;
+mod sources;
 mod stored_times;
 mod streams;
 mod subjects;

@@ -24,6 +24,7 @@ use crate::intake::{self, Intake};
 use crate::lease::Lease;
 use crate::naming::Naming;
 use crate::observation::{Address, Message, similar};
+use crate::promises;
 use crate::trace::OrderTrace;
 
 /// How long a stopping connector may take to commit and acknowledge the messages it has received. The final status
@@ -146,7 +147,7 @@ pub(crate) fn plain_kind(typed: &str) -> String {
 }
 
 /// Runs the connector until it stops or one of its accompanying tasks fails. These tasks commit its incoming
-/// messages, watch its bindings, report its health, and pass it commands and desired values.
+/// messages, watch its bindings, report its health and its missing inputs, and pass it commands and desired values.
 pub(crate) async fn serve(
     connector: impl Connector,
     twin: &DeviceName,
@@ -179,6 +180,7 @@ pub(crate) async fn serve(
         () = stopping => return Ok(()),
         Err(failed) = intake::run(submissions, listings, directory, naming) => failed,
         never = watch.run(directory, listings_tx) => match never {},
+        never = promises::declare(directory) => match never {},
         never = directory.freeze_guard.keep_ticking() => match never {},
         Err(failed) = health.report(client, gateway) => failed,
         Err(failed) = pass_orders(deliveries, directory, orders_tx) => failed.into(),

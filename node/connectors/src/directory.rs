@@ -27,6 +27,7 @@ use crate::health::Health;
 use crate::last_readings::LastReadings;
 use crate::naming::Naming;
 use crate::observation::{Address, Observation, Refusal, quoted};
+use crate::promises::Delivering;
 use crate::senders::spelt_for_topics;
 use crate::version_11::moves;
 
@@ -302,6 +303,14 @@ impl<'a> Directory<'a> {
     /// Calls `visit` with the last readings of a device. Returns `None` if the device is not attached.
     pub(crate) fn with_readings<T>(&self, name: &DeviceName, visit: impl FnOnce(&mut LastReadings) -> T) -> Option<T> {
         self.entries().members.get_mut(name).map(|member| visit(&mut member.readings))
+    }
+
+    /// Calls `visit` with the last readings of all attached devices, in any order.
+    pub(crate) fn with_all_readings<T>(&self, visit: impl FnOnce(&[Delivering<'_>]) -> T) -> T {
+        let entries = self.entries();
+        let devices: Vec<Delivering<'_>> =
+            entries.members.iter().map(|(name, member)| (name, &*member.kind, &member.readings)).collect();
+        visit(&devices)
     }
 
     /// Returns whether `value` is the last value that the device reported for `attribute`.

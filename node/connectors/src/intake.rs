@@ -334,6 +334,9 @@ impl Reported {
         {
             by_time.entry(arrived).or_default().push((OFFLINE.to_owned(), is_offline.into()));
         }
+        if let Some(promises) = &observation.promises {
+            directory.with_readings(name, |last| last.expected.count_message(promises, Instant::now()));
+        }
         let mut fitted = Fitted::default();
         if stated_offline.is_none() {
             note_arrival(name, observation, &admitted.kind, arrived, directory);

@@ -15,6 +15,7 @@ use kvarter_api::v1::{Twin, Value};
 use prost::Message as _;
 
 use crate::observation::OFFLINE;
+use crate::promises::Expected;
 
 #[derive(Debug, Default)]
 pub(crate) struct LastReadings {
@@ -22,6 +23,7 @@ pub(crate) struct LastReadings {
     readings: Vec<LastReading>,
     /// When the device's last message arrived, if one has since the connector started.
     pub(crate) last_seen_at: Option<Timestamp>,
+    pub(crate) expected: Expected,
     /// The sequence number of the device's last message. `is_shifted` is true if one of that message's values was given
     /// a slightly later time, to keep it apart from another value with the same timestamp.
     message: u64,
@@ -59,13 +61,19 @@ impl LastReadings {
                 stored_us,
             })
         });
-        Self { readings: readings.collect(), ..Self::default() }
+        Self { readings: readings.collect(), expected: Expected::of(twin), ..Self::default() }
     }
 
     /// Returns whether `value` is the last value of `attribute`.
     pub(crate) fn has(&self, attribute: &str, value: &Value) -> bool {
         let attribute = hashed(attribute.as_bytes());
         self.readings.iter().any(|last| last.attribute == attribute && last.value == hashed(&value.encode_to_vec()))
+    }
+
+    /// Returns whether the device has ever delivered a value for `attribute`.
+    pub(crate) fn has_any(&self, attribute: &str) -> bool {
+        let attribute = hashed(attribute.as_bytes());
+        self.readings.iter().any(|last| last.attribute == attribute)
     }
 
     /// Returns whether the device is offline according to a report that is older than `time`.

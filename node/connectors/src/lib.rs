@@ -36,6 +36,7 @@ mod ocpp;
 mod open_files;
 mod part;
 mod points;
+mod promises;
 mod provider;
 mod senders;
 mod sort;

@@ -38,6 +38,7 @@ pub(crate) use self::up::{Converted, MESSAGE_ELEMENTS_MAX};
 use crate::connector::Description;
 use crate::key_error::{at_key, require};
 use crate::observation::Message;
+use crate::promises::{Promise, Promises, Supply};
 
 /// A mapping may take a device's id from the payload instead of from the topic. The topic's `{device}` level is then
 /// kept under this name, in the device's address and as a label, because messages to the device still need it.
@@ -102,6 +103,8 @@ pub(crate) struct Mapping {
     /// The attributes that the user's file has rules for. The built-in format also has rules for kinds that may not be
     /// in use.
     own_attributes: Vec<String>,
+    /// What the user's rules promise. Those of the built-in format promise nothing.
+    promises: Promises,
     /// The keys that the user's file sets differently from the format; see [`File::changed_keys`].
     changed_keys: Vec<&'static str>,
     /// The keys of the user's file that command-line options override.
@@ -150,6 +153,10 @@ impl Mapping {
     fn new(own: File) -> anyhow::Result<Self> {
         let format = own.format.unwrap_or(Format::Json);
         let own_attributes = own.attributes.keys().cloned().collect();
+        let promised = own.attributes.iter().filter_map(|(name, rules)| {
+            Promise::of_rule(name, Supply::Messages, rules.0.iter().find_map(|rule| rule.optional))
+        });
+        let promises: Promises = promised.collect();
         let defaults = File::parse(format.source()).expect("a format is valid");
         let changed_keys = own.changed_keys(&defaults);
         let file = own.over(defaults);
@@ -161,6 +168,7 @@ impl Mapping {
             format,
             file,
             own_attributes,
+            promises,
             changed_keys,
             overridden_keys: Vec::new(),
             origin: Origin::default(),

@@ -8,6 +8,7 @@ use kvarter_records::kinds::connector::text;
 use kvarter_records::modbus;
 use serde_json::Value as Json;
 
+use crate::promises::Promises;
 use crate::values;
 
 /// Maximum number of names that a refusal lists.
@@ -70,6 +71,8 @@ pub(crate) struct Observation {
     pub(crate) fields: Vec<Field>,
     /// Whether the fields are the last known values of a sensor that has since failed.
     pub(crate) is_uncertain: bool,
+    /// What the device's mapping promises. `None` if the observation is no result of a mapping's rules.
+    pub(crate) promises: Option<Promises>,
 }
 
 /// How the source names a device.
@@ -211,11 +214,9 @@ impl Observation {
     pub(crate) fn confirm(&self, kind: &Kind) -> Result<(), Refusal> {
         let Fitted { values, refusals: mut doubts } = self.fit(kind);
         for FittedValue { attribute, value, .. } in values {
-            let is_main = kind.attributes.first() == Some(attribute);
-            let is_common = COMMON_ATTRIBUTES.contains(&attribute.name.as_str()) && !is_main;
             match values::out_of_range(&value, attribute) {
                 Some(warning) => doubts.push(warning),
-                None if is_common => doubts.push(text::common_attribute(&attribute.name)),
+                None if is_auxiliary(kind, attribute) => doubts.push(text::common_attribute(&attribute.name)),
                 None => return Ok(()),
             }
         }
@@ -254,6 +255,11 @@ impl Observation {
 /// Returns the attributes that a connector may report: those that no service derives, and the Modbus status attributes.
 pub(crate) fn reported_by_devices(kind: &Kind) -> impl Iterator<Item = &Attribute> {
     kind.attributes.iter().filter(|attribute| !attribute.derived || modbus::is_attribute(&attribute.name))
+}
+
+/// Whether `attribute` is one that devices of many kinds report besides what they are there for, such as a battery level.
+pub(crate) fn is_auxiliary(kind: &Kind, attribute: &Attribute) -> bool {
+    COMMON_ATTRIBUTES.contains(&attribute.name.as_str()) && kind.attributes.first() != Some(attribute)
 }
 
 /// Compares names regardless of case, underscores, hyphens and spaces, so `filling_level` equals `fillingLevel`.

@@ -22,7 +22,7 @@ use super::{City, Playbooks};
 /// kinds have no such rule.
 const FROZEN_S: f64 = HOUR_S;
 /// Their members get no alarm `silent` of their own.
-const GATEWAY_RULES: [&str; 2] = ["gateway_gone", "gateway_silent"];
+const GATEWAY_RULES: [&str; 4] = ["gateway_gone", "gateway_silent", "source_failing", "connector_gone"];
 /// Gauges in an incident's record, and in the service's problem.
 const LISTED: usize = 20;
 const NAMED: usize = 3;

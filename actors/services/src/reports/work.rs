@@ -20,8 +20,16 @@ const SURVEYED_MAX: usize = 100;
 const ORDERS_MAX: usize = 5_000;
 
 /// These alarms are about the connection or the data, and say nothing about what a citizen sees.
-const UNRELATED_RULES: [&str; 7] =
-    ["silent", "gateway_gone", "gateway_silent", "uncertain", "out_of_range", "broken_reference", "quarantined"];
+const UNRELATED_RULES: [&str; 8] = [
+    "silent",
+    "gateway_gone",
+    "gateway_silent",
+    "uncertain",
+    "out_of_range",
+    "missing_input",
+    "broken_reference",
+    "quarantined",
+];
 
 #[derive(Default)]
 pub(super) struct Survey {

@@ -6,8 +6,9 @@ use super::Client;
 use crate::DeviceName;
 use crate::error::ApiError;
 use crate::v1::{
-    BindDevicesRequest, BindingOutcome, BindingOutcomes, BindingRevision, ClaimDevicesRequest, DeclarePointsRequest,
-    DeviceAddress, DevicePoints, FindSensorsRequest, FoundSensor, GetBindingRevisionRequest, YieldDevicesRequest,
+    BindDevicesRequest, BindingOutcome, BindingOutcomes, BindingRevision, ClaimDevicesRequest,
+    DeclareMissingInputsRequest, DeclarePointsRequest, DeviceAddress, DeviceInputs, DevicePoints, FindSensorsRequest,
+    FoundSensor, GetBindingRevisionRequest, YieldDevicesRequest,
 };
 
 /// Maximum number of devices in one request.
@@ -67,6 +68,20 @@ impl Client {
         let mut outcomes = Vec::new();
         for devices in devices.chunks(DEVICES_MAX) {
             let request = DeclarePointsRequest { connector: connector.to_string(), devices: devices.to_vec() };
+            outcomes.extend(self.call(None, request).await?.outcomes);
+        }
+        Ok(outcomes)
+    }
+
+    /// States which attributes `connector` expects from its devices, but has never got.
+    pub async fn declare_missing_inputs(
+        &self,
+        connector: &DeviceName,
+        devices: &[DeviceInputs],
+    ) -> Result<Vec<BindingOutcome>, ApiError> {
+        let mut outcomes = Vec::new();
+        for devices in devices.chunks(DEVICES_MAX) {
+            let request = DeclareMissingInputsRequest { connector: connector.to_string(), devices: devices.to_vec() };
             outcomes.extend(self.call(None, request).await?.outcomes);
         }
         Ok(outcomes)

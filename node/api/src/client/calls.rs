@@ -45,6 +45,7 @@ calls! {
         claim_devices(ClaimDevicesRequest) -> v1::BindingOutcomes: IdempotentWrite,
         yield_devices(YieldDevicesRequest) -> v1::BindingOutcomes: IdempotentWrite,
         declare_points(DeclarePointsRequest) -> v1::BindingOutcomes: IdempotentWrite,
+        declare_missing_inputs(DeclareMissingInputsRequest) -> v1::BindingOutcomes: IdempotentWrite,
         get_binding_revision(GetBindingRevisionRequest) -> v1::BindingRevision: Read,
         find_sensors(FindSensorsRequest) -> v1::FindSensorsResponse: Read,
     }

@@ -29,6 +29,8 @@ pub(super) struct Rule {
     /// The JSON pointer at which a desired value is put in a message to the device, relative to the mapping's
     /// `down.fields`. It defaults to the last segment of `pointer`.
     pub(super) down: Option<Pointer>,
+    /// Whether a device may lack the attribute without an alarm. If absent, the connector judges that.
+    pub(super) optional: Option<bool>,
 }
 
 impl From<Pointer> for Rule {

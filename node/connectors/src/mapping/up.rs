@@ -1,5 +1,7 @@
 //! Converts a message from a device to observations.
 
+use std::sync::Arc;
+
 use jiff::{SignedDuration, Timestamp};
 use kvarter_conventions::eui;
 use kvarter_records::kinds::connector::text as refusals;
@@ -176,7 +178,8 @@ impl Mapping {
         if !has_values && pointers.is_some() && element.first(pointers).is_none_or(is_nothing) {
             return Ok(None);
         }
-        Ok(Some(Observation { time: self.time(element, ctx)?, fields: fields?, ..device }))
+        let promises = Some(Arc::clone(&self.promises));
+        Ok(Some(Observation { time: self.time(element, ctx)?, fields: fields?, promises, ..device }))
     }
 
     /// Returns an observation that identifies the device but has no values yet. If the mapping file reads the device's

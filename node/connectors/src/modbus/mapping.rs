@@ -34,6 +34,7 @@ use crate::connector::{Kinds, kind_named};
 use crate::key_error::{ConfigKeyError, at_key};
 use crate::mapping::Origin;
 use crate::observation::quoted;
+use crate::promises::Promises;
 
 const POLL_DEFAULT: Duration = Duration::from_secs(10);
 const POLLS_S: RangeInclusive<f64> = 0.1..=3_600.0;
@@ -125,6 +126,14 @@ impl Mapping {
         match &self.layout {
             Layout::Registers(map) => Some(map),
             Layout::SunSpec(_) => None,
+        }
+    }
+
+    /// Returns what each poll of a device of `kind` should deliver.
+    pub(super) fn promises(&self, kind: &str) -> Promises {
+        match &self.layout {
+            Layout::Registers(map) => Arc::clone(&map.promises),
+            Layout::SunSpec(_) => sunspec::promises(kind),
         }
     }
 

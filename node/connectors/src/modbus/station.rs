@@ -192,7 +192,7 @@ impl Station {
     async fn send(
         &self,
         index: usize,
-        Assignment { name, unit, mapping, .. }: &Assignment,
+        Assignment { name, kind, unit, mapping, .. }: &Assignment,
         request: DeviceRequest,
         spans: &[Span],
         line: &mut Line,
@@ -208,7 +208,9 @@ impl Station {
                     self.share_silence(index, error);
                 }
                 let fields = self.with_served(index, |served| served.device.finish_read(block, result, Instant::now()));
-                uplink.report(name, fields);
+                if !fields.is_empty() {
+                    uplink.report_poll(name, fields, mapping.promises(&kind.name));
+                }
             }
             DeviceRequest::Write(write) => {
                 let is_healthy = self.with_served(index, |served| served.device.is_healthy());

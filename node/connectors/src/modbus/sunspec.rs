@@ -16,7 +16,7 @@ mod solaredge;
 use std::time::Duration;
 
 use kvarter_records::Kind as _;
-use kvarter_records::kinds::{Battery, ElectricityMeter, Solar};
+use kvarter_records::kinds::{Battery, ElectricityMeter, Solar, battery, electricity_meter, solar};
 use kvarter_records::modbus::INDEX;
 
 pub(super) use self::plant::Plant;
@@ -26,6 +26,7 @@ pub(super) use self::search::{ModelSearch, SearchResult};
 use self::solaredge::BatterySearch;
 use super::register::Block;
 use crate::observation::{Refusal, listed};
+use crate::promises::{Promise, Promises, Supply};
 
 /// The kinds that a SunSpec device can be.
 pub(super) const KINDS: [&str; 3] = [Solar::NAME, Battery::NAME, ElectricityMeter::NAME];
@@ -290,6 +291,18 @@ impl Discovery {
             kinds: KINDS.into_iter().filter(|kind| self.count(kind) > 0).collect(),
         })
     }
+}
+
+/// Returns what every SunSpec device of `kind` should deliver. Its other points are optional.
+pub(super) fn promises(kind: &str) -> Promises {
+    let attributes = [
+        (Solar::NAME, solar::ACTIVE_POWER.key.name),
+        (Battery::NAME, battery::STATE_OF_CHARGE.key.name),
+        (Battery::NAME, battery::ACTIVE_POWER.key.name),
+        (ElectricityMeter::NAME, electricity_meter::TOTAL_ACTIVE_POWER.key.name),
+    ];
+    let of_kind = attributes.into_iter().filter(|(owner, _)| *owner == kind);
+    of_kind.filter_map(|(_, attribute)| Promise::of_rule(attribute, Supply::Polls, None)).collect()
 }
 
 #[cfg(test)]

@@ -15,6 +15,7 @@ use crate::intake::Intake;
 use crate::lease::Lease;
 use crate::observation::{Address, Field, Message, Observation, Refusal};
 use crate::points::Points;
+use crate::promises::Promises;
 
 /// The assumed size of one reading in bytes, for the limit on data that is waiting to be committed to the cluster.
 const FIELD_BYTES: usize = 128;
@@ -35,6 +36,11 @@ impl Uplink<'_> {
     /// ones.
     pub(super) fn report(&self, name: &DeviceName, fields: Vec<Field>) -> bool {
         self.offer(name, Observation { fields, ..Observation::default() })
+    }
+
+    /// Queues the readings of a poll, which should have had the attributes in `promises`.
+    pub(super) fn report_poll(&self, name: &DeviceName, fields: Vec<Field>, promises: Promises) {
+        self.offer(name, Observation { fields, promises: Some(promises), ..Observation::default() });
     }
 
     /// Queues readings for the cluster, marked as uncertain. Used for last values that the device no longer confirms.

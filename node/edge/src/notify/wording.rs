@@ -170,9 +170,10 @@ impl<'a> Wording<'a> {
             "cluster" | "backup" | "restore_waits" | "overflow" => return None,
             MESSAGE => self.cause(alarm),
             "gateway_gone" | "gateway_silent" => {
-                // Its client and the id of its stream, such as `client:harbour 3d7543a1`.
+                // Its client and the id of its stream, such as `client:harbour 3d7543a1`, or `connector harbour/lamps`.
                 let client = source.rsplit_once(' ').map_or(source.as_str(), |(client, _stream)| client);
-                text!(self.language, "notification-gateway", name = client.trim_start_matches("client:"))
+                let name = source.strip_prefix("connector ").unwrap_or_else(|| client.trim_start_matches("client:"));
+                text!(self.language, "notification-gateway", name = name)
             }
             rule if rule.ends_with("_nearly_full") && !source.contains('/') => self.titles().district(source),
             _ => self.titles().twin(source).unwrap_or_else(|| self.sentences(alarm).translate(source)),

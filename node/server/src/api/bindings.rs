@@ -16,8 +16,8 @@ use kvarter_actors::version::BINDINGS_VERSION;
 use kvarter_api::v1::connector_service_server::ConnectorService;
 use kvarter_api::v1::{
     BindDevicesRequest, BindingOutcome, BindingOutcomes, BindingRevision, BindingState, ClaimDevicesRequest,
-    DeclarePointsRequest, DeviceAddress, FindSensorsRequest, FindSensorsResponse, GetBindingRevisionRequest,
-    YieldDevicesRequest,
+    DeclareMissingInputsRequest, DeclarePointsRequest, DeviceAddress, DeviceInputs, FindSensorsRequest,
+    FindSensorsResponse, GetBindingRevisionRequest, YieldDevicesRequest,
 };
 use kvarter_cluster::ShardId;
 use kvarter_conventions::DeviceName;
@@ -90,6 +90,20 @@ impl ConnectorService for Connectors {
     ) -> Result<Response<BindingOutcomes>, Status> {
         let (caller, request) = caller_of(request)?;
         points::declare(&caller, request).await.map(response)
+    }
+
+    async fn declare_missing_inputs(
+        &self,
+        request: Request<DeclareMissingInputsRequest>,
+    ) -> Result<Response<BindingOutcomes>, Status> {
+        let (caller, request) = caller_of(request)?;
+        let own = named(&request.connector)?;
+        let asked = |device: DeviceInputs| {
+            let binding = ConnectorBinding { missing_inputs: device.attributes, ..own.clone() };
+            Ok((name::parse_device(&device.device, "devices.device")?, binding))
+        };
+        let devices = request.devices.into_iter().map(asked).collect::<Result<_, Status>>()?;
+        change(&caller, devices, request_to(BindingAction::DeclareMissingInputs)).await.map(response)
     }
 
     async fn get_binding_revision(

@@ -53,7 +53,10 @@ impl Method {
         let is_batch = method.starts_with("Batch")
             || matches!(method, "PreviewOrder" | "StartOrder" | "ListPublishedTwins")
             || matches!(method, "MoveDevices" | "ListDependents")
-            || matches!(method, "BindDevices" | "ClaimDevices" | "DeclarePoints" | "FindSensors")
+            || matches!(
+                method,
+                "BindDevices" | "ClaimDevices" | "DeclarePoints" | "DeclareMissingInputs" | "FindSensors"
+            )
             || matches!(method, "PutSchedule" | "PreviewSchedule" | "ListSchedules")
             || matches!(method, "StartTrial" | "ListTrials" | "ReadHistory" | "UpdateSummaryPolicy")
             || matches!(method, "CheckInputs" | "ListGains" | "ListWarnings" | "PrepareWarning")
@@ -127,7 +130,9 @@ fn need(service: &str, method: &str) -> Option<Need> {
         ("CommandService", "IssueCommand" | "IssueCommands" | "CancelCommand") => Somewhere(&[Steer]),
 
         ("ConnectorService", "BindDevices") => Somewhere(&[Configure]),
-        ("ConnectorService", "ClaimDevices" | "YieldDevices" | "DeclarePoints") => Somewhere(&[Report]),
+        ("ConnectorService", "ClaimDevices" | "YieldDevices" | "DeclarePoints" | "DeclareMissingInputs") => {
+            Somewhere(&[Report])
+        }
         ("ConnectorService", "GetBindingRevision") => Somewhere(&[Report]),
         ("ConnectorService", "FindSensors") => Somewhere(&[Report, Configure]),
 

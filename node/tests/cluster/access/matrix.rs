@@ -260,6 +260,7 @@ fn rules_of_connectors() -> Vec<Rule> {
         rule("ConnectorService/FindSensors", "gateway engineer admin", r#"{"ids": ["24e124713d320001"]}"#),
         rule("ConnectorService/YieldDevices", "gateway admin", lost).answers(Code::Ok, "BINDING_STATE_DONE"),
         rule("ConnectorService/DeclarePoints", "gateway admin", own).answers(Code::Ok, "claim it first"),
+        rule("ConnectorService/DeclareMissingInputs", "gateway admin", own).answers(Code::Ok, "claim it first"),
         rule("ConnectorService/ClaimDevices", "gateway admin", own),
     ]
 }

@@ -119,6 +119,7 @@ with_slot_keys!(RuleKeys {
     values: BTreeMap<String, Json>,
     r#else: Option<Json>,
     direction: Option<DirectionKeys>,
+    optional: Option<bool>,
     down: OneOrMore<TargetKeys>,
 });
 

@@ -16,6 +16,7 @@ use crate::connector::plain_kind;
 use crate::modbus::model::{Held, Model, Timer};
 use crate::modbus::register::{Block, Registers, Write};
 use crate::observation::{Field, Refusal, similar};
+use crate::promises::{Promise, Promises, Supply};
 use crate::values::rounded;
 
 /// Maximum number of registers that Modbus can read with one request.
@@ -33,6 +34,7 @@ pub(in crate::modbus) struct RegisterMap {
     pub(super) kept: Vec<Control>,
     /// The raw register values that other twins on the same Modbus unit have written for their desired values.
     pub(super) kept_contents: Vec<Content>,
+    pub(super) promises: Promises,
     blocks: Vec<Block>,
     /// The registers of which only some bits are written.
     basis: Vec<Block>,
@@ -55,8 +57,12 @@ impl RegisterMap {
         let base = file.address_base.ok_or_else(|| lacks("address_base", BASE_ADVICE))?;
         let defaults = Defaults { base, word_order: file.word_order, swap_bytes: file.swap_bytes };
         let mut attributes = BTreeMap::new();
+        let mut promises: Vec<Promise> = Vec::new();
         for (name, rules) in &file.attributes {
             let binding = Binding::new(&rules.0, file, defaults).map_err(at(&format!("attributes.{name}")))?;
+            if !binding.rules.is_empty() {
+                promises.extend(Promise::of_rule(name, Supply::Polls, rules.0.iter().find_map(|keys| keys.optional)));
+            }
             attributes.insert(name.clone(), binding);
         }
         if attributes.values().all(|binding| binding.rules.is_empty()) {
@@ -80,6 +86,7 @@ impl RegisterMap {
             feed,
             kept: Vec::new(),
             kept_contents: Vec::new(),
+            promises: promises.into(),
             blocks: Vec::new(),
             basis: Vec::new(),
         };

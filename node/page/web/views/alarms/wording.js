@@ -60,12 +60,12 @@ export function subjectOf({ rule, source, members, memberCount }) {
   return GATEWAY_RULES.includes(rule) && memberCount === 1 ? (members[0] ?? "") : "";
 }
 
-/** The source of a gateway's alarm is its client and the id of its stream, such as `client:harbour 3d7543a1`. @param {Props} props */
+/** The source of a gateway's alarm is its client and stream, such as `client:harbour 3d7543a1`, or `connector harbour/lamps`. @param {Props} props */
 function GatewaySource({ alarm, device }) {
   const only = subjectOf(alarm);
   const devices = only ? html`<${TwinLink} name=${only} device=${device} />,` : t("devices-count", { count: alarm.memberCount });
   const client = alarm.source.replace(/ [\da-f]+$/, "");
-  const name = client.startsWith("person:") ? holderTitle(client) : client.replace(/^client:/, "");
+  const name = client.startsWith("person:") ? holderTitle(client) : client.replace(/^(client:|connector )/, "");
   return html`${devices} <span title=${alarm.source}>${t("alarms-behind-gateway", { name })}</span>`;
 }
 

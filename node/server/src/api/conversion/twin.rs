@@ -121,6 +121,7 @@ fn binding_to_public(binding: message::ConnectorBinding) -> v1::ConnectorBinding
         next: binding.next.map(|next| Box::new(binding_to_public(*next))),
         previous: binding.previous.into_iter().map(binding_to_public).collect(),
         protocol: binding.protocol,
+        missing_inputs: binding.missing_inputs,
     }
 }
 
