@@ -107,8 +107,11 @@ impl Scan<'_> {
             let is_lost = if gateways::is_connector(twin) {
                 CONNECTOR_RULES.contains(&rule)
             } else if let Some(device) = device {
-                contact.since_us = silence::since_us(twin, device.kind);
                 contact.timeout_us = device.expectation.silent_after_us();
+                // Silent hours do not count. Otherwise the nightly pause of a source would explain a dead device.
+                let last_us = silence::since_us(twin, device.kind);
+                let overdue_us = self.kinds[twin.kind()].overdue_at_us(twin, last_us, contact.timeout_us);
+                contact.since_us = overdue_us.saturating_sub(contact.timeout_us);
                 true
             } else {
                 UNREACHABLE_RULES.contains(&rule) || (rule == UNCERTAIN_RULE && unreachable.contains(twin.name()))
