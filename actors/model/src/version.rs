@@ -65,6 +65,7 @@ versions! {
     DEVICE_IDS_VERSION = 12: "ids of devices",
     SUMMARY_SPANS_VERSION = 12: "summaries that record the time range they cover",
     LAST_ORDERS_VERSION = 12: "handing back retired devices",
+    UNCERTAIN_IMPORTS_VERSION = 12: "importing uncertain readings",
     CORRECTIONS_VERSION = 12: "correcting exchanges",
     ADDRESSES_VERSION = 12: "addresses of receivers as personal data",
     BINDINGS_VERSION = 12: "bindings of devices to connectors",

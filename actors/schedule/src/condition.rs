@@ -23,6 +23,9 @@ pub const CONDITION_BYTES_MAX: usize = 300;
 /// A reading is trusted for at least this long, so that a gateway can connect again.
 const AGE_MAX_MIN: Duration = Duration::from_secs(30);
 
+/// If nothing says how often a device reports, it has to report daily. The rest allows for a slow clock.
+const QUIET_MAX: Duration = Duration::from_hours(30);
+
 /// A reading must pass the end of a hysteresis by this much, since 1.8 − 1.2 is not exactly 0.6.
 const TOLERANCE: f64 = 1e-9;
 
@@ -56,6 +59,8 @@ pub struct Sensor<'a> {
     pub reported: BTreeMap<AttributeNumber, Reported<'a>>,
     /// Its properties and its desired values in force.
     pub stated: BTreeMap<AttributeNumber, ValueRef<'a>>,
+    /// The time without a reading after which the device is silent. `None`: it is not expected to report regularly.
+    pub silent_after: Option<Duration>,
 }
 
 impl Condition {
@@ -147,11 +152,15 @@ impl<'a> Sensor<'a> {
             let property = self.stated.get(&number).copied().or(default).filter(|_| attribute.property);
             return property.ok_or_else(|| text::input_missing(self.name, name));
         };
-        if let Some(age_max) = Self::age_max(self.kind, attribute)
+        if let Some(age_max) = self.age_max(attribute)
             && now.since(self.confirmed(attribute, reported)) > age_max
         {
             let seconds = age_max.as_secs();
-            let age = if seconds < 120 { format!("{seconds} s") } else { format!("{} min", seconds / 60) };
+            let age = match seconds {
+                ..120 => format!("{seconds} s"),
+                120..86_400 => format!("{} min", seconds / 60),
+                _ => format!("{} h", seconds / 3_600),
+            };
             return Err(text::input_stale(self.name, name, age));
         }
         match reported.quality {
@@ -162,14 +171,19 @@ impl<'a> Sensor<'a> {
     }
 
     /// The age at which a reading is no longer trusted: three of its intervals. For an attribute without an interval, the
-    /// device's shortest counts. `None`: the kind has none, so that a dead sensor goes unnoticed.
-    pub fn age_max(kind: &Kind, attribute: &Attribute) -> Option<Duration> {
+    /// device's shortest counts. If the kind has none, a measured value is trusted until its device is silent. `None`:
+    /// the value is a property, or a service stores it only when it changes.
+    fn age_max(&self, attribute: &Attribute) -> Option<Duration> {
         if attribute.property {
             return None;
         }
-        let signs = kind.attributes.iter().filter(|sign| kind.is_sign_of_life(sign));
-        let age_us = attribute.stale_after_us().or_else(|| signs.filter_map(Attribute::stale_after_us).min())?;
-        Some(Duration::from_micros(age_us.unsigned_abs()).max(AGE_MAX_MIN))
+        let signs = self.kind.attributes.iter().filter(|sign| self.kind.is_sign_of_life(sign));
+        let age_max = match attribute.stale_after_us().or_else(|| signs.filter_map(Attribute::stale_after_us).min()) {
+            Some(age_us) => Duration::from_micros(age_us.unsigned_abs()),
+            None if self.kind.class == Class::Device && !attribute.derived => self.silent_after.unwrap_or(QUIET_MAX),
+            None => return None,
+        };
+        Some(age_max.max(AGE_MAX_MIN))
     }
 
     fn is_stated(&self, attribute: &Attribute) -> bool {
@@ -211,7 +225,13 @@ mod tests {
 
     fn gauge(kind: &Kind, level: f64, observed_s: i64, quality: Quality) -> Sensor<'_> {
         let reported = Reported { value: ValueRef::Number(level), observed: second(observed_s), quality };
-        Sensor { name: "g", kind, reported: [(AttributeNumber(1), reported)].into(), stated: BTreeMap::new() }
+        Sensor {
+            name: "g",
+            kind,
+            reported: [(AttributeNumber(1), reported)].into(),
+            stated: BTreeMap::new(),
+            silent_after: None,
+        }
     }
 
     /// Whether the condition is met after each of these levels, which are 30 seconds apart.
@@ -283,6 +303,17 @@ mod tests {
         assert_eq!(fault("g.level > 1", 2.0, 20, Quality::Uncertain), "g: `level` is frozen or implausible");
         assert_eq!(fault("g.level > 1", 10.0, 20, Quality::Good), "g: `level` is out of range");
         assert_eq!(fault("g.level > alert", 2.0, 20, Quality::Good), "g: `alert` is missing");
+    }
+
+    #[test]
+    fn a_kind_without_intervals_is_trusted_until_its_device_is_silent_or_else_for_30_hours() {
+        let kind = Kind::from_yaml(&GAUGE.replace(", interval_s: 60", "")).unwrap();
+        let mut sensor = gauge(&kind, 2.0, 0, Quality::Good);
+        let level = AttributeNumber(1);
+        assert!(sensor.trusted(level, second(108_000)).is_ok());
+        assert_eq!(sensor.trusted(level, second(108_001)).unwrap_err(), "g: `level` is older than 30 h");
+        sensor.silent_after = Some(Duration::from_hours(100));
+        assert_eq!([360_000, 360_001].map(|now_s| sensor.trusted(level, second(now_s)).is_ok()), [true, false]);
     }
 
     #[test]

@@ -148,7 +148,7 @@ impl Decider<'_> {
                 let (attribute, checked) = self.check_imported(reading, kind).map_err(invalid)?;
                 // History keeps no personal values, and these readings reach nothing else.
                 if !attribute.is_personal() {
-                    accepted.earlier.push(earlier_reading(reading, checked.value));
+                    accepted.earlier.push(earlier_reading(reading, &checked));
                 }
                 continue;
             }
@@ -165,6 +165,9 @@ impl Decider<'_> {
             let mut mark = ReadingMark::imported(checked.is_in_range);
             if reading.after_gap && self.catalog.knows(SUMMARIES_VERSION) {
                 mark = mark.after_gap();
+            }
+            if reading.uncertain {
+                mark = mark.doubted();
             }
             accepted.marks.push(mark.0);
         }
@@ -209,14 +212,15 @@ impl Decider<'_> {
     }
 }
 
-fn earlier_reading(reading: &message::ImportedReading, value: ValueRef<'_>) -> message::EarlierReading {
+fn earlier_reading(reading: &message::ImportedReading, checked: &CheckedValue<'_>) -> message::EarlierReading {
     message::EarlierReading {
         name: reading.device.clone(),
         id: reading.id,
         attribute: reading.attribute.clone(),
         observed_us: reading.observed_us,
-        value: Some(value.to_message()),
+        value: Some(checked.value.to_message()),
         after_gap: reading.after_gap,
+        uncertain: reading.uncertain && checked.is_in_range,
     }
 }
 

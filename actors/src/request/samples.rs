@@ -64,6 +64,7 @@ pub(crate) fn import(readings: &[(&str, &str, i64, f64)]) -> Request {
         id: 0,
         earlier: None,
         after_gap: false,
+        uncertain: false,
         device: device.into(),
         attribute: attribute.into(),
         observed_us,

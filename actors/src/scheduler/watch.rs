@@ -156,7 +156,9 @@ impl ConditionState {
 
 /// Converts a twin into the sensor on which the conditions of schedules are evaluated.
 pub fn sensor_of<'a>(twin: &'a message::Twin, kind: &'a Kind) -> Sensor<'a> {
-    let mut sensor = Sensor { name: &twin.name, kind, reported: BTreeMap::new(), stated: BTreeMap::new() };
+    let silent_after = twin.reporting.as_ref().map(|reporting| Duration::from_secs(reporting.silent_after_s.into()));
+    let mut sensor =
+        Sensor { name: &twin.name, kind, reported: BTreeMap::new(), stated: BTreeMap::new(), silent_after };
     for reported in &twin.reported {
         let Some((number, value)) = numbered(reported.attribute, reported.value.as_ref()) else { continue };
         let observed = Time(reported.observed_us);

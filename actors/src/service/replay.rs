@@ -26,7 +26,7 @@ use crate::message::{self, Failure};
 use crate::service::city_router::CityRouter;
 use crate::service::instance::Instance;
 use crate::service::router::{InstanceId, Router};
-use crate::{AttributeNumber, Catalog, DeviceNumber, ShardState, ValueRef};
+use crate::{AttributeNumber, Catalog, DeviceNumber, ShardState, UNCERTAIN_OFFSET, ValueRef};
 pub use journal::{Episode, Journal};
 pub use program::{Advice, Program, Turn};
 
@@ -131,6 +131,11 @@ impl Replay {
         self.waiting.push(device, attribute, observed.0, value);
         self.shard.now = observed;
         Ok(())
+    }
+
+    /// Marks the reading that was reported last as uncertain, as its gateway could.
+    pub fn doubt_last_reading(&mut self) {
+        *self.waiting.attribute.last_mut().expect("a reading was reported") += UNCERTAIN_OFFSET;
     }
 
     /// Ends the replay. Returns the journal of what happened, and the shard's state at the last reading.

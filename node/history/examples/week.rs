@@ -56,6 +56,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
             aggregation: Aggregation::Mean,
             minimum: None,
             maximum: None,
+            stale_after_us: None,
         };
         let began = Instant::now();
         let found = Search::new(&store, draft.find(series), series, &|| false).summarize(query)?;

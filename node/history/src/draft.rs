@@ -240,10 +240,9 @@ impl Draft {
         self.rows[place].is_late = is_late;
     }
 
-    /// Gives the reading that was added last the quality *uncertain*.
+    /// Gives the reading that was added last the quality *uncertain*. Call this after its other marks are set.
     pub fn doubt_last_reading(&mut self) {
-        let who = self.texts.intern(UNCERTAIN);
-        self.rows.last_mut().expect("a reading was added").who = who;
+        self.prepend_to_last_reading(UNCERTAIN);
     }
 
     /// Makes the reading that was added last a part of an import.
@@ -256,8 +255,12 @@ impl Draft {
     /// since the previous reading. For an imported reading, call `assign_last_reading` before this, or it would
     /// overwrite the mark.
     pub fn put_gap_before_last_reading(&mut self) {
+        self.prepend_to_last_reading(AFTER_GAP);
+    }
+
+    fn prepend_to_last_reading(&mut self, marker: &str) {
         let row = self.rows.last_mut().expect("a reading was added");
-        let who = format!("{AFTER_GAP} {}", &self.texts[row.who]);
+        let who = format!("{marker} {}", &self.texts[row.who]);
         row.who = self.texts.intern(who.trim_end());
     }
 

@@ -52,9 +52,19 @@ impl<'a> Reduction<'a> {
         }
         let mut kept = Vec::new();
         if let Some(lasting) = (self.sums.lasting)(series) {
-            let counts = |detail, row: &Row| detail != Detail::Readings || lasting.trusts(row) && row.who.is_empty();
+            let counts = |detail, row: &Row| {
+                let is_good = lasting.trusts(row) && row.who.is_empty();
+                detail != Detail::Readings || is_good || lasting.validity().is_ended_by(row)
+            };
             for (_, rows) in self.by_twin(series, &select(sources, counts)) {
-                kept.extend(self.sums.reduce(rows, lasting.aggregation));
+                for run in rows.chunk_by(have_same_quality) {
+                    if run[0].is_uncertain() {
+                        // The first uncertain reading ends the previous value, and the others add nothing.
+                        kept.push(run[0].clone());
+                    } else {
+                        kept.extend(self.sums.reduce(run, lasting.aggregation));
+                    }
+                }
             }
         } else if self.detail.has_summaries() {
             let is_undone = self.sums.undone_imports.of(series.device);
@@ -115,6 +125,7 @@ impl<'a> Reduction<'a> {
         let has_left = retirement.is_some() || (summaries.registration)(series.device).is_none();
         let thinning = Thinning {
             aggregation: lasting.aggregation,
+            validity: lasting.validity(),
             has_left,
             source,
             period_of: &period_of,
@@ -125,7 +136,13 @@ impl<'a> Reduction<'a> {
         others.extend(self.neighbours.borrow_mut().find(series, &thinning.spans(&trusted)));
         others.retain(|row| row.value.number().is_some() && lasting.trusts(row) && !is_undone(row));
         others.retain(|row| row.may_be_of(rows[0].device_id));
-        thinning.thin(&trusted, &others)
+        // An uncertain reading that ends a value has to stay, and no summary may reach across it.
+        let firsts = rows.chunk_by(have_same_quality).map(|run| &run[0]);
+        let ends: Vec<Row> = firsts.filter(|row| lasting.validity().is_ended_by(row)).cloned().collect();
+        others.extend_from_slice(&ends);
+        let mut kept = thinning.thin(&trusted, &others);
+        kept.extend(ends);
+        kept
     }
 
     fn keeps_retirement(&self, series: Series<'_>, row: &Row) -> bool {
@@ -156,6 +173,10 @@ impl<'a> Reduction<'a> {
         rows.chunk_by(move |one, other| one.device_id == other.device_id && end_of(one) == end_of(other))
             .map(move |rows| (end_of(&rows[0]).and_then(|index| retirements.get(index)), rows))
     }
+}
+
+fn have_same_quality(one: &Row, next: &Row) -> bool {
+    one.is_uncertain() == next.is_uncertain()
 }
 
 /// Returns the rows of all `sources` for which `is_kept` is true, sorted by time.

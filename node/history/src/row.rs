@@ -24,6 +24,11 @@ const MINIMUM: &str = "minimum";
 const MAXIMUM: &str = "maximum";
 /// The marker in the column `who` for the first row of a summary. The microseconds until its last reading follow.
 const SPAN_PREFIX: &str = "span:";
+/// The marker in the column `who` for a mean whose readings were stale for a part of its span. The share of the span in
+/// which they held follows.
+const HELD_PREFIX: &str = "held:";
+/// A share from here on would be written as 1, and needs no marker.
+const WHOLE_SHARE_MIN: f64 = 1.0 - 1e-9;
 
 /// The range of placeholder timestamps: 1 January 2000 in UTC. A service does not know the time until it gets its first
 /// reading, so the history rows that it writes before then are dated to the start of that day.
@@ -114,9 +119,8 @@ pub struct Row {
     pub time_us: i64,
     pub event: Event,
     pub value: Value,
-    /// The author of the event. Readings have none, and use this column for markers instead: `uncertain` or
-    /// `import:{id}`. A summary marker such as `mean:4`, or `after_gap`, and then a summary's span may come before the
-    /// import's id.
+    /// The author of the event. Readings have none, and use this column for markers instead: first `uncertain`,
+    /// `after_gap` or a summary marker such as `mean:4`, then a summary's `held:` and `span:`, and last `import:{id}`.
     pub who: Arc<str>,
     /// The device to which the row belongs. Rows of services and records have none, and neither have rows that were
     /// stored before cluster version 12.
@@ -125,7 +129,7 @@ pub struct Row {
 
 impl Row {
     pub(crate) fn is_uncertain(&self) -> bool {
-        self.event == Event::Reported && *self.who == *UNCERTAIN
+        self.event == Event::Reported && self.who.starts_with(UNCERTAIN)
     }
 
     /// The id of the import to which a reading belongs.
@@ -201,10 +205,29 @@ impl Row {
 
     /// Returns a copy of this row that states the length of the summary that begins with it, or states none.
     pub(crate) fn with_span(&self, span_us: Option<i64>) -> Self {
-        let span = span_us.map(|span_us| format!("{SPAN_PREFIX}{span_us}"));
-        let mut words: Vec<&str> = self.who.split_whitespace().filter(|word| !word.starts_with(SPAN_PREFIX)).collect();
-        if let Some(span) = &span {
-            words.insert(words.len() - usize::from(self.import().is_some()), span);
+        self.with_marker(SPAN_PREFIX, span_us.map(|span_us| span_us.to_string()))
+    }
+
+    /// For a stored mean, returns the share of its span in which its readings were not stale. It is 1 for other rows.
+    pub(crate) fn held_share(&self) -> f64 {
+        if !self.who.starts_with(MEAN_PREFIX) {
+            return 1.0;
+        }
+        let share = self.who.split(' ').find_map(|word| word.strip_prefix(HELD_PREFIX));
+        share.and_then(|share| share.parse().ok()).unwrap_or(1.0)
+    }
+
+    /// Returns a copy of this mean that states its [`Self::held_share`].
+    pub(crate) fn with_held_share(&self, share: f64) -> Self {
+        self.with_marker(HELD_PREFIX, (share < WHOLE_SHARE_MIN).then(|| format!("{share:.9}")))
+    }
+
+    /// Returns a copy of this row in which the marker with this `prefix` has `value`, or is absent.
+    fn with_marker(&self, prefix: &str, value: Option<String>) -> Self {
+        let marker = value.map(|value| format!("{prefix}{value}"));
+        let mut words: Vec<&str> = self.who.split_whitespace().filter(|word| !word.starts_with(prefix)).collect();
+        if let Some(marker) = &marker {
+            words.insert(words.len() - usize::from(self.import().is_some()), marker);
         }
         Self { who: words.join(" ").into(), ..self.clone() }
     }

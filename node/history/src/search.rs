@@ -148,7 +148,7 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// The last reading or retirement before the span.
+    /// The last row before the span that sets or ends a value.
     fn row_before(&self, query: Query) -> Result<Option<Row>, SearchError> {
         // Some series rarely change: the total that a service has saved may stay the same for a whole season, and the
         // baseline that the service is compared with for years. For such series, look back without limit for the last
@@ -189,5 +189,5 @@ impl<'a> Search<'a> {
 }
 
 fn ends_a_value(row: &Row, query: Query) -> bool {
-    row.event.ends_a_value() && query.trusts(row)
+    (row.event.ends_a_value() && query.trusts(row)) || query.validity().is_ended_by(row)
 }

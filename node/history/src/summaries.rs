@@ -20,7 +20,7 @@ use crate::covers::{self, SPAN_MAX_US};
 use crate::neighbours::NamedReadings;
 use crate::retention::{Owner, Retention};
 use crate::row::{Role, Row, Series, Value};
-use crate::summary::{self, Aggregation};
+use crate::summary::{self, Aggregation, Validity};
 use crate::sums::Lasting;
 
 /// Number of rows that replace the readings of a period: their minimum, maximum and mean, and the last reading.
@@ -87,6 +87,7 @@ impl Summaries<'_> {
 /// How the readings of one series are reduced.
 pub(crate) struct Thinning<'a> {
     pub(crate) aggregation: Aggregation,
+    pub(crate) validity: Validity,
     pub(crate) source: Source,
     /// Maps a time to a number that identifies its hour or day.
     pub(crate) period_of: &'a dyn Fn(i64) -> i64,
@@ -106,7 +107,8 @@ impl Thinning<'_> {
     }
 
     /// Reduces `rows` to a few for each period. They must be numeric readings and summaries of one attribute of one
-    /// twin, sorted by time, and neither uncertain nor out of range. `neighbours` are such rows of other files.
+    /// twin, sorted by time, and neither uncertain nor out of range. `neighbours` are the rows across which no
+    /// summary may reach, such as those of other files.
     pub(crate) fn thin(&self, rows: &[Row], neighbours: &[Row]) -> Vec<Row> {
         let neighbours = by_import(neighbours);
         let neighbours: Vec<_> = neighbours.iter().flat_map(|(_, rows)| Piece::all(rows)).collect();
@@ -149,7 +151,7 @@ impl Thinning<'_> {
             let rows: Vec<Row> = run.iter().flat_map(|piece| piece.rows).cloned().collect();
             let mut thinned = match self.aggregation {
                 Aggregation::Counter => counts::thin(&rows, self.source, self.period_of),
-                aggregation => of_period(&rows, aggregation),
+                aggregation => of_period(&rows, aggregation, self.validity),
             };
             state_spans(&mut thinned);
             kept.append(&mut thinned);
@@ -206,12 +208,12 @@ pub(crate) fn state_spans(rows: &mut [Row]) {
     }
 }
 
-fn of_period(rows: &[Row], aggregation: Aggregation) -> Vec<Row> {
+fn of_period(rows: &[Row], aggregation: Aggregation, validity: Validity) -> Vec<Row> {
     let [first, .., last] = rows else { return rows.to_vec() };
     if rows.len() <= PERIOD_ROWS {
         return rows.to_vec();
     }
-    let summary = summary::of_readings(rows, aggregation);
+    let (summary, held_us) = summary::of_readings(rows, aggregation, validity);
     let stand_in = |role: Role, number: f64| Row { value: Value::Number(number), ..first.with_role(role) };
     let mut kept = Vec::new();
     for (role, number) in [(Role::Minimum, summary.minimum), (Role::Maximum, summary.maximum)] {
@@ -219,7 +221,8 @@ fn of_period(rows: &[Row], aggregation: Aggregation) -> Vec<Row> {
             kept.push(stand_in(role, number));
         }
     }
-    kept.push(stand_in(Role::Mean(summary.count.saturating_sub(last.role().readings())), summary.mean));
+    let mean = stand_in(Role::Mean(summary.count.saturating_sub(last.role().readings())), summary.mean);
+    kept.push(mean.with_held_share(held_us / (last.time_us - first.time_us) as f64));
     kept.push(last.clone());
     kept
 }

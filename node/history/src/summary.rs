@@ -1,11 +1,12 @@
 //! Summarises the rows of a series as points. Pure; its memory depends on the number of points, not of rows.
 //!
-//! A value holds from its reading until the next one, the retirement of the device, or the present. Numbers outside of
-//! the attribute's range count in no summary.
+//! A value holds from its reading until the next one, the retirement of the device, or the present, but no longer than
+//! its [`Validity`] allows. Uncertain values and numbers outside of the attribute's range count in no summary.
 
 mod part;
 mod periods;
 mod tally;
+mod validity;
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -14,6 +15,7 @@ use kvarter_conventions::counter::Mark;
 use part::{Balance, Part};
 pub(crate) use periods::Periods;
 pub(crate) use tally::{Tally, count};
+pub(crate) use validity::Validity;
 
 use crate::row::{Event, Role, Row, Value};
 use crate::search::SearchError;
@@ -58,12 +60,19 @@ pub struct Query {
     /// The valid range of the attribute. Readings outside of it count in no summary.
     pub minimum: Option<f64>,
     pub maximum: Option<f64>,
+    /// The age at which a value becomes stale and stops counting. `None`: never. It does not apply to counters and
+    /// balances.
+    pub stale_after_us: Option<i64>,
 }
 
 impl Query {
+    pub(crate) fn validity(&self) -> Validity {
+        Validity::of(self.aggregation, self.stale_after_us)
+    }
+
     /// Whether a reading counts in summaries.
     pub(crate) fn trusts(&self, reading: &Row) -> bool {
-        !reading.is_uncertain() && !self.is_out_of_range(reading)
+        !reading.is_uncertain() && !self.is_out_of_range(&reading.value)
     }
 
     /// Returns the start of the part with this index, when the span is divided into `points_max` equal parts.
@@ -73,8 +82,8 @@ impl Query {
         self.from_us.saturating_add_unsigned(offset_us)
     }
 
-    fn is_out_of_range(&self, reading: &Row) -> bool {
-        let Some(number) = reading.value.number() else { return false };
+    fn is_out_of_range(&self, value: &Value) -> bool {
+        let Some(number) = value.number() else { return false };
         self.minimum.is_some_and(|minimum| number < minimum) || self.maximum.is_some_and(|maximum| number > maximum)
     }
 }
@@ -86,7 +95,7 @@ pub struct Point {
     pub time_us: i64,
     pub value: Value,
     /// The minimum, mean and maximum in the point's time span. They include the last value from before the span, which
-    /// applies until the first reading. They are 0 if there is no numeric value.
+    /// applies until the first reading or until it is stale. They are 0 if there is no numeric value.
     pub minimum: f64,
     pub mean: f64,
     pub maximum: f64,
@@ -104,6 +113,8 @@ pub struct Point {
     pub states: Vec<State>,
     /// Whether the point is a single reading of uncertain quality.
     pub is_uncertain: bool,
+    /// Whether the point is a single reading outside of the attribute's range. [`Found::mark_out_of_range`] sets it.
+    pub is_out_of_range: bool,
     /// If the point is a single reading that was imported in bulk, the id of that import.
     pub import: Option<String>,
     /// Whether the point is a single counter reading that follows a gap: its value does not include what was consumed
@@ -124,7 +135,7 @@ pub struct State {
 /// The result of a search: the points and events of one series in a time span.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Found {
-    /// The last reading before the span.
+    /// The last good reading before the span, unless an uncertain one has ended it. It may be stale.
     pub initial: Option<Point>,
     /// The points, sorted by time. Each reading is a point of its own if there are few enough. Parts of the span
     /// without readings have no point.
@@ -161,6 +172,13 @@ impl Summarised {
 }
 
 impl Found {
+    /// Marks the points whose value is outside of the range that `query` states.
+    pub fn mark_out_of_range(&mut self, query: Query) {
+        for point in &mut self.points {
+            point.is_out_of_range = query.is_out_of_range(&point.value);
+        }
+    }
+
     fn count_untrusted(&mut self, reading: &Row) {
         if reading.is_uncertain() {
             self.uncertain += 1;
@@ -170,14 +188,16 @@ impl Found {
     }
 }
 
-/// Summarises the time from the first of `readings` to the last. `readings` must not be empty.
-pub(crate) fn of_readings(readings: &[Row], aggregation: Aggregation) -> Point {
+/// Summarises the time from the first of `readings` to the last. `readings` must not be empty. Also returns for how
+/// many microseconds of that time a value held.
+pub(crate) fn of_readings(readings: &[Row], aggregation: Aggregation, validity: Validity) -> (Point, f64) {
     let mut part = Part::new(i64::MIN..i64::MAX, &readings[0], aggregation);
     for pair in readings.windows(2) {
-        part.hold(&pair[0], pair[1].time_us);
+        part.hold(&pair[0], pair[1].time_us.min(validity.end_us(&pair[0])));
     }
     readings.iter().for_each(|reading| part.add(reading, None));
-    part.finish()
+    let held_us = part.weight_us;
+    (part.finish(), held_us)
 }
 
 pub(crate) struct Summarizer {
@@ -191,6 +211,8 @@ pub(crate) struct Summarizer {
     closed_us: i64,
     /// The latest reading, whose value holds until the next one.
     held: Option<Row>,
+    /// The time beyond which `held` does not hold, even without a next reading.
+    valid_until_us: i64,
     balance: Balance,
     events_bytes: usize,
 }
@@ -199,7 +221,7 @@ impl Summarizer {
     /// Begins a summary for `query`. `before` is the last reading or retirement before the span.
     pub(crate) fn new(query: Query, before: Option<Row>) -> Self {
         let balance = Balance::new(query.aggregation, before.as_ref());
-        let initial = before.filter(|row| row.event == Event::Reported);
+        let initial = before.filter(|row| row.event == Event::Reported && query.trusts(row));
         Self {
             query,
             found: Found { initial: initial.as_ref().map(Point::of), ..Found::default() },
@@ -209,6 +231,7 @@ impl Summarizer {
             parts: Points::default(),
             open: None,
             closed_us: query.from_us,
+            valid_until_us: initial.as_ref().map_or(i64::MIN, |row| query.validity().end_us(row)),
             held: initial,
             balance,
             events_bytes: 0,
@@ -244,13 +267,17 @@ impl Summarizer {
         self.push_single(&reading)?;
         if !self.query.trusts(&reading) {
             self.found.count_untrusted(&reading);
+            if self.query.validity().is_ended_by(&reading) {
+                self.valid_until_us = self.valid_until_us.min(reading.time_us);
+            }
             return Ok(());
         }
+        let held_until_us = reading.time_us.min(self.valid_until_us);
         if let Some(open) = &mut self.open
             && open.span.end <= reading.time_us
         {
             if let Some(held) = &self.held {
-                open.hold(held, reading.time_us);
+                open.hold(held, held_until_us);
                 open.cover_count(held.time_us..open.span.end);
             }
             self.close()?;
@@ -258,13 +285,14 @@ impl Summarizer {
         let query = self.query;
         let open = self.open.get_or_insert_with(|| Part::around(&reading, query));
         if let Some(held) = &self.held {
-            open.hold(held, reading.time_us);
+            open.hold(held, held_until_us);
             // Time buckets without readings get no point, so this one also takes the counter's increase during the
             // empty buckets just before it.
             open.cover_count(held.time_us.max(self.closed_us)..reading.time_us);
         }
         open.add(&reading, self.balance.change_to(&reading));
         self.balance.set(&reading);
+        self.valid_until_us = query.validity().end_us(&reading);
         self.held = Some(reading);
         Ok(())
     }
@@ -286,7 +314,7 @@ impl Summarizer {
 
     fn end_held(&mut self, until_us: i64) {
         if let (Some(held), Some(open)) = (self.held.take(), &mut self.open) {
-            open.hold(&held, until_us);
+            open.hold(&held, until_us.min(self.valid_until_us));
         }
     }
 
@@ -322,6 +350,7 @@ impl Point {
             marks: BTreeSet::new(),
             states: Vec::new(),
             is_uncertain: reading.is_uncertain(),
+            is_out_of_range: false,
             import: reading.import().map(str::to_owned),
             is_after_gap: reading.is_after_gap(),
             device_id: reading.device_id,

@@ -1,7 +1,7 @@
 //! Imports old readings for history, and for the services that learn from them.
 //!
-//! `table` reads and checks the whole file, with the help of `columns`, `devices`, `times`, `values` and
-//! `statements`. `intervals` sums use into a counter, which `counters` joins to history. `exchanges` adds the
+//! `table` reads and checks the whole file, with the help of `columns`, `devices`, `times`, `values`,
+//! `quality` and `statements`. `intervals` sums use into a counter, which `counters` joins to history. `exchanges` adds the
 //! offsets of exchanged meters. `upload` then sends the values that history lacks. A [`Recording`] keeps them for a
 //! replay instead.
 
@@ -10,6 +10,7 @@ mod counters;
 mod devices;
 mod exchanges;
 mod intervals;
+mod quality;
 mod recording;
 mod report;
 mod series;
@@ -101,6 +102,13 @@ impl ReadingsOptions {
         let now = time::city_now(client).await?;
         let devices = Devices::list(client, self.district.clone()).await?;
         let mut table = Table::read(&sheet, self, &devices, &now)?;
+        // Devices have no ids before cluster version 12, and nodes of 0.2.0 would store these values as good ones.
+        let mut without_ids = table.series.iter().filter(|series| series.device_id.is_empty());
+        anyhow::ensure!(
+            without_ids.all(|series| series.readings.iter().all(|reading| !reading.is_uncertain)),
+            "{sheet}: nothing is imported, since uncertain values need cluster version 12: finish the upgrade, or \
+             remove these values from the file"
+        );
         counters::join_history(client, &mut table, self.start_reading).await?;
         let continued = exchanges::continue_counts(client, &mut table, &devices, self.counts).await?;
         table.counters.extend(continued);

@@ -24,11 +24,14 @@ const FAINT = "2b";
 const TICKS_PX = 20;
 /** Room for the title of an hour, a day or a month on an axis, pixels. */
 const TITLE_PX = 140;
-/** Longer without a value than this many usual distances, and the line ends. Grey dashes show the value that means assume there. */
+/** Longer without a value than this many usual distances, and the line ends. Grey dashes show the value that means assume there, until it is stale. */
 const GAP = 4;
 
-/** Columns for uPlot: time, minimum, maximum, mean, and in gaps the value that is assumed to hold. @param {Point[]} points @param {number} intervalS expected between readings; 0: any */
-export function columns(points, intervalS) {
+/**
+ * Columns for uPlot: time, minimum, maximum, mean, and in gaps the value that is assumed to hold.
+ * @param {Point[]} points @param {number} intervalS expected between readings; 0: any @param {number} staleAfterS the age until which a value holds
+ */
+export function columns(points, intervalS, staleAfterS = Infinity) {
   const times = points.map((point) => seconds(point.time));
   const distances = times.slice(1).map((time, place) => time - times[place]).sort((one, other) => one - other);
   const usual = Math.max(distances[Math.floor(distances.length / 2)] ?? 0, intervalS);
@@ -36,10 +39,10 @@ export function columns(points, intervalS) {
   /** @type {(number | null)[][]} */
   const table = [[], [], [], [], []];
   const addRow = (/** @type {(number | null)[]} */ ...row) => row.forEach((cell, column) => table[column].push(cell));
-  points.forEach(({ minimum = 0, mean = 0, maximum = 0, value }, place) => {
-    const held = Number(plainValue(value));
+  points.forEach(({ minimum = 0, mean = 0, maximum = 0, value, uncertain }, place) => {
+    const held = uncertain ? null : Number(plainValue(value));
     addRow(times[place], minimum, maximum, mean, isGapBefore(place + 1) ? held : null);
-    if (isGapBefore(place + 1)) addRow(times[place + 1] - usual / 100, null, null, null, held);
+    if (isGapBefore(place + 1)) addRow(Math.min(times[place] + staleAfterS, times[place + 1] - usual / 100), null, null, null, held);
   });
   return table;
 }
@@ -56,13 +59,13 @@ function numberAxis(symbol) {
 /** Columns without a band or gaps. @param {(number | null)[][]} rows time and value */
 const lineColumns = (rows) => [rows.map(([time]) => time), rows.map(() => null), rows.map(() => null), rows.map(([, value]) => value), rows.map(() => null)];
 
-/** @param {Point[]} points @param {Attribute} attribute @returns {Drawing} */
-function means(points, { intervalS = 0, minimum = -Infinity, maximum = Infinity, unit: code, writable }) {
+/** @param {Point[]} points @param {Attribute} attribute @param {number} staleAfterS @returns {Drawing} */
+function means(points, { intervalS = 0, minimum = -Infinity, maximum = Infinity, unit: code, writable }, staleAfterS) {
   // Percentages and the like have a natural scale.
   const scale = maximum - minimum <= 100 ? { range: [minimum, maximum] } : {};
   // A value that is set jumps, and one that is measured moves.
   const line = { points: { show: points.length < 60, size: 5 }, ...(writable && { paths: uPlot.paths.stepped?.({ align: 1 }) }) };
-  return { table: columns(points, intervalS), line, scale, axis: numberAxis(unit(code)) };
+  return { table: columns(points, intervalS, staleAfterS), line, scale, axis: numberAxis(unit(code)) };
 }
 
 /** Dots, since a line from 359° to 1° would cross all directions. @param {Point[]} points @param {Attribute} attribute @returns {Drawing} */
@@ -88,21 +91,28 @@ function rates(points, attribute) {
   return { table: lineColumns(rows), line: {}, scale: {}, axis: numberAxis(`${unit(attribute.unit)}/h`) };
 }
 
-/** A step for each state; within a summarised point, in the order of their first appearance. @param {Point[]} points @param {Attribute} attribute @returns {Drawing} */
-function states(points, attribute) {
-  /** @type {[number, string][]} */
+/**
+ * A step for each state; within a summarised point, in the order of their first appearance. The line ends where a state is stale.
+ * @param {Point[]} points @param {Attribute} attribute @param {number} staleAfterS @returns {Drawing}
+ */
+function states(points, attribute, staleAfterS) {
+  /** @type {[number, string | null][]} */
   const steps = [];
+  let staleAt = Infinity;
   for (const point of points) {
     let time = seconds(point.beginTime ?? point.time);
+    const last = steps.at(-1);
+    if (last && last[0] < staleAt && staleAt < time) steps.push([staleAt, last[1]], [(staleAt + time) / 2, null]);
+    staleAt = seconds(point.time) + staleAfterS;
     for (const { value, durationS = 0 } of point.states ?? []) {
       steps.push([time, stateName(value, attribute)]);
       time += durationS;
     }
     steps.push([Math.max(time, seconds(point.time)), stateName(point.value, attribute)]);
   }
-  const names = [...new Set(steps.map(([, name]) => name))].sort((one, other) => one.localeCompare(other, locale(), { numeric: true }));
+  const names = [...new Set(steps.flatMap(([, name]) => name ?? []))].sort((one, other) => one.localeCompare(other, locale(), { numeric: true }));
   return {
-    table: lineColumns(steps.map(([time, name]) => [time, names.indexOf(name)])),
+    table: lineColumns(steps.map(([time, name]) => [time, name === null ? null : names.indexOf(name)])),
     line: { paths: uPlot.paths.stepped?.({ align: 1 }), points: { show: points.length < 60, size: 5 } },
     scale: { range: [-0.5, names.length - 0.5] },
     axis: { incrs: [1, 2, 5, 10, 20, 50, 100], space: 16, values: (/** @type {any} */ _, /** @type {number[]} */ splits) => splits.map((split) => names[split] ?? "") },
@@ -222,9 +232,9 @@ function Plot({ draw, content, from, to, label, height, mark }) {
   </div>`;
 }
 
-/** @param {{points: Point[], attribute: Attribute, from: number, to: number, label: string, height?: number}} props Times in seconds since 1970. */
-export function Chart({ points, attribute, height = 240, ...frame }) {
-  const draw = () => (DRAWINGS[attribute.summary ?? ""] ?? means)(points, attribute);
+/** @param {{points: Point[], attribute: Attribute, from: number, to: number, label: string, height?: number, staleAfterS?: number}} props Times in seconds since 1970. */
+export function Chart({ points, attribute, height = 240, staleAfterS = Infinity, ...frame }) {
+  const draw = () => (DRAWINGS[attribute.summary ?? ""] ?? means)(points, attribute, staleAfterS);
   const hasValuesOnAxis = !["counter", "balance", "state"].includes(attribute.summary ?? "");
   const mark = (/** @type {uPlot} */ chart) => hasValuesOnAxis && markUncertain(chart, points, colour("warning"));
   return html`<${Plot} draw=${draw} content=${points} mark=${mark} height=${height} ...${frame} />`;

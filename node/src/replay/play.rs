@@ -56,6 +56,9 @@ pub(super) fn play(
         replay
             .report(device, attribute, Time(reading.time_us), value)
             .map_err(|failure| failed(failure).context(time))?;
+        if reading.is_uncertain {
+            replay.doubt_last_reading();
+        }
     }
     replay.finish().map_err(failed)
 }

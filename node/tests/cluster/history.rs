@@ -284,7 +284,8 @@ async fn history_is_summarised_as_the_kind_declares_also_after_retirement() {
     for (series, values, expected) in [
         (door, vec![(600, Boolean(false)), (315, Boolean(true)), (300, Boolean(false))], "true for 15 min"),
         (mast, vec![(600, Number(350.0)), (300, Number(10.0))], ":00  0 °"),
-        (lamp, vec![(900, Number(0.0)), (60, Number(100.0)), (30, Number(100.0))], ":00  10 %, 0 to 100"),
+        // Each level is stale after 45 minutes.
+        (lamp, vec![(900, Number(20.0)), (300, Number(0.0)), (45, Number(100.0))], ":00  50 %, 0 to 100"),
         (meter, counts.to_vec(), ":00  9 m³, meter at 4 m³ [reset]"),
     ] {
         upload(&cluster, series, now_s * 1_000_000, values).await;

@@ -47,6 +47,22 @@ async fn imported_readings_teach_a_service_once_and_come_back_as_csv() {
     assert_eq!(import(&cluster, &raw, &[]).await, [0, 504, 0]);
     assert_eq!(import(&cluster, &levels.replace(";95\n", ";94\n"), &[]).await, [0, 499, 5]);
 
+    // An export has the marks of its import, and the values with marks count in no mean.
+    cluster.command(&["twin", "register", "a/gauge", "--kind", "flood_level"]).await;
+    let marked = "device,time,currentLevel,quality:currentLevel\n\
+        gauge,2025-01-01 08:00,1.5,good\ngauge,2025-01-01 08:01,0,uncertain\ngauge,2025-01-01 08:02,-99999,out_of_range";
+    assert_eq!(import(&cluster, marked, &[]).await, [3, 0, 0]);
+    let raw = export(&cluster, "a/gauge currentLevel --from 2025-01-01 --to 2025-01-09", 4).await;
+    let qualities = Vec::from_iter(raw.lines().map(|row| row.rsplit_once(',').unwrap().1));
+    assert_eq!(qualities, ["quality:currentLevel", "good", "uncertain", "out_of_range"]);
+    assert!(raw.contains("device,time,currentLevel (m),utc_offset,microsecond,device_id,"), "{raw}");
+    assert_eq!(import(&cluster, &raw, &[]).await, [0, 3, 0]);
+    let days = export(&cluster, "a/gauge currentLevel --from 2025-01-01 --to 2025-01-09 --by day", 2).await;
+    assert!(days.contains("a/gauge,2025-01-01,1.5,1.5,1.5,1,"), "{days}");
+    // The level of a daily gauge is stale after 3.5 days instead of half an hour, so four days have a row.
+    cluster.command(&["twin", "set", "a/gauge", "--expected-interval", "24h"]).await;
+    export(&cluster, "a/gauge currentLevel --from 2025-01-01 --to 2025-01-09 --by day", 5).await;
+
     // The meter counts 1 m³ an hour. Summer time ended on 29 October 2023.
     let meter = "device,time,waterConsumption (m3)\n\
         meter,2023-10-27T22:00:00Z,100\nmeter,2023-10-28T10:00:00Z,-1\nmeter,2023-10-30T23:00:00Z,173";

@@ -24,6 +24,18 @@ fn imported_readings_enter_the_log_and_change_no_twin() {
 }
 
 #[test]
+fn an_uncertain_reading_is_imported_as_uncertain_unless_it_is_out_of_range() {
+    let mut shard = Shard::with_lamps(1);
+    let mut request =
+        import(&[("a/lamp-0", "dimmingLevel", NOW_US - 1, 30.0), ("a/lamp-0", "dimmingLevel", NOW_US, 700.0)]);
+    let Request::ImportReadings(imported) = &mut request else { panic!("no import") };
+    imported.readings.iter_mut().for_each(|reading| reading.uncertain = true);
+    shard.ask(request);
+    let Some(fact::Fact::ReadingsReported(reported)) = &shard.facts.facts[0].fact else { panic!("no readings") };
+    assert_eq!(reported.mark, [50, 51]);
+}
+
+#[test]
 fn one_bad_reading_refuses_its_import() {
     let mut shard = Shard::with_lamps(1);
     shard.ask(register([device("a/bin", "waste_container")]));

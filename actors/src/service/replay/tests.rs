@@ -49,6 +49,19 @@ fn a_frozen_value_is_one_episode_of_doubted_readings_until_the_sensor_recovers()
 }
 
 #[test]
+fn a_reading_that_the_recording_marks_as_uncertain_is_doubted() {
+    let devices = vec![samples::device("a/north", "water_gauge")];
+    let town = ReplayTown { catalog: Catalog::built_in(), services: Vec::new(), time_zone: TimeZone::UTC, devices };
+    let mut replay = Replay::new(town, hour(0), Duration::from_mins(15)).unwrap();
+    let (device, attribute) = replay.find("a/north", "inflow").unwrap();
+    replay.report(device, attribute, hour(0), ValueRef::Number(20.0)).unwrap();
+    replay.report(device, attribute, hour(1), ValueRef::Number(21.0)).unwrap();
+    replay.doubt_last_reading();
+    let (journal, _) = replay.finish().unwrap();
+    assert_eq!(Vec::from_iter(journal.doubts.iter().map(|doubt| doubt.text.as_str())), ["21"]);
+}
+
+#[test]
 fn a_gap_of_ten_years_raises_one_alarm() {
     let journal = replay((0..24).chain(87_600..87_602), healthy);
     let alarms: Vec<_> = journal.alarms.iter().map(|alarm| (alarm.cause.as_str(), alarm.end)).collect();

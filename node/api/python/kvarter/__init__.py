@@ -9,10 +9,12 @@ from kvarter.client import Client, KvarterError
 from kvarter.gateway import Confirmation, Gateway, Order
 from kvarter.history import read_history
 from kvarter.service import Service, Step
+from kvarter.state import AttributeState, twin_attributes
 from kvarter.trace import continue_trace
 from kvarter.value import from_value, to_value
 
 __all__ = [
+    "AttributeState",
     "Client",
     "Confirmation",
     "Gateway",
@@ -27,5 +29,6 @@ __all__ = [
     "from_value",
     "read_history",
     "to_value",
+    "twin_attributes",
     "twin_values",
 ]

@@ -26,6 +26,7 @@ from kvarter.bearer import Token
 from kvarter.name import device_in_full, district_in_full
 from kvarter.nodes import CONNECT_TIMEOUT_S, Nodes
 from kvarter.resolver import Resolver, is_loopback
+from kvarter.state import AttributeState, twin_attributes
 from kvarter.trace import trace_metadata
 from kvarter.v1 import (
     cluster_admin_pb2,
@@ -314,10 +315,15 @@ class Client:
         request = kind_pb2.GetKindRequest(name=name)
         return await self.call(lambda node: kind_pb2_grpc.KindServiceStub(node).GetKind, request, is_repeatable=True)
 
+    async def attributes(self, device: str) -> dict[str, AttributeState]:
+        """Gets the measured, desired and set value of each attribute, and the quality of what was reported."""
+        twin = await self.twin(device)
+        return twin_attributes(twin, await self.kind(twin.device.kind))
+
     async def values(self, device: str) -> dict[str, Any]:
         """Gets the value of each attribute that has one: a person's property, else the reported, else the desired.
 
-        Times are `datetime`s and lists are rows, as `decode` gives them.
+        Times are `datetime`s and lists are rows, as `decode` gives them. To act on a measurement, use `attributes`.
         """
         twin = await self.twin(device)
         return twin_values(twin, await self.kind(twin.device.kind))

@@ -43,6 +43,8 @@ class Uncertain(OnCluster):
                 with self.assertRaisesRegex(KeyError, "lamp has no attribute `dimingLevel`"):
                     await gateway.report_uncertain(LAMP, dimmingLevel=11, dimingLevel=11)
             self.assertEqual(await stored(client), (10, QUALITY_UNCERTAIN))
+            level = (await client.attributes(LAMP))["dimmingLevel"]
+            self.assertEqual((level.measured, level.reported, level.quality), (None, 10, "uncertain"))
             self.assertEqual(await send(client, number=20), [])
             self.assertEqual(await stored(client), (20, QUALITY_GOOD))
             self.assertEqual(await send(client, uncertain=Value(number=30)), [])

@@ -36,11 +36,12 @@ Examples:
 
 If there are more values than lines, each line summarizes the time that begins with it, as the kind's `summary` says: \
 the mean over time with the smallest and largest value, the increase of a counter, the mean direction, or how long \
-each state held. Other lines show desired values, commands, and when the device was retired.
+each state held. A value counts only until it is stale. Other lines show desired values, commands, and when the device was retired.
 
 A name gives the history of each device that has or had it. An id gives that of one device, under all its names.
 
---csv writes every value, however many, in a form that `kvarter import readings` reads. With --by, it writes whole \
+--csv writes every value, however many, in a form that `kvarter import readings` reads. The columns `quality:ATTRIBUTE` say \
+which values are uncertain or out of range. With --by, it writes whole \
 hours, days or months of the city's time zone, and counters as consumption.")]
 pub(crate) struct HistoryArguments {
     /// DISTRICT/DEVICE, or the id of a device. With --csv, a filter such as --kind can replace it
@@ -162,7 +163,7 @@ async fn attribute_of_twin(
 fn to_json(history: &TwinHistory) -> serde_json::Value {
     let state = |state: &HistoryState| fields!(state: duration_s; "value": json::value(state.value.as_ref()));
     let point = |point: &HistoryPoint| {
-        let mut shown = fields!(point: minimum, mean, maximum, count, uncertain, increase, marks, device_id;
+        let mut shown = fields!(point: minimum, mean, maximum, count, uncertain, out_of_range, increase, marks, device_id;
             "time": json::time(point.time.as_ref()),
             "value": json::value(point.value.as_ref()),
             "begin_time": json::time(point.begin_time.as_ref()),
@@ -178,7 +179,7 @@ fn to_json(history: &TwinHistory) -> serde_json::Value {
             "value": json::value(event.value.as_ref()),
         )
     };
-    fields!(history: events_omitted, out_of_range_count, uncertain_count, warnings;
+    fields!(history: events_omitted, out_of_range_count, uncertain_count, stale_after_s, warnings;
         "points": history.points.iter().map(point).collect::<Vec<_>>(),
         "events": history.events.iter().map(event).collect::<Vec<_>>(),
         "first_time": json::time(history.first_time.as_ref()),

@@ -69,6 +69,9 @@ impl<'a> Columns<'a> {
             writer.text(&format!("{} marks", attribute.name))?;
         }
         writer.text("device_id")?;
+        if self.times.resolution == Resolution::Raw {
+            self.attributes.iter().try_for_each(|attribute| writer.text(&format!("quality:{}", attribute.name)))?;
+        }
         writer.end_row()
     }
 
@@ -96,10 +99,13 @@ impl<'a> Columns<'a> {
         }
         // A device's history may include that of a predecessor without an id, so the points say whose row this is.
         writer.text(points.iter().flatten().next().map_or("", |point| &point.device_id))?;
+        if self.times.resolution == Resolution::Raw {
+            points.iter().try_for_each(|point| writer.text(point.map_or("", quality)))?;
+        }
         writer.end_row()
     }
 
-    /// Marks and the id come after all other columns, which keep the positions that they have in earlier releases.
+    /// Marks, the id and qualities come after all other columns, which keep the positions that they have in earlier releases.
     fn has_marks(&self, attribute: &Attribute) -> bool {
         self.times.resolution != Resolution::Raw && attribute.summary == Summary::Counter.name()
     }
@@ -157,6 +163,17 @@ impl Statistic {
             Self::Readings => return format!("{} readings", attribute.name),
         };
         heading(attribute, word)
+    }
+}
+
+/// The quality of a single reading, in the words of an export of twins.
+fn quality(point: &HistoryPoint) -> &'static str {
+    if point.out_of_range {
+        "out_of_range"
+    } else if point.uncertain {
+        "uncertain"
+    } else {
+        "good"
     }
 }
 

@@ -140,7 +140,16 @@ mod tests {
 
     fn query(from_us: i64, until_us: i64, points_max: usize) -> Query {
         let aggregation = Aggregation::Counter;
-        Query { from_us, until_us, now_us: HOURS * HOUR_US, points_max, aggregation, minimum: None, maximum: None }
+        Query {
+            from_us,
+            until_us,
+            now_us: HOURS * HOUR_US,
+            points_max,
+            aggregation,
+            minimum: None,
+            maximum: None,
+            stale_after_us: None,
+        }
     }
 
     fn total(points: &[Point]) -> f64 {

@@ -56,6 +56,7 @@ fn query(hours: Range<i64>, points_max: usize) -> Query {
         aggregation: Aggregation::Mean,
         minimum: None,
         maximum: None,
+        stale_after_us: None,
     }
 }
 
@@ -179,7 +180,20 @@ fn an_uncertain_value_comes_back_marked_and_counts_in_no_summary() {
     assert_eq!(marks, [false, true]);
     let summary = found(0..1, 1);
     assert_eq!((summary.points[0].maximum, summary.uncertain), (20.0, 1));
-    assert_eq!(found(1..2, 1).initial.unwrap().value, Value::Number(20.0));
+    assert_eq!(found(1..2, 1).initial, None, "the uncertain reading has ended a value that never becomes stale");
+    let regular = Query { stale_after_us: Some(i64::MAX), ..query(1..2, 1) };
+    assert_eq!(find(&store, &Draft::after(1), regular).unwrap().initial.unwrap().value, Value::Number(20.0));
+}
+
+#[test]
+fn an_imported_reading_can_be_uncertain() {
+    let (_dir, mut store) = store_with(0..0, 0);
+    let mut draft = upload(0, &[(10, 20.0)], true);
+    draft.assign_last_reading("first");
+    draft.doubt_last_reading();
+    store.add(&draft).unwrap();
+    let points = find(&store, &Draft::after(1), query(0..1, 9)).unwrap().points;
+    assert_eq!((points[0].is_uncertain, points[0].import.as_deref()), (true, Some("first")));
 }
 
 #[test]

@@ -4,7 +4,7 @@ mod late;
 
 use std::collections::BTreeSet;
 
-use kvarter_conventions::time::{DAY_US, HOUR_US};
+use kvarter_conventions::time::{DAY_US, HOUR_US, MINUTE_US};
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 use tempfile::TempDir;
@@ -17,6 +17,7 @@ const DAYS: i64 = 16;
 /// The offset of the test's local time zone from UTC.
 const OFFSET_US: i64 = -5 * HOUR_US;
 const METER: Series<'static> = Series { device: "quay/meter", attribute: "energy" };
+const LEVEL: Series<'static> = Series { attribute: "level", ..METER };
 /// Retention limits with a size of zero, so that all files but the newest expire.
 const NO_CAPACITY: Bounds = Bounds { confirmed_us: i64::MAX, age: Duration::MAX, bytes: 0 };
 
@@ -37,7 +38,8 @@ const KEPT: Sums<'static> = Sums {
         have_spans: true,
         registration: &|device| (device == METER.device).then(|| ("meter".to_owned(), 0)),
         measured: &|kind, series| {
-            let lasting = Lasting { aggregation: aggregation(series.attribute), range: 0.0..=1e9 };
+            let lasting =
+                Lasting { aggregation: aggregation(series.attribute), range: 0.0..=1e9, stale_after_us: None };
             (kind == "meter").then(|| (lasting, Source::meter("KWH")))
         },
         hour_of: &|time_us| time_us.div_euclid(HOUR_US),
@@ -80,6 +82,7 @@ fn periods(store: &SegmentStore, series: Series<'_>, length_us: i64, undone: &Un
         aggregation: aggregation(series.attribute),
         minimum: Some(0.0),
         maximum: Some(1e9),
+        stale_after_us: None,
     };
     let search = Search::new(store, Vec::new(), series, &|| false).counted_by(Source::meter("KWH"));
     search.without_imports(undone).summarize_periods(query, &borders_us).unwrap().points
@@ -202,6 +205,7 @@ fn a_search_by_periods_reports_whether_it_used_daily_summaries() {
             aggregation: aggregation(series.attribute),
             minimum: None,
             maximum: None,
+            stale_after_us: None,
         };
         for (hours_age, has_all_hours) in [(Duration::MAX, true), (Duration::ZERO, false)] {
             store.prune(NO_CAPACITY, with(Summaries { hours_age, ..KEPT.summaries })).unwrap();
@@ -210,6 +214,69 @@ fn a_search_by_periods_reports_whether_it_used_daily_summaries() {
             assert_eq!(found.has_all_hours, has_all_hours, "{series:?}");
         }
     }
+}
+
+/// Checks that the days of a series with this `stale_after_us` stay the same through hourly and daily summaries.
+/// `draft` has its readings, within the first day.
+fn assert_days_stay(mut draft: Draft, stale_after_us: Option<i64>) {
+    let dir = tempfile::tempdir().unwrap();
+    let mut store = SegmentStore::open(dir.path()).unwrap();
+    draft.reach(1, DAY_US);
+    store.add(&draft).unwrap();
+    let mut empty = Draft::after(store.last());
+    empty.reach(2, 2 * DAY_US);
+    store.add(&empty).unwrap();
+    let aggregation = Aggregation::Mean;
+    let borders_us = [-OFFSET_US, DAY_US - OFFSET_US, 2 * DAY_US - OFFSET_US];
+    let query = Query {
+        from_us: borders_us[0],
+        until_us: borders_us[2],
+        now_us: DAYS * DAY_US,
+        points_max: 1,
+        aggregation,
+        minimum: None,
+        maximum: None,
+        stale_after_us,
+    };
+    let days = |store: &SegmentStore| -> Vec<String> {
+        let found = Search::new(store, Vec::new(), LEVEL, &|| false).summarize_periods(query, &borders_us).unwrap();
+        found.points.iter().map(|it| format!("{} {} {:.4} {}", it.count, it.minimum, it.mean, it.maximum)).collect()
+    };
+    let before = days(&store);
+    assert_eq!(before.len(), 1, "no value holds on the second day");
+    let rows = row_count(&store);
+    let lasting = Lasting { aggregation, range: 0.0..=1e9, stale_after_us };
+    for hours_age in [Duration::MAX, Duration::ZERO] {
+        let summaries =
+            Summaries { measured: &|_, _| Some((lasting.clone(), Source::Program)), hours_age, ..KEPT.summaries };
+        store.prune(NO_CAPACITY, with(summaries)).unwrap();
+        assert_eq!(days(&store), before);
+        assert!(row_count(&store) < rows / 2);
+    }
+}
+
+#[test]
+fn summaries_leave_out_the_time_in_which_values_were_stale() {
+    let mut draft = Draft::after(0);
+    let number = draft.named_series(LEVEL.device, LEVEL.attribute);
+    // The pauses are irregular and many, so that summaries reach across them.
+    for minute in (360..1_200).filter(|minute| minute % 6 < 2 || *minute > 900) {
+        draft.push_reading(number, minute * MINUTE_US, &Value::Number((minute % 97) as f64), false);
+    }
+    assert_days_stay(draft, Some(2 * MINUTE_US));
+}
+
+#[test]
+fn summaries_keep_the_uncertain_reading_that_ends_a_value() {
+    let mut draft = Draft::after(0);
+    let number = draft.named_series(LEVEL.device, LEVEL.attribute);
+    for minute in 360..1_200 {
+        draft.push_reading(number, minute * MINUTE_US, &Value::Number((minute % 97) as f64), false);
+        if (610..640).contains(&minute) || minute > 1_100 {
+            draft.doubt_last_reading();
+        }
+    }
+    assert_days_stay(draft, None);
 }
 
 #[test]

@@ -19,7 +19,7 @@ pub(super) struct Part {
     point: Point,
     /// The total time during which the series had a numeric value, and the integral of the value over that time. A
     /// direction has two integrals, of its cosine and its sine.
-    weight_us: f64,
+    pub(super) weight_us: f64,
     integral: f64,
     sine_integral: f64,
 }
@@ -51,7 +51,8 @@ impl Part {
         if let Some(change) = change {
             *self.point.increase.get_or_insert(0.0) += change;
         }
-        self.include(&reading.value, 0);
+        self.include(&reading.value, 0.0);
+        self.include_state(&reading.value, 0);
         self.cover(&(reading.time_us..reading.time_us));
         self.point.time_us = reading.time_us;
         self.point.value = reading.value.clone();
@@ -66,7 +67,8 @@ impl Part {
         if held.is_empty() {
             return;
         }
-        self.include(&reading.value, held.end - held.start);
+        self.include(&reading.value, (held.end - held.start) as f64 * reading.held_share());
+        self.include_state(&reading.value, held.end - held.start);
         if self.aggregation != Aggregation::Counter {
             self.cover(&held);
         }
@@ -103,14 +105,10 @@ impl Part {
         self.point.until_us = self.point.until_us.max(time.end);
     }
 
-    fn include(&mut self, value: &Value, duration_us: i64) {
-        if self.aggregation == Aggregation::State {
-            self.include_state(value, duration_us);
-        }
+    fn include(&mut self, value: &Value, weight_us: f64) {
         let Some(number) = value.number() else { return };
         self.point.minimum = self.point.minimum.min(number);
         self.point.maximum = self.point.maximum.max(number);
-        let weight_us = duration_us as f64;
         match self.aggregation {
             Aggregation::Direction { minimum: DIRECTION_UNKNOWN } if number == DIRECTION_UNKNOWN => return,
             Aggregation::Direction { .. } => {
@@ -126,6 +124,9 @@ impl Part {
     }
 
     fn include_state(&mut self, value: &Value, duration_us: i64) {
+        if self.aggregation != Aggregation::State {
+            return;
+        }
         let states = &mut self.point.states;
         let index = states.iter().position(|state| state.value == *value).unwrap_or(states.len()).min(STATES_MAX);
         if index == states.len() {

@@ -1,7 +1,7 @@
 //! Summarises the rows of a series in given periods, such as the days of a time zone. Pure.
 //!
-//! Unlike in `summary.rs`, which divides the queried time evenly, a period without readings gets a point too. That
-//! point has the last value from before the period, and the period's share of a counter's increase.
+//! Unlike in `summary.rs`, which divides the queried time evenly, a period without readings gets a point too, if an
+//! earlier value still holds when it begins. That point has this value, and the period's share of a counter's increase.
 
 use kvarter_conventions::time::HOUR_US;
 
@@ -20,6 +20,8 @@ pub(crate) struct Periods {
     current: usize,
     /// The latest reading, whose value holds until the next one.
     held: Option<Row>,
+    /// The time beyond which `held` does not hold, even without a next reading.
+    valid_until_us: i64,
     balance: Balance,
     found: Found,
 }
@@ -29,13 +31,14 @@ impl Periods {
     /// the last row before the span: a reading, or the mark that the device was retired.
     pub(crate) fn new(query: Query, borders_us: &[i64], before: Option<Row>) -> Self {
         let balance = Balance::new(query.aggregation, before.as_ref());
-        let initial = before.filter(|row| row.event == Event::Reported);
+        let initial = before.filter(|row| row.event == Event::Reported && query.trusts(row));
         Self {
             query,
             borders_us: borders_us.to_vec(),
             parts: std::iter::repeat_with(|| None).take(borders_us.len() - 1).collect(),
             found: Found { initial: initial.as_ref().map(Point::of), has_all_hours: true, ..Found::default() },
             current: 0,
+            valid_until_us: initial.as_ref().map_or(i64::MIN, |row| query.validity().end_us(row)),
             held: initial,
             balance,
         }
@@ -44,7 +47,12 @@ impl Periods {
     /// Adds the next row of the span. Rows must be pushed in the order of time.
     pub(crate) fn push(&mut self, row: &Row) {
         match row.event {
-            Event::Reported if !self.query.trusts(row) => self.found.count_untrusted(row),
+            Event::Reported if !self.query.trusts(row) => {
+                self.found.count_untrusted(row);
+                if self.query.validity().is_ended_by(row) {
+                    self.valid_until_us = self.valid_until_us.min(row.time_us);
+                }
+            }
             Event::Reported => {
                 self.note_summary(row.time_us, Some(row));
                 let mut held = self.end_held(row.time_us).unwrap_or_else(|| row.clone());
@@ -53,6 +61,7 @@ impl Periods {
                 self.balance.set(row);
                 held.assign(row);
                 self.held = Some(held);
+                self.valid_until_us = self.query.validity().end_us(row);
             }
             Event::Retired => {
                 self.end_held(row.time_us);
@@ -87,13 +96,14 @@ impl Periods {
         }
     }
 
-    /// Counts the latest reading's value as lasting until `until_us`, in every period that it spans. Then advances to
-    /// the period that contains `until_us`, and returns that reading.
+    /// Counts the latest reading's value in every period that it spans, until `until_us` or the end of its validity.
+    /// Then advances to the period that contains `until_us`, and returns that reading.
     fn end_held(&mut self, until_us: i64) -> Option<Row> {
         let held = self.held.take();
+        let held_until_us = until_us.min(self.valid_until_us);
         loop {
-            if let Some(held) = held.as_ref().filter(|_| self.borders_us[self.current] < until_us) {
-                self.part(self.current, held).hold(held, until_us);
+            if let Some(held) = held.as_ref().filter(|_| self.borders_us[self.current] < held_until_us) {
+                self.part(self.current, held).hold(held, held_until_us);
             }
             if self.current + 1 == self.parts.len() || until_us < self.borders_us[self.current + 1] {
                 return held;

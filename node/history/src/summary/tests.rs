@@ -17,7 +17,16 @@ fn numbers(readings: impl IntoIterator<Item = (i64, f64)>) -> Vec<Row> {
 /// Returns a query from minute 0 to `end`, for an attribute with the valid range -1,000 to 5,000.
 fn query(end: i64, points_max: usize, aggregation: Aggregation) -> Query {
     let until_us = end * MINUTE_US;
-    Query { from_us: 0, until_us, now_us: until_us, points_max, aggregation, minimum: Some(-1e3), maximum: Some(5e3) }
+    Query {
+        from_us: 0,
+        until_us,
+        now_us: until_us,
+        points_max,
+        aggregation,
+        minimum: Some(-1e3),
+        maximum: Some(5e3),
+        stale_after_us: None,
+    }
 }
 
 /// Summarises `rows` by periods, which begin at minute 0 and at each minute in `splits`, and returns the points.
@@ -183,6 +192,50 @@ fn each_period_has_its_own_share_of_a_counter_and_the_value_that_holds() {
     let points = periods(&lamp, &[20, 40, 60, 80], 100, Aggregation::Mean);
     let means: Vec<_> = points.iter().map(|point| (point.from_us / MINUTE_US, point.mean)).collect();
     assert_eq!(means, [(20, 100.0), (40, 25.0), (60, 0.0)]);
+}
+
+/// Returns the minimum, mean and maximum of each of the first three hours that has a point. Checks that a query for
+/// equal parts gives the same for the hours with readings.
+fn hours(rows: &[Row], stale_after_minutes: Option<i64>) -> Vec<[f64; 3]> {
+    let stale_after_us = stale_after_minutes.map(|minutes| minutes * MINUTE_US);
+    let statistics = |point: &Point| [point.minimum, point.mean, point.maximum];
+    let before = rows.iter().rfind(|row| row.time_us < 0).cloned();
+    let whole = Query { stale_after_us, ..query(180, 1, Aggregation::Mean) };
+    let mut periods = Periods::new(whole, &[0, 60, 120, 180].map(|minute| minute * MINUTE_US), before.clone());
+    let mut parts = Summarizer::new(Query { points_max: 3, ..whole }, before);
+    parts.singles = None;
+    for row in rows.iter().filter(|row| row.time_us >= 0) {
+        periods.push(row);
+        parts.push(row.clone()).unwrap();
+    }
+    let by_period = periods.finish(None).unwrap().points;
+    let with_readings = by_period.iter().filter(|point| point.count > 0).map(statistics);
+    assert!(with_readings.eq(parts.finish(None).unwrap().points.iter().map(statistics)));
+    by_period.iter().map(statistics).collect()
+}
+
+#[test]
+fn a_value_counts_only_until_it_is_stale() {
+    let gauge = numbers([(-20, 900.0), (0, 10.0), (50, 30.0), (170, 5.0)]);
+    assert_eq!(hours(&gauge, Some(10)), [[10.0, 20.0, 30.0], [5.0; 3]]);
+    assert_eq!(hours(&numbers([(-20, 900.0), (30, 10.0)]), Some(10)), [[10.0; 3]]);
+    assert_eq!(hours(&numbers([(-5, 40.0), (30, 10.0)]), Some(10)), [[10.0, 20.0, 40.0]]);
+}
+
+#[test]
+fn a_slow_sensor_and_a_value_without_an_interval_keep_their_values() {
+    for stale_after_minutes in [Some(420), None] {
+        assert_eq!(hours(&numbers([(-60, 4.0), (120, 8.0)]), stale_after_minutes), [[4.0; 3], [4.0; 3], [8.0; 3]]);
+    }
+}
+
+#[test]
+fn an_uncertain_reading_ends_a_value_that_never_becomes_stale() {
+    let mut forecast = numbers([(-10, 999.0), (10, 999.0), (40, 0.0), (60, 0.0), (150, 7.0)]);
+    for index in [1, 3] {
+        forecast[index].who = "uncertain".into();
+    }
+    assert_eq!(hours(&forecast, None), [[0.0, 333.0, 999.0], [7.0; 3]]);
 }
 
 #[test]

@@ -23,7 +23,7 @@ const NO_CAPACITY: Bounds = Bounds { confirmed_us: i64::MAX, age: Duration::MAX,
 fn lasting(series: Series<'_>) -> Option<Lasting> {
     let known = ATTRIBUTES.into_iter().find(|(name, _)| *name == series.attribute);
     let aggregation = known.map_or(Aggregation::State, |(_, aggregation)| aggregation);
-    (series.device == SERVICE).then_some(Lasting { aggregation, range: 0.0..=100.0 })
+    (series.device == SERVICE).then_some(Lasting { aggregation, range: 0.0..=100.0, stale_after_us: None })
 }
 
 fn prune(store: &mut SegmentStore, bounds: Bounds) {
@@ -79,6 +79,7 @@ fn a_value_that_is_stored_only_when_it_changes_holds_a_year_later() {
         aggregation: Aggregation::Mean,
         minimum: None,
         maximum: None,
+        stale_after_us: None,
     };
     let initial = |has_only_changes: bool| {
         let series = Series { device: SERVICE, attribute: "share" };
@@ -102,6 +103,7 @@ fn days(store: &SegmentStore) -> Vec<f64> {
             aggregation,
             minimum: Some(0.0),
             maximum: Some(100.0),
+            stale_after_us: None,
         };
         let series = Series { device: SERVICE, attribute };
         let found = Search::new(store, Vec::new(), series, &|| false).summarize_periods(query, &borders_us).unwrap();
@@ -111,6 +113,28 @@ fn days(store: &SegmentStore) -> Vec<f64> {
         }
     }
     statistics
+}
+
+#[test]
+fn an_indicator_that_has_become_uncertain_has_no_value_on_later_days_also_after_expiry() {
+    let (_dir, mut store) = store_with(&[]);
+    let mut draft = Draft::after(0);
+    let series = draft.named_series(SERVICE, "share");
+    for hour in 0..30 {
+        draft.push_reading(series, hour * HOUR_US, &Value::Number(hour as f64), false);
+        if hour >= 10 {
+            draft.doubt_last_reading();
+        }
+    }
+    draft.reach(1, 30 * HOUR_US);
+    store.add(&draft).unwrap();
+    let mut empty = Draft::after(1);
+    empty.reach(2, 2 * DAY_US);
+    store.add(&empty).unwrap();
+    assert_same(&days(&store), &[0.0, 9.0, 4.5]);
+    prune(&mut store, NO_CAPACITY);
+    assert_same(&days(&store), &[0.0, 9.0, 4.5]);
+    assert_eq!(stored(&store).values().map(Vec::len).sum::<usize>(), 3);
 }
 
 fn assert_same(one: &[f64], other: &[f64]) {

@@ -6,6 +6,7 @@ use anyhow::{bail, ensure};
 use csv::StringRecord;
 use kvarter_kit::time;
 
+use super::quality::QualityColumns;
 use super::{ReadingsOptions, units, values, zones};
 use crate::devices::{Heading, plain};
 use crate::sheet::Sheet;
@@ -136,6 +137,7 @@ pub(super) struct Columns {
     pub(super) values: Vec<usize>,
     /// The column that has the devices' permanent ids, as in an export. A known id counts before the row's name.
     pub(super) device_id: Option<usize>,
+    pub(super) qualities: QualityColumns,
     /// The headings of the columns with values are devices.
     pub(super) has_one_for_each_device: bool,
     /// The only times are the ends of intervals.
@@ -196,7 +198,8 @@ impl Columns {
         let mut values: Vec<usize> =
             (0..headings.len()).filter(|column| is_free(&fields, *column) && !unit_columns.contains(column)).collect();
         let device_id = headings.iter().position(|heading| plain(&heading.name) == "deviceid");
-        values.retain(|column| Some(*column) != device_id);
+        let qualities = QualityColumns::of(&headings);
+        values.retain(|column| Some(*column) != device_id && !qualities.contains(*column));
         if is_single {
             values.retain(|column| contents[*column] == Content::Numbers && !headings[*column].text.is_empty());
             let only = values.first().copied().filter(|_| values.len() == 1 && options.attribute.is_some());
@@ -209,7 +212,8 @@ impl Columns {
             let first = headings[..index].iter().position(|other| other.text == heading.text);
             // A unit or a remark may follow each value.
             let may_repeat = |first: usize| {
-                unit_columns.contains(&index) || (contents[index] == Content::Texts && is_free(&fields, first))
+                let is_about_values = unit_columns.contains(&index) || qualities.contains(index);
+                is_about_values || (contents[index] == Content::Texts && is_free(&fields, first))
             };
             ensure!(first.is_none_or(may_repeat), "{sheet} has the column `{}` twice: rename one", heading.text);
         }
@@ -228,7 +232,7 @@ impl Columns {
                 unused + 1
             );
         }
-        Ok(Self { fields, values, device_id, has_one_for_each_device: !has_device, are_times_ends, units })
+        Ok(Self { fields, values, device_id, qualities, has_one_for_each_device: !has_device, are_times_ends, units })
     }
 
     pub(super) fn index(&self, field: Field) -> Option<usize> {

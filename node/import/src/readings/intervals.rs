@@ -31,7 +31,8 @@ impl Course {
         let mut course = Self::default();
         for (series, exchanges) in all {
             // Loggers write a negative number for a missing one.
-            let numbers: Vec<f64> = series.readings.iter().map(Reading::number).filter(|it| *it >= 0.0).collect();
+            let trusted = series.readings.iter().filter(|reading| !reading.is_uncertain);
+            let numbers: Vec<f64> = trusted.map(Reading::number).filter(|it| *it >= 0.0).collect();
             course.rises += numbers.windows(2).filter(|pair| pair[1] > pair[0]).count();
             let falls = numbers.windows(2).filter(|pair| pair[1] < pair[0] * FALLEN).count();
             course.falls += if series.is_summed { falls } else { falls.saturating_sub(exchanges) };

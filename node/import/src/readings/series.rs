@@ -36,6 +36,8 @@ pub struct Reading {
     /// Microseconds since 1970.
     pub time_us: i64,
     pub value: Value,
+    /// The file marks it as not to be trusted, although it is within the attribute's range.
+    pub is_uncertain: bool,
     /// History has it from another import.
     pub(super) is_shared: bool,
     /// It is a summed count, and the use before it is unknown.
@@ -44,7 +46,7 @@ pub struct Reading {
 
 impl Reading {
     pub(super) fn new(time_us: i64, value: Value) -> Self {
-        Self { time_us, value, is_shared: false, is_after_gap: false }
+        Self { time_us, value, is_uncertain: false, is_shared: false, is_after_gap: false }
     }
 
     /// The value of a counter.
@@ -72,12 +74,12 @@ impl Series {
         self.device == other.device && self.device_id == other.device_id
     }
 
-    pub(super) fn add(&mut self, moment: Moment, end_us: Option<i64>, value: Value) {
+    pub(super) fn add(&mut self, moment: Moment, end_us: Option<i64>, value: Value, is_uncertain: bool) {
         self.repeated.extend(moment.repeated_us.map(|later_us| (self.readings.len(), later_us)));
         if let Some(end_us) = end_us.filter(|end_us| moment.repeated_us.is_none() && *end_us > moment.time_us) {
             self.ends_us.insert(moment.time_us, end_us);
         }
-        self.readings.push(Reading::new(moment.time_us, value));
+        self.readings.push(Reading { is_uncertain, ..Reading::new(moment.time_us, value) });
     }
 
     /// Sorts the readings by time, and removes those that are there twice. Returns how many they were.

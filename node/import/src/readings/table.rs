@@ -114,6 +114,14 @@ impl Table {
         Ok(())
     }
 
+    fn note_uncertain(&mut self) {
+        let count: usize = self.values.iter().map(|values| values.statistics.uncertain).sum();
+        if count > 0 {
+            let values = counted(count, "value");
+            self.notes.push(format!("the file marks {values} as uncertain: no service or summary uses such a value"));
+        }
+    }
+
     fn note_former_names(&mut self, names: &BTreeSet<(&str, &str)>) {
         let examples =
             names.iter().take(EXAMPLES_MAX).map(|(old, new)| format!("{} is now {}", short(old), short(new)));
@@ -241,6 +249,10 @@ impl<'a> Reader<'a> {
         for index in 0..self.columns.values.len() {
             let column = self.columns.values[index];
             let Some(text) = row.get(column).filter(|text| !text.is_empty()) else { continue };
+            if self.columns.qualities.is_mark_of_row(column, text) {
+                continue;
+            }
+            let is_marked = self.columns.qualities.is_marked(row, column);
             let Some(device) = row_device.or(self.column_devices.get(&column).copied()) else {
                 *self.omitted.entry(format!("`{}` is not a registered device", header[column])).or_default() += 1;
                 continue;
@@ -254,7 +266,11 @@ impl<'a> Reader<'a> {
             let column_units = self.statements.column_units(column);
             let cell = Cell { text, column, numbers: &self.numbers, row_unit, column_units };
             match values.read(cell, self.times.now.time_zone()) {
-                Ok(Some(value)) => read.push((device, index, value)),
+                // A sum would hide the mark, so such an interval becomes a gap.
+                Ok(Some(_)) if is_marked && values.is_use => {
+                    *self.omitted.entry("the use is marked as uncertain or out of range".to_owned()).or_default() += 1;
+                }
+                Ok(Some(value)) => read.push((device, index, value, is_marked)),
                 Ok(None) => {
                     self.missing += 1;
                     *self.omitted.entry(format!("`{text}` is not a value, and counts as missing")).or_default() += 1;
@@ -270,7 +286,7 @@ impl<'a> Reader<'a> {
         let moment = self.times.read(row, &self.columns)?;
         self.has_end_of_day |= moment.is_end_of_day;
         let end_us = if self.options.per_interval { self.times.read_end_us(row, &self.columns) } else { None };
-        for (device, index, value) in read {
+        for (device, index, value, is_marked) in read {
             let is_by_name = device.is_found_by_name;
             let device = self.devices.at(device, moment.time_us);
             if device.retired_us.is_some_and(|retired_us| retired_us < moment.time_us) {
@@ -286,12 +302,13 @@ impl<'a> Reader<'a> {
                 self.former_names.insert((device.known_as.as_str(), device.name.as_str()));
             }
             let values = &mut self.values[index];
-            values.count(&value, line);
+            values.count(&value, line, is_marked);
+            let is_uncertain = is_marked && !values.is_out_of_range(&value);
             let series = self.series.entry((device.name.as_str(), &device.device_id, values.attribute.number));
             let new = || Series::new(device, values);
             let series = series.or_insert_with(new);
             series.is_given_by_name &= is_by_name && device.known_as == device.name && device.retired_us.is_none();
-            series.add(moment, end_us, value);
+            series.add(moment, end_us, value, is_uncertain);
         }
         outcome
     }
@@ -394,6 +411,7 @@ impl<'a> Reader<'a> {
             warnings: self.statements.warnings,
         };
         table.warnings.extend(table.values.iter().filter_map(Values::override_warning));
+        table.note_uncertain();
         table.note_former_names(&self.former_names);
         table.note_retired(&self.retired);
         table.check_counters(self.devices).map_err(|error| anyhow!("{sheet}: {error}"))?;

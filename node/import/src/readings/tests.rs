@@ -91,6 +91,36 @@ fn read(content: &str, options: &[&str]) -> Vec<String> {
     lines
 }
 
+/// Whether each reading is uncertain, by attribute and then by time.
+fn doubts(content: &str, options: &[&str]) -> Vec<bool> {
+    let table = table(content, options).unwrap();
+    table.series.iter().flat_map(|series| &series.readings).map(|reading| reading.is_uncertain).collect()
+}
+
+#[test]
+fn the_marks_of_an_export_are_kept_even_if_most_values_are_out_of_range() {
+    let export = "device,time,fillingLevel,utc_offset,microsecond,device_id,quality:fillingLevel\n\
+        town/bin-1,2026-12-01 08:00:00,0.5,1,0,,uncertain\n\
+        town/bin-1,2026-12-01 09:00:00,0.25,1,0,,good\n\
+        town/bin-1,2026-12-01 10:00:00,7,1,0,,out_of_range\n\
+        town/bin-1,2026-12-01 11:00:00,8,1,0,,out_of_range\n\
+        town/bin-1,2026-12-01 12:00:00,9,1,0,,out_of_range";
+    for content in [export.to_owned(), export.replace(',', ";").replace('.', ",")] {
+        assert_eq!(doubts(&content, &[]), [true, false, false, false, false]);
+        assert!(table(&content, &[]).unwrap().left_out.is_empty());
+    }
+    assert!(table(&export.replace("out_of_range", "good"), &[]).is_err());
+}
+
+#[test]
+fn a_remark_of_the_page_marks_its_row() {
+    for (heading, mark) in [("Remark", "uncertain"), ("Bemærkning", "usikker")] {
+        let content = format!("time,fillingLevel,{heading}\n2026-12-01 08:00,0.5,\n2026-12-01 09:00,0.25,{mark}");
+        assert_eq!(doubts(&content, &["--device", "town/bin-1"]), [false, true]);
+    }
+    assert_eq!(crate::devices::plain("uden for området"), "udenforomraadet");
+}
+
 #[test]
 fn a_row_reaches_the_device_that_had_its_name_at_its_time() {
     for (name, day, device) in [

@@ -227,6 +227,7 @@ fn by_time(all: &[Series]) -> impl Iterator<Item = (ImportedReading, bool)> {
             observe_time: Some(kvarter_records::conversion::timestamp(reading.time_us)),
             value: Some(reading.value.clone()),
             after_gap: reading.is_after_gap,
+            uncertain: reading.is_uncertain,
             device_id: if all[index].is_given_by_name { String::new() } else { all[index].device_id.clone() },
         };
         (imported, reading.is_shared)

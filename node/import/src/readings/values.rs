@@ -51,6 +51,9 @@ pub(super) struct Statistics {
     /// The lowest and the highest number, in the attribute's unit.
     pub(super) range: Option<(f64, f64)>,
     pub(super) out_of_range: usize,
+    /// Those out of range that the file itself marks. They say nothing about the unit.
+    marked_out_of_range: usize,
+    pub(super) uncertain: usize,
     /// Line and number.
     first_out_of_range: Option<(u64, f64)>,
     /// Those in range. They fit any unit, so they say nothing about it.
@@ -225,16 +228,24 @@ impl Values {
         self.attribute.unit.is_empty() && (self.attribute.minimum, self.attribute.maximum) == (Some(0.0), Some(1.0))
     }
 
-    /// Counts a value that is imported.
-    pub(super) fn count(&mut self, value: &Value, line: u64) {
+    pub(super) fn is_out_of_range(&self, value: &Value) -> bool {
+        let Some(number) = value.number() else { return false };
+        let Attribute { minimum, maximum, .. } = self.attribute;
+        minimum.is_some_and(|minimum| number < minimum) || maximum.is_some_and(|maximum| number > maximum)
+    }
+
+    /// Counts a value that is imported. `is_marked` says whether the file calls it uncertain or out of range.
+    pub(super) fn count(&mut self, value: &Value, line: u64, is_marked: bool) {
+        let is_out_of_range = self.is_out_of_range(value);
         let statistics = &mut self.statistics;
         statistics.count += 1;
+        statistics.uncertain += usize::from(is_marked && !is_out_of_range);
         let Some(number) = value.number() else { return };
         let (low, high) = statistics.range.unwrap_or((number, number));
         statistics.range = Some((low.min(number), high.max(number)));
-        let Attribute { minimum, maximum, .. } = self.attribute;
-        if minimum.is_some_and(|minimum| number < minimum) || maximum.is_some_and(|maximum| number > maximum) {
+        if is_out_of_range {
             statistics.out_of_range += 1;
+            statistics.marked_out_of_range += usize::from(is_marked);
             statistics.first_out_of_range.get_or_insert((line, number));
         } else if number == 0.0 {
             statistics.zeros += 1;
@@ -243,10 +254,11 @@ impl Values {
 
     /// Fails if the numbers seem to have another unit than the one in which they were read.
     pub(super) fn check_unit(&self) -> Result<(), String> {
-        let Statistics { count, range, out_of_range, first_out_of_range, zeros, .. } = self.statistics;
+        let Statistics { count, range, out_of_range, marked_out_of_range, first_out_of_range, zeros, .. } =
+            self.statistics;
         let (heading, name) = (&self.heading, &self.attribute.name);
         if let Some((line, number)) = first_out_of_range
-            && 2 * out_of_range > count - zeros
+            && 2 * (out_of_range - marked_out_of_range) > count - zeros
         {
             let advice = if self.is_fraction() {
                 format!("it is a fraction from 0 to 1; if the file has percent, set --unit {name}=%")

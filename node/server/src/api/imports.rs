@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use kvarter_access::Permission;
 use kvarter_actors::KEPT_NAMED_MAX;
 use kvarter_actors::message::{self, Failure};
-use kvarter_actors::version::DEVICE_IDS_VERSION;
+use kvarter_actors::version::{DEVICE_IDS_VERSION, UNCERTAIN_IMPORTS_VERSION};
 use kvarter_api::v1::import_service_server::ImportService;
 use kvarter_api::v1::{
     ExtendImportRequest, Import, ImportReadingsRequest, ImportReadingsResponse, ImportedList, ImportedReading,
@@ -42,7 +42,7 @@ impl ImportService for Imports {
         let ImportReadingsRequest { parent, readings } = request;
         let district = name::parse_district(&parent, "parent")?.short();
         admit(&caller, readings.len())?;
-        let mut import = message::ImportReadings { readings: from_public(readings, &district, "readings")? };
+        let mut import = message::ImportReadings { readings: from_public(&caller, readings, &district, "readings")? };
         let shard = caller.shard_of(&district).await?;
         Box::pin(find_earlier_bearers(&caller, &mut import.readings)).await?;
         let message::Done { position } = caller.ask(shard, import).await?;
@@ -57,8 +57,8 @@ impl ImportService for Imports {
         let ExtendImportRequest { parent, id, title, readings, shared_readings } = request;
         let district = name::parse_district(&parent, "parent")?.short();
         admit(&caller, readings.len() + shared_readings.len())?;
-        let readings = from_public(readings, &district, "readings")?;
-        let shared_readings = from_public(shared_readings, &district, "shared_readings")?;
+        let readings = from_public(&caller, readings, &district, "readings")?;
+        let shared_readings = from_public(&caller, shared_readings, &district, "shared_readings")?;
         let shard = caller.shard_of(&district).await?;
         let mut extend = message::ExtendImport { district, id, title, readings, shared_readings };
         Box::pin(find_earlier_bearers(&caller, &mut extend.readings)).await?;
@@ -308,12 +308,17 @@ fn to_public(import: message::Import) -> Import {
 }
 
 fn from_public(
+    caller: &Caller,
     readings: Vec<ImportedReading>,
     district: &str,
     field: &str,
 ) -> Result<Vec<message::ImportedReading>, Status> {
+    let catalog = caller.catalog();
+    if !catalog.knows(UNCERTAIN_IMPORTS_VERSION) && readings.iter().any(|reading| reading.uncertain) {
+        return Err(status::limit(catalog.refusal("imports of uncertain readings", UNCERTAIN_IMPORTS_VERSION)));
+    }
     let convert = |(index, reading): (usize, ImportedReading)| {
-        let ImportedReading { device, attribute, observe_time, value, after_gap, device_id } = reading;
+        let ImportedReading { device, attribute, observe_time, value, after_gap, device_id, uncertain } = reading;
         let id = name::parse_device_id(&device_id, &format!("{field}[{index}].device_id"))?;
         let observed =
             observe_time.ok_or_else(|| status::invalid(format!("{field}[{index}].observe_time"), "absent"))?;
@@ -323,6 +328,7 @@ fn from_public(
             observed_us: conversion::microseconds(observed),
             value: Some(value::from_public(value, &format!("{field}[{index}].value")).map_err(status::of_invalid)?),
             after_gap,
+            uncertain,
             id: DeviceId::to_message(id),
             earlier: None,
         })

@@ -9,7 +9,7 @@ use kvarter_api::v1::{self, HistoryEvent, HistoryPoint, HistoryState, Summarised
 use kvarter_cluster::NodeId;
 use kvarter_control::StoredReason;
 use kvarter_conventions::DeviceId;
-use kvarter_conventions::time::to_seconds;
+use kvarter_conventions::time::{SECOND_US, to_seconds};
 use kvarter_history::{Aggregation, Event, Found, Gap, Point, Row, State, Summarised, Value};
 
 use crate::api::{attribute_to_public, microseconds, timestamp};
@@ -94,6 +94,11 @@ pub(super) fn with_warnings(
     Ok(history)
 }
 
+/// Converts an age to seconds, rounded up.
+pub(super) fn age_in_seconds(age_us: i64) -> u32 {
+    u32::try_from(age_us.saturating_add(SECOND_US - 1) / SECOND_US).unwrap_or(u32::MAX)
+}
+
 fn whole_second(time_us: i64) -> prost_types::Timestamp {
     prost_types::Timestamp { nanos: 0, ..timestamp(time_us) }
 }
@@ -106,6 +111,7 @@ fn point(point: &Point) -> HistoryPoint {
         minimum: point.minimum,
         mean: point.mean,
         uncertain: point.is_uncertain,
+        out_of_range: point.is_out_of_range,
         import_id: point.import.clone().unwrap_or_default(),
         after_gap: point.is_after_gap,
         maximum: point.maximum,

@@ -59,6 +59,8 @@ pub(super) struct Subject<'a> {
     is_registered: bool,
     /// Whether the series belongs to a service and is kept as one value per day after its readings expire.
     is_lasting: bool,
+    /// The age at which a value of the series is stale. `None`: never, or the series is a total.
+    pub(super) stale_after_us: Option<i64>,
 }
 
 impl<'a> Lookup<'a> {
@@ -113,6 +115,9 @@ impl<'a> Lookup<'a> {
             subjects.push(self.subject(series, registered, &retired));
             claims.push(None);
         }
+        for subject in &mut subjects {
+            subject.stale_after_us = self.stale_after_us(subject);
+        }
         let all = ManySeries {
             store: &self.store,
             series: &self.series,
@@ -152,6 +157,14 @@ impl<'a> Lookup<'a> {
             }
         }
         LookupOutcome::Found(answers)
+    }
+
+    fn stale_after_us(&self, subject: &Subject<'_>) -> Option<i64> {
+        let is_total = matches!(answer::aggregation(subject.attribute), Aggregation::Counter | Aggregation::Balance);
+        if is_total || subject.is_lasting {
+            return None;
+        }
+        self.replica.stale_after_us(subject.series.device, subject.kind?, subject.attribute?, &self.catalog)
     }
 
     fn registered_kind(&self, device: &str) -> Option<&Kind> {
@@ -194,7 +207,7 @@ impl<'a> Lookup<'a> {
         let with_attribute = kinds.filter_map(|kind| Some((kind, kind.attribute_named(series.attribute)?)));
         let (kind, attribute) = with_attribute.min_by_key(|(_, attribute)| !attribute.is_personal()).unzip();
         let is_lasting = sums::lasting(&self.catalog, series).is_some();
-        Subject { series, kind, attribute, is_registered: registered.is_some(), is_lasting }
+        Subject { series, kind, attribute, is_registered: registered.is_some(), is_lasting, stale_after_us: None }
     }
 
     fn reach(&self, subjects: &[Subject<'_>]) -> Reach {
@@ -221,6 +234,7 @@ impl<'a> Lookup<'a> {
         let described = subject.kind.filter(|_| is_described).map(|kind| translated(kind, self.languages));
         let described = described.as_ref().and_then(|kind| kind.attribute_named(subject.series.attribute));
         let mut history = answer::history(found, described, begins_us);
+        history.stale_after_s = subject.stale_after_us.map(answer::age_in_seconds);
         if subject.attribute.is_some_and(Attribute::is_personal) {
             return (history, Vec::new());
         }
@@ -268,7 +282,7 @@ impl<'a> Subject<'a> {
         let series = Series { device: &wanted.device, attribute: &wanted.attribute };
         let kind: Option<&Kind> = catalog.kind(&wanted.kind).map(AsRef::as_ref);
         let attribute = kind.and_then(|kind| kind.attribute_named(series.attribute));
-        Self { series, kind, attribute, is_registered: true, is_lasting: false }
+        Self { series, kind, attribute, is_registered: true, is_lasting: false, stale_after_us: None }
     }
 
     /// The time of the earliest row that can change the answer.
@@ -290,7 +304,7 @@ impl<'a> Subject<'a> {
     }
 
     pub(super) fn find(&self, query: &HistoryQuery, now_us: i64, search: Search<'_>) -> Result<Found, SearchError> {
-        let Subject { attribute, is_lasting, .. } = *self;
+        let Subject { attribute, is_lasting, stale_after_us, .. } = *self;
         // Return nothing for a personal attribute, since files written before it was marked as personal may still have
         // values.
         if attribute.is_some_and(Attribute::is_personal) {
@@ -308,8 +322,9 @@ impl<'a> Subject<'a> {
             aggregation: answer::aggregation(attribute),
             minimum: attribute.and_then(|attribute| attribute.minimum),
             maximum: attribute.and_then(|attribute| attribute.maximum),
+            stale_after_us,
         };
-        if let Some(start_us) = query.excerpt_from_us {
+        let found = if let Some(start_us) = query.excerpt_from_us {
             let span = if is_raw { from_us..until_us } else { search.needed_span(summary)? };
             search.excerpt(span.start.max(start_us)..span.end)
         } else if is_raw {
@@ -318,7 +333,10 @@ impl<'a> Subject<'a> {
             search.summarize(summary)
         } else {
             search.summarize_periods(summary, borders_us)
-        }
+        };
+        let mut found = found?;
+        found.mark_out_of_range(summary);
+        Ok(found)
     }
 
     /// Whether the series is counted by a service or a connector, rather than by a meter.

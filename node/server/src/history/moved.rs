@@ -14,6 +14,7 @@ use kvarter_actors::City;
 use kvarter_api::v1::TwinHistory;
 use kvarter_cluster::ShardId;
 use kvarter_conventions::district_of_short;
+use kvarter_conventions::time::SECOND_US;
 use kvarter_history::{Row, SearchError};
 use tonic::Status;
 
@@ -215,11 +216,15 @@ fn join(
     let catalog = city.catalog().borrow().clone();
     // The bearers of a name may be of different kinds. The last one that has the attribute defines it.
     let known = past.names.iter().map(|series| Subject::of(series, &catalog)).rfind(Subject::is_known);
-    let subject = known.unwrap_or_else(|| Subject::of(past.last(), &catalog));
+    let mut subject = known.unwrap_or_else(|| Subject::of(past.last(), &catalog));
+    // The shard of the last name has the twin, and so knows how often the device reports.
+    let stale_after_s = excerpts.iter().rev().find_map(|excerpt| excerpt.remarks.stale_after_s);
+    subject.stale_after_us = stale_after_s.map(|seconds| i64::from(seconds) * SECOND_US);
     let now_us = city.cluster().ports().clock.now().0;
     let is_counter = subject.is_counter() && !query.is_raw;
     let found = succession::search(rows, is_counter, |search| subject.find(&query, now_us, search))?;
-    let mut history = TwinHistory { next_time: next_us.map(timestamp), ..answer::history(&found, None, None) };
+    let mut history =
+        TwinHistory { next_time: next_us.map(timestamp), stale_after_s, ..answer::history(&found, None, None) };
     for excerpt in excerpts {
         add_remarks(&mut history, excerpt.remarks);
     }

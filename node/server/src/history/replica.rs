@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
 
-use kvarter_actors::City;
+use kvarter_actors::{Attribute, Catalog, City, Kind};
 use kvarter_cluster::ShardId;
 use kvarter_history::{Bearer, Draft, Gap, NamedReadings, Owner, Row, SegmentStore, Series, UndoneImports};
 use parking_lot::Mutex;
@@ -67,6 +67,26 @@ impl Replica {
         let view = self.city.view(self.shard)?;
         let twin = view.state.device_named(device)?;
         Some((twin.kind().to_owned(), twin.named_us()))
+    }
+
+    /// The age at which a value of the device of `kind` that has or had the name `device` is stale. `None`: never. The
+    /// kind decides alone if this shard no longer has the device's twin.
+    pub(super) fn stale_after_us(
+        &self,
+        device: &str,
+        kind: &Kind,
+        attribute: &Attribute,
+        catalog: &Catalog,
+    ) -> Option<i64> {
+        let of_kind_us = attribute.stale_after_us()?;
+        let Some(view) = self.city.view(self.shard) else { return Some(of_kind_us) };
+        let renamed = || {
+            let bearers = view.state.bearers(device);
+            let life = bearers.lives().last().filter(|life| !life.is_retired)?;
+            view.state.device_named(life.last_name())
+        };
+        let twin = view.state.device_named(device).or_else(renamed).filter(|twin| twin.kind() == kind.name);
+        twin.map_or(Some(of_kind_us), |twin| twin.stale_after_us(attribute, catalog))
     }
 
     /// The kind of a registered or retired device with an id, if its life is stored in this shard.

@@ -69,14 +69,14 @@ impl EntryRows<'_> {
             }
             let value = reading.value.map_or(Value::None, value_of);
             self.draft.push_reading(series, reading.observed_us, &value, mark.is_some_and(ReadingMark::is_late));
-            if mark.is_some_and(ReadingMark::is_uncertain) {
-                self.draft.doubt_last_reading();
-            }
             if let Some(import) = import {
                 self.draft.assign_last_reading(import);
             }
             if mark.is_some_and(ReadingMark::is_after_gap) {
                 self.draft.put_gap_before_last_reading();
+            }
+            if mark.is_some_and(ReadingMark::is_uncertain) {
+                self.draft.doubt_last_reading();
             }
         }
     }
@@ -95,6 +95,9 @@ impl EntryRows<'_> {
             }
             if reading.after_gap {
                 self.draft.put_gap_before_last_reading();
+            }
+            if reading.uncertain {
+                self.draft.doubt_last_reading();
             }
         }
     }

@@ -110,6 +110,7 @@ impl Town {
             observe_time: Some(timestamp(time_us)),
             value: Some(count.into()),
             after_gap: false,
+            uncertain: false,
             device_id: id.to_owned(),
         };
         let request = ImportReadingsRequest { parent: format!("districts/{district}"), readings: vec![reading] };

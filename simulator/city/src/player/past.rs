@@ -201,6 +201,7 @@ impl Player {
             districts.entry(parent.to_owned()).or_default().push(v1::ImportedReading {
                 device_id: String::new(),
                 after_gap: false,
+                uncertain: false,
                 device: device.to_owned(),
                 attribute: signal.attribute().to_owned(),
                 observe_time: Some(SystemTime::from(observed).into()),

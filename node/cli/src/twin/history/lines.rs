@@ -92,7 +92,9 @@ fn without_points(history: &TwinHistory, attribute: &Attribute, zone: &TimeZone)
 fn describe(point: &HistoryPoint, attribute: &Attribute, zone: &TimeZone) -> String {
     let last = last_value(point, attribute, zone);
     let mean = with_unit(point.mean, attribute);
-    if point.uncertain {
+    if point.out_of_range {
+        format!("{last}, out of range")
+    } else if point.uncertain {
         format!("{last}, uncertain")
     } else if attribute.time {
         last

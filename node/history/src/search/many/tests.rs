@@ -101,7 +101,16 @@ fn of_days(store: &SegmentStore, draft: &Draft, days: Range<i64>) {
     let span = days.start * DAY_US..days.end * DAY_US;
     let find = |aggregation, search: Search<'_>| {
         let (from_us, until_us, now_us) = (span.start, span.end, DAYS * DAY_US);
-        let query = Query { from_us, until_us, now_us, points_max: 1, aggregation, minimum: None, maximum: None };
+        let query = Query {
+            from_us,
+            until_us,
+            now_us,
+            points_max: 1,
+            aggregation,
+            minimum: None,
+            maximum: None,
+            stale_after_us: None,
+        };
         search.summarize_periods(query, &borders_us)
     };
     assert_same(store, draft, &Reach::Counters(span.clone()), &find);

@@ -154,6 +154,7 @@ fn summarize(search: Search<'_>, series: Series<'_>, steps: &[i64]) -> Result<cr
         aggregation: aggregation(series.attribute),
         minimum: None,
         maximum: None,
+        stale_after_us: None,
     };
     search.counted_by(Source::meter("KWH")).summarize_periods(query, &borders_us)
 }

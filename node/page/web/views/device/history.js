@@ -106,7 +106,7 @@ function Course({ shown, attribute, period }) {
     ${kept.data?.warnings && html`<p class="error" role="status">${t("device-history-incomplete")} <${Detail} text=${kept.data.warnings.join("; ")} /></p>`}
     ${allPoints.length === 0 && html`<p class="no-history quiet">${kept.data ? absenceText(kept.data, kept.period, shown.kind) : !error && t("loading")}</p>`}
     ${points.length > 0 && (isCharted(attribute)
-      ? html`<${Chart} points=${points} attribute=${kept.data.attribute ?? attribute} from=${kept.period.beginMs / 1000} to=${kept.period.endMs / 1000} label=${label} />`
+      ? html`<${Chart} points=${points} attribute=${kept.data.attribute ?? attribute} staleAfterS=${kept.data.staleAfterS} from=${kept.period.beginMs / 1000} to=${kept.period.endMs / 1000} label=${label} />`
       : html`<${Lines} items=${points} text=${pointText} nowMs=${deviceNow(device)} label=${label} />`)}
     ${summaryNotes(kept.data ?? {}).map((note) => html`<p class="quiet">${note}</p>`)}
     ${kept.data?.uncertainCount && html`<p><${Badge} state="warning">${t("device-uncertain-values", { count: Number(kept.data.uncertainCount) })}<//></p>`}

@@ -19,7 +19,7 @@ use crate::api::status;
 
 /// Maximum number of points per attribute in one time slice.
 const SLICE_POINTS_MAX: usize = 1_000;
-/// A value is stale once it is older than this many reporting intervals.
+/// In the answer of a replica of release 0.2.0, a value is stale once it is older than this many reporting intervals.
 const INTERVALS: i64 = 3;
 
 pub(super) struct DeviceReader<'a> {
@@ -159,7 +159,8 @@ impl Cursor {
         device: &SelectedDevice,
     ) -> Self {
         let mut points = std::mem::take(&mut page.points);
-        if !periods.is_raw() {
+        // A replica that states when values are stale has already left out the periods in which none holds.
+        if !periods.is_raw() && page.stale_after_s.is_none() {
             points.retain(|point| is_informative(point, attribute, device.interval_s));
         }
         if periods.are_hours()

@@ -108,6 +108,7 @@ mod tests {
             aggregation: Aggregation::Counter,
             minimum: None,
             maximum: None,
+            stale_after_us: None,
         };
         let found = search(rows, true, |search| search.summarize(query)).unwrap();
         assert_eq!(found.points[0].increase, Some(20.0));

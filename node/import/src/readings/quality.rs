@@ -1,0 +1,57 @@
+//! Finds the columns that mark values as uncertain or out of range, and reads their cells. Pure.
+//!
+//! A raw export has a column such as `quality:currentLevel` for each attribute. The page's download has one column of
+//! remarks for its row.
+
+use csv::StringRecord;
+
+use crate::devices::{Heading, plain};
+
+/// Begins the heading of a column that has the qualities of another one.
+const PREFIX: &str = "quality:";
+/// The headings of a column that applies to all values of its row, as [`plain`] gives them.
+const ROW_HEADINGS: [&str; 4] = ["quality", "kvalitet", "remark", "bemaerkning"];
+/// The words for a value that is uncertain or out of range, as [`plain`] gives them.
+const MARKS: [&str; 4] = ["uncertain", "usikker", "outofrange", "udenforomraadet"];
+
+pub(super) struct QualityColumns {
+    /// Each column of values that has a column of qualities, with that column.
+    pairs: Vec<(usize, usize)>,
+    /// The column for whole rows. It counts only in a file without `pairs`.
+    of_row: Option<usize>,
+}
+
+impl QualityColumns {
+    pub(super) fn of(headings: &[Heading]) -> Self {
+        let mut pairs = Vec::new();
+        for (quality, heading) in headings.iter().enumerate() {
+            let Some(name) = heading.text.strip_prefix(PREFIX) else { continue };
+            let named = (0..headings.len()).filter(|column| headings[*column].is_named(name));
+            pairs.extend(named.map(|column| (column, quality)));
+        }
+        let is_for_rows = |heading: &Heading| ROW_HEADINGS.contains(&plain(&heading.text).as_str());
+        let of_row = if pairs.is_empty() { headings.iter().position(is_for_rows) } else { None };
+        Self { pairs, of_row }
+    }
+
+    /// Whether `column` has the qualities of another column, and so has no values.
+    pub(super) fn contains(&self, column: usize) -> bool {
+        self.pairs.iter().any(|(_, quality)| *quality == column)
+    }
+
+    /// Whether `cell` of `column` is the mark of its row. Other cells of that column may be values.
+    pub(super) fn is_mark_of_row(&self, column: usize, cell: &str) -> bool {
+        self.of_row == Some(column) && is_mark(cell)
+    }
+
+    /// Whether the value in `column` of `row` is marked as uncertain or out of range.
+    pub(super) fn is_marked(&self, row: &StringRecord, column: usize) -> bool {
+        let own = self.pairs.iter().filter(|(values, _)| *values == column).map(|(_, quality)| *quality);
+        own.chain(self.of_row).any(|quality| row.get(quality).is_some_and(is_mark))
+    }
+}
+
+fn is_mark(cell: &str) -> bool {
+    // Nearly all cells of an export are one of these two, and need no conversion.
+    !matches!(cell, "" | "good") && MARKS.contains(&plain(cell).as_str())
+}
