@@ -32,6 +32,7 @@ mod commands;
 mod departures;
 mod desired;
 mod devices;
+mod doubts;
 mod erasure;
 mod gains;
 mod guard;

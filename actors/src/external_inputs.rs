@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use kvarter_cluster::Timestamp;
 use kvarter_control::kinds::{WorkOrder, work_order};
-use kvarter_control::{Inspection, Kind as _, Time, TwinId, Twins, Value};
+use kvarter_control::{Inspection, Kind as _, ResultSources, Time, TwinId, Twins, Value};
 use kvarter_conventions::DeviceId;
 use prost::Message as _;
 
@@ -33,6 +33,35 @@ pub(crate) struct Guard {
     /// New texts for the service's status attributes `fallback` and `problem`. They combine the findings of the input
     /// checks with any text that the service itself reported.
     texts: Vec<(AttributeNumber, Value)>,
+    distrust: Distrust,
+}
+
+/// Where an external service lacks the inputs for its results.
+#[derive(Default)]
+struct Distrust {
+    /// The devices that are released for a failed input, and those whose measured inputs have all failed.
+    devices: BTreeSet<TwinId>,
+    /// The kinds of which the service reads measurements.
+    measured_kinds: BTreeSet<String>,
+    /// A required input has failed on all devices, or all measurements have.
+    is_total: bool,
+}
+
+impl Distrust {
+    /// `devices` are those that are released for a failed input.
+    fn new(twins: &DistrictTwins<'_>, service: &Kind, mut devices: BTreeSet<TwinId>, now: Time) -> Self {
+        let are_all_released = |kind: &str| {
+            let ids = twins.of_kind(kind);
+            !ids.is_empty() && ids.iter().all(|id| devices.contains(id))
+        };
+        let lacks_required = service.inputs.iter().any(|input| input.required && are_all_released(&input.kind));
+        let sources = ResultSources::declared(twins, &service.inputs);
+        let measured_kinds: BTreeSet<String> =
+            twins.members.keys().filter(|kind| sources.include_kind(kind)).cloned().collect();
+        let measuring = measured_kinds.iter().flat_map(|kind| twins.of_kind(kind));
+        devices.extend(measuring.filter(|id| sources.failure_on(twins, *id, now).is_some()));
+        Self { devices, measured_kinds, is_total: lacks_required || sources.have_all_failed(twins, now) }
+    }
 }
 
 impl Guard {
@@ -46,7 +75,11 @@ impl Guard {
         let members = members(state, kind, &step.name);
         let twins = DistrictTwins { state, catalog, service: &step.name, members: &members };
         let clock = Time(state.time().0);
-        let (inspection, items) = inspect(&twins, kind, input_time(clock, step.replay_us));
+        let now = input_time(clock, step.replay_us);
+        let mut inspection = Inspection::new(&twins, &kind.inputs, now);
+        // A device that ignores its orders still measures, so this comes before the check of obedience.
+        let distrust = Distrust::new(&twins, kind, inspection.released.clone(), now);
+        let items = check_obedience(&mut inspection, &twins, kind, now);
 
         let own_text = |attribute: &Attribute| {
             let metric = step.figures.iter().find(|metric| metric.name == attribute.name)?;
@@ -69,7 +102,15 @@ impl Guard {
             let attributes = twins.steered_attributes(*id).into_iter().map(str::to_owned);
             (twins.identity(*id).name.to_owned(), attributes.collect())
         };
-        Self { released: inspection.released.iter().map(with_attributes).collect(), items, texts }
+        Self { released: inspection.released.iter().map(with_attributes).collect(), items, texts, distrust }
+    }
+
+    /// Whether the results that `service` has on a device, or on its own twin, come from inputs that it cannot trust.
+    pub(crate) fn doubts(&self, twin: TwinRef<'_>, service: &str) -> bool {
+        let Distrust { devices, measured_kinds, is_total } = &self.distrust;
+        devices.contains(&TwinId(twin.number().0))
+            || twin.exclusion(service).is_some()
+            || *is_total && !measured_kinds.contains(twin.kind())
     }
 
     /// Refuses a desired value or a command for a device that the input checks have released to its local control.
@@ -134,7 +175,8 @@ pub(crate) fn read(
     let members = members(state, kind, &request.name);
     let twins = DistrictTwins { state, catalog, service: &request.name, members: &members };
     let now = input_time(Time(clock.0), request.replay_us);
-    let (inspection, _) = inspect(&twins, kind, now);
+    let mut inspection = Inspection::new(&twins, &kind.inputs, now);
+    check_obedience(&mut inspection, &twins, kind, now);
     let trusted_twin = |id: TwinId| {
         let identity = twins.identity(id);
         let inputs = kind.inputs.iter().filter(|input| input.kind == identity.kind);
@@ -214,12 +256,16 @@ pub(crate) fn kinds_seen_by(service: &Kind) -> impl Iterator<Item = &str> {
     })
 }
 
-/// Inspects the inputs of a service. Also returns the service's per-device data (items) that the inspection has
+/// Releases the devices that ignore their desired values. Returns the service's per-device data (items) that this has
 /// changed.
-fn inspect<'a>(twins: &'a DistrictTwins<'_>, kind: &'a Kind, now: Time) -> (Inspection<'a>, Vec<message::ServiceItem>) {
-    let mut inspection = Inspection::new(twins, &kind.inputs, now);
+fn check_obedience<'a>(
+    inspection: &mut Inspection<'a>,
+    twins: &'a DistrictTwins<'_>,
+    kind: &'a Kind,
+    now: Time,
+) -> Vec<message::ServiceItem> {
     let stored = |id: TwinId| twins.state.item(twins.service, DeviceNumber(id.0)).map_or(&[][..], |item| &item[..]);
     let changed = inspection.check_external_obedience(&kind.inputs, now, stored);
     let items = changed.into_iter().map(|(id, item)| message::ServiceItem { device: id.0, value: item.into() });
-    (inspection, items.collect())
+    items.collect()
 }

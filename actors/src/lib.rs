@@ -21,6 +21,7 @@ mod decide;
 mod description;
 mod device;
 mod discarded;
+mod doubts;
 mod drills;
 mod explainer;
 mod external_inputs;

@@ -18,6 +18,7 @@ use self::filter::Filter;
 use crate::authorization::Authorization;
 use crate::conditions::Scan;
 use crate::decide::SERVICE_GONE_US;
+use crate::doubts::Doubts;
 use crate::message::{self, Failure, shard_reply::Reply, shard_request::Request};
 use crate::state::{DesiredValue, ShardState, TwinRef};
 use crate::{AttributeNumber, Catalog, Class, DeviceNumber, StreamId, external_inputs, scheduler};
@@ -181,9 +182,13 @@ impl Reader<'_> {
         let is_stale = |number, observed_us: i64| {
             stale_after_us(number).is_some_and(|age_us| self.now.0.saturating_sub(observed_us) > age_us)
         };
+        let doubts = Doubts { state: self.state, catalog: self.catalog, now: kvarter_control::Time(self.now.0) };
         twin.reported()
             .filter(|reported| self.may_see(twin, reported.attribute))
-            .map(|reported| message::ReportedAttribute {
+            .map(|reported| (reported, kind.and_then(|kind| doubts.about(twin, kind, reported)).unwrap_or_default()))
+            .map(|(reported, (doubt, input))| message::ReportedAttribute {
+                doubt: doubt.into(),
+                doubted_input: input.to_owned(),
                 attribute: reported.attribute.to_message(),
                 value: Some(reported.value.to_message()),
                 observed_us: reported.observed_us,

@@ -21,6 +21,8 @@ mod computation;
 mod district_actor;
 mod district_twins;
 #[cfg(test)]
+mod doubt_tests;
+#[cfg(test)]
 mod drill_tests;
 mod event_time;
 mod instance;

@@ -18,12 +18,16 @@ pub fn completeness_of(indicator: &str) -> String {
     format!("{indicator}Completeness")
 }
 
+/// The age up to which a measurement counts as working, seconds.
+pub(crate) fn age_max_s(sensor: &AttributeKey, inputs: &[Input]) -> u32 {
+    let input = inputs.iter().find(|input| input.kind == sensor.kind && input.attribute == sensor.name);
+    input.map(|input| input.age_max_s).filter(|age| *age > 0).unwrap_or(AGE_MAX_S)
+}
+
 /// The percentage of the twins of the sensors' kinds that have a trusted value; 0 without any twin.
 pub(crate) fn completeness(twins: &dyn Twins, sensors: &[AttributeKey], inputs: &[Input], now: Time) -> f64 {
     let is_trusted = |id, sensor: &AttributeKey| {
-        let input = inputs.iter().find(|input| input.kind == sensor.kind && input.attribute == sensor.name);
-        let age_max_s = input.map(|input| input.age_max_s).filter(|age| *age > 0).unwrap_or(AGE_MAX_S);
-        trusted_value(twins, id, sensor.name, sensor.role, age_max_s, now).is_ok()
+        trusted_value(twins, id, sensor.name, sensor.role, age_max_s(sensor, inputs), now).is_ok()
     };
     let kinds: BTreeSet<&str> = sensors.iter().map(|sensor| sensor.kind).collect();
     let all = kinds.into_iter().flat_map(|kind| twins.of_kind(kind).into_iter().map(move |id| (kind, id)));

@@ -292,6 +292,7 @@ impl<S: Service> Controller for Guarded<S> {
         let mut decisions = self.run(ctx, inspection.released.clone(), |service, scope| {
             service.decide(scope);
             scope.release();
+            scope.mark_doubts();
             report_fallback(ctx, &inspection, scope);
         });
         decisions.changed_items.extend(changed_items);
@@ -312,7 +313,10 @@ impl<S: Service> Controller for Guarded<S> {
     }
 
     fn finish_import(&mut self, ctx: &Context<'_>) -> Decisions {
-        let decisions = self.run(ctx, BTreeSet::new(), S::finish_import);
+        let decisions = self.run(ctx, BTreeSet::new(), |service, scope| {
+            service.finish_import(scope);
+            scope.mark_doubts();
+        });
         Decisions { desired: Vec::new(), records: Vec::new(), ..decisions }
     }
 

@@ -16,6 +16,8 @@ pub struct Decisions {
     pub records: Vec<NewRecord>,
     /// Changed derived attributes, by twin.
     pub derived: BTreeMap<String, Vec<(&'static str, Value)>>,
+    /// Derived attributes and metrics that are to be stored as uncertain, by twin. A metric may be in `metrics` too.
+    pub doubted: BTreeMap<String, Vec<(&'static str, Value)>>,
     /// [`crate::Scope::input_time`] of the run.
     pub input_time: Time,
     /// Attributes of the service's own twin.
@@ -30,6 +32,19 @@ pub struct Decisions {
     pub problems: Vec<String>,
     /// What was learnt and is now discarded. Each is a problem for a day.
     pub losses: Vec<&'static str>,
+}
+
+impl Decisions {
+    /// Removes the new value of a derived attribute, and returns it.
+    pub(crate) fn take_derived(&mut self, twin: &str, attribute: &str) -> Option<Value> {
+        let values = self.derived.get_mut(twin)?;
+        let index = values.iter().position(|(name, _)| *name == attribute)?;
+        let (_, value) = values.remove(index);
+        if values.is_empty() {
+            self.derived.remove(twin);
+        }
+        Some(value)
+    }
 }
 
 #[derive(Clone, Debug, PartialEq)]

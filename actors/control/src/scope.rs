@@ -10,6 +10,7 @@ use kvarter_conventions::time::HOUR_US;
 use kvarter_conventions::time::as_f64::{DAY_S, HOUR_S};
 
 use crate::controller::Memory;
+use crate::doubt::{self, RunResults};
 use crate::guard::relative_name;
 use crate::kinds::alarm::text;
 use crate::twin::{View, follow_rename, resolve};
@@ -35,6 +36,7 @@ pub struct Scope<'a, S: Service> {
     /// Those of them for which the service has given the reason.
     explained_releases: BTreeSet<TwinId>,
     pub(crate) decisions: Decisions,
+    results: RunResults,
     pub(crate) stored: Vec<(TwinId, S::Item)>,
     pub(crate) fallbacks: Vec<String>,
     pub(crate) gain_remarks: Vec<String>,
@@ -58,6 +60,7 @@ impl<'a, S: Service> Scope<'a, S> {
             items,
             released,
             decisions: Decisions { input_time: view.now, ..Decisions::default() },
+            results: RunResults::default(),
             stored: Vec::new(),
             fallbacks: Vec::new(),
             gain_remarks: Vec::new(),
@@ -344,9 +347,28 @@ impl<S: Service> Scope<'_, S> {
         }
     }
 
-    /// Sets a derived attribute of a device, also while the service only advises.
+    /// Sets a derived attribute of a device, also while the service only advises. [`crate::Derivation`] says when it
+    /// is uncertain.
     pub fn derive<K: Kind, T: Type>(&mut self, twin: Twin<'_, K>, attribute: Attribute<K, T>, value: T::Value<'_>) {
+        self.results.derived.push((twin.id, attribute.key.name));
         self.derive_value(twin.id, attribute.key.name, T::write(value));
+    }
+
+    /// Makes a value that this run has derived uncertain, for a fault that its sources do not show.
+    pub fn doubt<K: Kind, T: Type>(&mut self, twin: Twin<'_, K>, attribute: Attribute<K, T>) {
+        self.results.derived.retain(|derived| *derived != (twin.id, attribute.key.name));
+    }
+
+    /// Gives the results of this run the quality of their inputs. A city-wide service also runs while it is off, and
+    /// then none of its derived values counts.
+    pub(crate) fn mark_doubts(&mut self) {
+        let mut results = std::mem::take(&mut self.results);
+        if S::REACH == Reach::City && self.mode() == Mode::Off {
+            for (id, attribute) in results.derived.drain(..) {
+                self.decisions.take_derived(self.view.twins.identity(id).name, attribute);
+            }
+        }
+        doubt::mark(S::Kind::NAME, self.ctx.service, self.view, results, &mut self.decisions);
     }
 
     fn derive_value(&mut self, id: TwinId, attribute: &'static str, value: ValueRef<'_>) {
@@ -356,7 +378,8 @@ impl<S: Service> Scope<'_, S> {
         if twins.role(identity.kind, attribute).is_none() {
             return;
         }
-        let is_stored = twins.reported(id, attribute).is_some_and(|known| known.value == value);
+        let stored = twins.reported(id, attribute);
+        let is_stored = stored.is_some_and(|known| known.value == value && known.quality != crate::Quality::Uncertain);
         let mut pending = self.decisions.derived.remove(identity.name).unwrap_or_default();
         pending.retain(|(name, _)| *name != attribute);
         if !is_stored {

@@ -293,7 +293,7 @@ impl Harness {
         let own = self.id(&self.name);
         self.world.check_metrics(own, &decisions.metrics);
         self.metrics.extend(decisions.metrics.clone());
-        self.world.derive(decisions, self.now);
+        self.world.derive(&self.name, decisions, self.now);
         if Mode::named(self.world.desired(own, Mode::ATTRIBUTE).in_force) == Mode::Automatic {
             self.world.steer(decisions, self.now);
         }
@@ -342,6 +342,16 @@ impl Harness {
     /// A reported or derived value, of any quality.
     pub fn reported<K: Kind, T: Type>(&self, name: &str, attribute: Attribute<K, T>) -> Option<T::Value<'_>> {
         T::read(self.world.reported(self.id(name), attribute.key.name)?.value)
+    }
+
+    /// Whether a reported or derived value has the quality *uncertain*.
+    pub fn is_uncertain<K: Kind, T: Type>(&self, name: &str, attribute: Attribute<K, T>) -> bool {
+        self.world.reported(self.id(name), attribute.key.name).is_some_and(|it| it.quality == Quality::Uncertain)
+    }
+
+    /// Whether the last run has reported a metric as uncertain.
+    pub fn doubts_metric<K: Kind, T: Type>(&self, metric: Attribute<K, T>) -> bool {
+        self.decisions.doubted.get(&self.name).into_iter().flatten().any(|(name, _)| *name == metric.key.name)
     }
 
     /// When the last value that has arrived was observed.

@@ -107,6 +107,13 @@ impl<'a, K: Kind> Twin<'a, K> {
         T::read(trusted_value(self.view.twins, self.id, name, role, 0, self.view.now).ok()?)
     }
 
+    /// A value that a service has computed, even if that service doubts it now. This is for a service's memory of its
+    /// own findings, and for fallbacks that continue from the last result.
+    pub fn last_result<T: Type>(self, attribute: Attribute<K, T>) -> Option<T::Value<'a>> {
+        let reported = self.view.twins.reported(self.id, attribute.key.name)?;
+        if reported.quality == crate::Quality::OutOfRange { None } else { T::read(reported.value) }
+    }
+
     /// The cells of a list, row after row; empty if it has no value.
     pub fn cells(self, attribute: Attribute<K, Text>) -> Vec<serde_json::Value> {
         self.get(attribute).and_then(|list| serde_json::from_str(list).ok()).unwrap_or_default()

@@ -70,4 +70,5 @@ versions! {
     ADDRESSES_VERSION = 12: "addresses of receivers as personal data",
     BINDINGS_VERSION = 12: "bindings of devices to connectors",
     SILENT_HOURS_VERSION = 12: "silent hours",
+    DOUBTS_VERSION = 12: "uncertain results of services",
 }

@@ -30,6 +30,9 @@ impl Service for ChargingBudget {
     fn decide(&mut self, scope: &mut Scope<'_, Self>) {
         let districts = scope.twins::<Charging>();
         scope.report(charging_budget::POWER, districts.iter().copied().map(power_kw).sum());
+        if districts.iter().any(|district| district.power() != district.last_result(charging::POWER)) {
+            scope.doubt_metric(charging_budget::POWER);
+        }
         let budget_kw = scope.setting(charging_budget::BUDGET).unwrap_or_default();
         if budget_kw <= 0.0 {
             for district in districts {
@@ -62,7 +65,7 @@ impl Service for ChargingBudget {
 }
 
 fn power_kw(district: Twin<'_, Charging>) -> f64 {
-    district.power().unwrap_or_default()
+    district.last_result(charging::POWER).unwrap_or_default()
 }
 
 fn wanted_kw(district: Twin<'_, Charging>) -> f64 {

@@ -77,6 +77,9 @@ impl Service for CityFigures {
             if let Some(value) = indicator.value {
                 scope.report(metric, value);
             }
+            if indicator.completeness <= 0.0 {
+                scope.doubt_metric(metric);
+            }
             have_data.push(indicator.completeness > 0.0);
         }
         for (metric, completeness, indicator) in counts(scope, counters) {
@@ -84,6 +87,9 @@ impl Service for CityFigures {
             if let Some(value) = indicator.value {
                 #[expect(clippy::cast_possible_truncation, reason = "a sum of counts is whole")]
                 scope.report(metric, value as i64);
+            }
+            if indicator.completeness <= 0.0 {
+                scope.doubt_metric(metric);
             }
             have_data.push(indicator.completeness > 0.0);
         }
@@ -328,6 +334,17 @@ mod tests {
         city.run();
         assert_eq!(city.metric(own::PM25), Some(4.0));
         assert_eq!(city.metric(own::PM25_COMPLETENESS), Some(50.0));
+    }
+
+    #[test]
+    fn an_indicator_without_any_data_is_uncertain() {
+        let mut city = city();
+        city.run();
+        assert!(!city.doubts_metric(own::PM25));
+        // The harness stores no metrics in the service's twin.
+        city.report("city/city-figures", own::PM25, 4.0);
+        city.run_after(Duration::from_hours(4));
+        assert!(city.doubts_metric(own::PM25));
     }
 
     #[test]

@@ -119,6 +119,7 @@ impl Service for Congestion {
         self.check_capacity(scope, &twins);
         let mut congested = Vec::new();
         let mut jams = Vec::new();
+        let has_unresolved = twins.iter().any(|twin| unresolved_jam(*twin) == Some(Jam::Widespread));
         for twin in twins {
             let key = key(twin.stable_full_name());
             let Some(road) = self.roads.get_mut(&key) else {
@@ -143,7 +144,7 @@ impl Service for Congestion {
         scope.report(congestion::WORST_ROAD, worst.map_or("", |(name, _)| name));
         scope.report_count(congestion::CONGESTED_ROADS, congested.len());
         scope.report(congestion::TIME_LOST, self.lost_h);
-        publish_jams(scope, &jams);
+        publish_jams(scope, &jams, has_unresolved);
     }
 
     fn correct_times(&mut self, correction: &mut Correction) {
@@ -168,7 +169,9 @@ fn classify(
             Some(_) if detector.is_road_empty() => reason::empty(),
             Some(_) => reason::flowing(),
         };
-        scope.derive(sensor, JAM, Jam::None);
+        if unresolved_jam(sensor).is_none() {
+            scope.derive(sensor, JAM, Jam::None);
+        }
         scope.explain(sensor, why);
         return None;
     };
@@ -182,14 +185,19 @@ fn classify(
     Some(Jam::Unusual)
 }
 
+/// The jam that a road had when its sensor failed. It stays, as uncertain, until the road has a speed again.
+fn unresolved_jam(sensor: Twin<'_, TrafficFlowSensor>) -> Option<Jam> {
+    sensor.last_result(JAM).filter(|jam| *jam != Jam::None && sensor.average_vehicle_speed().is_none())
+}
+
 /// An unusual jam keeps the alarm with which it began: its own, or the one that many share.
-fn publish_jams(scope: &mut Scope<'_, Congestion>, jams: &[(Twin<'_, TrafficFlowSensor>, Jam)]) {
+fn publish_jams(scope: &mut Scope<'_, Congestion>, jams: &[(Twin<'_, TrafficFlowSensor>, Jam)], has_unresolved: bool) {
     let alarms_max = scope.setting(congestion::ALARMS_MAX).and_then(|count| usize::try_from(count).ok());
     let non_recurring = jams.iter().filter(|(_, state)| *state == Jam::Unusual).count();
     let are_many = non_recurring > alarms_max.unwrap_or_default();
     let mut widespread = 0;
     for (sensor, state) in jams {
-        let state = match (*state, sensor.jam()) {
+        let state = match (*state, sensor.last_result(JAM)) {
             (Jam::Unusual, Some(known @ (Jam::Unusual | Jam::Widespread))) => known,
             (Jam::Unusual, _) if are_many => Jam::Widespread,
             (state, _) => state,
@@ -199,6 +207,10 @@ fn publish_jams(scope: &mut Scope<'_, Congestion>, jams: &[(Twin<'_, TrafficFlow
     }
     scope.report_count(congestion::JAMMED_ROADS, jams.len());
     scope.report_count(congestion::WIDESPREAD_JAMS, widespread);
+    // A count of 0 would clear the shared alarm, although one of its jams may go on.
+    if widespread == 0 && has_unresolved {
+        scope.doubt_metric(congestion::WIDESPREAD_JAMS);
+    }
 }
 
 impl Congestion {

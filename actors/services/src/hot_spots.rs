@@ -182,15 +182,19 @@ impl<'a> Survey<'a> {
             let order = format!("check-{:.57}", sensor.twin.stable_name().replace('/', "--"));
             if let Some(why) = suspicion {
                 self.suspects += 1;
+                scope.doubt(sensor.twin, outputs.hours_above_limit);
                 scope.derive(sensor.twin, outputs.unusually_high, false);
                 scope.explain(sensor.twin, why);
                 order_work(scope, &order, sensor.twin, text::DISAGREES);
                 continue;
             }
             withdraw_work(scope, &order);
-            let had_episode = sensor.twin.get(outputs.unusually_high) == Some(true);
+            let had_episode = sensor.twin.last_result(outputs.unusually_high) == Some(true);
             let episode = sensor.series.iter().find_map(|series| district.local_episode(series, had_episode));
-            scope.derive(sensor.twin, outputs.unusually_high, episode.is_some());
+            // A measure that has failed does not show that its episode is over.
+            if !had_episode || episode.is_some() || sensor.failed.is_empty() {
+                scope.derive(sensor.twin, outputs.unusually_high, episode.is_some());
+            }
             let verdict = self.add_healthy(scope, sensor, limits);
             scope.explain(sensor.twin, episode.unwrap_or(verdict));
         }

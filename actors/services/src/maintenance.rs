@@ -173,7 +173,7 @@ impl<'a> Survey<'a> {
             self.learnt_days = self.learnt_days.max(health.learnt_days());
             // A device that falls silent while it drifts keeps its work order: it may have failed.
             let finding = health.finding(limits);
-            if finding.is_some() || twin.get(days_left).is_some() {
+            if finding.is_some() || twin.last_result(days_left).is_some() {
                 scope.derive(twin, days_left, finding.as_ref().map_or(HEALTHY_DAYS_LEFT, |finding| finding.days_left));
                 let mut order = health.order.clone();
                 if order.is_empty() {

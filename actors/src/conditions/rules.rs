@@ -102,12 +102,13 @@ impl<'a> KindRules<'a> {
     }
 
     /// Returns the alarm condition for a sensor that reports an uncertain value for an attribute that a threshold rule
-    /// watches, unless the kind has its own rule about uncertain values.
+    /// watches, unless the kind has its own rule about uncertain values. A result of a service is no sensor.
     pub(super) fn uncertain(&self, twin: TwinRef<'_>) -> Option<Condition> {
         let has_rule = |attribute| self.of_values.iter().any(|rule| rule.trigger == Trigger::Uncertain { attribute });
         let attribute = self.of_values.iter().find_map(|rule| {
             let Trigger::Beyond { attribute, .. } = rule.trigger else { return None };
-            (is_uncertain(twin, attribute) && !has_rule(attribute)).then_some(attribute)
+            let has_failed = is_uncertain(twin, attribute) && !is_doubted_result(self.kind, twin, attribute);
+            (has_failed && !has_rule(attribute)).then_some(attribute)
         })?;
         let text = text::uncertain(&self.kind.attribute(attribute)?.name);
         Some(Condition { lasting_s: IMPLAUSIBLE_S, ..Condition::of_twin("uncertain", "medium", twin, &text) })
@@ -148,6 +149,7 @@ pub(super) fn evaluate(rule: &AlarmRule, kind: &Kind, twin: TwinRef<'_>) -> Verd
                 ..condition(&text::beyond_limit(name, number, limit_number))
             }))
         }
+        Trigger::Is { attribute, .. } if is_doubted_result(kind, twin, *attribute) => Verdict::Unknown,
         Trigger::Is { attribute, value: named } => match value(*attribute) {
             Some(value) if is_named(value, named) => {
                 let text = match error_code(kind, twin) {
@@ -168,6 +170,7 @@ pub(super) fn evaluate(rule: &AlarmRule, kind: &Kind, twin: TwinRef<'_>) -> Verd
             }
             Verdict::Met(Box::new(condition(&text::ignored(name(*attribute)))))
         }
+        Trigger::Uncertain { attribute } if is_doubted_result(kind, twin, *attribute) => Verdict::Unknown,
         Trigger::Uncertain { attribute } => match twin.reported_attribute(*attribute) {
             Some(reported) if reported.is_uncertain() => {
                 Verdict::Met(Box::new(condition(&text::uncertain(name(*attribute)))))
@@ -200,6 +203,12 @@ fn error_code<'t>(kind: &Kind, twin: TwinRef<'t>) -> Option<&'t str> {
 
 fn is_uncertain(twin: TwinRef<'_>, attribute: AttributeNumber) -> bool {
     twin.reported_attribute(attribute).is_some_and(ReportedValue::is_uncertain)
+}
+
+/// Whether a service has computed the value from inputs that it does not trust.
+fn is_doubted_result(kind: &Kind, twin: TwinRef<'_>, number: AttributeNumber) -> bool {
+    twin.reported_attribute(number).is_some_and(ReportedValue::is_withdrawn)
+        && kind.attribute(number).is_some_and(|attribute| crate::doubts::is_result(kind, attribute))
 }
 
 /// Resolves an alarm rule's threshold to a number. If the threshold is an attribute, this uses its desired value or

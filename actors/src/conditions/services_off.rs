@@ -2,11 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use kvarter_control::kinds::{
-    self, air_quality, basin, battery, fleet_vehicle, flood_level, garage, luminaire, noise, solar,
-    traffic_flow_sensor, waste_container,
-};
-use kvarter_control::{AttributeKey, Kind as _, Mode};
+use kvarter_control::{Derivation, Mode};
 use kvarter_conventions::district_of_short;
 use kvarter_model::modbus;
 
@@ -15,35 +11,6 @@ use crate::kind::{Attribute, Class, Kind, MODE_NUMBER, Trigger};
 use crate::setting;
 use crate::state::TwinRef;
 
-/// The device attributes that each built-in service computes, such as when a bin will be full. Attributes that only
-/// explain a service's decisions are not listed.
-const DERIVED: &[(&str, &[AttributeKey])] = &[
-    (
-        kinds::BinForecast::NAME,
-        &[
-            waste_container::FULL_AT.key,
-            waste_container::FILLING_RATE.key,
-            waste_container::FILLING_DEVIATION.key,
-            waste_container::FORECAST_AT.key,
-            waste_container::TRUSTED_LEVEL.key,
-            waste_container::DATE_LAST_EMPTYING.key,
-        ],
-    ),
-    (kinds::Congestion::NAME, &[traffic_flow_sensor::JAM.key, traffic_flow_sensor::JAMS.key]),
-    (kinds::Flood::NAME, &[basin::MINUTES_LEFT.key, flood_level::MINUTES_LEFT.key]),
-    (
-        kinds::HotSpots::NAME,
-        &[air_quality::HOURS_ABOVE_LIMIT.key, air_quality::SUSPECT.key, air_quality::UNUSUALLY_HIGH.key],
-    ),
-    (kinds::HotSpots::NAME, &[noise::HOURS_ABOVE_LIMIT.key, noise::SUSPECT.key, noise::UNUSUALLY_HIGH.key]),
-    (kinds::Maintenance::NAME, &[battery::DAYS_LEFT.key, luminaire::DAYS_LEFT.key, solar::DAYS_LEFT.key]),
-    (
-        kinds::ParkingGuidance::NAME,
-        &[garage::AVAILABLE_IN15_MINUTES.key, garage::AVAILABLE_IN30_MINUTES.key, garage::AVAILABLE_IN60_MINUTES.key],
-    ),
-    (kinds::Waste::NAME, &[fleet_vehicle::PLANNED_TOURS.key, waste_container::PLANNED_EMPTYINGS.key]),
-];
-
 /// Whether a service derives the attribute. The Modbus connector's attributes are also marked as derived, and are
 /// excluded.
 pub(super) fn is_derived_by_service(attribute: &Attribute) -> bool {
@@ -51,8 +18,7 @@ pub(super) fn is_derived_by_service(attribute: &Attribute) -> bool {
 }
 
 fn built_in_service(kind: &Kind, attribute: &Attribute) -> Option<&'static str> {
-    let is_it = |key: &AttributeKey| key.kind == kind.name && key.name == attribute.name;
-    DERIVED.iter().find(|(_, keys)| keys.iter().any(is_it)).map(|(service, _)| *service)
+    Derivation::of(&kind.name, &attribute.name).map(|derivation| derivation.service)
 }
 
 /// Whether the service is switched off. After it is switched on, it still counts as off until it has run once and
@@ -130,8 +96,13 @@ mod tests {
     fn each_derived_attribute_of_a_built_in_device_has_its_service() {
         for kind in Catalog::built_in().kinds().filter(|kind| kind.class == Class::Device) {
             let derived = kind.attributes.iter().filter(|it| is_derived_by_service(it));
-            for attribute in derived.filter(|it| !it.is_reason() && it.name != "plan") {
-                assert!(built_in_service(kind, attribute).is_some(), "add {}.{} to DERIVED", kind.name, attribute.name);
+            for attribute in derived.filter(|it| !it.is_reason()) {
+                assert!(
+                    built_in_service(kind, attribute).is_some(),
+                    "add {}.{} to DERIVATIONS",
+                    kind.name,
+                    attribute.name
+                );
             }
         }
     }

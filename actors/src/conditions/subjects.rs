@@ -223,7 +223,9 @@ fn alive_s(twin: TwinRef<'_>, kind: &Kind) -> i64 {
     let is_offline = OFFLINE.iter().any(|name| value(twin, kind, name) == Some(ValueRef::Boolean(true)));
     // Move the time back if the last report may only be the gateway announcing that it has lost the device. For
     // example, the Modbus connector repeats a lost device's last values as uncertain.
-    if is_offline || twin.reported().any(ReportedValue::is_uncertain) { last_s - LOSS_REPORT_S } else { last_s }
+    let is_measured = |it: &ReportedValue<'_>| kind.attribute(it.attribute).is_some_and(|known| !known.derived);
+    let is_lost = twin.reported().any(|it| it.is_uncertain() && is_measured(&it));
+    if is_offline || is_lost { last_s - LOSS_REPORT_S } else { last_s }
 }
 
 fn gateway(twin: TwinRef<'_>) -> Option<String> {

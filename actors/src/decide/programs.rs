@@ -121,8 +121,8 @@ impl Decider<'_> {
         self.device_with_kind(device).and_then(|(_, kind)| kind.attribute(number)).is_some_and(Attribute::is_reason)
     }
 
-    /// For external services whose process has failed, cancels the commands that no gateway has received yet, and ends
-    /// up to `values_max` desired values in total.
+    /// For external services whose process has failed, cancels the commands that no gateway has received yet, ends up
+    /// to `values_max` desired values in total, and marks their results as uncertain.
     pub(super) fn hand_back_failed(&mut self, led_since_us: i64, mut values_max: usize) {
         let failed: Vec<_> = failed_programs(&self.scratch, self.now.0, led_since_us).cloned().collect();
         for record in failed {
@@ -134,6 +134,7 @@ impl Decider<'_> {
             if values_max == 0 {
                 return;
             }
+            self.doubt_results(&record.name);
             self.store_program(&record.name, Some(ServiceProgram { holder: String::new(), ..record.program }));
         }
     }

@@ -172,14 +172,29 @@ impl Decider<'_> {
 
     /// Stores values that a service has computed for twins, as if the devices had reported them.
     pub(super) fn record_derived(&mut self, reported: &[(DeviceNumber, AttributeNumber, Value)], observed_us: i64) {
+        self.record_computed(reported, observed_us, false);
+    }
+
+    /// The same with the quality *uncertain*.
+    pub(super) fn record_doubted(&mut self, doubted: &[StepValue], observed_us: i64) {
+        self.record_computed(doubted, observed_us, true);
+    }
+
+    /// Stores those of the values that have changed, or whose quality has.
+    fn record_computed(&mut self, reported: &[StepValue], observed_us: i64, is_doubted: bool) {
         // Clamp the time that the service states: it must not be in the future, and it is unset until the service has
         // processed its first event.
         let observed_us = observed_us.clamp(CLOCK_MIN_US, self.now.0.max(CLOCK_MIN_US));
         let mut accepted = message::Readings { base_us: observed_us, ..Default::default() };
         let mut marks = Vec::new();
-        for (device, attribute, value) in reported {
+        for one in reported {
+            let (device, attribute, value) = one;
             let (value, known) = (value.as_ref(), self.latest(*device, *attribute));
-            if known.map_or(value == ValueRef::Text(""), |(_, fingerprint)| fingerprint == value.fingerprint()) {
+            let is_stored = match known {
+                Some((_, fingerprint)) => fingerprint == value.fingerprint() && self.has_quality(one, is_doubted),
+                None => value == ValueRef::Text(""),
+            };
+            if is_stored {
                 continue;
             }
             // The time must be later than that of the previous value, or the new one would count as late or as a
@@ -187,7 +202,12 @@ impl Decider<'_> {
             let observed_us = known.map_or(observed_us, |(last_us, _)| observed_us.max(last_us + 1));
             let attribute = attribute.to_message();
             let reading = Reading { device: *device, attribute, observed_us, value: Some(value) };
-            if let Ok((ReadingOutcome::Stored, valid, mark)) = self.evaluate(&reading) {
+            let evaluated = if is_doubted {
+                self.evaluate_uncertain(&Reading { attribute: attribute + UNCERTAIN_OFFSET, ..reading })
+            } else {
+                self.evaluate(&reading)
+            };
+            if let Ok((ReadingOutcome::Stored, valid, mark)) = evaluated {
                 accepted.push(*device, valid.attribute, observed_us, valid.value);
                 marks.push(mark.0);
             }

@@ -10,6 +10,7 @@ use kvarter_conventions::{DeviceName, district_of_short, last_part};
 use crate::catalog::is_built_in_service;
 use crate::decide::commands::Issuer;
 use crate::decide::desired::accept_desired;
+use crate::decide::doubts::Verdicts;
 use crate::decide::{Decider, links, programs, trials};
 use crate::external_inputs::{Guard, check_withdrawal};
 use crate::kind::{ADVICE_NUMBER, Attribute, Class, Kind, Mode};
@@ -56,6 +57,7 @@ impl Decider<'_> {
         check_size(step)?;
         let mut metrics = values_of(&kind, &step.figures, "figures", |_| true)?;
         let (mut reported, unknown) = self.derived(step)?;
+        let doubted = self.doubted(step)?;
         let number = self.service_twin(step, &kind)?;
         let mode = setting::mode(&kind, self.scratch.device(number));
         let is_guarded =
@@ -63,6 +65,7 @@ impl Decider<'_> {
         let guard =
             if is_guarded { Guard::new(&self.scratch, self.catalog, &kind, step, mode) } else { Guard::default() };
         if let Some(program) = &mut program {
+            self.note_results(program, &kind, &metrics, &reported);
             programs::advance(program, step, &kind, &mut metrics);
             self.explain_releases(&kind, guard.released(), &mut reported);
             if mode != Mode::Automatic {
@@ -114,7 +117,14 @@ impl Decider<'_> {
         if !kind.baseline.is_empty() {
             self.begin_gains(number, &kind, &reported, step.observed_us);
         }
-        self.record_derived(&reported, step.observed_us);
+        let verdicts = match mode {
+            Mode::Off if !step.only_stores => self.verdicts(&step.name, &reported, |_| true),
+            Mode::Advise | Mode::Automatic if has_program => {
+                self.verdicts(&step.name, &reported, |twin| guard.doubts(twin, &step.name))
+            }
+            _ => Verdicts::default(),
+        };
+        self.record_results(step, reported, &doubted, &verdicts);
         Ok(Reply::ServiceStepTaken(message::ServiceStepTaken { steered, refused, step: step_number }))
     }
 
@@ -152,7 +162,9 @@ impl Decider<'_> {
         }
         // Ignore unknown twins: they were retired after the service listed them, and need no derived values.
         let (derived, _) = self.derived(delivery)?;
+        let doubted = self.doubted(delivery)?;
         self.record_derived(&derived, delivery.observed_us);
+        self.record_doubted(&doubted, delivery.observed_us);
         self.push(fact::Fact::ServiceStepped(message::ServiceStepped {
             service: record,
             cursor_index: ServiceRecord::FENCE_INDEX,
@@ -183,6 +195,7 @@ impl Decider<'_> {
         let mut reported = vec![(number, crate::kind::MODE_NUMBER, Value::Text(mode.name().into()))];
         reported.extend(self.problem(step, kind).map(|(attribute, value)| (number, attribute, value)));
         self.record_derived(&reported, self.now.0);
+        self.doubt_results(&step.name);
         Ok(Reply::ServiceStepTaken(message::ServiceStepTaken::default()))
     }
 
@@ -403,7 +416,7 @@ fn check_size(step: &message::StepService) -> Result<(), Failure> {
         Err(Failure::invalid("state", format!("is above {state_bytes_max} bytes")))
     } else if item > SERVICE_ITEM_BYTES_MAX {
         Err(Failure::invalid("items", format!("one has {item} bytes, at most {SERVICE_ITEM_BYTES_MAX} are kept")))
-    } else if patches + step.commands.len() + step.derived.len() > STEP_PARTS_MAX {
+    } else if patches + step.commands.len() + step.derived.len() + step.doubted.len() > STEP_PARTS_MAX {
         let text = format!("with commands and what is derived, more than {STEP_PARTS_MAX} in one step");
         Err(Failure::invalid("wishes", text))
     } else {

@@ -325,8 +325,12 @@ impl Running {
         let is_empty = delivery.wishes.is_empty() && delivery.releases.is_empty();
         let is_fenced = city.cluster.meta().version() >= DELIVERIES_VERSION;
         let is_stored = !is_empty && is_fenced && mode == Mode::Automatic;
-        self.memory.delivery =
-            is_stored.then(|| message::StepService { derived: Vec::new(), observed_us: now.0, ..delivery.clone() });
+        self.memory.delivery = is_stored.then(|| message::StepService {
+            derived: Vec::new(),
+            doubted: Vec::new(),
+            observed_us: now.0,
+            ..delivery.clone()
+        });
         let state = self.memory.encode();
         let step = message::StepService {
             expected: stored.cursor,

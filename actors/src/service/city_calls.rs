@@ -173,6 +173,10 @@ pub(super) async fn deliver(city: &Inner, delivery: &message::StepService) -> Op
         let Some(shard) = shard_of(&derived.name) else { continue };
         part_with_capacity(by_shard.entry(shard).or_default(), delivery).derived.push(derived.clone());
     }
+    for doubted in &delivery.doubted {
+        let Some(shard) = shard_of(&doubted.name) else { continue };
+        part_with_capacity(by_shard.entry(shard).or_default(), delivery).doubted.push(doubted.clone());
+    }
     let is_fenced = meta.version() >= DELIVERIES_VERSION;
     let deliveries = by_shard.into_iter().map(async |(shard, parts)| {
         for part in parts {
@@ -189,8 +193,9 @@ fn part_with_capacity<'a>(
     parts: &'a mut Vec<message::StepService>,
     delivery: &message::StepService,
 ) -> &'a mut message::StepService {
-    let is_full =
-        |part: &message::StepService| part.releases.len() + part.wishes.len() + part.derived.len() >= STEP_PARTS_MAX;
+    let is_full = |part: &message::StepService| {
+        part.releases.len() + part.wishes.len() + part.derived.len() + part.doubted.len() >= STEP_PARTS_MAX
+    };
     if parts.last().is_none_or(is_full) {
         let ordinal = u32::try_from(parts.len()).expect("a delivery has few parts");
         parts.push(message::StepService {

@@ -120,15 +120,17 @@ impl CityMemory {
     ) -> (message::StepService, message::StepService) {
         let now = Timestamp(ctx.now.0);
         let mut decisions = self.controller.decide(ctx);
+        decisions.metrics.extend(self.controller.report_status(ctx).metrics);
+        if let Some(kind) = catalog.kind(kind) {
+            step::fit_to_catalog(&mut decisions, ctx.service, kind, catalog);
+        }
+
         if mode == Mode::Off {
             decisions.derived.clear();
         }
-        decisions.metrics.extend(self.controller.report_status(ctx).metrics);
-        if let Some(kind) = catalog.kind(kind) {
-            step::fit_to_catalog(&mut decisions, kind, catalog);
-        }
 
-        let Decisions { desired, records, derived, input_time, metrics, mut problems, losses, .. } = decisions;
+        let doubted_metrics = decisions.doubted.remove_entry(ctx.service);
+        let Decisions { desired, records, derived, doubted, input_time, metrics, mut problems, losses, .. } = decisions;
         problems.extend(problem);
         self.problems.set_standing(&problems);
         losses.iter().for_each(|loss| self.problems.add_loss(loss, now));
@@ -138,12 +140,17 @@ impl CityMemory {
         // When old readings are replayed, derived values get the time of those readings, so that both appear together
         // in the history.
         let observed_us = if ctx.now.since(input_time) > UNOBSERVED_MAX { input_time.0 } else { now.0 };
-        let elsewhere =
-            message::StepService { derived: step::derived(derived), observed_us, ..step::with_desired(elsewhere) };
+        let elsewhere = message::StepService {
+            derived: step::derived(derived),
+            doubted: step::derived(doubted),
+            observed_us,
+            ..step::with_desired(elsewhere)
+        };
         let step = message::StepService {
             name: ctx.service.to_owned(),
             kind: kind.to_owned(),
             figures: step::metrics(&metrics),
+            doubted: step::derived(doubted_metrics),
             observed_us: now.0,
             records: step::registrations(records),
             elsewhere: elsewhere.wishes.clone(),

@@ -39,6 +39,8 @@ struct Pending {
     desired: Vec<DesiredChange>,
     records: Vec<NewRecord>,
     derived: BTreeMap<String, Vec<(&'static str, Value)>>,
+    /// The derived values and metrics that are to be stored as uncertain.
+    doubted: BTreeMap<String, Vec<(&'static str, Value)>>,
     metrics: BTreeMap<&'static str, Value>,
     items: BTreeSet<TwinId>,
     is_state_changed: bool,
@@ -52,9 +54,29 @@ impl Pending {
     /// Adds values that the service has computed for twins. A new value replaces a pending value of the same attribute.
     fn add_derived(&mut self, derived: BTreeMap<String, Vec<(&'static str, Value)>>) {
         for (twin, values) in derived {
-            let pending = self.derived.entry(twin).or_default();
-            pending.retain(|(name, _)| values.iter().all(|(newer, _)| newer != name));
-            pending.extend(values);
+            self.remove_values(&twin, |name| values.iter().any(|(newer, _)| *newer == name));
+            self.derived.entry(twin).or_default().extend(values);
+        }
+    }
+
+    /// Adds the derived values and metrics of a run of the service `{district}/{service}`, both good and doubted.
+    fn add_results(&mut self, service: &str, decisions: &mut Decisions) {
+        self.add_derived(std::mem::take(&mut decisions.derived));
+        self.remove_values(service, |name| decisions.metrics.contains_key(name));
+        self.metrics.append(&mut decisions.metrics);
+        for (twin, values) in std::mem::take(&mut decisions.doubted) {
+            self.remove_values(&twin, |name| values.iter().any(|(newer, _)| *newer == name));
+            self.doubted.entry(twin).or_default().extend(values);
+        }
+    }
+
+    fn remove_values(&mut self, twin: &str, is_replaced: impl Fn(&str) -> bool) {
+        for pending in [&mut self.derived, &mut self.doubted] {
+            let Some(values) = pending.get_mut(twin) else { continue };
+            values.retain(|(name, _)| !is_replaced(name));
+            if values.is_empty() {
+                pending.remove(twin);
+            }
         }
     }
 }
@@ -223,11 +245,10 @@ impl Instance {
             return;
         }
         let now = self.latest_time().unwrap_or_default();
-        let decisions = self.run(ctx, now, Duration::ZERO, |controller, ctx| controller.finish_import(ctx));
+        let mut decisions = self.run(ctx, now, Duration::ZERO, |controller, ctx| controller.finish_import(ctx));
         self.has_current_status = false;
         if self.mode(ctx) != Mode::Off {
-            self.pending.add_derived(decisions.derived);
-            self.pending.metrics.extend(decisions.metrics);
+            self.pending.add_results(&self.name, &mut decisions);
         }
     }
 
@@ -294,15 +315,14 @@ impl Instance {
         settings_hash(ctx.state.device_named(&self.name).into_iter().flat_map(|twin| twin.desired_values()))
     }
 
-    fn add_decisions(&mut self, decisions: Decisions) {
+    fn add_decisions(&mut self, mut decisions: Decisions) {
         self.problems.set_standing(&decisions.problems);
         self.problems.add_standing(&self.trial.problems(&decisions));
+        self.pending.add_results(&self.name, &mut decisions);
         // Desired values and records from earlier decisions that have not been committed yet are outdated, so replace
         // them.
         self.pending.desired = decisions.desired;
         self.pending.records = decisions.records;
-        self.pending.add_derived(decisions.derived);
-        self.pending.metrics.extend(decisions.metrics);
         self.pending.is_state_changed = true;
         self.pending.is_due = true;
         self.has_current_status = false;
@@ -343,7 +363,7 @@ impl Instance {
             runs_baseline: self.trial.runs_baseline(now, state) && self.mode(ctx) == Mode::Automatic,
         };
         let mut decisions = method(&mut *self.controller, &context);
-        step::fit_to_catalog(&mut decisions, kind, catalog);
+        step::fit_to_catalog(&mut decisions, &self.name, kind, catalog);
         self.pending.items.extend(&decisions.changed_items);
         decisions
     }

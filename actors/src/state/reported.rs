@@ -25,6 +25,11 @@ impl ReportedValue<'_> {
     pub(crate) fn is_uncertain(self) -> bool {
         ReadingMark(self.quality.into()).is_uncertain()
     }
+
+    /// Whether it is uncertain because its gateway or its service says so, and not because of a plausibility rule.
+    pub(crate) fn is_withdrawn(self) -> bool {
+        self.unchanged_s == super::recent::WITHDRAWN_S
+    }
 }
 
 /// A value that is borrowed from a twin. Its accessors match those of [`Value`].

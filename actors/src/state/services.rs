@@ -61,10 +61,22 @@ impl ServiceRecord {
         self.stepped_us > 0 && now_us.saturating_sub(self.stepped_us) >= PROGRAM_SILENCE_MAX_US
     }
 
+    /// Whether this is an external service that has computed the attribute of a kind.
+    pub(crate) fn derives(&self, kind: &str, attribute: &str) -> bool {
+        self.program.derives(kind, attribute)
+    }
+
     /// Whether this record is a fence: it is not a service, but stores the position of the last delivery that a
     /// city-wide service made to this shard.
     pub(crate) fn is_fence(&self) -> bool {
         self.cursor.index == Self::FENCE_INDEX && self.name.ends_with(Self::FENCE_SUFFIX)
+    }
+}
+
+impl message::ServiceProgram {
+    /// Whether the attribute of a kind is among its `results`.
+    pub(crate) fn derives(&self, kind: &str, attribute: &str) -> bool {
+        self.results.iter().any(|result| result.split_once('.') == Some((kind, attribute)))
     }
 }
 

@@ -60,6 +60,11 @@ pub(super) fn twin(twin: &Twin) -> Json {
             "quality": quality(one.quality()),
         });
         add_sentences(&mut report, &one.sentences);
+        if !one.doubt_sentences.is_empty() {
+            report["doubt"] = json!(without(one.doubt().as_str_name(), "DOUBT_"));
+            report["doubted_input"] = json!(one.doubted_input);
+            report["doubt_sentences"] = json!(one.doubt_sentences);
+        }
         (one.attribute.clone(), report)
     });
     let connectivity = twin.connectivity.as_ref();

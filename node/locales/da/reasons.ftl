@@ -23,3 +23,12 @@ reason-from-schedule = { $setting } er sat af en tidsplan.
 reason-from-client = { $setting } er sat af en klient via API'et.
 reason-from-leftover = { $setting } bliver stående, indtil den sikre tilstand gælder.
 reason-from-safe-state = { $setting } er dens sikre tilstand.
+
+reason-doubt-stale = Værdien er afledt af `{ $input }`, hvis måling er for gammel.
+reason-doubt-uncertain = Værdien er afledt af `{ $input }`, hvis måling er usikker.
+reason-doubt-range = Værdien er afledt af `{ $input }`, hvis måling er uden for det gyldige område.
+reason-doubt-not-computed = Tjenesten kan ikke beregne værdien ud fra pålidelige målinger lige nu.
+reason-doubt-no-data = Tjenesten mangler pålidelige data til værdien.
+reason-doubt-out-of-service = Værdien opdateres ikke, mens enheden er ude af drift.
+reason-doubt-exempt = Værdien opdateres ikke, mens enheden er undtaget fra tjenesten.
+reason-doubt-inactive = Værdien opdateres ikke, mens tjenesten er slået fra eller ikke kører.

@@ -31,3 +31,14 @@ reason-from-schedule = { $setting } is set by a schedule.
 reason-from-client = { $setting } is set by a client of the API.
 reason-from-leftover = { $setting } stays until its safe state applies.
 reason-from-safe-state = { $setting } is its safe state.
+
+## Why a value that a service has computed is uncertain. $input is the name of an attribute, and stays between backticks.
+
+reason-doubt-stale = It is derived from `{ $input }`, which is too old.
+reason-doubt-uncertain = It is derived from `{ $input }`, which is uncertain.
+reason-doubt-range = It is derived from `{ $input }`, which is out of range.
+reason-doubt-not-computed = Its service cannot compute it from trusted inputs at present.
+reason-doubt-no-data = The service lacks trusted data for it.
+reason-doubt-out-of-service = It is not updated while the device is out of service.
+reason-doubt-exempt = It is not updated while the device is exempt from its service.
+reason-doubt-inactive = It is not updated while its service is off or not running.

@@ -1,6 +1,6 @@
 // The twins of the city's services, read only while a view shows them, and what they say about themselves.
 import { present } from "./city.js";
-import { getTwins, kinds } from "./parts.js";
+import { getTwins, isDoubted, kinds } from "./parts.js";
 import { place } from "./place.js";
 import { districtOf, namesOf } from "./town.js";
 import { signal, useEffect } from "./vendor/preact.js";
@@ -117,9 +117,9 @@ export function hasProblem(twin) {
   return hasStopped(twin) || Boolean(textOf(twin, "problem") || textOf(twin, "refused"));
 }
 
-/** The sum of a metric over the districts where the service runs now; `null` if none has it. @param {Service} service @param {string} name */
+/** The sum of a metric over the districts where the service runs now and trusts it; `null` if none has it. @param {Service} service @param {string} name */
 export function sumOf({ twins }, name) {
-  const values = twins.filter((twin) => !hasStopped(twin)).map((twin) => plainValue(reportedOf(twin, name)?.value));
+  const values = twins.filter((twin) => !hasStopped(twin) && !isDoubted(reportedOf(twin, name))).map((twin) => plainValue(reportedOf(twin, name)?.value));
   const numbers = values.filter((value) => typeof value === "number");
   return numbers.length > 0 ? numbers.reduce((sum, value) => sum + value) : null;
 }

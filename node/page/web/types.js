@@ -7,7 +7,8 @@
  *   name: string, kind: string, location?: {latitude?: number, longitude?: number}, labels?: Record<string, string>,
  *   title?: string, properties?: Record<string, Value>, expectedIntervalS?: number, silentHours?: string,
  * }} Device
- * @typedef {{attribute: string, value?: Value, observeTime?: string, quality?: string, sentences?: Title, replacedSentences?: Title}} Reported
+ * @typedef {{attribute: string, value?: Value, observeTime?: string, quality?: string, sentences?: Title, replacedSentences?: Title,
+ *   doubtSentences?: Title}} Reported
  * @typedef {{attribute: string, value?: Value, priority?: string, holder?: string, untilTime?: string, caller?: string, bound?: string}} Desired
  * @typedef {{
  *   device: Device, reported?: Reported[], desired?: Desired[], outranked?: Desired[], releases?: {attribute: string, value?: Value}[],

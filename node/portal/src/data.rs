@@ -26,7 +26,7 @@ pub(crate) use self::files::{Files, Format};
 pub(crate) use self::response::{preflight, public};
 pub(crate) use self::set::{DataSet, Part};
 pub(crate) use self::span::Span;
-pub(crate) use self::table::Table;
+pub(crate) use self::table::{Table, doubt_code};
 use crate::{Answer, Entry, Module, Problem, Snapshot, Visit, text};
 
 pub(crate) const MODULE: Module = Module {

@@ -11,10 +11,12 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use jiff::Timestamp;
+use kvarter_actors::message::Doubt;
 use kvarter_actors::{
-    Catalog, Explained, Explainer, Holding, INACTIVE, Kind, Origin, REPLACED, Standing, Title, ValueRef, message,
+    Attribute, Catalog, Explained, Explainer, Holding, INACTIVE, Kind, Origin, REPLACED, Standing, Title, ValueRef,
+    message,
 };
-use kvarter_control::{Exclusion, StoredReason};
+use kvarter_control::{Derivation, Exclusion, StoredReason};
 use kvarter_conventions::unit_symbol;
 use kvarter_languages::{Language, Languages, text};
 use kvarter_records::translation::{ENGLISH, STORED, context, translated_title};
@@ -75,6 +77,30 @@ impl Wording {
         };
         let reason = code.map(|code| format!("{}.{code}", reason.service));
         Some(Worded { reason, sentences: joined(&parts), replaced_sentences })
+    }
+
+    /// Why a value that a service has computed for a twin of `kind` is uncertain. The twin's shard has found that out,
+    /// except when a city-wide service does not run.
+    pub(crate) fn doubt(&self, kind: &str, attribute: Option<&Attribute>, of_shard: Doubt) -> Doubt {
+        let derived = attribute.filter(|attribute| attribute.derived);
+        let derivation = derived.and_then(|attribute| Derivation::of(kind, &attribute.name));
+        let is_inactive = derivation.is_some_and(|it| self.explainer.is_inactive.get(it.service) == Some(&true));
+        if is_inactive { Doubt::ServiceInactive } else { of_shard }
+    }
+
+    /// Says in each language why a value is uncertain. `input` is the name of the attribute that has failed.
+    pub(crate) fn doubt_sentences(&self, doubt: Doubt, input: &str) -> Title {
+        match doubt {
+            Doubt::Unspecified => Title::new(),
+            Doubt::InputStale => self.in_all(|language| text!(language, "reason-doubt-stale", input = input)),
+            Doubt::InputUncertain => self.in_all(|language| text!(language, "reason-doubt-uncertain", input = input)),
+            Doubt::InputOutOfRange => self.in_all(|language| text!(language, "reason-doubt-range", input = input)),
+            Doubt::NotComputed => self.in_all(|language| text!(language, "reason-doubt-not-computed")),
+            Doubt::NoData => self.in_all(|language| text!(language, "reason-doubt-no-data")),
+            Doubt::OutOfService => self.in_all(|language| text!(language, "reason-doubt-out-of-service")),
+            Doubt::Exempt => self.in_all(|language| text!(language, "reason-doubt-exempt")),
+            Doubt::ServiceInactive => self.in_all(|language| text!(language, "reason-doubt-inactive")),
+        }
     }
 
     /// Returns sentences, by language, that name the schedules whose values are in force on `twin`. Empty if there are

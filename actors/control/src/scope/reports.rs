@@ -22,6 +22,12 @@ impl<S: Service> Scope<'_, S> {
         self.decisions.metrics.insert(metric.key.name, Value::count(count));
     }
 
+    /// Makes a metric uncertain in this run, for a lack of data that [`crate::Derivation`] cannot declare. If the run
+    /// reports no value, the metric keeps its last one.
+    pub fn doubt_metric<T: Type>(&mut self, metric: Attribute<S::Kind, T>) {
+        self.results.doubted_metrics.push(metric.key.name);
+    }
+
     /// Adds what it has gained since the last decision to its totals, and reports them. While it advises, `gain` is what
     /// it would have gained, which has totals of its own. While it runs the baseline, it gains nothing.
     pub fn count_gain(&mut self, totals: &mut Gains, gain: Gain) {

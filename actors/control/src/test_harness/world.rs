@@ -208,13 +208,26 @@ impl World {
         }
     }
 
-    pub(super) fn derive(&mut self, decisions: &Decisions, now: Time) {
+    pub(super) fn derive(&mut self, service: &str, decisions: &Decisions, now: Time) {
         for (twin, values) in &decisions.derived {
             for (attribute, value) in values {
-                let quality = self.report(self.ids[twin], attribute, value.clone(), now);
-                assert_eq!(quality, Quality::Good, "`{attribute}` of {twin} cannot be {value:?}");
+                self.store_result(twin, attribute, value, now, Quality::Good);
             }
         }
+        // The harness keeps the metrics of the service apart from its twins.
+        for (twin, values) in decisions.doubted.iter().filter(|(twin, _)| *twin != service) {
+            for (attribute, value) in values {
+                self.store_result(twin, attribute, value, now, Quality::Uncertain);
+            }
+        }
+    }
+
+    fn store_result(&mut self, name: &str, attribute: &str, value: &Value, observed: Time, quality: Quality) {
+        let twin = self.change(self.ids[name]);
+        assert!(twin.kind.allows(attribute, value), "`{attribute}` of {name} cannot be {value:?}");
+        let pace = SensorPace::default();
+        let result = Observation { value: value.clone(), observed, unchanged_since: observed, pace, quality };
+        twin.reported.insert(attribute.to_owned(), result);
     }
 
     pub(super) fn steer(&mut self, decisions: &Decisions, now: Time) {

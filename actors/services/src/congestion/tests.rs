@@ -213,3 +213,17 @@ fn further_jams_share_one_alarm_until_they_end() {
     assert_eq!(city.reported("b/quay", JAM), Some(Jam::Widespread));
     assert_eq!(city.metric(congestion::WIDESPREAD_JAMS), Some(1));
 }
+
+#[test]
+fn a_jam_whose_sensor_fails_stays_as_uncertain_until_the_road_has_a_speed() {
+    let mut city = city();
+    city.configure(congestion::ALARMS_MAX, 1);
+    drive(&mut city, &["a/ring"], 2, 10.0, 30);
+    drive(&mut city, &["a/ring", "b/quay"], 2, 10.0, 30);
+    drive(&mut city, &["a/ring"], 5, 10.0, 30);
+    assert_eq!(city.reported("b/quay", JAM), Some(Jam::Widespread));
+    assert!(city.is_uncertain("b/quay", JAM) && city.doubts_metric(congestion::WIDESPREAD_JAMS));
+    drive(&mut city, &["a/ring", "b/quay"], 4, 50.0, 30);
+    assert_eq!(city.reported("b/quay", JAM), Some(Jam::None));
+    assert!(!city.is_uncertain("b/quay", JAM) && !city.doubts_metric(congestion::WIDESPREAD_JAMS));
+}

@@ -337,3 +337,15 @@ fn a_volume_that_stays_at_zero_is_frozen_only_if_more_than_a_trickle_flows_out()
         assert_eq!(town.fallback().contains("frozen"), is_frozen, "{open_flow_m3_h}: {}", town.fallback());
     }
 }
+
+#[test]
+fn the_time_to_overflow_stays_good_while_the_level_replaces_the_volume() {
+    let mut town = town();
+    town.set("east", basin::VOLUME_CURVE, "[2,1000]");
+    pass(&mut town, MINUTE, &[("east", 200.0), ("west", 200.0)]);
+    town.advance(10 * MINUTE);
+    town.report("east", basin::LEVEL, 0.4);
+    town.run();
+    assert_eq!(["east", "west"].map(|name| town.is_uncertain(name, MINUTES_LEFT)), [false, true]);
+    assert!(!town.doubts_metric(flood::WATER_HELD));
+}

@@ -2,7 +2,9 @@
 
 use kvarter_control::Twin;
 use kvarter_control::kinds::WasteContainer;
-use kvarter_control::kinds::waste_container::{FILLING_LEVEL, STATUS, Status, StoredWasteKind};
+use kvarter_control::kinds::waste_container::{
+    DATE_LAST_EMPTYING, FILLING_LEVEL, FULL_AT, STATUS, Status, StoredWasteKind,
+};
 use kvarter_conventions::time::as_f64::{DAY_S, HOUR_S};
 use kvarter_routing::{Task, Visit};
 use xxhash_rust::xxh3::xxh3_64;
@@ -100,7 +102,7 @@ impl<'a> Bin<'a> {
             is_inaccessible: false,
             is_on_tour: false,
             known: known.unwrap_or(Known { level: UNKNOWN_LEVEL, at_s: now_s }),
-            last_emptying_s: twin.date_last_emptying(),
+            last_emptying_s: twin.last_result(DATE_LAST_EMPTYING),
         }
     }
 
@@ -208,7 +210,7 @@ impl Known {
         if is_imported && now_s - at_s >= IMPORTED_AGE_MAX_S {
             return None;
         }
-        let implied = 1.0 - rate * (bin.full_at()? - at_s) / DAY_S;
+        let implied = 1.0 - rate * (bin.last_result(FULL_AT)? - at_s) / DAY_S;
         let level = if implied < IMPLIED_LEVEL_MIN { bin.trusted_level()? } else { implied };
         Some(Self { level, at_s })
     }

@@ -290,6 +290,20 @@ fn the_alarms_of_a_service_end_when_it_is_switched_off() {
 }
 
 #[test]
+fn a_doubted_finding_neither_raises_nor_clears_an_alarm() {
+    for is_high in [false, true] {
+        let mut shard = Shard::with("noise", &["a/sensor"]);
+        let figures = vec![named_value("unusuallyHigh", ValueRef::Boolean(is_high))];
+        let doubted = vec![message::DeviceFigures { name: "a/sensor".into(), figures }];
+        let step =
+            message::StepService { name: "a/service".into(), kind: "hot_spots".into(), doubted, ..Default::default() };
+        super::commands::taken(&mut shard, step);
+        assert!(conditions(&shard).iter().all(|condition| condition.rule != "episode"));
+        assert!(!is_over(&shard, &alarm("episode", "a/sensor", "")));
+    }
+}
+
+#[test]
 fn a_city_wide_service_that_is_off_ends_only_its_own_alarms() {
     let mut shard = Shard::with("traffic_flow_sensor", &["a/sensor"]);
     let metric = named_value("widespreadJams", ValueRef::Integer(0));

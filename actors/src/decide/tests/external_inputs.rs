@@ -97,6 +97,31 @@ fn a_stale_input_releases_the_devices_of_an_external_service_until_it_returns() 
 }
 
 #[test]
+fn a_result_of_an_external_service_follows_its_inputs_although_it_is_sent_only_once() {
+    let verdict = |shard: &Shard| {
+        let twin = shard.reader().twin_message(shard.state.device_named("a/gauge").unwrap());
+        let number = shard.catalog.kind("flood_level").unwrap().attribute_named("minutesLeft").unwrap().number;
+        let result = twin.reported.iter().find(|it| it.attribute == number.to_message()).unwrap();
+        let clears = super::conditions::is_over(shard, &super::conditions::alarm("rising", "a/gauge", ""));
+        (result.quality, result.doubt(), clears)
+    };
+    let mut shard = shard_in("advise");
+    let figures = vec![named_value("minutesLeft", ValueRef::Number(999.0))];
+    let derived = vec![message::DeviceFigures { name: "a/gauge".into(), figures }];
+    take_step(&mut shard, message::StepService { derived, ..Default::default() });
+    assert_eq!(verdict(&shard), (1, message::Doubt::Unspecified, true));
+
+    shard.now.0 += 601 * SECOND_US;
+    take_step(&mut shard, message::StepService::default());
+    assert_eq!(verdict(&shard), (2, message::Doubt::InputStale, false));
+    assert!(super::conditions::found(&shard).iter().all(|(rule, ..)| rule != "uncertain"));
+
+    report(&mut shard, GAUGE, 2.1);
+    take_step(&mut shard, message::StepService::default());
+    assert_eq!(verdict(&shard), (1, message::Doubt::Unspecified, true));
+}
+
+#[test]
 fn a_service_that_only_advises_has_a_fallback_but_no_problem() {
     let mut shard = shard_in("advise");
     shard.now.0 += SECOND_US;

@@ -49,9 +49,11 @@ impl Instance {
         let with_desired = step::with_desired(pending.desired.drain(..desired_count));
         let derived = std::iter::from_fn(|| pending.derived.pop_first()).take(STEP_PARTS_MAX - desired_count);
         let derived = step::derived(derived);
+        let room = STEP_PARTS_MAX - desired_count - derived.len();
+        let doubted = step::derived(std::iter::from_fn(|| pending.doubted.pop_first()).take(room));
         let only_stores = !pending.has_period;
         // Values that do not fit into this step follow in the next one, which is due at once.
-        pending.is_due = !pending.desired.is_empty() || !pending.derived.is_empty();
+        pending.is_due = !pending.desired.is_empty() || !pending.derived.is_empty() || !pending.doubted.is_empty();
         pending.has_period = pending.is_due;
         pending.metrics.insert(READINGS_HEARD, Value::Integer(i64::try_from(self.readings).unwrap_or(i64::MAX)));
         message::StepService {
@@ -64,6 +66,7 @@ impl Instance {
             figures: step::metrics(&std::mem::take(&mut pending.metrics)),
             observed_us,
             derived,
+            doubted,
             records: step::registrations(std::mem::take(&mut pending.records)),
             only_stores,
             problem: Some(self.problems.text(now)),
@@ -85,6 +88,7 @@ impl Instance {
     pub(in crate::service) fn on_failure(&mut self) {
         self.pending.desired.clear();
         self.pending.derived.clear();
+        self.pending.doubted.clear();
         self.pending.has_period = false;
         self.has_failed = true;
     }

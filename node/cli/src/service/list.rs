@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use kvarter_api::v1::{Kind, Twin, Value};
+use kvarter_api::v1::{Kind, Quality, Twin, Value};
 use kvarter_api::{headline, headline_text};
 use kvarter_control::{BASELINE, GAIN_METRICS, POSSIBLE_GAIN_METRICS};
 use kvarter_edge::record::word;
@@ -120,7 +120,14 @@ fn result(group: &[Instance<'_>], kinds: &Kinds) -> String {
     let Some(kind) = kinds.named(group[0].kind()) else { return String::new() };
     let Some(metric) = headline(kind) else { return String::new() };
     let is_gain = metric.name == GAIN_METRICS[0];
-    let mark = if is_gain && kind.rough { ", roughly" } else { "" };
+    let mut values = group.iter().flat_map(|instance| &instance.0.reported);
+    let mark = if is_gain && kind.rough {
+        ", roughly"
+    } else if values.any(|it| it.attribute == metric.name && it.quality() == Quality::Uncertain) {
+        " (uncertain)"
+    } else {
+        ""
+    };
     match (sum(group, &metric.name), sum(group, POSSIBLE_GAIN_METRICS[0])) {
         (Some(total), _) => headline_text(kind, total) + mark,
         (None, Some(possible)) if is_gain => format!("if automatic: {}{mark}", headline_text(kind, possible)),

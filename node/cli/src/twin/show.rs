@@ -144,6 +144,15 @@ pub(crate) fn rows_table(list: &Attribute, rows: &[Row], titles: &BTreeMap<Strin
     table
 }
 
+/// A line for each value that a service has computed and that is uncertain, with the reason.
+fn doubts(twin: &Twin) -> Option<String> {
+    let mut lines = Vec::new();
+    for one in &twin.reported {
+        lines.extend(value::sentence(&one.doubt_sentences).map(|why| format!("{} is uncertain. {why}", one.attribute)));
+    }
+    (!lines.is_empty()).then(|| lines.join("\n"))
+}
+
 fn expectation(reporting: Reporting) -> String {
     let silent = format!("silent after {:#}", jiff::SignedDuration::from_secs(reporting.silent_after_s.into()));
     let source = match reporting.source() {
@@ -184,6 +193,7 @@ impl Shown<'_> {
         } else {
             sections.extend(self.properties());
             sections.extend(self.readings());
+            sections.extend(doubts(self.twin));
         }
         sections.extend(self.kind.attributes.iter().filter_map(|attribute| self.list(attribute)));
         let notes = self.notes();
@@ -425,6 +435,17 @@ stops:
         };
         let shown = text(&Twin { reported: vec![metric], ..Twin::default() }, "lighting");
         assert!(shown.contains("before its first reading") && !shown.contains("2000"), "{shown}");
+    }
+
+    #[test]
+    fn an_uncertain_result_is_shown_with_its_reason() {
+        let result = kvarter_api::v1::ReportedAttribute {
+            attribute: "minutesLeft".to_owned(),
+            doubt_sentences: [("en".to_owned(), "Its gauge has failed.".to_owned())].into(),
+            ..Default::default()
+        };
+        let shown = text(&Twin { reported: vec![result], ..Twin::default() }, "lighting");
+        assert!(shown.contains("minutesLeft is uncertain. Its gauge has failed."), "{shown}");
     }
 
     #[test]

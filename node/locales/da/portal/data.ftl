@@ -46,6 +46,7 @@ portal-data-column-start = Timens eller døgnets begyndelse
 portal-data-column-count = Antal, rundet ned til nærmeste fem
 portal-data-column-observed = Målt
 portal-data-column-quality = Kvalitet
+portal-data-column-doubt = Hvorfor den beregnede værdi er usikker
 portal-data-column-latitude = Breddegrad
 portal-data-column-longitude = Længdegrad
 portal-catalog-title = Åbne data fra { $owner }

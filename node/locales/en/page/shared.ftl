@@ -79,7 +79,7 @@ page-with-end = { $state } until { $time }
 page-until = until { $time }
 page-out-of-range = out of range
 page-uncertain = uncertain
-page-uncertain-hint = Frozen, implausible or no longer confirmed. Services do not use it.
+page-uncertain-hint = Frozen, implausible, no longer confirmed, or derived from such a value. Services do not use it.
 # A button that sets a value.
 page-set = Set
 page-send = Send

@@ -51,6 +51,7 @@ portal-data-column-start = Start of the hour or day
 portal-data-column-count = Count, rounded down to fives
 portal-data-column-observed = Observed
 portal-data-column-quality = Quality
+portal-data-column-doubt = Why the computed value is uncertain
 portal-data-column-latitude = Latitude
 portal-data-column-longitude = Longitude
 # For the DCAT catalogue, which has each language that translates this text.

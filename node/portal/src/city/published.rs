@@ -7,8 +7,8 @@ use std::time::{Duration, SystemTime};
 
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::v1::{
-    Attribute, BatchGetPublishedHistoryRequest, GetTwinHistoryRequest, ListPublishedTwinsRequest, ReportedAttribute,
-    Twin, TwinHistory,
+    Attribute, BatchGetPublishedHistoryRequest, GetTwinHistoryRequest, KindClass, ListPublishedTwinsRequest,
+    ReportedAttribute, Twin, TwinHistory,
 };
 use kvarter_api::{ApiError, PUBLISHED_POINTS_MAX};
 use kvarter_conventions::time::DAY_S;
@@ -146,6 +146,8 @@ impl City {
         let selection = set.selection();
         let copy = copies.of(&selection, self.now());
         let attributes = self.attributes_of(set).await?;
+        let is_service =
+            self.kinds().await?.value.named(&set.kind).is_some_and(|kind| kind.class() == KindClass::Service);
         let calls = Arc::clone(&self.calls);
         let twins_max = twins_max(set);
         let set = set.clone();
@@ -163,7 +165,7 @@ impl City {
                 let table = if set.is_counts {
                     Table::of_counts([&*set.counts], &(..))
                 } else {
-                    Table::of_twins(&twins, &attributes)
+                    Table::of_twins(&twins, &attributes, is_service)
                 };
                 Current::new(twins, Files::of(table, english))
             };

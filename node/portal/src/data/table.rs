@@ -3,13 +3,16 @@
 use std::ops::RangeBounds;
 
 use jiff::Timestamp;
-use kvarter_api::v1::{Attribute, HistoryPoint, Twin, Value, ValueType, value};
+use kvarter_api::v1::{Attribute, Doubt, HistoryPoint, Twin, Value, ValueType, value};
 use kvarter_conventions::{short, unit_symbol};
 use kvarter_records::rows::data_set::Counts;
 use kvarter_records::rows::of_list;
 use serde_json::{Value as Json, json};
 
 use crate::{Language, text};
+
+/// The heading of the column of the latitude, which that of the longitude follows.
+const LATITUDE: &str = "portal-data-column-latitude";
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum CellType {
@@ -61,8 +64,9 @@ pub(crate) struct Table {
 }
 
 impl Table {
-    /// A row for each twin.
-    pub(crate) fn of_twins(twins: &[Twin], attributes: &[Attribute]) -> Self {
+    /// A row for each twin. The attributes of a service, and the derived ones of a device, have a last column each that
+    /// says why their value is uncertain.
+    pub(crate) fn of_twins(twins: &[Twin], attributes: &[Attribute], is_service: bool) -> Self {
         let mut table = Self::default();
         table.add_column("id", CellType::Text, Heading::Text("portal-data-column-id"));
         for attribute in attributes {
@@ -70,6 +74,10 @@ impl Table {
         }
         table.add_column("title", CellType::Text, Heading::Text("portal-data-column-title"));
         table.add_place();
+        let computed: Vec<&Attribute> = attributes.iter().filter(|it| it.derived || is_service).collect();
+        for Attribute { name, .. } in &computed {
+            table.add_column(&format!("{name}_doubt"), CellType::Text, Heading::Text("portal-data-column-doubt"));
+        }
         for twin in twins {
             let mut row = vec![id_cell(twin)];
             for attribute in attributes {
@@ -89,6 +97,7 @@ impl Table {
                 Some(position) => reported_place(twin.value(&position.name)),
                 None => registered_place(twin),
             });
+            row.extend(computed.iter().map(|attribute| json!(doubt_code(twin, &attribute.name))));
             table.rows.push(row);
         }
         table
@@ -133,12 +142,13 @@ impl Table {
         table
     }
 
-    /// A row's own geometry, or else its place, which is in the last two columns.
+    /// A row's own geometry, or else its place.
     pub(super) fn geometry(&self, row: &[Json]) -> Json {
         let index = self.columns.iter().position(|column| column.cell_type == CellType::Geometry);
         let own = index.and_then(|index| serde_json::from_str(row[index].as_str()?).ok());
-        own.unwrap_or_else(|| match row {
-            [.., Json::Number(latitude), Json::Number(longitude)] => {
+        let place = self.columns.iter().position(|column| matches!(column.heading, Heading::Text(LATITUDE)));
+        own.unwrap_or_else(|| match place.and_then(|place| row.get(place..)) {
+            Some([Json::Number(latitude), Json::Number(longitude), ..]) => {
                 json!({ "type": "Point", "coordinates": [longitude, latitude] })
             }
             _ => Json::Null,
@@ -163,7 +173,7 @@ impl Table {
     }
 
     fn add_place(&mut self) {
-        self.add_column("latitude", CellType::Number, Heading::Text("portal-data-column-latitude"));
+        self.add_column("latitude", CellType::Number, Heading::Text(LATITUDE));
         self.add_column("longitude", CellType::Number, Heading::Text("portal-data-column-longitude"));
     }
 
@@ -202,6 +212,12 @@ fn cell(value: Option<&Value>, attribute: &Attribute) -> Json {
     }
 }
 
+/// Why a value that a service has computed is uncertain, such as `input_stale`.
+pub(crate) fn doubt_code(twin: &Twin, attribute: &str) -> Option<String> {
+    let doubt = twin.reported.iter().find(|reported| reported.attribute == attribute)?.doubt();
+    (doubt != Doubt::Unspecified).then(|| doubt.as_str_name().replace("DOUBT_", "").to_lowercase())
+}
+
 fn id_cell(twin: &Twin) -> Json {
     json!(twin.device.as_ref().map(|device| short(&device.name)))
 }
@@ -228,5 +244,30 @@ pub(super) fn as_text(cell: &Json) -> String {
         Json::Null => String::new(),
         Json::String(text) => text.clone(),
         other => other.to_string(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use kvarter_api::v1::{Device, Point, Quality, ReportedAttribute};
+
+    use super::*;
+
+    #[test]
+    fn a_doubted_value_has_its_reason_after_the_other_columns() {
+        let attribute = Attribute { name: "minutesLeft".to_owned(), derived: true, ..Attribute::default() };
+        let reported = ReportedAttribute {
+            attribute: attribute.name.clone(),
+            quality: Quality::Uncertain.into(),
+            doubt: Doubt::InputStale.into(),
+            ..ReportedAttribute::default()
+        };
+        let device = Device { location: Some(Point { latitude: 56.0, longitude: 10.0 }), ..Device::default() };
+        let twin = Twin { device: Some(device), reported: vec![reported], ..Twin::default() };
+        let table = Table::of_twins(&[twin], &[attribute], false);
+        let cells: Vec<String> = table.rows[0][3..].iter().map(as_text).collect();
+        assert_eq!(cells, ["uncertain", "", "56.0", "10.0", "input_stale"]);
+        assert_eq!(table.columns[7].name, "minutesLeft_doubt");
+        assert_eq!(table.geometry(&table.rows[0])["coordinates"], json!([10.0, 56.0]));
     }
 }

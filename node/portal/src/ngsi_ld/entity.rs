@@ -7,6 +7,7 @@ use kvarter_kit::value_to_json;
 use serde_json::{Value as Json, json};
 
 use super::request::Request;
+use crate::data::doubt_code;
 
 pub(super) const CORE_CONTEXT: &str = "https://uri.etsi.org/ngsi-ld/v1/ngsi-ld-core-context-v1.8.jsonld";
 
@@ -80,9 +81,18 @@ impl Entity<'_> {
     pub(super) fn json(&self, request: &Request<'_>) -> Json {
         let mut entity = json!({ "id": self.id(), "type": self.model.name });
         let is_wanted = |name: &&str| request.attributes.is_empty() || request.attributes.contains(name);
+        let member =
+            |name: &str, value: Json| if request.is_simplified { value } else { self.normalized(name, &value) };
         for name in self.model.attribute_names().filter(is_wanted) {
-            let Some(value) = self.value(name) else { continue };
-            entity[name] = if request.is_simplified { value } else { self.normalized(name, &value) };
+            if let Some(value) = self.value(name) {
+                entity[name] = member(name, value);
+            } else if let Some(doubt) = self.twins.iter().find_map(|twin| doubt_code(twin, name)) {
+                // A property must have a value, so the quality and its reason are properties of their own.
+                for (suffix, text) in [("quality", "uncertain"), ("doubt", doubt.as_str())] {
+                    let name = format!("{name}_{suffix}");
+                    entity[name.as_str()] = member(&name, json!(text));
+                }
+            }
         }
         request.in_context(entity, &self.model.context)
     }

@@ -9,7 +9,7 @@ use kvarter_actors::completeness_of;
 use kvarter_api::PUBLISHED_POINTS_MAX;
 use kvarter_api::v1::open_data_service_server::OpenDataService;
 use kvarter_api::v1::{
-    BatchGetPublishedHistoryRequest, BatchGetPublishedHistoryResponse, BatchGetTwinsRequest, Device,
+    BatchGetPublishedHistoryRequest, BatchGetPublishedHistoryResponse, BatchGetTwinsRequest, Device, Doubt,
     GetPublishedHistoryRequest, GetTwinHistoryRequest, GetTwinRequest, HistoryPoint, ListPublishedTwinsRequest,
     ListTwinsRequest, ListTwinsResponse, PublishedHistory, Quality, ReportedAttribute, Twin, TwinHistory, Value,
 };
@@ -137,6 +137,8 @@ impl Publication {
             attribute: reported.attribute,
             observe_time: reported.observe_time,
             quality: reported.quality,
+            // The input and the sentences stay private, since they may name an attribute that is not published.
+            doubt: reported.doubt,
             ..ReportedAttribute::default()
         });
         let device = Device { name, kind, location, title, properties, ..Device::default() };
@@ -144,12 +146,15 @@ impl Publication {
     }
 }
 
-/// Marks each indicator (a computed statistic) as stale if its completeness attribute is 0. An indicator keeps its last
-/// value when its input data stops, and would otherwise look current.
+/// Marks each indicator (a computed statistic) as uncertain if its completeness attribute is 0. Before cluster version
+/// 12, its service cannot store that quality.
 fn mark_indicators_without_data(reported: &mut [ReportedAttribute]) {
     let zeros = reported.iter().filter(|one| one.value.as_ref().and_then(Value::number) == Some(0.0));
     let zeros: Vec<_> = zeros.map(|one| one.attribute.clone()).collect();
     for indicator in reported.iter_mut().filter(|one| zeros.contains(&completeness_of(&one.attribute))) {
-        indicator.set_quality(Quality::Stale);
+        if indicator.quality() == Quality::Good {
+            indicator.set_quality(Quality::Uncertain);
+            indicator.set_doubt(Doubt::NoData);
+        }
     }
 }

@@ -3,7 +3,7 @@ import { isModbus } from "../../modbus.js";
 import { Act, Badge, Quality, isRecord, isService, patch } from "../../parts.js";
 import { Icon } from "../../parts/icon.js";
 import { isSchedule } from "../../schedules.js";
-import { RecordText, Sentences } from "../../sentences.js";
+import { RecordText, Sentences, reasonText } from "../../sentences.js";
 import { districtOf } from "../../town.js";
 import { ListTable, ValueLine } from "../../values.js";
 import { html, useState } from "../../vendor/preact.js";
@@ -86,7 +86,7 @@ function ReadingRow({ shown, attribute }) {
     ${isSaid ? html`<${Sentences} text=${reported?.value?.text} kind=${shown.kind.name} district=${districtOf(shown.twin.device)} />` : reported && line(reported.value)}
     ${!reported && !desired && html`<span class="quiet">${preset ? t("device-by-default", { value: written(preset, attribute) }) : t("device-not-reported")}</span>`}
     <${Quality} quality=${reported?.quality} />
-    ${reported?.quality === "QUALITY_UNCERTAIN" && html`<div class="small quiet">${t("uncertain-hint")}</div>`}
+    ${reported?.quality === "QUALITY_UNCERTAIN" && html`<div class="small quiet">${reasonText(shown.kind.name, { sentences: reported.doubtSentences }) || t("uncertain-hint")}</div>`}
     ${hasAge && html`<div class="age small quiet">${t("time-ago", { time: duration(age.ms) })}${age.isOld && html` <${Badge} state="noContact">${t("device-old")}<//>`}</div>`}
     ${desired && !isControl(shown, attribute) && html`
       ${isDesiredApart && html`<div>${reported && `${t("device-desired")}: `}${line(desired.value)}</div>`}

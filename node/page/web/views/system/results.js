@@ -4,7 +4,7 @@ import { timeZone } from "../../clock.js";
 import { GainsNotice, amountFigure, baselineNote, co2Figure, countsGain, gainersFirst, hasBaseline, inLine, isCounted, isMoney, isRough, moneyFigure, summable, useGains } from "../../gains.js";
 import { Bars, GainTable, PeriodTable, periodName, periodTitle } from "../../gains/bars.js";
 import { bordersOf } from "../../gains/calendar.js";
-import { attributeOf } from "../../parts.js";
+import { Quality, attributeOf } from "../../parts.js";
 import { Segmented } from "../../parts/choices.js";
 import { Figure } from "../../parts/figures.js";
 import { Icon } from "../../parts/icon.js";
@@ -138,7 +138,7 @@ function Gain({ service: { kind, twins }, gains, unit }) {
 function Metrics({ service: { kind, twins } }) {
   const headline = headlineOf(kind);
   const row = (/** @type {any} */ title, /** @type {Twin} */ twin, /** @type {Attribute} */ metric) => html`<tr>
-    <th scope="row">${title}</th><td class="number">${hasStopped(twin) ? t("services-stopped") : shownBriefly(reportedOf(twin, metric.name)?.value, metric)}</td>
+    <th scope="row">${title}</th><td class="number">${hasStopped(twin) ? t("services-stopped") : shownBriefly(reportedOf(twin, metric.name)?.value, metric)}<${Quality} quality=${reportedOf(twin, metric.name)?.quality} /></td>
   </tr>`;
   if (twins.length === 1) return html`<table class="gain-table"><tbody>${metricsOf(kind).map((metric) => row(titleOf(metric), twins[0], metric))}</tbody></table>`;
   return headline && html`<table class="gain-table">

@@ -32,6 +32,9 @@ pub(crate) fn to_public(twin: message::Twin, catalog: &Catalog, wording: &Wordin
         _ => BTreeMap::new(),
     };
     let reported = |reported: message::ReportedAttribute| {
+        let doubt = wording.doubt(&twin.kind, attribute(kind, reported.attribute), reported.doubt());
+        let quality =
+            if doubt == message::Doubt::Unspecified { named(reported.quality) } else { v1::Quality::Uncertain };
         let is_reason = attribute(kind, reported.attribute).is_some_and(Attribute::is_reason);
         let Worded { reason, sentences, replaced_sentences } = explained.take_if(|_| is_reason).unwrap_or_default();
         let value = reason.map(v1::Value::from).or(reported.value.map(value::to_public));
@@ -44,7 +47,10 @@ pub(crate) fn to_public(twin: message::Twin, catalog: &Catalog, wording: &Wordin
             attribute: attribute_name(kind, reported.attribute),
             value,
             observe_time: Some(timestamp(reported.observed_us)),
-            quality: named::<v1::Quality>(reported.quality).into(),
+            quality: quality.into(),
+            doubt: doubt.into(),
+            doubt_sentences: wording.doubt_sentences(doubt, &reported.doubted_input),
+            doubted_input: reported.doubted_input,
             sentences,
             replaced_sentences,
         }
