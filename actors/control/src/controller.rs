@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::tz::TimeZone;
+use kvarter_conventions::Calendar;
 use prost::{DecodeError, Message};
 use serde::Deserialize;
 
@@ -115,6 +116,8 @@ pub struct Context<'a> {
     /// What was due by this time may be closed, counted or deleted. It is 1970 just after a node has started.
     pub confirmed: Time,
     pub time_zone: &'a TimeZone,
+    /// The town's holidays.
+    pub calendar: &'a Calendar,
     pub forecast: &'a Forecast,
     /// As in [`Scope::runs_baseline`].
     pub runs_baseline: bool,

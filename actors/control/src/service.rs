@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use kvarter_conventions::Calendar;
 use prost::Message;
 
 use crate::weekly::WeeklyProfile;
@@ -145,6 +146,8 @@ pub struct Reading<'a> {
     /// As in [`crate::Twin::stable_full_name`].
     pub device: &'a str,
     pub observed: Time,
+    /// The town's holidays.
+    pub calendar: &'a Calendar,
     pub(crate) key: AttributeKey,
     pub(crate) value: ValueRef<'a>,
     pub(crate) profile: Option<&'a WeeklyProfile>,
@@ -152,7 +155,13 @@ pub struct Reading<'a> {
 
 impl<'a> Reading<'a> {
     pub fn new(device: &'a str, key: AttributeKey, value: ValueRef<'a>, observed: Time) -> Self {
-        Self { device, observed, key, value, profile: None }
+        Self { device, observed, calendar: Calendar::NONE, key, value, profile: None }
+    }
+
+    /// The same reading in a town with these holidays.
+    #[must_use]
+    pub fn with_calendar(self, calendar: &'a Calendar) -> Self {
+        Self { calendar, ..self }
     }
 
     /// Its value, if it is a reading of this attribute.

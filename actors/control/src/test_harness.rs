@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
-use kvarter_conventions::Point;
+use kvarter_conventions::{Calendar, Point};
 
 use crate::twin::resolve;
 use crate::{
@@ -40,6 +40,8 @@ pub struct Harness {
     /// `None`: the clock is confirmed.
     pub confirmed: Option<Time>,
     pub time_zone: TimeZone,
+    /// The town's holidays. There are none at first.
+    pub calendar: Calendar,
     pub forecast: Forecast,
     /// As if a trial had given the time from now on to the previous control.
     pub runs_baseline: bool,
@@ -69,6 +71,7 @@ impl Harness {
             now: START,
             confirmed: None,
             time_zone: TimeZone::get("Europe/Copenhagen").expect("a zone"),
+            calendar: Calendar::default(),
             forecast: Forecast::NONE,
             runs_baseline: false,
             decisions: Decisions::default(),
@@ -212,7 +215,7 @@ impl Harness {
         if quality == Quality::Good && self.definition.reads.contains(&key) {
             let reading = Reading::new(self.world.stable_name(id), key, value.as_ref(), self.now);
             let id = (self.definition.reach == Reach::District).then_some(id);
-            self.controller.on_reading(id, &reading, &self.time_zone);
+            self.controller.on_reading(id, &reading.with_calendar(&self.calendar), &self.time_zone);
         }
     }
 
@@ -227,7 +230,7 @@ impl Harness {
         let mut latest = self.decided.unwrap_or_default();
         for (observed, value) in readings {
             let reading = Reading::new(self.world.stable_name(id), attribute.key, ValueRef::Number(value), observed);
-            self.controller.on_import(id, &reading, &self.time_zone);
+            self.controller.on_import(id, &reading.with_calendar(&self.calendar), &self.time_zone);
             latest = latest.max(observed);
         }
         let decisions = self.call(latest, Duration::ZERO, |controller, ctx| controller.finish_import(ctx));
@@ -273,7 +276,7 @@ impl Harness {
         elapsed: Duration,
         method: fn(&mut dyn Controller, &Context<'_>) -> Decisions,
     ) -> Decisions {
-        let Self { name, world, time_zone, forecast, controller, .. } = self;
+        let Self { name, world, time_zone, calendar, forecast, controller, .. } = self;
         let runs_baseline = self.runs_baseline;
         let ctx = Context {
             service: name,
@@ -283,6 +286,7 @@ impl Harness {
             clock: self.now,
             confirmed: self.confirmed.unwrap_or(self.now),
             time_zone,
+            calendar,
             forecast,
             runs_baseline,
         };

@@ -1,5 +1,5 @@
 //! Conventions that nodes and clients share: the form of names and ids ([`DeviceName`], [`DeviceId`]), distances
-//! between places ([`Point`]), the sun ([`Sun`], [`SolarDay`]), public holidays ([`Country`]), names of units
+//! between places ([`Point`]), the sun ([`Sun`], [`SolarDay`]), holidays ([`Country`], [`Calendar`]), names of units
 //! ([`unit_symbol`]), pauses between retries ([`Backoff`]), the use that a [`counter`] shows, units of [`time`], and
 //! limits for connections.
 //!
@@ -8,6 +8,7 @@
 pub mod alarm;
 mod backoff;
 mod bearer;
+mod calendar;
 pub mod citizens;
 pub mod counter;
 mod daylight;
@@ -28,6 +29,7 @@ pub mod upgrade;
 
 pub use backoff::{Backoff, jittered};
 pub use bearer::bearer_at;
+pub use calendar::{Calendar, CalendarDate, OwnDays};
 pub use daylight::{Crossing, Horizon, SolarDay};
 pub use device_id::{DeviceId, MalformedDeviceId};
 pub use drill::{
