@@ -42,6 +42,7 @@ mod orphans;
 mod peer_service;
 mod remote_feed;
 mod shard_supervisor;
+mod town;
 mod upgrade;
 mod writes;
 

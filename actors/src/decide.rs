@@ -64,6 +64,7 @@ mod streams;
 mod sweep;
 mod time;
 mod touched;
+mod town_settings;
 mod trials;
 mod vendors;
 
@@ -79,6 +80,7 @@ pub(crate) use readings::defective_devices;
 pub(crate) use releases::Holders;
 pub(crate) use services::SERVICE_GONE_US;
 pub use services::STEP_PARTS_MAX;
+pub(crate) use town_settings::outdated_services;
 pub use vendors::check_vendor_command;
 
 /// Maximum number of messages to devices that are included in the trace of one request. The limit is needed because one

@@ -198,10 +198,16 @@ pub(crate) fn read(
     let ids = members.values().flatten().map(|number| TwinId(number.0));
     // Ignore a twin of another kind under the service's name: its attributes have other meanings, and may be personal.
     let own = state.device_named(&request.name).filter(|twin| twin.kind() == kind.name);
+    let value_of = |name: &str| {
+        // Before its first step, a service has no twin that could inherit the town's values.
+        let inherited = if own.is_none() { catalog.town().inherited(&kind.name, &request.name, name) } else { None };
+        inherited.or_else(|| setting::value(kind, own, name)).cloned()
+    };
+    let mode = value_of(Mode::ATTRIBUTE);
     let answer = message::TrustedInputsRead {
         twins: ids.map(trusted_twin).collect(),
-        mode: setting::mode(kind, own).name().to_owned(),
-        settings: settings(kind, own),
+        mode: Mode::named(mode.as_ref().map(Value::as_ref)).name().to_owned(),
+        settings: settings(kind, value_of),
         out_of_service: out_of_service(state, catalog, &request.name),
     };
     if answer.encoded_len() > ANSWER_BYTES_MAX {
@@ -222,10 +228,10 @@ fn out_of_service(state: &ShardState, catalog: &Catalog, service: &str) -> Vec<S
     devices.filter(|twin| twin.is_out_of_service()).map(|twin| twin.name().to_owned()).collect()
 }
 
-fn settings(kind: &Kind, service: Option<TwinRef<'_>>) -> Vec<message::NamedValue> {
+fn settings(kind: &Kind, value_of: impl Fn(&str) -> Option<Value>) -> Vec<message::NamedValue> {
     let writable = kind.attributes.iter().filter(|attribute| attribute.writable && attribute.name != Mode::ATTRIBUTE);
     let with_value = |attribute: &Attribute| {
-        let value = Some(setting::value(kind, service, &attribute.name)?.to_message());
+        let value = Some(value_of(&attribute.name)?.to_message());
         Some(message::NamedValue { name: attribute.name.clone(), value, ..Default::default() })
     };
     writable.filter_map(with_value).collect()

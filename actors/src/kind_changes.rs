@@ -1,5 +1,5 @@
-//! A list of the latest changes to the definitions of device kinds. A restore uses it to reconstruct the definitions at
-//! a time between two backups.
+//! A list of the latest changes to the definitions of device kinds and to the town's settings. A restore uses it to
+//! reconstruct them at a time between two backups.
 //!
 //! The list is stored in the meta group (the cluster's own Raft group), together with each changed kind. It lacks the
 //! changes that earlier releases made, and the automatic updates of built-in kinds.

@@ -93,7 +93,7 @@ impl<'a> RecordWrite<'a> {
             return trial::check(self, catalog, state);
         }
         if self.kind.is_rota() {
-            return rota::check(self);
+            return rota::check(self, catalog);
         }
         if self.kind.has(WARNING) {
             return warning::check(self, now_s);

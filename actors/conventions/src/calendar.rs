@@ -30,6 +30,21 @@ impl Calendar {
         Self { country: Country::with_code(code), own_days: Vec::new() }
     }
 
+    /// Whether the town has entered no holidays.
+    pub fn is_empty(&self) -> bool {
+        self == Self::NONE
+    }
+
+    /// This calendar, or if it is empty, the public holidays of the country of a time zone such as `Europe/Oslo`.
+    /// Schedules, rotas and trials use those until the town has entered its holidays.
+    #[must_use]
+    pub fn or_of_time_zone(&self, name: Option<&str>) -> Self {
+        if self.is_empty() {
+            return Self { country: name.and_then(Country::with_time_zone), own_days: Vec::new() };
+        }
+        self.clone()
+    }
+
     /// The same calendar with one more holiday.
     #[must_use]
     pub fn with_day(mut self, year: i16, month: i8, day: i8) -> Self {

@@ -15,6 +15,7 @@ const INTERLOCK: &str = "interlock";
 const RATE_LIMIT: &str = "limit";
 const REPAIR: &str = "repair";
 const SAFE_STATE: &str = "safe state";
+const TOWN: &str = "town";
 
 /// The holder of a desired value, as the text that is stored. It is cheap to clone, and ordered by that text.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -41,6 +42,8 @@ pub enum HolderKind {
     RateLimit,
     /// The value applies while nobody else steers the device.
     SafeState,
+    /// A service has inherited the value from the town's settings.
+    Town,
 }
 
 impl HolderKind {
@@ -52,6 +55,7 @@ impl HolderKind {
             RATE_LIMIT => Self::RateLimit,
             REPAIR => Self::Repair,
             SAFE_STATE => Self::SafeState,
+            TOWN => Self::Town,
             _ if text.starts_with(COMMAND_PREFIX) => Self::Command,
             // The name of a client may contain a slash, but the name of a twin never contains a colon or a space.
             _ if text.contains([':', ' ']) => Self::Client,
@@ -90,6 +94,10 @@ impl Holder {
 
     pub fn safe_state() -> Self {
         SAFE_STATE.into()
+    }
+
+    pub fn town() -> Self {
+        TOWN.into()
     }
 
     pub fn kind(&self) -> HolderKind {
@@ -181,6 +189,7 @@ mod tests {
             (Holder::interlock(), "interlock", HolderKind::Interlock),
             (Holder::rate_limit(), "limit", HolderKind::RateLimit),
             (Holder::safe_state(), "safe state", HolderKind::SafeState),
+            (Holder::town(), "town", HolderKind::Town),
         ];
         for (holder, text, kind) in holders {
             assert_eq!((holder.as_str(), holder.kind()), (text, kind));

@@ -11,11 +11,12 @@ use std::sync::{Arc, LazyLock, OnceLock};
 use bytes::Bytes;
 use jiff::tz::TimeZone;
 use kvarter_control::kinds::DOCUMENTS;
-use kvarter_conventions::upgrade;
+use kvarter_conventions::{Calendar, upgrade};
 
 use crate::interval::SilenceRules;
 use crate::kind::{Class, DocumentError, Kind};
 use crate::modbus;
+use crate::town::TownSettings;
 pub use renewal::Renewal;
 
 /// A built-in kind is recognised by its description, or else by its class and its attributes up to this number.
@@ -31,6 +32,7 @@ pub struct Catalog {
     read: Arc<BTreeMap<Bytes, Arc<Kind>>>,
     /// By the kind's name; derived at the first use.
     silence: Arc<OnceLock<BTreeMap<String, SilenceRules>>>,
+    town: Arc<TownSettings>,
     /// Version of the meta group's documents; zero: none.
     documents_version: u64,
     /// Version of the cluster; `None`: there is none.
@@ -52,7 +54,7 @@ impl Catalog {
         READ.clone()
     }
 
-    /// The kinds among a meta group's documents; ignores other documents. Reads only those that this catalog has not read.
+    /// The kinds and the town's settings among a meta group's documents. Reads only the kinds that this catalog has not read.
     pub fn updated(&self, documents: &BTreeMap<String, Bytes>) -> Result<Self, DocumentError> {
         let mut read = BTreeMap::new();
         for (key, document) in documents.iter().filter(|(key, _)| key.starts_with(Kind::DOCUMENT_PREFIX)) {
@@ -63,7 +65,23 @@ impl Catalog {
             read.insert(document.clone(), kind);
         }
         let kinds = read.values().map(|kind| (kind.name.clone(), Arc::clone(kind))).collect();
-        Ok(Self { kinds: Arc::new(kinds), read: Arc::new(read), ..Self::default() })
+        let town = Arc::new(TownSettings::read(documents)?);
+        Ok(Self { kinds: Arc::new(kinds), read: Arc::new(read), town, ..Self::default() })
+    }
+
+    /// The same kinds in a town with these settings.
+    pub fn with_town(self, town: TownSettings) -> Self {
+        Self { town: Arc::new(town), ..self }
+    }
+
+    /// What is set once for the whole town.
+    pub fn town(&self) -> &TownSettings {
+        &self.town
+    }
+
+    /// The town's holidays.
+    pub fn calendar(&self) -> &Calendar {
+        &self.town.calendar
     }
 
     /// [`Kind::without_holds`] for all.

@@ -12,6 +12,7 @@ pub mod modbus;
 pub mod ownership;
 pub mod part;
 mod playbook;
+pub mod town;
 pub mod version;
 
 pub use attribute_number::AttributeNumber;

@@ -63,6 +63,7 @@ versions! {
     SUMMARIES_VERSION = 11: "summaries of devices",
     PROGRAMS_VERSION = 11: "leases of external services",
     DEVICE_IDS_VERSION = 12: "ids of devices",
+    TOWN_SETTINGS_VERSION = 12: "settings for the whole town",
     SUMMARY_SPANS_VERSION = 12: "summaries that record the time range they cover",
     LAST_ORDERS_VERSION = 12: "handing back retired devices",
     UNCERTAIN_IMPORTS_VERSION = 12: "importing uncertain readings",

@@ -4,7 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use jiff::civil::Date;
-use kvarter_conventions::Country;
+use kvarter_conventions::{Calendar, CalendarDate, OwnDays};
 
 const HOLIDAYS: &str = "holidays";
 const WEEKDAYS: [&str; 7] = ["monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday"];
@@ -27,6 +27,8 @@ const LEAP_YEAR: i16 = 2028;
 
 const DAYS_FORM: &str = "write MONTH-DAY for each year (06-05 is 5 June; 05-15..09-15), months (may..sep), a date \
                          (2027-06-05, 2027-06-01..2027-06-14), or `holidays`";
+const OWN_DAYS_FORM: &str = "write MONTH-DAY for each year (06-05 is 5 June; 12-27..12-31), or a date (2027-06-05, \
+                             2027-06-01..2027-06-14)";
 const NO_SUCH_DAY: &str = "there is no such day in that month";
 const WEEKDAYS_FORM: &str = "write mon, tue, wed, thu, fri, sat or sun, a range such as mon..fri, or `holidays`";
 
@@ -50,23 +52,44 @@ pub(crate) enum Weekdays {
 }
 
 impl Days {
-    pub(crate) fn contains(self, date: Date, country: Option<&Country>) -> bool {
+    pub(crate) fn contains(self, date: Date, holidays: &Calendar) -> bool {
         match self {
             Self::Yearly(first, last) => is_in_cycle(first, last, (date.month(), date.day())),
             Self::Dates(first, last) => (first..=last).contains(&date),
-            Self::Holidays => country.is_some_and(|country| country.is_holiday(date.year(), date.month(), date.day())),
+            Self::Holidays => holidays.is_holiday(date.year(), date.month(), date.day()),
         }
     }
 }
 
 impl Weekdays {
-    pub(crate) fn contains(self, date: Date, country: Option<&Country>) -> bool {
+    pub(crate) fn contains(self, date: Date, holidays: &Calendar) -> bool {
         match self {
             Self::Range(first, last) => {
                 is_in_cycle(first, last, usize::from(date.weekday().to_monday_zero_offset().unsigned_abs()))
             }
-            Self::Holidays => Days::Holidays.contains(date, country),
+            Self::Holidays => Days::Holidays.contains(date, holidays),
         }
+    }
+}
+
+/// Reads days of the town's calendar, which are written like those of a schedule: `12-24`, or `2027-06-01..2027-06-14`.
+pub fn parse_own_days(text: &str) -> Result<OwnDays, &'static str> {
+    let parts = |date: Date| (date.year(), date.month(), date.day());
+    match text.parse::<Days>() {
+        Ok(Days::Yearly(first, last)) => Ok(OwnDays::Yearly(first, last)),
+        Ok(Days::Dates(first, last)) if first.year() > 0 => Ok(OwnDays::Dates(parts(first), parts(last))),
+        Ok(_) | Err(DAYS_FORM) => Err(OWN_DAYS_FORM),
+        Err(mistake) => Err(mistake),
+    }
+}
+
+/// The form in which [`parse_own_days`] reads them.
+pub fn own_days_text(days: OwnDays) -> String {
+    let text = |(year, month, day): CalendarDate| format!("{year:04}-{month:02}-{day:02}");
+    match days {
+        OwnDays::Yearly(first, last) => Days::Yearly(first, last).to_string(),
+        OwnDays::Dates(first, last) if first == last => text(first),
+        OwnDays::Dates(first, last) => format!("{}..{}", text(first), text(last)),
     }
 }
 
@@ -190,6 +213,17 @@ mod tests {
     }
 
     #[test]
+    fn the_towns_own_days_are_written_like_those_of_a_schedule() {
+        for text in ["06-05", "12-24..01-02", "2027-06-07", "2027-06-07..2027-06-11"] {
+            assert_eq!(own_days_text(parse_own_days(text).unwrap()), text);
+        }
+        for text in ["holidays", "24/12", "0000-12-24"] {
+            assert_eq!(parse_own_days(text), Err(OWN_DAYS_FORM), "{text}");
+        }
+        assert_eq!(parse_own_days("02-30"), Err(NO_SUCH_DAY));
+    }
+
+    #[test]
     fn a_month_stands_for_all_its_days() {
         for (typed, stored) in
             [("May..Sep", "05-01..09-30"), ("11-15..02", "11-15..02-29"), ("december", "12-01..12-31")]
@@ -202,9 +236,9 @@ mod tests {
     fn seasons_and_weekdays_may_wrap() {
         let days = [(12, 30), (12, 31), (1, 1), (1, 2)].map(|(month, day)| jiff::civil::date(2027, month, day));
         let season: Days = "12-31..01-01".parse().unwrap();
-        assert_eq!(days.map(|day| season.contains(day, None)), [false, true, true, false]);
+        assert_eq!(days.map(|day| season.contains(day, Calendar::NONE)), [false, true, true, false]);
         // Thursday, Friday, Friday and Saturday.
         let weekdays: Weekdays = "sat..thu".parse().unwrap();
-        assert_eq!(days.map(|day| weekdays.contains(day, None)), [true, false, false, true]);
+        assert_eq!(days.map(|day| weekdays.contains(day, Calendar::NONE)), [true, false, false, true]);
     }
 }

@@ -14,6 +14,7 @@ mod silent_hours;
 pub mod test_harness;
 mod times;
 
+pub use days::{own_days_text, parse_own_days};
 pub use document::{
     DEVICES_MAX, DOCUMENT_BYTES_MAX, Document, NAME_BYTES_MAX, Place, record_name, record_of, schedule_name,
 };

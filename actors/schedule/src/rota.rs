@@ -12,7 +12,7 @@ use jiff::civil::Date;
 use jiff::tz::TimeZone;
 use kvarter_control::Time;
 use kvarter_conventions::time::WEEK_H;
-use kvarter_conventions::{Country, Point};
+use kvarter_conventions::{Calendar, Country, Point};
 use serde::{Deserialize, Serialize};
 
 use self::swap_times::SwapTimes;
@@ -34,7 +34,7 @@ pub struct DutyPlan {
     pub first_day: String,
     pub handover: String,
     pub swaps: Vec<PlannedSwap>,
-    /// The code of the country whose public holidays count; may be empty.
+    /// The code of the country whose public holidays count while the town's calendar is empty; may be empty.
     pub country: String,
 }
 
@@ -55,6 +55,7 @@ pub struct Rota {
     duty_day: Hours,
     swaps: Vec<Swap>,
     country: Option<&'static Country>,
+    holidays: Calendar,
 }
 
 #[derive(Debug)]
@@ -89,7 +90,13 @@ impl DutyPlan {
 }
 
 impl Rota {
+    /// Reads a plan for a town that has entered no holidays.
     pub fn read(plan: &DutyPlan) -> Result<Self, ScheduleError> {
+        Self::read_in(plan, Calendar::NONE)
+    }
+
+    /// Reads a plan whose `holidays` are those of the town's calendar.
+    pub fn read_in(plan: &DutyPlan, town: &Calendar) -> Result<Self, ScheduleError> {
         check_receivers(&plan.receivers)?;
         if plan.swaps.len() > SWAPS_MAX {
             return Err(Mistake::TooLong.of("swaps", "", format!("at most {SWAPS_MAX} are allowed: remove past ones")));
@@ -101,7 +108,9 @@ impl Rota {
         let duty_day = clock_hours(&format!("{0}..{0}", plan.handover))
             .ok_or_else(|| malformed("handover", &plan.handover, "write a time such as 08:00"))?;
         let country = Country::with_code(&plan.country);
-        let mut rota = Self { receivers: plan.receivers.clone(), first_day, duty_day, swaps: Vec::new(), country };
+        let holidays = if town.is_empty() { Calendar::of_country(&plan.country) } else { town.clone() };
+        let mut rota =
+            Self { receivers: plan.receivers.clone(), first_day, duty_day, swaps: Vec::new(), country, holidays };
         for (index, swap) in plan.swaps.iter().enumerate() {
             rota.swaps.push(rota.read_swap(&format!("swaps[{index}]"), swap)?);
         }
@@ -142,7 +151,7 @@ impl Rota {
         let weekly: Vec<_> = dates.iter().filter_map(assign).collect();
         let mut swapped = Vec::new();
         for swap in &self.swaps {
-            let spans = swap.times.spans(&dates, zone, self.country);
+            let spans = swap.times.spans(&dates, zone, &self.holidays);
             swapped.extend(spans.into_iter().map(|span| Assignment { span, receiver: swap.receiver }));
         }
         let edges = weekly.iter().chain(&swapped).flat_map(|it| [it.span.start, it.span.end]);

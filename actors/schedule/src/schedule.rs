@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use kvarter_control::{Class, Value};
 use kvarter_conventions::district_of_short;
+use kvarter_model::version::TOWN_SETTINGS_VERSION;
 use kvarter_model::{Attribute, CITY, Catalog, Kind, TITLE_BYTES_MAX, ValueType};
 use serde::Deserialize as _;
 
@@ -49,7 +50,12 @@ impl Schedule {
         document.check_selection(district_of_short(&name))?;
         check_count("when", document.when.len(), CONDITIONS_MAX)?;
         let kind = kind(&document.kind, catalog)?;
-        let times = Times::read(&document)?;
+        // Earlier releases cannot read a schedule that leaves its country to the town's calendar.
+        let times = if catalog.knows(TOWN_SETTINGS_VERSION) {
+            Times::read_in(&document, catalog.calendar())?
+        } else {
+            Times::read(&document)?
+        };
         for (index, text) in document.when.iter().enumerate() {
             Condition::split(text).map_err(|form| Mistake::Malformed.of(format!("when[{index}]"), text, form))?;
         }
@@ -199,7 +205,6 @@ mod tests {
             (json!({ "devices": ["a_b"] }), Mistake::Malformed, "devices[0]"),
             (json!({ "labels": { "Use": "x" } }), Mistake::Malformed, "labels"),
             (json!({ "except": ["06-05", "31-12"] }), Mistake::Malformed, "except[1]"),
-            (json!({ "weekdays": ["holidays"] }), Mistake::UnknownCountry, "country"),
             (json!({ "days": ["holidays"], "country": "US" }), Mistake::UnknownCountry, "country"),
             (json!({ "hours": ["sunset..23:00"] }), Mistake::NoPlace, "at"),
             (json!({ "at": { "latitude": 91, "longitude": 0 } }), Mistake::Malformed, "at"),

@@ -9,7 +9,7 @@ use jiff::tz::TimeZone;
 use jiff::{Timestamp, ToSpan as _};
 use kvarter_control::Time;
 use kvarter_conventions::time::as_f64::DAY_S;
-use kvarter_conventions::{Country, Point};
+use kvarter_conventions::{Calendar, Country, Point};
 
 use crate::days::{Days, Weekdays};
 use crate::document::Document;
@@ -29,7 +29,8 @@ pub struct Times {
     days: Vec<Days>,
     weekdays: Vec<Weekdays>,
     except: Vec<Days>,
-    country: Option<&'static Country>,
+    /// The town's calendar, with the schedule's own country if it names one.
+    calendar: Calendar,
     hours: Vec<Hours>,
     /// Of no meaning if no window uses the sun.
     place: Point,
@@ -43,16 +44,31 @@ pub struct Switching {
 }
 
 impl Times {
+    /// Reads a document that must name its country if it uses `holidays`.
     pub fn read(document: &Document) -> Result<Self, ScheduleError> {
+        let times = Self::read_in(document, Calendar::NONE)?;
+        if document.uses_holidays() && times.calendar.is_empty() {
+            return Err(unknown_country(""));
+        }
+        Ok(times)
+    }
+
+    /// Reads a document whose `holidays` are those of the town's calendar.
+    pub fn read_in(document: &Document, town: &Calendar) -> Result<Self, ScheduleError> {
         let hours = entries("hours", &document.hours, HOURS_MAX)?;
         Ok(Self {
             days: entries("days", &document.days, DAY_ENTRIES_MAX)?,
             weekdays: entries("weekdays", &document.weekdays, DAY_ENTRIES_MAX)?,
             except: entries("except", &document.except, DAY_ENTRIES_MAX)?,
-            country: country(document)?,
+            calendar: Calendar { country: country(document)?.or(town.country), own_days: town.own_days.clone() },
             hours: if hours.is_empty() { vec![Hours::ALL_DAY] } else { hours },
             place: place(document)?,
         })
+    }
+
+    /// The days for which `holidays` stands.
+    pub fn holidays(&self, zone: &TimeZone) -> Calendar {
+        self.calendar.or_of_time_zone(zone.iana_name())
     }
 
     /// Whether a window is open, and when that next changes, if it does within two days.
@@ -66,8 +82,9 @@ impl Times {
 
     /// The parts of `span` in which it is on, in the order of time. They neither overlap nor touch.
     pub fn windows(&self, span: Range<Time>, zone: &TimeZone) -> Vec<Range<Time>> {
+        let holidays = self.holidays(zone);
         let mut windows = Vec::new();
-        for date in dates_around(&span, zone).filter(|date| self.counts(*date)) {
+        for date in dates_around(&span, zone).filter(|date| self.counts(*date, &holidays)) {
             let of_date = self.hours.iter().filter_map(|hours| hours.on(date, zone, self.place));
             windows.extend(of_date.map(|window| window.start.max(span.start)..window.end.min(span.end)));
         }
@@ -108,10 +125,10 @@ impl Times {
     }
 
     /// Whether windows begin on this day.
-    fn counts(&self, date: Date) -> bool {
-        let is_in = |entries: &[Days]| entries.iter().any(|days| days.contains(date, self.country));
+    fn counts(&self, date: Date, holidays: &Calendar) -> bool {
+        let is_in = |entries: &[Days]| entries.iter().any(|days| days.contains(date, holidays));
         (self.days.is_empty() || is_in(&self.days))
-            && (self.weekdays.is_empty() || self.weekdays.iter().any(|days| days.contains(date, self.country)))
+            && (self.weekdays.is_empty() || self.weekdays.iter().any(|days| days.contains(date, holidays)))
             && !is_in(&self.except)
     }
 }
@@ -140,17 +157,18 @@ where
 fn country(document: &Document) -> Result<Option<&'static Country>, ScheduleError> {
     let code = &document.country;
     let country = Country::with_code(code);
-    if country.is_some() || (code.is_empty() && !document.uses_holidays()) {
-        return Ok(country);
-    }
+    if country.is_some() || code.is_empty() { Ok(country) } else { Err(unknown_country(code)) }
+}
+
+fn unknown_country(code: &str) -> ScheduleError {
     let known: Vec<_> = Country::all().iter().map(|country| country.code).collect();
     let whose = if code.is_empty() { "this town".to_owned() } else { format!("`{code}`") };
     let message = format!(
-        "the public holidays of {whose} are not known: list their dates instead of `holidays`, or name one of these \
-         countries: {}",
+        "the public holidays of {whose} are not known: enter their dates with `kvarter calendar add`, or name one of \
+         these countries: {}",
         known.join(", ")
     );
-    Err(Mistake::UnknownCountry.of("country", code, message))
+    Mistake::UnknownCountry.of("country", code, message)
 }
 
 fn place(document: &Document) -> Result<Point, ScheduleError> {

@@ -24,14 +24,14 @@ use crate::{Catalog, DocumentError, Kind, KindError, SUMMARY_POLICY, recovery};
 const RETRY_BACKOFF: Backoff = Backoff { first: Duration::from_millis(100), max: Duration::from_secs(5) };
 
 /// Maximum number of attempts to change a kind when concurrent changes of the catalog conflict with it.
-const CHANGE_TRIES_MAX: u32 = 5;
+pub(super) const CHANGE_TRIES_MAX: u32 = 5;
 
 /// Maximum wait until this node sees a change of the meta group.
-const SEEN_MAX: Duration = Duration::from_secs(5);
+pub(super) const SEEN_MAX: Duration = Duration::from_secs(5);
 
 /// Deadline for asking all shards whether they ever had devices of a kind, before that kind is replaced by a corrected
 /// one.
-const COUNT_MAX: Duration = Duration::from_secs(2);
+pub(super) const COUNT_MAX: Duration = Duration::from_secs(2);
 
 /// Writes new or extended built-in kinds to the meta group. Whenever this node sees that the kinds of a cluster version
 /// are stored, it sends that version to `loaded`. Returns when no higher version would add any kinds, or when `stop` is
@@ -311,7 +311,7 @@ impl Inner {
 
     /// Counts the devices of `kind` in all shards. Each shard's leader must know the kinds as of `documents_version` or
     /// later before it counts. Fails if any shard fails.
-    async fn count_devices(
+    pub(super) async fn count_devices(
         &self,
         kind: &str,
         documents_version: u64,

@@ -4,6 +4,7 @@ use kvarter_conventions::HolderKind;
 
 use crate::decide::commands::priority_of;
 use crate::decide::record_change::RecordChange;
+use crate::decide::town_settings::inherited_value;
 use crate::decide::{Decider, Effect, links, receivers};
 use crate::kind::{Attribute, Class, Kind, Mode, ValueType};
 use crate::message::{self, Failure, FailureReason, fact, shard_reply::Reply};
@@ -132,9 +133,17 @@ impl Decider<'_> {
             // If the caller has set a minimum or maximum for this attribute, clearing removes that bound, and keeps a
             // desired value that somebody else has set.
             let exact = exact.filter(|desired| bounds.is_empty() || desired.holder.is_named(&request.holder));
+            let has_bounds = !bounds.is_empty();
             ended.extend(bounds);
             if let Some(desired) = exact {
                 check_is_not_scheduled(&request.name, name, desired)?;
+                // A district that gives up its own setting of a service returns to the town's value in the same step.
+                if priority == Priority::Operator
+                    && let Some(inherited) = inherited_value(device, attribute, self.catalog)
+                {
+                    set.extend((inherited != *desired).then_some(inherited));
+                    continue;
+                }
                 ended.push(desired.place());
                 // Clearing a value of the default priority normally leaves no desired value. The exception is a value
                 // that a vendor set for a limited time. It may have replaced the kind's fallback value (the safe
@@ -142,6 +151,8 @@ impl Decider<'_> {
                 let has_successor = priority != Priority::Default
                     || desired.until_us.is_some() && desired.holder.kind() != HolderKind::Unknown;
                 set.extend(has_successor.then(|| self.successor(device.number(), kind, desired)).flatten());
+            } else if priority == Priority::Operator && !has_bounds {
+                set.extend(inherited_value(device, attribute, self.catalog));
             }
         }
         Ok(ended)

@@ -59,6 +59,7 @@ impl Decider<'_> {
         let (mut reported, unknown) = self.derived(step)?;
         let doubted = self.doubted(step)?;
         let number = self.service_twin(step, &kind)?;
+        self.inherit_settings(number);
         let mode = setting::mode(&kind, self.scratch.device(number));
         let is_guarded =
             !kind.inputs.is_empty() && self.catalog.knows(GUARDS_VERSION) && !self.catalog.runs_inside(&kind.name);
@@ -183,6 +184,7 @@ impl Decider<'_> {
     /// values end.
     fn report_failure(&mut self, step: &message::StepService, kind: &Kind) -> Result<Reply, Failure> {
         let number = self.service_twin(step, kind)?;
+        self.inherit_settings(number);
         let record = self.scratch.service(&step.name);
         if self.catalog.knows(PROGRAMS_VERSION) {
             let mut program = record.map(|record| record.program.clone()).unwrap_or_default();

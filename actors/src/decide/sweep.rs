@@ -1,10 +1,10 @@
 //! The periodic sweep, which expires commands, the stored outcomes of old commands, desired values, records and gateway
-//! streams.
+//! streams. It also brings changes of the town's settings to the twins of services.
 //!
 //! Commands and desired values end by the shard's time. Deletions wait until the cluster's clocks have confirmed that
 //! time, so that a wrong clock destroys no data.
 
-use crate::decide::{Decider, Effect};
+use crate::decide::{Decider, Effect, outdated_services};
 use crate::message::{self, fact};
 use crate::state::CommandState;
 use crate::version::FREED_PAGES_VERSION;
@@ -35,6 +35,9 @@ impl Decider<'_> {
         let ended: Vec<_> = ended.take(facts_max).map(|(device, desired)| (device, desired.clone())).collect();
         for (device, desired) in ended {
             self.end_desired(device, &desired);
+        }
+        for service in outdated_services(&self.scratch, self.catalog).into_iter().take(facts_max) {
+            self.inherit_settings(service);
         }
         let over: Vec<_> = self.scratch.twins_over(self.confirmed).take(facts_max).map(|(device, _)| device).collect();
         over.iter().for_each(|device| self.end_twin(*device));

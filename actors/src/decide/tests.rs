@@ -58,6 +58,7 @@ mod stored_times;
 mod streams;
 mod subjects;
 mod time;
+mod town_settings;
 mod trials;
 mod vendors;
 

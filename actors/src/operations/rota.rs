@@ -4,9 +4,9 @@ use kvarter_control::kinds::rota::{DUTY_PLAN, STATUS};
 use kvarter_schedule::rota::{DutyPlan, RECORD_PREFIX, Rota};
 
 use super::RecordWrite;
-use crate::Priority;
+use crate::{Catalog, Priority};
 
-pub(super) fn check(write: &RecordWrite<'_>) -> Result<(), String> {
+pub(super) fn check(write: &RecordWrite<'_>, catalog: &Catalog) -> Result<(), String> {
     if !write.name.starts_with(RECORD_PREFIX) {
         return Err(format!("the name of a rota's record begins with `{RECORD_PREFIX}`"));
     }
@@ -21,7 +21,7 @@ pub(super) fn check(write: &RecordWrite<'_>) -> Result<(), String> {
         }
     }
     if write.value(DUTY_PLAN.key.name).is_some() {
-        Rota::read(&DutyPlan::parse(write.text(DUTY_PLAN.key.name))?)?;
+        Rota::read_in(&DutyPlan::parse(write.text(DUTY_PLAN.key.name))?, catalog.calendar())?;
     }
     Ok(())
 }

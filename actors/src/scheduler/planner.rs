@@ -21,6 +21,7 @@ use super::records::{KIND, has_schedules, stored};
 use super::selection::{Selection, SelectorIndex, selects};
 use super::tracker::{Directive, Tracker};
 use crate::{CITY, DesiredValue, DeviceNumber, Kind, Priority, TwinRef, message};
+use kvarter_conventions::Calendar;
 
 /// Maximum number of devices and schedule status reports in one step (one write request to the shard), and its
 /// approximate maximum size in bytes. Steps are kept small because the shard's other requests wait while one is
@@ -44,6 +45,8 @@ pub(super) struct Planner {
     selection: Selection,
     /// The kinds with which the schedules were parsed, kept to detect changes of the catalog.
     kinds: Vec<Arc<Kind>>,
+    /// The town's holidays with which the schedules were parsed.
+    calendar: Calendar,
     /// The log index of the last state that the planner has examined.
     seen: Option<LogIndex>,
     /// The groups of devices that still have to be compared with the schedules, each with the label values that select
@@ -167,11 +170,13 @@ impl Planner {
         }
     }
 
-    /// Reads all schedules again when a kind has changed.
+    /// Reads all schedules again when a kind or the town's calendar has changed.
     fn follow_catalog(&mut self, ctx: &PlanContext<'_>) {
-        if self.kinds.iter().map(Arc::as_ptr).eq(ctx.catalog.kinds().map(Arc::as_ptr)) {
+        let has_same_kinds = self.kinds.iter().map(Arc::as_ptr).eq(ctx.catalog.kinds().map(Arc::as_ptr));
+        if has_same_kinds && self.calendar == *ctx.catalog.calendar() {
             return;
         }
+        self.calendar.clone_from(ctx.catalog.calendar());
         self.kinds = ctx.catalog.kinds().cloned().collect();
         let records: Vec<_> = self.trackers.values().map(|tracker| (tracker.record.clone(), tracker.is_own)).collect();
         for (record, is_own) in records {

@@ -385,6 +385,7 @@ impl Running {
             clock: self.decided,
             confirmed: Time(self.ctx.city.cluster.confirmed_time().0),
             time_zone: &self.ctx.city.config.time_zone,
+            calendar: catalog.calendar(),
             forecast: &forecast,
             runs_baseline: false,
         };
@@ -473,7 +474,8 @@ impl Running {
             // A send error is ignored: it drops the request, so the wait for the reply below fails.
             drop(reader.send_message(request));
             let Ok(batch) = batch.await else { return Err(has_ended()) };
-            self.memory.process(shard, &batch?);
+            let catalog = self.ctx.city.catalog.borrow().clone();
+            self.memory.process(shard, &batch?, catalog.calendar());
         }
         Ok(())
     }

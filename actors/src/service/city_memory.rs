@@ -9,6 +9,7 @@ use std::time::Duration;
 use jiff::tz::TimeZone;
 use kvarter_cluster::{ShardId, Timestamp};
 use kvarter_control::{Context, Controller, Decisions, Definition, Mode, Reading, STATE_BYTES_MAX, UNOBSERVED_MAX};
+use kvarter_conventions::Calendar;
 use kvarter_conventions::district_of_short;
 use prost::Message;
 
@@ -161,10 +162,10 @@ impl CityMemory {
         (step, elsewhere)
     }
 
-    pub(super) fn process(&mut self, shard: ShardId, batch: &CityBatch) {
+    pub(super) fn process(&mut self, shard: ShardId, batch: &CityBatch, calendar: &Calendar) {
         self.positions.insert(shard.0, batch.position.0);
         for one in &batch.readings {
-            let reading = Reading::new(&one.device, one.key, one.value.as_ref(), one.observed);
+            let reading = Reading::new(&one.device, one.key, one.value.as_ref(), one.observed).with_calendar(calendar);
             // The time zone has no effect here. Only weekly profiles need it, and they are part of the per-twin data,
             // which is not passed to the service here.
             self.controller.on_reading(None, &reading, &TimeZone::UTC);

@@ -115,6 +115,8 @@ impl Twins for DistrictTwins<'_> {
     }
 
     fn default_value(&self, kind: &str, attribute: &str) -> Option<ValueRef<'_>> {
-        setting::default(self.catalog.kind(kind)?, self.service, attribute).map(Value::as_ref)
+        let default = setting::default(self.catalog.kind(kind)?, self.service, attribute);
+        // A service decides once before its first step creates the twin that inherits the town's values.
+        self.catalog.town().inherited(kind, self.service, attribute).or(default).map(Value::as_ref)
     }
 }

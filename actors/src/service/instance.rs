@@ -201,7 +201,7 @@ impl Instance {
             Event::Reading { device, key, value, observed, is_imported } => {
                 let Some((name, _)) = ctx.state.identity(device) else { return };
                 let name = ctx.state.device(device).map_or(name, crate::TwinRef::stable_name);
-                let reading = Reading::new(name, key, value.as_ref(), observed);
+                let reading = Reading::new(name, key, value.as_ref(), observed).with_calendar(ctx.catalog.calendar());
                 self.on_reading(device, &reading, is_imported, ctx);
             }
             Event::Metered { device, attribute, sample } => {
@@ -359,6 +359,7 @@ impl Instance {
             clock,
             confirmed,
             time_zone,
+            calendar: catalog.calendar(),
             forecast,
             runs_baseline: self.trial.runs_baseline(now, state) && self.mode(ctx) == Mode::Automatic,
         };

@@ -114,6 +114,7 @@ fn continued(known: Option<RunningTrial>, period: DecidedPeriod<'_>, ctx: Servic
         clock: Time(state.time().0),
         confirmed,
         time_zone,
+        calendar: catalog.calendar(),
         forecast,
         runs_baseline: false,
     };

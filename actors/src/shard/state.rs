@@ -21,7 +21,7 @@ use kvarter_conventions::time::SECOND_US;
 use prost::Message;
 use tokio::time::Instant;
 
-use crate::decide::{Holders, has_unlimited_personal};
+use crate::decide::{Holders, has_unlimited_personal, outdated_services};
 use crate::message::{self, shard_reply::Reply};
 use crate::shard::defect::Defect;
 use crate::shard::pace::{Pace, Urgency};
@@ -186,6 +186,8 @@ pub(crate) struct WritePath<T> {
     /// personal data without an expiry time. Only then does the regular expiry check handle these, which may read all
     /// twins.
     has_found: bool,
+    /// The version of the meta group's documents whose town settings all services of the shard are known to have.
+    inherited_version: u64,
     /// Whether the last sweep for expired commands, values and streams panicked.
     has_sweep_failed: bool,
     is_deposed: bool,
@@ -210,6 +212,7 @@ impl<T> WritePath<T> {
             searched_us: 0,
             holders: Holders::default(),
             has_found: false,
+            inherited_version: 0,
             has_sweep_failed: false,
             is_deposed: false,
             actions: Vec::new(),
@@ -292,6 +295,14 @@ impl<T> WritePath<T> {
         self.is_sweep_due |=
             due_us.is_some_and(|due_us| due_us <= now.0) || streams.next().is_some() || is_search_due && self.has_found;
         self.is_sweep_due |= ctx.state.awaits_ids(ctx.catalog);
+        if self.inherited_version != ctx.catalog.documents_version() {
+            if !outdated_services(ctx.state, ctx.catalog).is_empty() {
+                self.is_sweep_due = true;
+            } else if self.in_flight.is_none() {
+                // A batch in flight may have been decided with the earlier settings.
+                self.inherited_version = ctx.catalog.documents_version();
+            }
+        }
         if self.is_sweep_due && self.phase == Phase::Idle && !self.must_begin && !self.pace.expects_tick(ctx.at) {
             self.close(ctx);
         }

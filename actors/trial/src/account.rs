@@ -2,7 +2,7 @@
 
 use jiff::tz::TimeZone;
 use kvarter_control::Time;
-use kvarter_conventions::Point;
+use kvarter_conventions::{Calendar, Point};
 use prost::Message;
 
 use crate::{Block, Consumption, Mark, Marks, Quantity, TrialPlan, calendar};
@@ -154,13 +154,13 @@ pub(crate) struct Day {
 }
 
 impl Day {
-    fn new(begin: Time, is_settling: bool, zone: &TimeZone, place: Option<Point>) -> Self {
+    fn new(begin: Time, is_settling: bool, zone: &TimeZone, town: &Calendar, place: Option<Point>) -> Self {
         let end = calendar::noon(begin, 1, zone);
         Self {
             end_us: end.0,
             is_settling,
-            begins_working: calendar::is_working_day(begin, zone),
-            ends_working: calendar::is_working_day(end, zone),
+            begins_working: calendar::is_working_day(begin, zone, town),
+            ends_working: calendar::is_working_day(end, zone, town),
             night_h: place.map(|place| calendar::night_h(begin, end, place)),
             ..Self::default()
         }
@@ -211,10 +211,10 @@ pub(crate) struct Account {
 }
 
 impl Account {
-    pub(crate) fn new(block: &Block, plan: &TrialPlan, zone: &TimeZone, place: Option<Point>) -> Self {
+    pub(crate) fn new(block: &Block, plan: &TrialPlan, zone: &TimeZone, town: &Calendar, place: Option<Point>) -> Self {
         let day = |index: u32| {
             let begin = calendar::noon(block.begin, index.into(), zone);
-            Day::new(begin, begin < block.measured_from, zone, place)
+            Day::new(begin, begin < block.measured_from, zone, town, place)
         };
         Self {
             measured_from_us: block.measured_from.0,

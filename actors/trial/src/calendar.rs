@@ -5,7 +5,7 @@ use jiff::tz::TimeZone;
 use jiff::{Timestamp, ToSpan as _};
 use kvarter_control::Time;
 use kvarter_conventions::time::as_f64::HOUR_S;
-use kvarter_conventions::{Country, Horizon, Point, SolarDay};
+use kvarter_conventions::{Calendar, Horizon, Point, SolarDay};
 
 use crate::{Block, Marks, TrialPlan};
 
@@ -44,10 +44,9 @@ pub(crate) fn blocks(plan: &TrialPlan, begin: Time, zone: &TimeZone) -> Vec<Bloc
     (0..2 * plan.pairs).map(block).collect()
 }
 
-pub(crate) fn is_working_day(time: Time, zone: &TimeZone) -> bool {
+pub(crate) fn is_working_day(time: Time, zone: &TimeZone, town: &Calendar) -> bool {
     let date = date(time, zone);
-    let country = zone.iana_name().and_then(Country::with_time_zone);
-    let is_holiday = country.is_some_and(|country| country.is_holiday(date.year(), date.month(), date.day()));
+    let is_holiday = town.or_of_time_zone(zone.iana_name()).is_holiday(date.year(), date.month(), date.day());
     !is_holiday && !matches!(date.weekday(), Weekday::Saturday | Weekday::Sunday)
 }
 
@@ -56,4 +55,17 @@ pub(crate) fn night_h(from: Time, until: Time, place: Point) -> f64 {
     let sunset = Time(SolarDay::at(from.0, place).setting(Horizon::Visible).unix_us);
     let sunrise = Time(SolarDay::at(until.0, place).rising(Horizon::Visible).unix_us);
     sunrise.since(sunset).as_secs_f64() / HOUR_S
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_holiday_of_the_town_is_no_working_day() {
+        let zone = TimeZone::get("Europe/Copenhagen").unwrap();
+        let monday = Time("2027-06-07T10:00:00Z".parse::<Timestamp>().unwrap().as_microsecond());
+        assert!(is_working_day(monday, &zone, Calendar::NONE));
+        assert!(!is_working_day(monday, &zone, &Calendar::of_country("DK").with_day(2027, 6, 7)));
+    }
 }

@@ -2,8 +2,8 @@
 
 use jiff::tz::TimeZone;
 use kvarter_control::Time;
-use kvarter_conventions::Point;
 use kvarter_conventions::time::as_f64::HOUR_S;
+use kvarter_conventions::{Calendar, Point};
 
 use crate::ledger::Observation;
 use crate::prices::Rates;
@@ -24,6 +24,8 @@ pub struct MeterHistory {
     pub sunshine: Vec<Sample>,
     /// Any place in the district, for the length of the night.
     pub place: Option<Point>,
+    /// The town's holidays, which are no working days.
+    pub calendar: Calendar,
 }
 
 #[derive(Clone, Debug)]
@@ -36,7 +38,7 @@ pub struct CounterHistory {
 impl MeterHistory {
     /// The ledger of a trial that began at the local noon `begin`, with all blocks closed.
     pub(crate) fn replay(&self, plan: &TrialPlan, begin: Time, zone: &TimeZone) -> Ledger {
-        let mut ledger = Ledger::new(plan, begin, zone, self.place);
+        let mut ledger = Ledger::new(plan, begin, zone, &self.calendar, self.place);
         let mut unread = Vec::new();
         for (index, counter) in self.counters.iter().enumerate() {
             let name = index.to_string();

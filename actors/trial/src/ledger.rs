@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use jiff::tz::TimeZone;
 use kvarter_control::{Correction, Time};
-use kvarter_conventions::Point;
+use kvarter_conventions::{Calendar, Point};
 use prost::Message;
 
 use crate::account::{Account, Amounts, Day, TimeMean};
@@ -77,11 +77,11 @@ pub struct Ledger {
 
 impl Ledger {
     /// `begin` is a local noon. Without a `place`, the length of the night is unknown.
-    pub(crate) fn new(plan: &TrialPlan, begin: Time, zone: &TimeZone, place: Option<Point>) -> Self {
+    pub(crate) fn new(plan: &TrialPlan, begin: Time, zone: &TimeZone, town: &Calendar, place: Option<Point>) -> Self {
         let blocks = calendar::blocks(plan, begin, zone);
         Self {
             begin_us: begin.0,
-            accounts: blocks.iter().map(|block| Account::new(block, plan, zone, place)).collect(),
+            accounts: blocks.iter().map(|block| Account::new(block, plan, zone, town, place)).collect(),
             baseline: plan.baseline.clone(),
             ..Self::default()
         }

@@ -44,7 +44,7 @@ impl RunningTrial {
         let begin = begin.unwrap_or_else(|| calendar::next_noon(ctx.now, ctx.time_zone));
         let mut devices = steered.iter().flat_map(|kind| ctx.twins.of_kind(kind));
         let place = devices.find_map(|device| ctx.twins.identity(device).location);
-        let mut ledger = Ledger::new(&plan, begin, ctx.time_zone, place);
+        let mut ledger = Ledger::new(&plan, begin, ctx.time_zone, ctx.calendar, place);
         record.clone_into(&mut ledger.record);
         Self { plan, ledger, renamed: BTreeMap::new() }
     }

@@ -6,7 +6,7 @@ use jiff::civil::{Date, DateTime};
 use jiff::tz::TimeZone;
 use kvarter_control::Time;
 use kvarter_conventions::time::SECOND_US;
-use kvarter_conventions::{Country, Point};
+use kvarter_conventions::{Calendar, Point};
 
 use super::{PlannedSwap, Rota, clock_hours, malformed};
 use crate::days::Days;
@@ -28,8 +28,12 @@ impl SwapTimes {
             return Self::read_period(swap).map_err(|advice| malformed(field, &swap.days, advice));
         }
         let days = swap.days.parse::<Days>().map_err(|form| malformed(field, &swap.days, form))?;
-        if days == Days::Holidays && rota.country.is_none() {
-            return Err(malformed(field, &swap.days, "those of this town are not known: name their dates"));
+        if days == Days::Holidays && rota.holidays.is_empty() {
+            return Err(malformed(
+                field,
+                &swap.days,
+                "those of this town are not known: see `kvarter calendar --help`",
+            ));
         }
         let hours = if swap.hours.is_empty() { Some(rota.duty_day) } else { clock_hours(&swap.hours) };
         let hours = hours.ok_or_else(|| malformed(field, &swap.hours, "write two times, such as 15:00..08:00"))?;
@@ -60,10 +64,10 @@ impl SwapTimes {
     }
 
     /// The whole period, or the daily windows that begin on one of the `dates`.
-    pub(super) fn spans(self, dates: &[Date], zone: &TimeZone, country: Option<&Country>) -> Vec<Range<Time>> {
+    pub(super) fn spans(self, dates: &[Date], zone: &TimeZone, holidays: &Calendar) -> Vec<Range<Time>> {
         match self {
             Self::Daily(days, hours) => {
-                let dates = dates.iter().filter(|date| days.contains(**date, country));
+                let dates = dates.iter().filter(|date| days.contains(**date, holidays));
                 dates.filter_map(|date| hours.on(*date, zone, Point::default())).collect()
             }
             Self::Period(begin, end) => {

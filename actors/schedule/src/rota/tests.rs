@@ -91,3 +91,18 @@ fn a_period_in_the_skipped_hour_keeps_its_length() {
     assert_eq!(shifts[1], "03-28 03:30 ");
     assert!(shifts[2].starts_with("03-28 04:00"), "{shifts:?}");
 }
+
+#[test]
+fn a_swap_for_holidays_follows_the_towns_calendar() {
+    let swap = PlannedSwap { receiver: "c".to_owned(), days: "holidays".to_owned(), hours: String::new() };
+    let plan = DutyPlan { swaps: vec![swap], ..DutyPlan::parse(STORED).unwrap() };
+    // Noon on Wednesday, 6 January 2027, which is a holiday in Sweden but not in Denmark.
+    let noon = Time(1_799_236_800 * kvarter_conventions::time::SECOND_US);
+    let on_duty = |town: &Calendar| {
+        let shifts = Rota::read_in(&plan, town).unwrap().shifts(noon..noon.plus_seconds(1.0), &TimeZone::UTC);
+        shifts[0].call_order[0].clone()
+    };
+    assert_eq!(on_duty(Calendar::NONE), "a");
+    assert_eq!(on_duty(&Calendar::of_country("SE")), "c");
+    assert_eq!(on_duty(&Calendar::default().with_day(2027, 1, 6)), "c");
+}

@@ -124,9 +124,26 @@ fn the_holidays_of_each_country_match_the_python_package() {
     for country in Country::all() {
         for year in 2028..2032 {
             let days = date(year, 1, 1).series(1.day()).take_while(|day| day.year() == year);
-            let holidays = days.filter(|day| Days::Holidays.contains(*day, Some(country)));
+            let holidays = days.filter(|day| Days::Holidays.contains(*day, &Calendar::of_country(country.code)));
             let holidays: Vec<_> = holidays.map(|day| day.strftime("%m-%d").to_string()).collect();
             assert_eq!(lines.next().unwrap(), format!("{} {year} {}", country.code, holidays.join(" ")));
         }
     }
+}
+
+#[test]
+fn holidays_are_those_of_the_towns_calendar_or_else_of_its_time_zone() {
+    let zone = TimeZone::get("Europe/Copenhagen").unwrap();
+    // Maundy Thursday is a holiday in Denmark, and Epiphany in Sweden. The third day is the town's own.
+    let days = ["2027-03-25T12:00Z", "2027-01-06T12:00Z", "2027-06-07T12:00Z"];
+    let are_on = |country: &str, town: &Calendar| {
+        let document =
+            Document { days: vec!["holidays".to_owned()], country: country.to_owned(), ..Document::default() };
+        let times = Times::read_in(&document, town).unwrap();
+        days.map(|day| times.at(time(day), &zone).0)
+    };
+    let town = Calendar::of_country("SE").with_day(2027, 6, 7);
+    assert_eq!(are_on("", Calendar::NONE), [true, false, false]);
+    assert_eq!(are_on("", &town), [false, true, true]);
+    assert_eq!(are_on("DK", &town), [true, false, true]);
 }

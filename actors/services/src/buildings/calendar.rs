@@ -1,4 +1,4 @@
-//! Public holidays and a town's closing days. Days are local, and counted from 1 January 1970.
+//! The town's holidays and the buildings' closing days. Days are local, and counted from 1 January 1970.
 
 use std::ops::RangeInclusive;
 
@@ -56,11 +56,13 @@ impl Calendar {
             }
         }
         let today = day(scope, scope.now);
-        if scope.setting(PUBLIC_HOLIDAYS) == Some(PublicHolidays::Denmark) {
-            let holidays =
-                KNOWN_DAYS.map(|ahead| today + ahead).filter(|day| date(*day).is_some_and(is_danish_holiday));
-            closings.extend(holidays.map(|day| Closing { days: day..=day, group: ALL.to_owned() }));
-        }
+        let town = scope.calendar();
+        let adds_danish = scope.setting(PUBLIC_HOLIDAYS) == Some(PublicHolidays::Denmark);
+        let is_holiday = |date: Date| {
+            town.is_holiday(date.year(), date.month(), date.day()) || (adds_danish && is_danish_holiday(date))
+        };
+        let holidays = KNOWN_DAYS.map(|ahead| today + ahead).filter(|day| date(*day).is_some_and(is_holiday));
+        closings.extend(holidays.map(|day| Closing { days: day..=day, group: ALL.to_owned() }));
         Self { today, closings }
     }
 

@@ -195,6 +195,15 @@ fn on_a_public_holiday_a_building_has_its_sunday_hours_unless_configured_otherwi
 }
 
 #[test]
+fn the_holidays_of_the_towns_calendar_apply_without_a_setting() {
+    let mut town = town();
+    town.calendar = kvarter_conventions::Calendar::of_country("SE").with_day(2026, 1, 8);
+    assert_eq!(setpoints_at(&mut town, "2026-01-06T12:00+01", ["hall"]), [16.0], "Epiphany");
+    assert_eq!(setpoints_at(&mut town, "2026-01-07T12:00+01", ["hall"]), [20.5]);
+    assert_eq!(setpoints_at(&mut town, "2026-01-08T12:00+01", ["hall"]), [16.0], "the town's own day");
+}
+
+#[test]
 fn closing_days_apply_to_their_group_from_the_first_to_the_last() {
     let mut town = town();
     town.register::<Building>("school", None);

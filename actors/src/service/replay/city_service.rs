@@ -39,7 +39,7 @@ impl CityService {
     pub(super) fn run(&mut self, shard: &mut Shard, router: &mut CityRouter) -> Result<(), Failure> {
         let batch = router.take(&self.definition, &self.sources, self.read);
         self.read = batch.position;
-        self.memory.process(FIRST_SHARD, &batch);
+        self.memory.process(FIRST_SHARD, &batch, shard.catalog.calendar());
 
         let name = self.definition.twin_name(CITY);
         let (step, elsewhere) = self.decide(&name, shard.context(), shard.now);
@@ -78,6 +78,7 @@ impl CityService {
             clock: now,
             confirmed,
             time_zone,
+            calendar: catalog.calendar(),
             forecast,
             runs_baseline: false,
         };

@@ -21,7 +21,7 @@ struct Nights {
 
 impl Nights {
     fn new(plan: TrialPlan) -> Self {
-        let mut ledger = Ledger::new(&plan, at(0.0), &TimeZone::UTC, None);
+        let mut ledger = Ledger::new(&plan, at(0.0), &TimeZone::UTC, Calendar::NONE, None);
         ledger.add_meter("m", Carrier::Electricity);
         Self { plan, ledger }
     }

@@ -47,7 +47,9 @@ impl RotaService for Rotas {
         let end = now.plus_seconds(f64::from(days) * DAY_S);
         let with_shifts = |record: RotaRecord| {
             // A rota whose plan is invalid is listed without shifts. All of its receivers are then notified.
-            let shifts = Rota::read(&record.plan).map(|it| it.shifts(now..end, caller.time_zone())).unwrap_or_default();
+            let shifts = Rota::read_in(&record.plan, caller.catalog().calendar())
+                .map(|it| it.shifts(now..end, caller.time_zone()))
+                .unwrap_or_default();
             StoredRota { rota: Some(record.into_public()), shifts: shifts.into_iter().map(shift_to_public).collect() }
         };
         let rotas = stored(&caller).await?.into_iter().map(with_shifts).collect();
@@ -62,7 +64,8 @@ impl RotaService for Rotas {
         let new = RotaRecord::from_public(public, &caller);
         let record = record_of(&new.name)?;
         require_kind(&caller)?;
-        let checked = Rota::read(&new.plan).map_err(|error| status::invalid(error.field, error.message))?;
+        let checked = Rota::read_in(&new.plan, caller.catalog().calendar())
+            .map_err(|error| status::invalid(error.field, error.message))?;
         let plan = checked.to_plan().encode();
         let values = [rota::STATUS.with(rota::Status::Active), rota::DUTY_PLAN.with(&plan)];
         let registration = message::DeviceRegistration {

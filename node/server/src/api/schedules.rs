@@ -97,7 +97,7 @@ impl ScheduleService for Schedules {
     async fn get_schedule(&self, request: Request<GetScheduleRequest>) -> Result<Response<StoredSchedule>, Status> {
         let (caller, request) = Caller::of(request)?;
         let record = ScheduleRecord::required(&caller, &request.name).await?;
-        let mut stored = record.with_state(now(&caller), caller.time_zone());
+        let mut stored = record.with_state(now(&caller), caller.time_zone(), caller.catalog().calendar());
         outranked::add(&caller, std::slice::from_mut(&mut stored)).await;
         Ok(Response::new(stored))
     }
@@ -116,9 +116,11 @@ impl ScheduleService for Schedules {
 
         let time = now(&caller);
         let zone = caller.time_zone().clone();
+        let catalog = caller.catalog();
         // Run on a blocking thread, because the search for a schedule's next switching time may cover years.
         let schedules = spawn_blocking(move || {
-            twins.iter().filter_map(ScheduleRecord::of).map(|record| record.with_state(time, &zone)).collect::<Vec<_>>()
+            let records = twins.iter().filter_map(ScheduleRecord::of);
+            records.map(|record| record.with_state(time, &zone, catalog.calendar())).collect::<Vec<_>>()
         });
         let mut schedules = schedules.await.map_err(|error| status::broken_contract(error.to_string()))?;
         outranked::add(&caller, &mut schedules).await;

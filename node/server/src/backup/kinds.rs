@@ -1,11 +1,11 @@
-//! Reconstructs the kinds for a restore to a time between two backups, by taking the kinds of the later backup and
-//! undoing the changes made after that time. Pure.
+//! Reconstructs the kinds and the town's settings for a restore to a time between two backups, by taking those of the
+//! later backup and undoing the changes made after that time. Pure.
 
 use std::ops::RangeInclusive;
 
 use bytes::Bytes;
 use kvarter_actors::kind_changes::{KindChange, KindChanges};
-use kvarter_actors::{Catalog, Kind};
+use kvarter_actors::{Catalog, Kind, town};
 use kvarter_conventions::upgrade::HOLD_KIND;
 use prost::Message as _;
 
@@ -31,10 +31,19 @@ pub(super) fn go_back(
     let unknown = format!("it was changed at an unknown time after the backup of {}", time(*between_us.start()));
     let mut sentences = Vec::new();
     for (key, document) in documents {
-        let Some(name) = key.strip_prefix(Kind::DOCUMENT_PREFIX).filter(|name| *name != HOLD_KIND) else { continue };
         let own: Vec<_> = changes.iter().filter(|change| change.key == *key).collect();
         let is_dated = own.iter().all(|change| between_us.contains(&change.time_us));
         let past = if is_dated { PastKind::of(earlier.get(key), &own, document, until_us) } else { PastKind::Unknown };
+        if let Some(name) = key.strip_prefix(town::DOCUMENT_PREFIX) {
+            match past {
+                PastKind::Known(past) => *document = past,
+                // An empty document has no values and no holidays.
+                PastKind::Absent => document.clear(),
+                PastKind::Unknown => sentences.push(format!("warning: check the town's settings `{name}`: {unknown}")),
+            }
+            continue;
+        }
+        let Some(name) = key.strip_prefix(Kind::DOCUMENT_PREFIX).filter(|name| *name != HOLD_KIND) else { continue };
         let reason = match past {
             PastKind::Unknown => unknown.as_str(),
             PastKind::Absent => "it was added later",
@@ -110,6 +119,20 @@ mod tests {
     fn fountain(description: &str) -> Bytes {
         let yaml = format!("{{name: fountain, description: {description}, source: '', attributes: []}}");
         Kind::from_yaml(&yaml).unwrap().to_document()
+    }
+
+    #[test]
+    fn the_towns_settings_go_back_to_the_time() {
+        let mut latest = Documents::new();
+        for (content, time_us) in [("first", 10), ("second", 20)] {
+            let writes = KindChanges::put(&latest, town::CALENDAR_KEY, Bytes::from(content), time_us);
+            latest.extend(writes.into_iter().map(|(key, document)| (key, document.unwrap())));
+        }
+        for (until_us, content) in [(5, ""), (15, "first"), (25, "second")] {
+            let mut documents = latest.clone();
+            assert!(go_back(&mut documents, &Documents::new(), &(0..=30), until_us).unwrap().is_empty());
+            assert_eq!(documents[town::CALENDAR_KEY], content);
+        }
     }
 
     fn changed(documents: &Documents, description: &str, time_us: i64) -> Documents {

@@ -1,9 +1,10 @@
-//! Fills in a schedule's device kind, country and location, and finds the errors that would keep it from working.
+//! Fills in a schedule's device kind and location, and finds the errors that would keep it from working.
 
-use kvarter_actors::{CITY, TimeZone, check_may_schedule, message};
+use kvarter_actors::version::TOWN_SETTINGS_VERSION;
+use kvarter_actors::{CITY, Catalog, TimeZone, check_may_schedule, message};
 use kvarter_api::v1::{self, ScheduleFinding, ScheduleFindingCode as Code};
 use kvarter_control::Time;
-use kvarter_conventions::{Country, DistrictName, Point, district_of_short};
+use kvarter_conventions::{DistrictName, Point, district_of_short};
 use kvarter_records::conversion::schedule;
 use kvarter_schedule::{Document, Place, Schedule, ScheduleError, Times, record_of};
 use tonic::Status;
@@ -62,7 +63,7 @@ impl Check {
             check.conditions = conditions::check(caller, &district, &check.document, &mut check.errors).await?;
         }
         check.place = check.find_place(caller, if has_district { &district } else { CITY }).await?;
-        check.read_times(super::now(caller), caller.time_zone());
+        check.read_times(super::now(caller), caller.time_zone(), &caller.catalog());
         match Schedule::new(check.name.clone(), check.document.clone(), &caller.catalog()) {
             Ok(schedule) => {
                 check.document.clone_from(&schedule.document);
@@ -128,14 +129,21 @@ impl Check {
         Ok(location.map(Point::from).map(place))
     }
 
-    fn read_times(&mut self, now: Time, zone: &TimeZone) {
+    fn read_times(&mut self, now: Time, zone: &TimeZone, catalog: &Catalog) {
         if self.document.uses_sun() {
             self.document.at = self.place;
         }
-        if self.document.uses_holidays() && self.document.country.is_empty() {
-            self.document.country = country(&self.document, zone).map_or("", |country| country.code).to_owned();
+        // Earlier releases need the country in the document. Later ones follow the town's calendar as it changes.
+        let holidays = catalog.calendar().or_of_time_zone(zone.iana_name());
+        if self.document.uses_holidays() && self.document.country.is_empty() && !catalog.knows(TOWN_SETTINGS_VERSION) {
+            holidays.country.map_or("", |country| country.code).clone_into(&mut self.document.country);
         }
-        let times = match Times::read(&self.document) {
+        let read = if holidays.is_empty() {
+            Times::read(&self.document)
+        } else {
+            Times::read_in(&self.document, catalog.calendar())
+        };
+        let times = match read {
             Ok(times) => times,
             Err(error) => return self.refuse(&error),
         };
@@ -147,9 +155,4 @@ impl Check {
         }
         self.times = Some(times);
     }
-}
-
-/// Returns the schedule's country for public holidays, or else the country of the town's time zone.
-pub(super) fn country(document: &Document, zone: &TimeZone) -> Option<&'static Country> {
-    Country::with_code(&document.country).or_else(|| Country::with_time_zone(zone.iana_name()?))
 }

@@ -5,7 +5,7 @@ use kvarter_actors::{TimeZone, message};
 use kvarter_api::v1::{self, RegistrationOutcome, ScheduleState, StoredSchedule};
 use kvarter_control::kinds::schedule::{DEVICES, DOCUMENT, PROBLEM, STATE, STATUS, State, Status as RecordStatus};
 use kvarter_control::{Attribute, Kind as _, Time, Type, ValueRef, kinds};
-use kvarter_conventions::{DeviceName, district_of_short};
+use kvarter_conventions::{Calendar, DeviceName, district_of_short};
 use kvarter_records::conversion::schedule;
 use kvarter_schedule::{Document, Times, record_of, schedule_name};
 use tonic::Status;
@@ -65,8 +65,8 @@ impl ScheduleRecord {
         schedule::to_public(self.name.clone(), self.is_paused, self.document.clone())
     }
 
-    pub(super) fn with_state(self, now: Time, zone: &TimeZone) -> StoredSchedule {
-        let times = if self.is_paused { None } else { Times::read(&self.document).ok() };
+    pub(super) fn with_state(self, now: Time, zone: &TimeZone, calendar: &Calendar) -> StoredSchedule {
+        let times = if self.is_paused { None } else { Times::read_in(&self.document, calendar).ok() };
         let next_switching = times.and_then(|times| times.next_switching(now, zone)).map(timeline::switching);
         StoredSchedule { schedule: Some(self.to_public()), next_switching, ..self.reported }
     }

@@ -13,7 +13,7 @@ use kvarter_conventions::{Crossing, Horizon, SolarDay};
 use kvarter_schedule::{Document, Place, Switching, Times};
 use tonic::Status;
 
-use super::check::{Check, country};
+use super::check::Check;
 use crate::api::conversion::timestamp;
 use crate::api::status;
 
@@ -37,7 +37,7 @@ pub(super) fn of(check: &Check, dates: &[Date], zone: &TimeZone) -> SchedulePrev
     let (Some(times), Some(first), Some(last)) = (&check.times, dates.first(), dates.last()) else {
         return SchedulePreview::default();
     };
-    let country = country(&check.document, zone);
+    let holidays = times.holidays(zone);
     let point = check.place.and_then(Place::point);
     let daylight = Document { hours: vec!["sunrise..sunset".to_owned()], at: check.place, ..Document::default() };
     let daylight = Times::read(&daylight).ok();
@@ -47,7 +47,7 @@ pub(super) fn of(check: &Check, dates: &[Date], zone: &TimeZone) -> SchedulePrev
         let time = |crossing: Crossing| crossing.happens.then(|| timestamp(crossing.unix_us));
         ScheduleDay {
             date: date.to_string(),
-            holiday: country.is_some_and(|country| country.is_holiday(date.year(), date.month(), date.day())),
+            holiday: holidays.is_holiday(date.year(), date.month(), date.day()),
             sunrise_time: sun.and_then(|sun| time(sun.rising(Horizon::Visible))),
             sunset_time: sun.and_then(|sun| time(sun.setting(Horizon::Visible))),
             daylight: daylight.as_ref().map(|daylight| spans(daylight, &whole, zone)).unwrap_or_default(),

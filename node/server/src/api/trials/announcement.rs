@@ -70,7 +70,8 @@ async fn read(caller: &Caller, plan: &TrialPlan, meters: &Meters) -> Result<Opti
     let prices = search.of_first_twin(district, electricity_price::PRICE.key).await?;
     let temperatures = search.of_first_twin(district, weather::TEMPERATURE.key).await?;
     let sunshine = search.of_first_twin(district, weather::SOLAR_RADIATION.key).await?;
-    Ok(Some(MeterHistory { counters, prices, temperatures, sunshine, place: meters.place }))
+    let calendar = caller.catalog().calendar().clone();
+    Ok(Some(MeterHistory { counters, prices, temperatures, sunshine, place: meters.place, calendar }))
 }
 
 struct Search<'a> {
