@@ -29,6 +29,7 @@ const PROTOS: &[&str] = &[
     "kvarter/v1/service.proto",
     "kvarter/v1/service_control.proto",
     "kvarter/v1/service_results.proto",
+    "kvarter/v1/town.proto",
     "kvarter/v1/trial.proto",
     "kvarter/v1/twin.proto",
     "kvarter/v1/value.proto",

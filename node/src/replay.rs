@@ -21,6 +21,7 @@ use anyhow::{Context as _, ensure};
 use jiff::tz::TimeZone;
 use kvarter_actors::Kind;
 use kvarter_actors::replay::ReplayTown;
+use kvarter_actors::town::TownSettings;
 use kvarter_import::devices::ReplayLists;
 use kvarter_import::readings::{ReadingsOptions, Recording};
 use kvarter_kit::output::Output;
@@ -67,6 +68,10 @@ pub(crate) struct ReplayArguments {
     /// A setting of a service, e.g. hot_spots.noiseLimit=60; repeat it for more
     #[arg(long = "set", value_name = "SERVICE.SETTING=VALUE")]
     settings: Vec<Setting>,
+    /// The town's holidays: the code of a country and further days, as for `kvarter calendar`, e.g. DK,06-05,12-24
+    /// [default: none]
+    #[arg(long, value_name = "COUNTRY,DAYS", value_delimiter = ',')]
+    holidays: Vec<String>,
     /// Time between two runs of the services and alarms, 1s to 15m [default: the interval of the fastest sensor, within 1m
     /// to 15m]
     #[arg(long, value_name = "TIME", value_parser = play::parse_step)]
@@ -92,7 +97,9 @@ impl ReplayArguments {
         self.check_paths()?;
         let language = languages.load().find(&self.language)?;
         let own_kinds = self.kind_files.iter().map(|file| read_kind(file)).collect::<Result<Vec<_>, _>>()?;
+        let calendar = kvarter_cli::parse_calendar(&self.holidays).context("--holidays")?;
         let catalog = settings::catalog(&self.settings, &own_kinds)?;
+        let catalog = catalog.with_town(TownSettings { calendar, ..TownSettings::default() });
         let program = ServiceProcess::start(&self.program, &own_kinds)?;
         let registered = Box::pin(Registry::read(&own_kinds, &self.lists, &self.readings, self.zone_name()?));
         let Registry { kinds, zone, ids, devices, listed } = crate::arguments::runtime()?.block_on(registered)?;

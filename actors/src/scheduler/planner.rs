@@ -10,8 +10,8 @@ use std::sync::Arc;
 
 use kvarter_cluster::LogIndex;
 use kvarter_control::{Time, Value};
-use kvarter_conventions::district_of_short;
 use kvarter_conventions::time::MINUTE_US;
+use kvarter_conventions::{Calendar, district_of_short};
 use kvarter_schedule::Schedule;
 use prost::Message as _;
 
@@ -21,7 +21,6 @@ use super::records::{KIND, has_schedules, stored};
 use super::selection::{Selection, SelectorIndex, selects};
 use super::tracker::{Directive, Tracker};
 use crate::{CITY, DesiredValue, DeviceNumber, Kind, Priority, TwinRef, message};
-use kvarter_conventions::Calendar;
 
 /// Maximum number of devices and schedule status reports in one step (one write request to the shard), and its
 /// approximate maximum size in bytes. Steps are kept small because the shard's other requests wait while one is

@@ -9,8 +9,7 @@ use std::time::Duration;
 use jiff::tz::TimeZone;
 use kvarter_cluster::{ShardId, Timestamp};
 use kvarter_control::{Context, Controller, Decisions, Definition, Mode, Reading, STATE_BYTES_MAX, UNOBSERVED_MAX};
-use kvarter_conventions::Calendar;
-use kvarter_conventions::district_of_short;
+use kvarter_conventions::{Calendar, district_of_short};
 use prost::Message;
 
 use crate::service::city_router::CityBatch;

@@ -28,6 +28,7 @@ mod sensors;
 mod services;
 mod subscription;
 mod town;
+mod town_settings;
 mod trace;
 mod trials;
 mod twins;

@@ -1,8 +1,10 @@
 //! `kvarter config`: saves the operators' settings for a whole city in a file that another cluster can load.
 //!
-//! These are the kinds that are not built in, the operators' settings of services, schedules, rotas, and the bindings of roles.
+//! These are the kinds that are not built in, the town's calendar, the settings of services in the town and its
+//! districts, schedules, rotas, and the bindings of roles.
 //! Not here: devices (`kvarter twin import`), credentials, and settings of nodes.
 
+mod town;
 mod written;
 
 use std::collections::BTreeMap;
@@ -13,7 +15,7 @@ use anyhow::Context;
 use kvarter_access::{CERTIFICATES, Role};
 use kvarter_api::v1::{self, DesiredValue, PatchDesiredRequest, Priority, RoleBinding, Twin};
 use kvarter_api::{ApiError, Client, DeviceName};
-use kvarter_conventions::short;
+use kvarter_conventions::{HolderKind, short};
 use kvarter_import::value;
 use kvarter_kit::output::Output;
 use kvarter_kit::time;
@@ -22,6 +24,7 @@ use kvarter_records::conversion::kind_to_public;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
+use self::town::PortableTown;
 use crate::call::{Call, succeed_if};
 use crate::role::binding::{self, Portable};
 use crate::rota::portable::PortableRotas;
@@ -34,7 +37,7 @@ const BETWEEN: &str = "\n---\n";
 
 #[derive(Debug, clap::Subcommand)]
 pub(super) enum ConfigCommand {
-    /// Print your own kinds, the settings of services, and the schedules, rotas and roles that you may see, as YAML
+    /// Print your own kinds, the calendar, the settings of services, and the schedules, rotas and roles that you may see, as YAML
     #[command(after_help = "\
 Examples:
   kvarter config export > city.yaml")]
@@ -70,6 +73,8 @@ struct File {
 struct Settings {
     /// The desired value of each setting, by service, DISTRICT/SERVICE.
     services: BTreeMap<String, BTreeMap<String, Json>>,
+    #[serde(default)]
+    town: PortableTown,
     /// By DISTRICT/NAME.
     #[serde(default)]
     schedules: BTreeMap<String, Json>,
@@ -86,10 +91,11 @@ impl Call for ConfigCommand {
                 let services = of_services(&client.town_services().await?);
                 let schedules = portable::export(client).await?;
                 let rotas = rota::portable::export(client).await?;
-                let settings = Settings { services, schedules, rotas, roles: roles(client).await? };
+                let town = PortableTown::of(client.town_settings().await?);
+                let settings = Settings { services, town, schedules, rotas, roles: roles(client).await? };
                 let own = own_kinds(client.stored_kinds().await?);
                 let kinds: Vec<_> = own.iter().map(json::kind).collect();
-                let json = json::fields!(settings: services, schedules, rotas, roles; "kinds": kinds);
+                let json = json::fields!(settings: services, town, schedules, rotas, roles; "kinds": kinds);
                 Ok(output.print(&json, text(&settings, &own))?)
             }
             Self::Apply { file, dry_run } => {
@@ -97,13 +103,14 @@ impl Call for ConfigCommand {
                 let known = client.kinds().await?;
                 let File { settings, written, kinds } =
                     parse(&text, &known).with_context(|| file.display().to_string())?;
-                let kinds = put_kinds(&kinds, dry_run, client, output).await?;
+                let new_kinds = put_kinds(&kinds, dry_run, client, output).await?;
+                let town = Box::pin(settings.town.apply(&written["town"], &kinds, dry_run, client, output)).await?;
                 let (services, missing) = set_services(&settings, &written, dry_run, client, output).await?;
                 let (schedules, skipped) = portable::apply(&settings.schedules, dry_run, client, output).await?;
                 let (rotas, refused) = rota::portable::apply(&settings.rotas, dry_run, client, output).await?;
                 let roles = grant_roles(&settings.roles, dry_run, client, output).await?;
                 let left_out = missing + skipped + refused;
-                if kinds + services + schedules + rotas + roles + left_out == 0 && !output.is_json() {
+                if new_kinds + town + services + schedules + rotas + roles + left_out == 0 && !output.is_json() {
                     output.line("nothing to change")?;
                 }
                 succeed_if(left_out == 0)
@@ -112,9 +119,10 @@ impl Call for ConfigCommand {
     }
 }
 
-/// Whether an operator has set it without an end.
+/// Whether an operator has set it for the district, and without an end.
 fn is_setting(desired: &&DesiredValue) -> bool {
-    desired.priority() == Priority::Operator && desired.until_time.is_none()
+    let is_inherited = HolderKind::of(&desired.holder) == HolderKind::Town;
+    desired.priority() == Priority::Operator && desired.until_time.is_none() && !is_inherited
 }
 
 fn of_services(services: &[Twin]) -> BTreeMap<String, BTreeMap<String, Json>> {
@@ -159,7 +167,7 @@ fn own_kinds(kinds: Vec<v1::Kind>) -> Vec<v1::Kind> {
     kinds.into_iter().filter(|kind| !built_in.contains(kind)).collect()
 }
 
-fn text(Settings { services, schedules, rotas, roles }: &Settings, kinds: &[v1::Kind]) -> String {
+fn text(Settings { services, town, schedules, rotas, roles }: &Settings, kinds: &[v1::Kind]) -> String {
     // JSON is YAML, so texts need no other quoting.
     let lines = services.iter().map(|(name, settings)| format!("\n  {name}: {}", json!(settings)));
     let lines = if services.is_empty() { " {}".to_owned() } else { lines.collect() };
@@ -170,7 +178,8 @@ fn text(Settings { services, schedules, rotas, roles }: &Settings, kinds: &[v1::
     let roles: String = roles.iter().map(|binding| format!("\n  - {}", json!(binding))).collect();
     let roles = if roles.is_empty() { roles } else { format!("\nroles:{roles}") };
     let kinds: String = kinds.iter().map(|kind| BETWEEN.to_owned() + &kind::yaml::text(kind)).collect();
-    format!("{OPENING}services:{lines}{schedules}{rotas}{roles}{kinds}")
+    let town = town.text();
+    format!("{OPENING}services:{lines}{town}{schedules}{rotas}{roles}{kinds}")
 }
 
 /// `known` are the cluster's kinds.
@@ -281,7 +290,10 @@ mod tests {
             let swaps = json!([{ "receiver": "", "days": "12-24" }]);
             let rota = json!({ "receivers": ["no"], "first_day": "2027-01-04", "handover": "08:00", "swaps": swaps });
             let rotas = BTreeMap::from([("112".to_owned(), serde_json::from_value(rota).unwrap())]);
-            let services = Settings { services, schedules, rotas, roles: vec![serde_json::from_value(role).unwrap()] };
+            let town = json!({ "country": "NO", "days": ["12-24"], "services": { "lighting": { "mode": "off" } } });
+            let town = serde_json::from_value(town).unwrap();
+            let services =
+                Settings { services, town, schedules, rotas, roles: vec![serde_json::from_value(role).unwrap()] };
             let text = text(&services, &kinds);
             let read = parse(&text.replace('\n', "\r\n"), &[]).expect(&text);
             assert_eq!((read.settings, read.kinds.as_slice()), (services, kinds.as_slice()), "{text}");

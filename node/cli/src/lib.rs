@@ -6,6 +6,7 @@
 
 mod alarm;
 mod audit;
+mod calendar;
 mod call;
 mod client;
 mod cluster;
@@ -58,6 +59,7 @@ use kvarter_export::query;
 use kvarter_kit::{failure, similar};
 use kvarter_languages::Source;
 
+pub use calendar::parse_calendar;
 pub use call::with_client;
 use call::{ClientCommand, exit_code};
 pub use data::publish_examples;
@@ -100,6 +102,8 @@ pub enum Command {
     Alarm(ClientCommand<alarm::AlarmCommand>),
     /// Set which receivers of alarms are on call, by the week and for swapped days
     Rota(ClientCommand<rota::RotaCommand>),
+    /// Enter the town's holidays, which schedules, rotas and services follow
+    Calendar(ClientCommand<calendar::CalendarCommand>),
     /// Lead incidents, release warnings, write reports, and apply playbooks
     Incident(ClientCommand<incident::IncidentCommand>),
     /// Show what is stored about a person, or end the access of a colleague who leaves
@@ -168,6 +172,7 @@ impl Command {
             Self::Config(command) => command.run(),
             Self::Alarm(command) => return alarm::run(command, languages),
             Self::Rota(command) => command.run(),
+            Self::Calendar(command) => command.run(),
             Self::Incident(command) => command.run_with(languages),
             Self::Person(command) => command.run(),
             Self::Erase(arguments) => arguments.run(),

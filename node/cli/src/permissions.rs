@@ -24,6 +24,16 @@ impl Permissions {
         scopes.any(|scope| scope_of(scope).contains(target))
     }
 
+    /// Whether the permission holds for all twins of `kind`, in every district.
+    pub(crate) fn allows_for_kind(&self, permission: Permission, kind: &str) -> bool {
+        let Some(held) = &self.0 else { return true };
+        let mut scopes = held.iter().filter(|held| held.permission == permission.name()).flat_map(|held| &held.scopes);
+        scopes.any(|scope| {
+            let has_kind = scope.kinds.is_empty() || scope.kinds.iter().any(|own| own == kind);
+            has_kind && scope.districts.is_empty() && scope.labels.is_empty()
+        })
+    }
+
     /// Fails as a node would.
     pub(crate) fn check(&self, permission: Permission, device: &Device) -> Result<(), ApiError> {
         let name = short(&device.name);
@@ -56,6 +66,7 @@ mod tests {
         let lamp = |district: &str| Device { name: format!("districts/{district}/devices/lamp"), ..Device::default() };
         assert!(permissions.check(Permission::Steer, &lamp("quay")).is_ok());
         assert!(permissions.check(Permission::Configure, &lamp("quay")).is_err());
+        assert!(!permissions.allows_for_kind(Permission::Steer, "lighting"));
         let refusal = permissions.check(Permission::Steer, &lamp("park")).unwrap_err();
         assert!(refusal.to_string().contains("`steer` for `park/lamp`"), "{refusal}");
         assert!(Permissions(None).check(Permission::Configure, &lamp("park")).is_ok());

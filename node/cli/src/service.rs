@@ -6,23 +6,23 @@ mod evaluation;
 mod explanation;
 pub(crate) mod instance;
 mod list;
+mod origins;
+mod settings;
 #[cfg(test)]
 mod tests;
 
 use std::io;
 use std::time::Duration;
 
-use futures::future::join_all;
 use kvarter_access::{Permission, Role, Target};
-use kvarter_api::v1::{DesiredValue, FeedFilter, Kind, PatchDesiredRequest, Priority, SubscribeRequest};
+use kvarter_api::v1::{FeedFilter, Kind, SubscribeRequest};
 use kvarter_api::{Client, DeviceName, DistrictName, without_drills};
 use kvarter_control::Mode;
-use kvarter_conventions::{last_part, short};
+use kvarter_conventions::last_part;
 use kvarter_import::value::{self, kind_name, parse_kind_name};
 use kvarter_kit::output::Output;
 use kvarter_kit::time;
 use kvarter_records::catalog::Kinds;
-use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 use super::call::Call;
@@ -32,9 +32,6 @@ use super::{feed, json, subjects, twin};
 /// For callers with a scope, who cannot tell a hidden twin from a missing one.
 const NONE_VISIBLE: &str = "there is no service that you may read: `kvarter whoami` shows your scope";
 const ONLY_VISIBLE: &str = "note: this covers only the services and devices that you may read";
-
-/// A city has a service in hundreds of districts, and each change waits for a commit.
-const CONCURRENT_PATCHES: usize = 8;
 
 /// A service gets its twin within seconds of its first device.
 const START_TIMEOUT: Duration = Duration::from_secs(15);
@@ -87,21 +84,29 @@ state of each service that uses devices of its kind.")]
         #[arg(value_parser = DeviceName::from_typed)]
         device: DeviceName,
     },
-    /// Show the settings and reports of one service
+    /// Show the reports and settings of a service, and where each value comes from
     #[command(after_help = "\
 Examples:
-  kvarter service get harbour/lighting")]
+  kvarter service get harbour/lighting
+  kvarter service get harbour/lighting --json | jq .settings.minimumLevel.origin
+  kvarter service get lighting                            the town's values, and the districts with their own
+
+A value comes from the district, from the town, from another service, or it is the default.")]
     Get {
-        /// DISTRICT/SERVICE
-        #[arg(value_parser = DeviceName::from_typed)]
-        service: DeviceName,
+        /// DISTRICT/SERVICE, or SERVICE for the town
+        service: String,
     },
     /// Set the mode or other settings of a service
     #[command(after_help = "\
 Examples:
   kvarter service set harbour/lighting automatic
   kvarter service set harbour/lighting minimumLevel=40
-  kvarter service set lighting off                        in every district
+  kvarter service set lighting off                        for the town and every district
+  kvarter service set lighting minimumLevel=30 --town     districts keep their own values
+
+Without a district, the command sets the town's values and replaces those of all districts. A district that is added later \
+inherits them, except that no service becomes automatic there by itself. With a role for only some districts, it changes \
+these districts and not the town.
 
 off: the service does nothing. advise: it only reports what it would do (`kvarter service get`). automatic: it \
 controls devices. `kvarter kind get SERVICE` shows its other settings. When a service leaves automatic, its \
@@ -114,6 +119,27 @@ automatic is still set, and the command says what `kvarter service check` would.
         /// off, advise or automatic, or other settings
         #[arg(value_name = "MODE|SETTING=VALUE", value_parser = setting, required = true)]
         settings: Vec<(String, String)>,
+        /// Change only the town's values, so that districts keep their own
+        #[arg(long)]
+        town: bool,
+    },
+    /// Return settings of a district to the town's values, or those of the town to the defaults
+    #[command(after_help = "\
+Examples:
+  kvarter service reset harbour/lighting minimumLevel     harbour follows the town again
+  kvarter service reset lighting minimumLevel             all districts do
+  kvarter service reset lighting minimumLevel --town      the town returns to the default
+
+A setting for which the town has no value returns to its default. The mode automatic is never inherited.")]
+    Reset {
+        /// DISTRICT/SERVICE, or SERVICE for all districts
+        service: String,
+        /// Names of settings, such as mode or minimumLevel
+        #[arg(value_name = "SETTING", required = true)]
+        settings: Vec<String>,
+        /// Remove the town's values instead of those of districts
+        #[arg(long)]
+        town: bool,
     },
     /// Print the reports of services as they are committed, until interrupted
     #[command(after_help = "\
@@ -158,12 +184,21 @@ impl Call for ServiceCommand {
             }
             Self::Check { service } => return check::run(service.as_deref(), client, output).await,
             Self::Explain { device } => decision::explain(&device, client, output).await?,
-            Self::Get { service } => twin::get(&service, std::time::Duration::ZERO, client, output).await?,
-            Self::Set { service, settings } => {
-                set(&service, &settings, client, output).await?;
-                if settings.iter().any(|(name, value)| name == Mode::ATTRIBUTE && value == Mode::Automatic.name()) {
+            Self::Get { service } => Box::pin(origins::get(&service, client, output)).await?,
+            Self::Set { service, settings, town: true } => {
+                Box::pin(settings::set_for_town(&service, &settings, client, output)).await?;
+            }
+            Self::Set { service, settings, town: false } => {
+                Box::pin(settings::set(&service, &settings, client, output)).await?;
+                if settings.iter().any(settings::is_automatic) {
                     warn_of_lacks(&service, client, output).await?;
                 }
+            }
+            Self::Reset { service, settings, town: true } => {
+                Box::pin(settings::reset_town(&service, &settings, client, output)).await?;
+            }
+            Self::Reset { service, settings, town: false } => {
+                Box::pin(settings::reset(&service, &settings, client, output)).await?;
             }
             Self::Watch { kind, districts } => {
                 let districts = districts.into_iter().map(String::from).collect();
@@ -240,32 +275,4 @@ async fn is_hidden(service: &str, client: &Client) -> anyhow::Result<bool> {
     let name = DeviceName::from_typed(service)?.short();
     let kind = kind_name(last_part(service));
     Ok(!Permissions::read(client).await?.allows(Permission::Read, Target::without_labels(&name, &kind)))
-}
-
-async fn set(service: &str, settings: &[(String, String)], client: &Client, output: Output) -> anyhow::Result<()> {
-    let (names, kind) = find_started(service, client).await?;
-    let zone = time::zone_for(&kind.attributes, client).await?;
-    let to_desired = |(attribute, typed): &(String, String)| {
-        let value = Some(value::parse_as(&kind.attributes, attribute, typed, &zone)?);
-        Ok(DesiredValue { attribute: attribute.clone(), value, ..DesiredValue::default() })
-    };
-    let desired_values = settings.iter().map(to_desired).collect::<anyhow::Result<Vec<_>>>()?;
-    let changes: Vec<_> = settings.iter().map(|(name, value)| format!("{name}={value}")).collect();
-    let changes = changes.join(", ");
-    let patch = |name: &String| {
-        let (set, priority) = (desired_values.clone(), Priority::Operator.into());
-        client.patch_desired(PatchDesiredRequest { name: name.clone(), set, priority, ..Default::default() })
-    };
-    for names in names.chunks(CONCURRENT_PATCHES) {
-        let answers = join_all(names.iter().map(patch)).await;
-        for (name, answer) in names.iter().zip(&answers) {
-            let Ok(answer) = answer else { continue };
-            let json = json!({ "service": name, "position": json::position(answer.position.as_ref()) });
-            output.print(&json, format!("{}: {changes}, from its next step within 30 s", short(name)))?;
-        }
-        if let Some(error) = answers.into_iter().find_map(Result::err) {
-            return Err(error.into());
-        }
-    }
-    Ok(())
 }

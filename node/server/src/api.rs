@@ -49,6 +49,7 @@ mod service_control;
 mod service_results;
 mod services;
 pub(crate) mod status;
+mod town;
 mod trials;
 pub(crate) mod twins;
 mod warnings;
@@ -267,6 +268,7 @@ async fn routes(parts: &Parts, lifetime: &Lifetime) -> Result<Routes, Reflection
         .add_service(limited!(order_service_server::OrderServiceServer, Orders(Records(parts.city.clone()))))
         .add_service(limited!(rota_service_server::RotaServiceServer, rotas::Rotas))
         .add_service(limited!(schedule_service_server::ScheduleServiceServer, schedules::Schedules))
+        .add_service(limited!(town_service_server::TownServiceServer, town::WholeTown))
         .add_service(limited!(trial_service_server::TrialServiceServer, trials::Trials))
         .add_service(limited!(page_service_server::PageServiceServer, pages::Pages { links: parts.links.clone() }))
         .add_service(limited!(map_service_server::MapServiceServer, map::MapWatches))

@@ -7,7 +7,7 @@ pub const COMMAND_GROUPS: &[(&str, &[&str])] = &[
     ("Try it", &["dev", "replay", "page", "device"]),
     ("Read and control devices", &["twin", "command", "order", "schedule", "feed", "history", "summaries"]),
     ("Add devices and data", &["kind", "connect", "import", "timetable"]),
-    ("Run city services", &["service", "trial", "report", "alarm", "rota", "incident", "tour", "link"]),
+    ("Run city services", &["service", "calendar", "trial", "report", "alarm", "rota", "incident", "tour", "link"]),
     ("Serve citizens", &["portal", "inbox", "vote", "data"]),
     ("Manage access", &["login", "logout", "whoami", "role", "client", "audit", "person", "erase"]),
     ("Install and configure", &["setup", "server", "certs", "kubernetes", "config", "languages", "completions"]),

@@ -100,7 +100,8 @@ async fn a_check_leads_from_an_empty_cluster_to_a_ready_service_and_notices_a_fa
     succeed(&cluster, "device works/pump-1", "running=false flow=0\n").await;
     let text = succeed(&cluster, "service check works/water-supply", "").await;
     assert!(text.starts_with("works/water-supply (automatic): ready"), "{text}");
-    assert_eq!(succeed(&cluster, "service set water-supply automatic", "").await.lines().count(), 1);
+    let text = succeed(&cluster, "service set water-supply automatic", "").await;
+    assert_eq!(text.lines().count(), 2, "a line for the town, one for the district, and no warning: {text}");
 
     succeed(&cluster, "device works/tower", "level=-25\n").await;
     let (is_ready, text) = run(&cluster, "service check works/water-supply --json", "").await;
@@ -108,6 +109,39 @@ async fn a_check_leads_from_an_empty_cluster_to_a_ready_service_and_notices_a_fa
     assert_eq!((is_ready, &check["released"]), (false, &json!(["works/pump-1", "works/tower"])));
 
     check_the_report(&cluster).await;
+    Box::pin(check_the_towns_settings(&cluster)).await;
+}
+
+/// An external service inherits the town's settings, also in a district that is added later.
+async fn check_the_towns_settings(cluster: &ProcessCluster) {
+    let kind = "{name: airing, class: service, description: d, source: s, \
+                attributes: [{number: 10, name: limit, type: integer, writable: true}]}";
+    succeed(cluster, &format!("kind put {}", cluster.file("airing.yaml", kind)), "").await;
+    let setting = async |district: &str, name: &str| {
+        let shown = succeed(cluster, &format!("service get {district}/airing --json"), "").await;
+        let shown: Json = serde_json::from_str(&shown).unwrap();
+        format!("{} from {}", shown["settings"][name]["value"], shown["settings"][name]["origin"].as_str().unwrap())
+    };
+    take_step(cluster, "districts/works/devices/airing", "airing", StepServiceRequest::default()).await;
+    succeed(cluster, "service set works/airing limit=1", "").await;
+    succeed(cluster, "service set airing automatic limit=2", "").await;
+    assert_eq!(setting("works", "limit").await, "2 from town");
+    assert_eq!(setting("works", "mode").await, r#""automatic" from district"#);
+
+    succeed(cluster, "twin register later/lamp-1 --kind luminaire", "").await;
+    take_step(cluster, "districts/later/devices/airing", "airing", StepServiceRequest::default()).await;
+    let inherits = async || (setting("later", "limit").await == "2 from town").then_some(());
+    cluster.eventually("the new district has the town's value", inherits).await;
+    assert!(setting("later", "mode").await.ends_with("from default"));
+
+    succeed(cluster, "service set later/airing limit=3", "").await;
+    let text = succeed(cluster, "service set airing limit=4 --town", "").await;
+    assert!(text.contains("later/airing keeps its own value"), "{text}");
+    let follows = async || (setting("works", "limit").await == "4 from town").then_some(());
+    cluster.eventually("the district follows the town without a step", follows).await;
+    assert_eq!(setting("later", "limit").await, "3 from district");
+    succeed(cluster, "service reset later/airing limit", "").await;
+    assert_eq!(setting("later", "limit").await, "4 from town");
 }
 
 #[tokio::test(flavor = "multi_thread")]

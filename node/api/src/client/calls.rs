@@ -102,6 +102,13 @@ calls! {
         // A repeat would find it removed.
         remove_schedule(RemoveScheduleRequest) -> v1::RemoveScheduleResponse: Write,
     }
+    town_service_client::TownServiceClient {
+        get_town_settings(GetTownSettingsRequest) -> v1::TownSettings: Read,
+        // A late repeat might undo a colleague's change.
+        update_town_settings(UpdateTownSettingsRequest) -> v1::TownSettings: LongWrite,
+        update_calendar(UpdateCalendarRequest) -> v1::TownCalendar: Write,
+        get_service_settings(GetServiceSettingsRequest) -> v1::ServiceSettings: Read,
+    }
     trial_service_client::TrialServiceClient {
         start_trial(StartTrialRequest) -> v1::StartTrialResponse: SearchAndWrite,
         stop_trial(StopTrialRequest) -> v1::Trial: IdempotentWrite,

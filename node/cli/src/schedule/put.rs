@@ -39,7 +39,7 @@ pub(crate) struct Put {
     /// Not these days, written as for --days, e.g. 06-05,holidays
     #[arg(long, value_name = "DAYS", value_delimiter = ',')]
     except: Vec<String>,
-    /// Whose public holidays count, e.g. DK. Default: the country of the town's time zone
+    /// Whose public holidays count, e.g. DK. Default: the country of `kvarter calendar`
     #[arg(long, value_name = "CODE")]
     country: Option<String>,
     /// Only these hours, e.g. 08:00..22:00, 22:00..06:00 or sunset-20m..23:00; also sunrise, dawn and dusk. Default: all day

@@ -160,7 +160,8 @@ fn chosen_days(schedule: &Schedule) -> String {
     let day = |text: &str| match (format!("2028-{text}").parse::<Date>(), text.parse::<Date>()) {
         (Ok(yearly), _) => yearly.strftime("%-d %B").to_string(),
         (_, Ok(date)) => date.strftime("%-d %B %Y").to_string(),
-        _ if text == "holidays" => format!("public holidays of {}", schedule.country),
+        _ if text == "holidays" && schedule.country.is_empty() => "the town's holidays".to_owned(),
+        _ if text == "holidays" => format!("public holidays of {} and the town's own days", schedule.country),
         _ => text.to_owned(),
     };
     let entry = |text: &String| text.split("..").map(day).collect::<Vec<_>>().join(" to ");

@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use kvarter_access::{Binding, Identity, Permission, Rights, Role, Scope};
 use kvarter_actors::message::{self, Failure};
+use kvarter_actors::town::TownChange;
 use kvarter_actors::{CITY, CallContext, Catalog, City, Criticality, Kind, TimeZone, Writes, check_may_register};
 use kvarter_cluster::{Opaque, Ports, ShardId};
 use kvarter_conventions::DeviceName;
@@ -201,6 +202,11 @@ impl Caller {
     pub(crate) async fn delete_kind(&self, name: &str) -> Result<(), Status> {
         self.check_may_edit(name)?;
         self.node.city.delete_kind(name, self.context.clone()).await.map_err(|failure| status::of_failure(&failure))
+    }
+
+    /// Changes the town's settings or its calendar. This checks no rights, so the handler must do that first.
+    pub(super) async fn change_town(&self, change: &TownChange) -> Result<(), Status> {
+        self.node.city.change_town(change, self.writes()).await.map_err(|failure| status::of_failure(&failure))
     }
 
     fn check_may_edit(&self, kind: &str) -> Result<(), Status> {

@@ -52,7 +52,7 @@ impl Method {
         };
         let is_batch = method.starts_with("Batch")
             || matches!(method, "PreviewOrder" | "StartOrder" | "ListPublishedTwins")
-            || matches!(method, "MoveDevices" | "ListDependents")
+            || matches!(method, "MoveDevices" | "ListDependents" | "UpdateTownSettings")
             || matches!(
                 method,
                 "BindDevices" | "ClaimDevices" | "DeclarePoints" | "DeclareMissingInputs" | "FindSensors"
@@ -147,6 +147,10 @@ fn need(service: &str, method: &str) -> Option<Need> {
 
         ("ScheduleService", "GetSchedule" | "ListSchedules" | "PreviewSchedule") => Somewhere(&[Read]),
         ("ScheduleService", "PutSchedule" | "PauseSchedule" | "RemoveSchedule") => Scheduling,
+
+        ("TownService", "GetTownSettings" | "GetServiceSettings") => Somewhere(&[Read]),
+        ("TownService", "UpdateTownSettings") => Somewhere(&[Configure]),
+        ("TownService", "UpdateCalendar") => Everywhere(&[Configure]),
 
         ("TrialService", "GetTrial" | "ListTrials") => Somewhere(&[Read]),
         ("TrialService", "StartTrial" | "StopTrial") => Somewhere(&[Configure]),

@@ -224,6 +224,17 @@ fn rules_of_rotas() -> Vec<Rule> {
     ]
 }
 
+fn rules_of_the_town() -> Vec<Rule> {
+    let update = r#"{"kind": "buildings", "set": {"co2Max": {"number": 900}}}"#;
+    vec![
+        rule("TownService/GetTownSettings", ANY_READERS, "{}"),
+        rule("TownService/UpdateTownSettings", "engineer admin", update).for_whole_city(),
+        rule("TownService/UpdateCalendar", "engineer admin", r#"{"addDays": ["12-24"]}"#).for_whole_city(),
+        rule("TownService/GetServiceSettings", READERS, r#"{"name": "TWIN"}"#)
+            .answers(Code::InvalidArgument, "is not a service"),
+    ]
+}
+
 fn rules_of_moves() -> Vec<Rule> {
     let rename = r#"{"moves": [{"name": "TWIN", "newName": "TWIN-b"}], "dryRun": true}"#;
     vec![
@@ -383,6 +394,7 @@ async fn each_method_serves_its_roles_and_hides_foreign_twins() {
         rules_of_twins(),
         rules_of_schedules(),
         rules_of_rotas(),
+        rules_of_the_town(),
         rules_of_moves(),
         rules_of_trials(),
         rules_of_connectors(),

@@ -29,9 +29,10 @@ const NAMES: [&str; 7] = ["name", "names", "device", "parent", "add", "remove", 
 const SUBJECTS: [&str; 3] = ["subject", "person", "client"];
 /// String fields that are safe to show in the log, because engineers choose their contents.
 const SHOWN: [&str; 7] = ["action", "attribute", "clear", "districts", "kind", "kinds", "labels"];
-/// String fields of a schedule or an on-call rota that are safe to show in the audit log. A rota's receivers are left
-/// out, since they may be people's names.
-const SHOWN_TIMES: [&str; 8] = ["country", "days", "except", "first_day", "handover", "hours", "weekdays", "when"];
+/// String fields of a schedule, an on-call rota or the calendar that are safe to show in the audit log. A rota's
+/// receivers are left out, since they may be people's names.
+const SHOWN_TIMES: [&str; 10] =
+    ["add_days", "country", "days", "except", "first_day", "handover", "hours", "remove_days", "weekdays", "when"];
 /// Fields that are skipped because they do not describe the change.
 const IGNORED: [&str; 7] =
     ["consistency", "if_version", "page_size", "page_token", "request_id", "timeout", "wave_size"];
@@ -353,6 +354,15 @@ mod tests {
         let (objects, text) = described("PutRota", put, &Policy::default());
         assert_eq!(objects, ["districts/city/devices/rota-water"]);
         assert_eq!(text, "receivers=… handover=08:00");
+    }
+
+    #[test]
+    fn a_change_of_the_town_is_described_by_its_values_and_days() {
+        let update = json!({"kind": "buildings", "set": {"co2Max": {"number": 900}}, "clear": ["closingDays"]});
+        let (_, text) = described("UpdateTownSettings", update, &Policy::default());
+        assert_eq!(text, "kind=buildings co2Max=900 clear=closingDays");
+        let update = json!({"country": "DK", "addDays": ["12-24"]});
+        assert_eq!(described("UpdateCalendar", update, &Policy::default()).1, "country=DK add_days=12-24");
     }
 
     #[test]
