@@ -14,6 +14,7 @@ import { CompareDeviceView, CompareView } from "./views/compare.js";
 import { ConnectorsView } from "./views/connectors.js";
 import { DeviceView } from "./views/device.js";
 import { DevicesView, mayAdd } from "./views/devices.js";
+import { HolidaysView } from "./views/holidays.js";
 import { IdeasView, maySeeIdeas } from "./views/ideas.js";
 import { ImportView } from "./views/import.js";
 import { IncidentView } from "./views/incident.js";
@@ -68,6 +69,7 @@ const VIEWS = [
   { id: "schedules", route: "/schedules/new", View: NewScheduleView, isOffered: mayMakeSchedules, title: () => t("schedules-new") },
   { id: "schedules", route: "/schedules/:district/:name", View: ScheduleView, isOffered: maySeeSchedules },
   { id: "schedules", route: "/schedules/:district/:name/edit", View: EditScheduleView, isOffered: mayMakeSchedules },
+  { id: "schedules", route: "/holidays", View: HolidaysView, title: () => t("holidays-title") },
   { id: "devices", route: "/devices", View: DevicesView, menu: "top", icon: "cpu", key: "d" },
   { id: "devices", route: "/add", View: DeviceForm, isOffered: mayAdd, title: () => t("add-add-device") },
   { id: "devices", route: "/edit/:district/:device", View: EditView, isOffered: mayAdd },

@@ -29,6 +29,7 @@ page-device-would-update = Ville opdatere »{ $name }«
 page-device-would-send = Ville sende »{ $command }«
 page-device-as-table = Som tabel
 page-holder-safe-state = den sikre indstilling
+page-holder-town = byen
 page-holder-limit = en begrænsning i enheden
 page-holder-interlock = en sikkerhedsspærring
 page-device-you = dig

@@ -32,6 +32,7 @@ page-device-would-send = Would send “{ $command }”
 page-device-as-table = As a table
 # These, up to the colleague, are the $who of texts such as “Set by { $who }”.
 page-holder-safe-state = the safe setting
+page-holder-town = the town
 page-holder-limit = a limit of the device
 page-holder-interlock = an interlock
 page-device-you = you

@@ -48,6 +48,7 @@ const VIEWS = [
   ["/compare?kind=gauge&span=this-month", ".compare-notes p"],
   ["/orders?kind=gauge", "form.order"],
   ["/on-call", ".rotas .empty-state"],
+  ["/holidays", ".holidays .row"],
   ["/schedules", ".schedules .empty-state"],
   ["/schedules/new", ".week li"],
   ["/services", ".card td"],

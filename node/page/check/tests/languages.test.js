@@ -38,6 +38,7 @@ const VIEWS = [
   ["/ideas?chosen=city/round-1", "form.stacked"],
   ["/orders?kind=luminaire", ".order-progress"],
   ["/on-call", ".rotas .empty-state"],
+  ["/holidays", ".holidays .row"],
   ["/schedules", ".schedules .row"],
   ["/schedules/quay/1", ".schedule:has(.week li) .schedule-summary a"],
   ["/schedules/quay/1/edit", ".schedule-form:has(.week li) .picked"],

@@ -258,6 +258,13 @@ test("a setting shows its range and who set it, refuses a value beyond it, and i
   await page.getByRole("button", { name: "Reset: Highest wind" }).click();
   await shows(".settings .row", /Highest windDefault/);
   assert.deepEqual(await desired("windMax"), [undefined, undefined]);
+
+  await page.getByRole("button", { name: "Change: Highest wind" }).click();
+  await page.getByLabel("Value in 2 districts").fill("10");
+  await page.keyboard.press("Enter");
+  await shows(".settings .row", /From the town.*10 m\/s/);
+  await page.getByRole("button", { name: "Reset: Highest wind" }).click();
+  await shows(".settings .row", /Highest windDefault/);
 });
 
 test("a lacking input is counted as the command line counts it, and needs a person, also in Danish", async () => {

@@ -40,6 +40,7 @@ export function SchedulesView() {
   return html`<section class="page schedules">
     <div class="title-bar">
       <${Heading}>${t("view-schedules")}<//>
+      <a class="button" href="/holidays">${t("holidays-title")}</a>
       ${mayMakeSchedules() && html`<a class="button main" href="/schedules/new"><${Icon} name="plus" />${t("schedules-new")}</a>`}
     </div>
     ${data && !mayMakeSchedules() && html`<p class="quiet">${t("schedules-who-may")}</p>`}

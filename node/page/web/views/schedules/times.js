@@ -141,7 +141,7 @@ function CountryField({ value, preview, onChange }) {
   countries.sort((one, other) => one.title.localeCompare(other.title, locale()));
   const chosen = value || preview?.schedule.country || "";
   return html`<label class="field">${t("schedules-country")} <select value=${chosen} onInput=${(/** @type {any} */ event) => onChange(event.target.value)}>
-    ${!chosen && html`<option value="">${t("add-choose")}</option>`}
+    <option value="">${t("schedules-town-calendar")}</option>
     ${countries.map(({ code, title }) => html`<option key=${code} value=${code}>${title}</option>`)}
   </select></label>`;
 }

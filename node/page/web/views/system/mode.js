@@ -1,5 +1,6 @@
 // The mode of a system's services as one switch, for the whole city or a district.
-import { may } from "../../access.js";
+import { may, mayEverywhere } from "../../access.js";
+import { change, read } from "../../api.js";
 import { InputError } from "../../parse.js";
 import { InlineForm, attributeOf, kindName, patch, useWork } from "../../parts.js";
 import { Segmented } from "../../parts/choices.js";
@@ -47,6 +48,26 @@ export async function patchEach(requests) {
   }
 }
 
+/** Whether a change applies to the whole town, and so to the districts that are added later. */
+export function changesTown() {
+  return !chosenDistrict() && mayEverywhere("configure");
+}
+
+/** Changes the town's values if `changesTown`, and returns whether it did. During an upgrade, the town has none yet. @param {object} request */
+export async function updateTown(request) {
+  if (!changesTown() || !(await read("TownService/GetTownSettings", {})).supported) return false;
+  await change("TownService/UpdateTownSettings", request);
+  return true;
+}
+
+/** Gives the twins of a service a value. If the town gets it too, they inherit it. @param {Service} service @param {string} attribute @param {Value} value */
+export async function setSetting({ kind, twins }, attribute, value) {
+  const isPersonal = Boolean(attributeOf(kind.name, attribute)?.personalDays);
+  const isOfTown = !isPersonal && (await updateTown({ kind: kind.name, set: { [attribute]: value } }));
+  const isInherited = isOfTown && !(attribute === "mode" && value.text === "automatic");
+  await patchEach(twins.map(({ device }) => ({ name: device.name, ...(isInherited ? { clear: [attribute] } : { set: [{ attribute, value }] }) })));
+}
+
 /** A change of more than one twin is confirmed first. @param {{services: Service[], label: string}} props */
 export function Modes({ services, label }) {
   const [asked, setAsked] = useState("");
@@ -55,7 +76,9 @@ export function Modes({ services, label }) {
   if (twins.length === 0) return null;
   if (!twins.every(({ device }) => may("configure", device))) return html`<span class="modes quiet">${modesText(twins)}</span>`;
   const modes = new Set(twins.map(modeOf));
-  const set = (/** @type {string} */ mode) => patchEach(twins.map(({ device }) => ({ name: device.name, set: [{ attribute: "mode", value: { text: mode } }] })));
+  const set = async (/** @type {string} */ mode) => {
+    for (const service of services) await setSetting(service, "mode", { text: mode });
+  };
   const choose = (/** @type {string} */ mode) => (twins.length > 1 ? setAsked(mode) : run(() => set(mode)));
   const choices = MODES.map((id) => ({ id, title: modeTitle(twins[0], id) }));
   const names = new Intl.ListFormat(locale()).format(services.map(({ kind }) => kindName(kind.name)));

@@ -1,4 +1,4 @@
-// The tab Settings: the value in force of each setting of a system's services, its range, and who set it.
+// The tab Settings: the value in force of each setting of a system's services, its range, and where the value comes from.
 import { may } from "../../access.js";
 import { holderTitle } from "../../holders.js";
 import { Act, InlineForm, kindName } from "../../parts.js";
@@ -9,11 +9,13 @@ import { districtOf } from "../../town.js";
 import { Prose } from "../../sentences.js";
 import { html, useId, useState } from "../../vendor/preact.js";
 import { districtTitle, shortMoment, shown, t, titleOf } from "../../words.js";
-import { Modes, patchEach, whereText } from "./mode.js";
+import { Modes, changesTown, patchEach, setSetting, updateTown, whereText } from "./mode.js";
 import { ServiceSections } from "./tab.js";
 
 /** What people set. Services and schedules withdraw their own values. */
 const RESETTABLE = ["PRIORITY_OPERATOR", "PRIORITY_DEFAULT"];
+/** The holder of a value that a service has inherited. */
+const TOWN = "town";
 const DISTRICTS_SHOWN = 12;
 
 /** @param {Attribute} attribute */
@@ -28,6 +30,7 @@ function rangeText(attribute) {
 /** @param {Desired | undefined} desired */
 function sourceText(desired) {
   if (!desired || desired.holder === "safe state") return t("services-by-default");
+  if (desired.holder === TOWN) return t("services-from-town");
   const { holder, untilTime } = desired;
   const state = t("services-set-by", { who: holderTitle(holder) });
   return untilTime ? t("with-end", { state, time: shortMoment(Date.parse(untilTime)) }) : state;
@@ -47,23 +50,28 @@ function Setting({ service: { kind, twins }, attribute }) {
   const isSame = new Set(states.map(({ value }) => JSON.stringify(value))).size === 1;
   const sources = [...new Set(states.map(({ source }) => source))];
   const resets = twins.flatMap(({ device, desired = [], outranked = [] }) => [...desired, ...outranked]
-    .filter((one) => isIt(one) && one.holder !== "safe state" && RESETTABLE.includes(one.priority ?? ""))
+    .filter((one) => isIt(one) && one.holder !== "safe state" && (one.holder !== TOWN || changesTown()) && RESETTABLE.includes(one.priority ?? ""))
     .map(({ priority }) => ({ name: device.name, clear: [attribute.name], priority })));
   const mayChange = twins.every(({ device }) => may("configure", device));
   const submit = async (/** @type {FormData} */ form) => {
-    const set = [{ attribute: attribute.name, value: typedSetting(form, attribute) }];
-    await patchEach(twins.map(({ device }) => ({ name: device.name, set })));
+    await setSetting({ kind, twins }, attribute.name, typedSetting(form, attribute));
+  };
+  // One district returns to the town's value. All districts together return to the default.
+  const reset = async () => {
+    await updateTown({ kind: kind.name, clear: [attribute.name] });
+    await patchEach(resets);
   };
   const action = html`<strong class="setting-value">${isSame ? states[0].text : t("services-differs")}</strong>
     ${mayChange && html`<button type="button" class="plain" aria-expanded=${isOpen} aria-label=${`${t("services-change")}: ${title}`} onClick=${() => setOpen(!isOpen)}>${t("services-change")}</button>`}`;
   const subtitle = html`${[isSame && sources.join(", "), rangeText(attribute)].filter(Boolean).join(" · ")}${" "}
-    ${mayChange && resets.length > 0 && html`<${Act} class="plain" label=${`${t("services-reset")}: ${title}`} work=${() => patchEach(resets)}>${t("services-reset")}<//>`}`;
+    ${mayChange && resets.length > 0 && html`<${Act} class="plain" label=${`${t("services-reset")}: ${title}`} work=${reset}>${t("services-reset")}<//>`}`;
   const byDistrict = !isSame && html`<ul class="small">
     ${states.slice(0, DISTRICTS_SHOWN).map(({ district, text, source }) => html`<li key=${district}>${districtTitle(district)}: ${text} <span class="quiet">· ${source}</span></li>`)}
     ${states.length > DISTRICTS_SHOWN && html`<li class="quiet">${t("more", { count: states.length - DISTRICTS_SHOWN })}</li>`}
   </ul>`;
   const form = isOpen && mayChange && html`<${InlineForm} submit=${submit} close=${() => setOpen(false)}>
     ${attribute.description && html`<p class="small quiet"><${Prose} english=${attribute.description} others=${attribute.descriptionIn} kinds=${[kind.name]} /></p>`}
+    ${changesTown() && html`<p class="small quiet">${t("services-also-for-town")}</p>`}
     <label for=${id}>${t("services-value-for", { where: whereText(twins) })}</label>
     <span><${SettingInput} attribute=${attribute} id=${id} initial=${states[0].value} district=${states[0].district} /></span>
   <//>`;
