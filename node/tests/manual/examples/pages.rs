@@ -61,6 +61,7 @@ pages! {
     guide_security: "node/docs/guide/security.md",
     guide_sunspec: "node/docs/guide/sunspec.md",
     guide_switch_on: "node/docs/guide/switch-on.md",
+    guide_town_settings: "node/docs/guide/town-settings.md",
     guide_town: "node/docs/guide/town.md",
     guide_trials: "node/docs/guide/trials.md",
     guide_write_a_service: "node/docs/guide/write-a-service.md",
