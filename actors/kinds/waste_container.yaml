@@ -166,6 +166,13 @@ attributes:
     summary: state
     derived: true
     description: While fillingLevel is doubted, tours are planned from this level at forecastAt, and fullAt is postponed.
+  - number: 123
+    name: dayOffFactor
+    title: {en: Fill rate on days off}
+    type: number
+    minimum: 0
+    derived: true
+    description: Growth on a Saturday, a Sunday or a holiday, relative to fillingRate. Without it, 1.
   - number: 200
     name: reason
     title: {en: Reason}

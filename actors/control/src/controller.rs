@@ -191,9 +191,9 @@ impl<S: Service> Guarded<S> {
     ) {
         let Memory { item, profiles, .. } = self.items.entry(id).or_default();
         let profile = reading.key.has_weekly_profile.then(|| WeeklyProfile::of(profiles, reading.key.number));
-        method(&mut self.service, &Reading { profile: profile.as_deref(), ..*reading }, item);
+        method(&mut self.service, &Reading { profile: profile.as_deref(), time_zone, ..*reading }, item);
         if let Some((profile, value)) = profile.zip(reading.value.number()) {
-            profile.observe(value, reading.observed, time_zone);
+            profile.observe(value, reading.observed, time_zone, reading.days());
         }
     }
 
@@ -267,7 +267,7 @@ impl<S: Service> Controller for Guarded<S> {
     fn on_reading(&mut self, id: Option<TwinId>, reading: &Reading<'_>, time_zone: &TimeZone) {
         match id {
             Some(id) => self.observe(id, reading, time_zone, S::on_reading),
-            None => self.service.on_reading(reading, &mut S::Item::default()),
+            None => self.service.on_reading(&Reading { time_zone, ..*reading }, &mut S::Item::default()),
         }
     }
 

@@ -52,7 +52,7 @@ const DERIVATIONS: &[Derivation] = derivations! {
     BinForecast: [waste_container::FULL_AT, waste_container::DATE_LAST_EMPTYING] from [waste_container::FILLING_LEVEL],
     BinForecast: [
         waste_container::FILLING_RATE, waste_container::FILLING_DEVIATION, waste_container::FORECAST_AT,
-        waste_container::TRUSTED_LEVEL,
+        waste_container::TRUSTED_LEVEL, waste_container::DAY_OFF_FACTOR,
     ] from [],
     BinForecast: [bin_forecast::FULL_BY_TOMORROW] from [waste_container::FILLING_LEVEL],
     Buildings: [building::PLAN] from [],

@@ -14,6 +14,7 @@ mod attribute;
 mod completeness;
 mod controller;
 mod correction;
+mod days;
 mod decisions;
 mod derivation;
 mod doubt;
@@ -44,6 +45,7 @@ pub use attribute::{Attribute, AttributeKey, Class, Kind, Numeric, Role, Text, T
 pub use completeness::{COMPLETENESS, completeness_of};
 pub use controller::{Context, Controller, Definition, service_name};
 pub use correction::{Correction, StoredTimes, TimeField};
+pub use days::LocalDays;
 pub use decisions::{Change, Decisions, DesiredChange, NewRecord};
 pub use derivation::Derivation;
 pub use doubt::ResultSources;

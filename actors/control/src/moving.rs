@@ -19,6 +19,7 @@ pub const MOVING_ITEMS: &[MovingItems] = &[MovingItems {
         waste_container::FULL_AT.key,
         waste_container::FILLING_RATE.key,
         waste_container::FILLING_DEVIATION.key,
+        waste_container::DAY_OFF_FACTOR.key,
         waste_container::FORECAST_AT.key,
         waste_container::TRUSTED_LEVEL.key,
         waste_container::DATE_LAST_EMPTYING.key,

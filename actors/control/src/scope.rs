@@ -14,10 +14,11 @@ use crate::doubt::{self, RunResults};
 use crate::guard::relative_name;
 use crate::kinds::alarm::text;
 use crate::twin::{View, follow_rename, resolve};
-use crate::weekly::local_us;
+use crate::weekly::{WeeklyProfile, local_us};
 use crate::{
-    Attribute, Change, Class, Context, Decisions, DesiredChange, Explained, Forecast, Identity, Kind, Mode, NewRecord,
-    Numeric, REASON, Reach, Reason, Service, StoredReason, Text, Time, Twin, TwinId, Type, Typical, Value, ValueRef,
+    Attribute, Change, Class, Context, Decisions, DesiredChange, Explained, Forecast, Identity, Kind, LocalDays, Mode,
+    NewRecord, Numeric, REASON, Reach, Reason, Service, StoredReason, Text, Time, Twin, TwinId, Type, Typical, Value,
+    ValueRef,
 };
 
 /// The values of a city's service end after this time unless it renews them, since other shards do not see whether it
@@ -170,14 +171,32 @@ impl<'a, S: Service> Scope<'a, S> {
     }
 
     /// The typical value at `at` of an attribute in [`Service::READS`]. Its kind must declare a weekly profile.
+    /// A holiday has the values of a Sunday.
     pub fn typical<K: Kind, T: Numeric>(
         &self,
         twin: Twin<'_, K>,
         attribute: Attribute<K, T>,
         at: Time,
     ) -> Option<Typical> {
-        let profiles = &self.items.get(&twin.id)?.profiles;
-        profiles.iter().find(|profile| profile.is_of(attribute.key.number))?.at(at)
+        self.profile(twin.id, attribute.key.number)?.at(at, self.days())
+    }
+
+    /// Like [`Self::typical`], but ignores holidays. It is for devices that have rules of their own for those.
+    pub fn typical_of_weekday<K: Kind, T: Numeric>(
+        &self,
+        twin: Twin<'_, K>,
+        attribute: Attribute<K, T>,
+        at: Time,
+    ) -> Option<Typical> {
+        self.profile(twin.id, attribute.key.number)?.at(at, LocalDays::WITHOUT_HOLIDAYS)
+    }
+
+    fn profile(&self, id: TwinId, attribute: u32) -> Option<&'a WeeklyProfile> {
+        self.items.get(&id)?.profiles.iter().find(|profile| profile.is_of(attribute))
+    }
+
+    pub fn days(&self) -> LocalDays<'a> {
+        LocalDays(self.ctx.calendar)
     }
 
     /// The time at which the ages of inputs are measured. For a service of the city, it is behind `now` in a replay.

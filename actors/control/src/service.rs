@@ -2,12 +2,14 @@
 
 use std::time::Duration;
 
+use jiff::tz::TimeZone;
 use kvarter_conventions::Calendar;
 use prost::Message;
 
 use crate::weekly::WeeklyProfile;
 use crate::{
-    Attribute, AttributeKey, Correction, Kind, Lookups, Numeric, Scope, Time, TrialDesign, Type, Typical, ValueRef,
+    Attribute, AttributeKey, Correction, Kind, LocalDays, Lookups, Numeric, Scope, Time, TrialDesign, Type, Typical,
+    ValueRef,
 };
 
 /// Largest stored state of an instance, without its items. A step with more fails.
@@ -148,6 +150,8 @@ pub struct Reading<'a> {
     pub observed: Time,
     /// The town's holidays.
     pub calendar: &'a Calendar,
+    /// The city's.
+    pub time_zone: &'a TimeZone,
     pub(crate) key: AttributeKey,
     pub(crate) value: ValueRef<'a>,
     pub(crate) profile: Option<&'a WeeklyProfile>,
@@ -155,7 +159,8 @@ pub struct Reading<'a> {
 
 impl<'a> Reading<'a> {
     pub fn new(device: &'a str, key: AttributeKey, value: ValueRef<'a>, observed: Time) -> Self {
-        Self { device, observed, calendar: Calendar::NONE, key, value, profile: None }
+        static UTC: TimeZone = TimeZone::UTC;
+        Self { device, observed, calendar: Calendar::NONE, time_zone: &UTC, key, value, profile: None }
     }
 
     /// The same reading in a town with these holidays.
@@ -182,8 +187,12 @@ impl<'a> Reading<'a> {
         self.value
     }
 
+    pub fn days(&self) -> LocalDays<'a> {
+        LocalDays(self.calendar)
+    }
+
     /// The attribute's typical value at `at`, without this reading. Its kind must declare a weekly profile.
     pub fn typical(&self, at: Time) -> Option<Typical> {
-        self.profile?.at(at)
+        self.profile?.at(at, self.days())
     }
 }

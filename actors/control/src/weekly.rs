@@ -1,10 +1,12 @@
 //! The typical week of an attribute: its mean value in each hour, and the standard deviation. Pure.
+//!
+//! A holiday gets the values of a Sunday, and its readings are not learnt.
 
 use jiff::tz::TimeZone;
 use kvarter_conventions::time::{HOUR_US, SECOND_US};
 use prost::Message;
 
-use crate::Time;
+use crate::{LocalDays, Time};
 
 const HOURS: usize = 7 * 24;
 
@@ -52,8 +54,12 @@ impl WeeklyProfile {
     }
 
     /// From now on the profile has the hours of `time_zone`.
-    pub(crate) fn observe(&mut self, value: f64, at: Time, time_zone: &TimeZone) {
-        let hour = hour_of(local_us(at, time_zone).div_euclid(HOUR_US));
+    pub(crate) fn observe(&mut self, value: f64, at: Time, time_zone: &TimeZone, days: LocalDays<'_>) {
+        let local_hour = local_us(at, time_zone).div_euclid(HOUR_US);
+        if !days.is_regular_hour(local_hour) {
+            return;
+        }
+        let hour = hour_of(local_hour);
         // It may be new, or from another program.
         self.means.resize(HOURS, 0.0);
         self.variances.resize(HOURS, 0.0);
@@ -85,16 +91,17 @@ impl WeeklyProfile {
     }
 
     /// Interpolated between the middles of two hours; `None` when one has no values.
-    pub(crate) fn at(&self, at: Time) -> Option<Typical> {
+    pub(crate) fn at(&self, at: Time, days: LocalDays<'_>) -> Option<Typical> {
         let since_middle_us = local_us(at, &self.time_zone()).saturating_sub(HOUR_US / 2);
         #[expect(clippy::cast_precision_loss, reason = "an hour has few microseconds")]
         let share = since_middle_us.rem_euclid(HOUR_US) as f64 / HOUR_US as f64;
         let before = since_middle_us.div_euclid(HOUR_US);
+        let hours = [before, before + 1].map(|hour| hour_of(days.pattern_hour(hour)));
         let between = |of: &[f32]| {
-            let [before, after] = [before, before + 1].map(|hour| of.get(hour_of(hour)).copied().map(f64::from));
+            let [before, after] = hours.map(|hour| of.get(hour).copied().map(f64::from));
             Some(before? * (1.0 - share) + after? * share)
         };
-        let is_known = [before, before + 1].iter().all(|hour| self.counts.get(hour_of(*hour)).is_some_and(|n| *n > 0));
+        let is_known = hours.iter().all(|hour| self.counts.get(*hour).is_some_and(|n| *n > 0));
         let typical =
             || Some(Typical { mean: between(&self.means)?, deviation: between(&self.variances)?.max(0.0).sqrt() });
         typical().filter(|_| is_known)
@@ -118,6 +125,8 @@ mod tests {
 
     use super::*;
 
+    const PLAIN: LocalDays<'static> = LocalDays::WITHOUT_HOLIDAYS;
+
     fn copenhagen() -> TimeZone {
         TimeZone::get("Europe/Copenhagen").unwrap()
     }
@@ -139,14 +148,14 @@ mod tests {
         for hour in (1..=8 * 7 * 24).rev() {
             let at = Time(on(until, 0).0 - hour * HOUR_US + HOUR_US / 2);
             let is_morning = local_us(at, &copenhagen()).div_euclid(HOUR_US).rem_euclid(24) == 8;
-            profile.observe(if is_morning { 100.0 } else { 10.0 }, at, time_zone);
+            profile.observe(if is_morning { 100.0 } else { 10.0 }, at, time_zone, PLAIN);
         }
         profile
     }
 
     /// The values at half past seven, eight and nine.
     fn forenoon(profile: &WeeklyProfile, date: Date) -> [f64; 3] {
-        [7, 8, 9].map(|hour| profile.at(Time(on(date, 0).0 + hour * HOUR_US + HOUR_US / 2)).unwrap().mean)
+        [7, 8, 9].map(|hour| profile.at(Time(on(date, 0).0 + hour * HOUR_US + HOUR_US / 2), PLAIN).unwrap().mean)
     }
 
     #[test]
@@ -156,24 +165,24 @@ mod tests {
             for hour in 0..HOURS {
                 let (is_noon, stray) = (hour % 24 == 12, if week % 2 == 0 { 2.0 } else { -2.0 });
                 let value = if is_noon { 100.0 } else { 10.0 } + stray;
-                profile.observe(value, at((week * HOURS + hour) as f64 + 0.5), &TimeZone::UTC);
+                profile.observe(value, at((week * HOURS + hour) as f64 + 0.5), &TimeZone::UTC, PLAIN);
             }
         }
-        let noon = profile.at(at((20 * HOURS + 36) as f64 + 0.5)).unwrap();
+        let noon = profile.at(at((20 * HOURS + 36) as f64 + 0.5), PLAIN).unwrap();
         assert!((noon.mean - 100.0).abs() < 0.1 && (noon.deviation - 2.0).abs() < 0.1, "{noon:?}");
-        let after = profile.at(at((20 * HOURS + 37) as f64)).unwrap();
+        let after = profile.at(at((20 * HOURS + 37) as f64), PLAIN).unwrap();
         assert!((after.mean - 55.0).abs() < 0.1, "half way to the next hour: {after:?}");
     }
 
     #[test]
     fn an_hour_without_readings_has_no_typical_value() {
         let mut profile = WeeklyProfile::default();
-        assert_eq!(profile.at(at(0.5)), None);
-        profile.observe(4.0, at(0.5), &TimeZone::UTC);
-        assert_eq!(profile.at(at(0.7)), None);
-        assert_eq!(profile.at(at(0.5)), None);
-        profile.observe(6.0, at(1.5), &TimeZone::UTC);
-        assert_eq!(profile.at(at(1.0)).map(|typical| typical.mean), Some(5.0));
+        assert_eq!(profile.at(at(0.5), PLAIN), None);
+        profile.observe(4.0, at(0.5), &TimeZone::UTC, PLAIN);
+        assert_eq!(profile.at(at(0.7), PLAIN), None);
+        assert_eq!(profile.at(at(0.5), PLAIN), None);
+        profile.observe(6.0, at(1.5), &TimeZone::UTC, PLAIN);
+        assert_eq!(profile.at(at(1.0), PLAIN).map(|typical| typical.mean), Some(5.0));
     }
 
     #[test]
@@ -196,9 +205,9 @@ mod tests {
         // Each hour of a week, starting on a Monday, has its own value.
         for hour in 0..=HOURS {
             let at = Time(on(date(2026, 6, 1), 0).0 + i64::try_from(hour).unwrap() * HOUR_US);
-            profile.observe(hour as f64, at, &copenhagen());
+            profile.observe(hour as f64, at, &copenhagen(), PLAIN);
         }
-        let typical = |at: Time| profile.at(at).unwrap().mean;
+        let typical = |at: Time| profile.at(at, PLAIN).unwrap().mean;
         let sunday = 6.0 * 24.0;
         let first = on(date(2026, 10, 25), 90);
         let shown = [0, 1, 2, 3].map(|hours| typical(Time(first.0 + hours * HOUR_US)) - sunday);
@@ -216,7 +225,7 @@ mod tests {
             assert_eq!(profile.time_zone, "");
             let before = forenoon(&profile, changed);
             for minutes in [0, 30] {
-                profile.observe(10.0, on(changed, minutes), &copenhagen());
+                profile.observe(10.0, on(changed, minutes), &copenhagen(), PLAIN);
                 assert_eq!((forenoon(&profile, changed), &*profile.time_zone), (before, "Europe/Copenhagen"));
             }
             // A node with another time zone leads for a while.
@@ -226,5 +235,19 @@ mod tests {
             profile.move_to(&copenhagen(), on(changed, 50));
             assert_eq!(profile, learnt);
         }
+    }
+
+    #[test]
+    fn a_holiday_is_expected_to_be_like_a_sunday_and_is_not_learnt() {
+        let calendar = kvarter_conventions::Calendar::of_country("DK");
+        let days = LocalDays(&calendar);
+        let mut profile = WeeklyProfile::default();
+        let (sunday, easter_monday, monday) = (date(2026, 3, 22), date(2026, 4, 6), date(2026, 4, 13));
+        for (date, value) in [(sunday, 10.0), (date(2026, 3, 23), 100.0), (easter_monday, 4.0)] {
+            profile.observe(value, on(date, 30), &copenhagen(), days);
+            profile.observe(value, on(date, 90), &copenhagen(), days);
+        }
+        let typical = [easter_monday, monday].map(|date| profile.at(on(date, 60), days).unwrap().mean);
+        assert_eq!(typical, [10.0, 100.0]);
     }
 }

@@ -3,11 +3,16 @@
 //! The forecast of a bin whose sensor is silent or frozen starts from its last trusted level, and `forecastAt` says so.
 //! A doubted bin is never forecast as full: its `fullAt` is postponed, and `waste` plans from its `trustedLevel`.
 
+mod pace;
+
 use kvarter_control::kinds::{self, WasteContainer, bin_forecast, waste_container};
 use kvarter_control::{AttributeKey, Correction, Kind as _, Reading, Scope, Service, Twin, stored_times};
 use kvarter_conventions::time::as_f64::{DAY_S, HOUR_S};
 use prost::Message;
 
+use self::pace::WeeklyGrowth;
+pub(crate) use self::pace::{EVEN, Pace};
+use crate::calendar::Calendar;
 use crate::rate::Rate;
 
 /// Share of the volume a day, until a bin has a history: the median of 323 litter bins in Edinburgh, 2016 (City of
@@ -57,6 +62,8 @@ pub(crate) struct Bin {
     /// The bin as the running import alone describes it, in case that import corrects an earlier one.
     #[prost(message, optional, boxed, tag = "9")]
     corrected: Option<Box<Bin>>,
+    #[prost(message, optional, tag = "10")]
+    week: Option<WeeklyGrowth>,
 }
 
 stored_times!(Bin { readings: nested, smoothed: nested, emptied_s: restart, last_change: nested });
@@ -95,17 +102,18 @@ impl Service for BinForecast {
         bin.earlier = None;
         bin.corrected = None;
         if let Some(level) = Level::of(reading) {
-            bin.observe(level);
+            bin.observe(level, Calendar::of_reading(reading));
         }
     }
 
     fn on_import(&mut self, reading: &Reading<'_>, bin: &mut Bin) {
         let Some(level) = Level::of(reading) else { return };
+        let calendar = Calendar::of_reading(reading);
         if bin.is_before(level) {
-            bin.observe(level);
+            bin.observe(level, calendar);
         } else {
-            bin.observe_earlier(level);
-            bin.observe_correction(level);
+            bin.observe_earlier(level, calendar);
+            bin.observe_correction(level, calendar);
         }
     }
 
@@ -126,7 +134,8 @@ impl Service for BinForecast {
             } else {
                 trend.level
             };
-            let full_s = start.at_s + (1.0 - start.share) / rate * DAY_S;
+            let pace = Pace { calendar: Calendar::of(scope), day_off_factor: derive_day_off_factor(scope, twin, bin) };
+            let full_s = pace.time_after_s(start.at_s, (1.0 - start.share) / rate);
             // A bin without recent levels may have been emptied since.
             let is_recent = twin.filling_level().is_some() || now_s - trend.level.at_s < DAY_S;
             filling_up += usize::from(is_recent && full_s < now_s + DAY_S);
@@ -142,6 +151,16 @@ impl Service for BinForecast {
     fn correct_item_times(item: &mut Self::Item, correction: &mut Correction) {
         correction.nested(item);
     }
+}
+
+/// Returns the factor with which the bin is forecast. `waste` needs the same one to find the level behind `fullAt`.
+fn derive_day_off_factor(scope: &mut Scope<'_, BinForecast>, twin: Twin<'_, WasteContainer>, bin: &Bin) -> f64 {
+    let attribute = waste_container::DAY_OFF_FACTOR;
+    let factor = if scope.has_attribute(attribute.key) && !is_doubted(twin) { bin.day_off_factor() } else { EVEN };
+    if factor != EVEN || twin.observed(attribute).is_some() {
+        scope.derive(twin, attribute, factor);
+    }
+    factor
 }
 
 /// Whether its last level is uncertain or out of range.
@@ -175,19 +194,23 @@ impl Bin {
         }
     }
 
+    fn day_off_factor(&self) -> f64 {
+        self.week.map_or(EVEN, |week| week.day_off_factor(self.rate.deviation()))
+    }
+
     fn is_before(&self, reading: Level) -> bool {
         self.readings.last().is_none_or(|last| last.at_s < reading.at_s)
     }
 
-    fn observe(&mut self, reading: Level) {
+    fn observe(&mut self, reading: Level, calendar: Calendar<'_>) {
         let smoothed = self.smooth(reading);
-        self.learn(smoothed);
+        self.learn(smoothed, calendar);
         if self.last_change.is_none_or(|change| change.level.share != reading.share) {
             self.last_change = Some(Trend { level: reading, rate: self.rate });
         }
     }
 
-    fn learn(&mut self, now: Level) {
+    fn learn(&mut self, now: Level, calendar: Calendar<'_>) {
         let Some(before) = self.smoothed.replace(now) else {
             self.rate = Rate::assumed(DEFAULT_RATE, DEFAULT_DEVIATION, 0.5);
             self.emptied_s = now.at_s;
@@ -195,13 +218,16 @@ impl Bin {
         };
         let growth = now.share - before.share;
         let days = (now.at_s - before.at_s) / DAY_S;
-        let may_hide_emptying = days > 0.5 && days * self.rate.mean > 0.5;
-        let is_low = now.share < EMPTIED + days * self.rate.mean || self.growth + growth < -EMPTIED;
+        let mean_days = Pace { calendar, day_off_factor: self.day_off_factor() }.mean_days(before.at_s, now.at_s);
+        let may_hide_emptying = days > 0.5 && mean_days * self.rate.mean > 0.5;
+        let is_low = now.share < EMPTIED + mean_days * self.rate.mean || self.growth + growth < -EMPTIED;
         if is_low && growth < -(0.4 * before.share).max(0.1) {
             self.emptied_s = now.at_s;
         } else if before.share < FULL && !may_hide_emptying {
             self.growth += growth;
-            self.days += days;
+            self.days += mean_days;
+            let is_day_off = calendar.is_day_off(before.at_s.midpoint(now.at_s));
+            self.week.get_or_insert_default().observe(growth, days, is_day_off);
         }
         if self.days >= 1.0 {
             self.rate.observe(self.growth, self.days);
@@ -211,21 +237,23 @@ impl Bin {
     }
 
     /// Learns the rate from a level that is older than the bin's own, which stays.
-    fn observe_earlier(&mut self, reading: Level) {
+    fn observe_earlier(&mut self, reading: Level, calendar: Calendar<'_>) {
         if let Some(earlier) = self.earlier.as_mut().filter(|earlier| earlier.is_before(reading)) {
             earlier.rate = self.rate;
-            earlier.observe(reading);
+            earlier.week = self.week;
+            earlier.observe(reading, calendar);
             self.rate = earlier.rate;
+            self.week = earlier.week;
         } else if !self.rate.is_settled() {
             // An import begins. A rate that is settled by newer levels would only get worse.
-            self.earlier.insert(Box::default()).observe(reading);
+            self.earlier.insert(Box::default()).observe(reading, calendar);
         }
     }
 
     /// An import that has another level for the time of the bin's last one replaces all that was learnt.
-    fn observe_correction(&mut self, reading: Level) {
+    fn observe_correction(&mut self, reading: Level, calendar: Calendar<'_>) {
         let mut corrected = self.corrected.take().filter(|corrected| corrected.is_before(reading)).unwrap_or_default();
-        corrected.observe(reading);
+        corrected.observe(reading, calendar);
         match self.readings.last() {
             Some(last) if last.at_s > reading.at_s => self.corrected = Some(corrected),
             Some(last) if last.share != reading.share => *self = *corrected,
@@ -372,5 +400,25 @@ mod tests {
         assert_eq!(day(&street, FORECAST_AT), 0.0);
         assert_eq!(street.metric(bin_forecast::FULL_BY_TOMORROW), Some(0));
         assert!(street.fallback().starts_with("bin: `fillingLevel` is older than"), "{}", street.fallback());
+    }
+
+    #[test]
+    fn a_bin_at_a_school_is_expected_to_rest_at_the_weekend_and_on_a_holiday() {
+        let mut street = street();
+        let mut level = 0.0;
+        // It is emptied on Mondays and Thursdays. The last reading is on Friday night, at a level of 0.4.
+        for hour in 0..40 * 24 {
+            let hour_of_week = hour % (7 * 24);
+            if hour_of_week == 0 || hour_of_week == 3 * 24 {
+                level = 0.0;
+            }
+            report(&mut street, level);
+            level += if hour_of_week < 5 * 24 { 0.2 / 24.0 } else { 0.02 / 24.0 };
+        }
+        let full_day = day(&street, FULL_AT);
+        assert!((full_day - 44.8).abs() < 0.5, "{full_day}");
+        street.calendar = kvarter_conventions::Calendar::default().with_day(2026, 2, 16);
+        street.run();
+        assert!((day(&street, FULL_AT) - full_day - 0.9).abs() < 0.1, "{}", day(&street, FULL_AT));
     }
 }

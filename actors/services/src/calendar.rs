@@ -2,15 +2,31 @@
 
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
-use kvarter_control::Time;
+use kvarter_control::{LocalDays, Reading, Scope, Service, Time};
 use kvarter_conventions::time::SECOND_US;
 use kvarter_conventions::time::as_f64::{DAY_S, HOUR_S};
 
 /// Its days are local days since 1970.
 #[derive(Clone, Copy)]
-pub(crate) struct Calendar<'a>(pub(crate) &'a TimeZone);
+pub(crate) struct Calendar<'a> {
+    time_zone: &'a TimeZone,
+    pub(crate) days: LocalDays<'a>,
+}
 
-impl Calendar<'_> {
+impl<'a> Calendar<'a> {
+    pub(crate) fn of<S: Service>(scope: &Scope<'a, S>) -> Self {
+        Self { time_zone: scope.time_zone(), days: scope.days() }
+    }
+
+    pub(crate) fn of_reading(reading: &Reading<'a>) -> Self {
+        Self { time_zone: reading.time_zone, days: reading.days() }
+    }
+
+    /// Whether the day of `at_s` is a Saturday, a Sunday or a holiday.
+    pub(crate) fn is_day_off(self, at_s: f64) -> bool {
+        self.days.is_day_off(self.day(at_s))
+    }
+
     pub(crate) fn day(self, at_s: f64) -> i64 {
         (time(at_s + self.offset_s(at_s)).0 / SECOND_US).div_euclid(kvarter_conventions::time::DAY_S)
     }
@@ -27,7 +43,7 @@ impl Calendar<'_> {
     }
 
     fn offset_s(self, at_s: f64) -> f64 {
-        Timestamp::from_microsecond(time(at_s).0).map_or(0.0, |at| self.0.to_offset(at).seconds().into())
+        Timestamp::from_microsecond(time(at_s).0).map_or(0.0, |at| self.time_zone.to_offset(at).seconds().into())
     }
 }
 

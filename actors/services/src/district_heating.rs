@@ -16,7 +16,7 @@ use kvarter_conventions::time::as_f64::HOUR_S;
 use prost::Message;
 
 use crate::names::first_few;
-use crate::rate::{DailyRates, Rate};
+use crate::rate::{DailyRates, DayHour, Rate};
 use cooling::Installation;
 use supply_sensor::{DEVIATION_MAX_K, SupplySensor};
 
@@ -210,8 +210,9 @@ impl DistrictHeating {
         let sent_c = expected_c.clamp(sent_min_c, sent_max_c);
         let measured_k = sent_c - coldest_c;
         self.loss.observe(measured_k * flow_m3_h * PERIOD_H, PERIOD_H);
-        self.power_kw.observe(hour, power_kw, PERIOD_H);
-        let demands = (hour..=hour + AHEAD_H).map(|later| self.power_kw.at(later) / self.power_kw.at(hour));
+        self.power_kw.observe_in(DayHour::new(hour, scope.days()), power_kw, PERIOD_H);
+        let usual_kw = |hour: i64| self.power_kw.expected_in(DayHour::new(hour, scope.days()));
+        let demands = (hour..=hour + AHEAD_H).map(|later| usual_kw(later) / usual_kw(hour));
         let demands: Vec<f64> = demands.map(|demand| demand.clamp(0.5, 2.0)).collect();
         let demand_min = demands.iter().copied().reduce(f64::min)?;
         let demand_max = demands.iter().copied().reduce(f64::max)?;

@@ -157,7 +157,7 @@ fn stage_before_vote(scope: &mut Scope<'_, Ideas>, idea: Twin<'_, Idea>, was_ahe
 
 /// The last second of a local day.
 fn deadline_s(scope: &Scope<'_, Ideas>, days: Attribute<kinds::Ideas, i64>) -> f64 {
-    let calendar = Calendar(scope.time_zone());
+    let calendar = Calendar::of(scope);
     let last_day = calendar.day(scope.now.seconds()) + scope.setting(days).unwrap_or(0);
     calendar.time_s(last_day + 1, 0.0) - 1.0
 }

@@ -85,7 +85,7 @@ impl Service for Reports {
             is_awaited |= has_changed || is_new(*report);
         }
         self.next_run.0.survey = work.finish(scope);
-        if self.history.trim(Calendar(scope.time_zone()).day(scope.confirmed_time().seconds())) {
+        if self.history.trim(Calendar::of(scope).day(scope.confirmed_time().seconds())) {
             scope.report_loss(text::TOO_MANY_CATEGORIES);
         }
         category::keep_all(scope, &self.history);

@@ -53,6 +53,9 @@ const EMPTIED_MAX: usize = 30_000;
 /// Precision of the stored times of emptyings.
 const RESOLUTION_S: f64 = 128.0;
 
+/// A truck's next shift is looked for within so many days, which covers the holidays around Christmas.
+const BREAK_DAYS_MAX: i64 = 21;
+
 #[derive(Message)]
 pub(crate) struct Waste {
     #[prost(message, required, tag = "1")]
@@ -162,7 +165,8 @@ impl Waste {
     fn read_town<'a>(&mut self, scope: &mut Scope<'a, Self>, roster: &Roster<'a>) -> Town<'a> {
         let is_automatic = scope.mode() == Mode::Automatic;
         let twins = scope.twins::<WasteContainer>();
-        let mut bins: Vec<Bin<'a>> = twins.into_iter().map(|twin| Bin::read(twin, roster.now_s)).collect();
+        let mut bins: Vec<Bin<'a>> =
+            twins.into_iter().map(|twin| Bin::read(twin, roster.now_s, roster.calendar)).collect();
         self.note_emptyings(scope, &bins, roster);
         if self.emptied_s.len() == EMPTIED_MAX {
             scope.report_problem(text::too_many_emptyings(EMPTIED_MAX));
@@ -199,7 +203,8 @@ impl Waste {
             self.round_day = day;
         }
         let next_shift_s = |crew: &Crew<'_>| {
-            let mut fixed = (1..=7).filter_map(|days| town.calendar.fixed_shift(crew.vehicle, town.today() + days));
+            let mut fixed =
+                (1..=BREAK_DAYS_MAX).filter_map(|days| town.calendar.fixed_shift(crew.vehicle, town.today() + days));
             crew.vehicle.number(NEXT_SHIFT).or_else(|| Some(fixed.next()?.begin_s))
         };
         let shifts_s = roster.crews.iter().filter_map(next_shift_s);

@@ -26,10 +26,12 @@ use kvarter_control::kinds::{electricity_meter, water_gauge, water_pump, water_s
 use kvarter_control::{
     AttributeKey, Correction, Gain, Gains, Kind as _, Mode, Reason, Scope, Service, TrialDesign, Twin,
 };
+use kvarter_conventions::time::DAY_H;
 use kvarter_conventions::time::as_f64::HOUR_S;
 use prost::Message;
 
 use crate::prices::{PRICES, coming_prices};
+use crate::rate::DayHour;
 use calibration::Sample;
 use plan::{Band, Situation};
 use station::{Station, is_running};
@@ -70,7 +72,7 @@ impl Service for WaterSupply {
             let pumps = pumps_of(scope, twin);
             tank.running_hours = station::count_hours(&tank.running_hours, &pumps, elapsed_h);
             if scope.is_released(twin) {
-                tank.skip_level(twin, &pumps, scope.local_hour(scope.now));
+                tank.skip_level(twin, &pumps, hour_ahead(scope, 0));
             } else if pumps.is_empty() {
                 scope.fall_back(twin, text::NO_PUMP);
                 scope.explain(twin, reason::no_pump());
@@ -118,6 +120,10 @@ impl Service for WaterSupply {
     }
 }
 
+fn hour_ahead(scope: &Scope<'_, WaterSupply>, hours: i64) -> DayHour {
+    DayHour::new(scope.local_hour(scope.now) + hours, scope.days())
+}
+
 fn volume_m3(tank: Twin<'_, WaterTank>) -> Option<f64> {
     Some(tank.level()? / 100.0 * tank.capacity()?)
 }
@@ -136,7 +142,7 @@ fn report_water(scope: &mut Scope<'_, WaterSupply>) {
 fn check_sensors(scope: &mut Scope<'_, WaterSupply>, twin: Twin<'_, WaterTank>, tank: &mut Tank, pumps: &[Pump<'_>]) {
     tank.check_silence(pumps, scope.now);
     tank.check_flows(twin, pumps);
-    tank.observe_level(twin, pumps, scope.local_hour(scope.now));
+    tank.observe_level(twin, pumps, hour_ahead(scope, 0));
     tank.check_emergency(twin, pumps, scope.mode() == Mode::Automatic);
     if let Some(fault) = tank.level_fault() {
         scope.leave_out(twin, &text::tank_left_out(fault));
@@ -226,7 +232,7 @@ fn situation(
     let tariff = pumps.first().and_then(|pump| scope.linked(*pump, water_pump::TARIFF));
     Some(Situation {
         now: scope.now,
-        local_hour: scope.local_hour(scope.now),
+        hours: (0..DAY_H).map(|ahead| hour_ahead(scope, ahead)).collect(),
         level,
         level_age: scope.now.since(twin.observed(kinds::water_tank::LEVEL)?),
         capacity_m3: twin.capacity()?,

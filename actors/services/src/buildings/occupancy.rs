@@ -166,7 +166,8 @@ pub(super) fn report_learning(scope: &mut Scope<'_, Buildings>) {
     let mut learners = scope.twins::<Building>();
     learners.retain(|building| building.people_occupancy().is_some() && openings(*building).is_empty());
     let knows_week = |building: Twin<'_, Building>| {
-        (0..7 * 24).all(|hours| scope.typical(building, PEOPLE_OCCUPANCY, scope.in_hours(hours.into())).is_some())
+        (0..7 * 24)
+            .all(|hours| scope.typical_of_weekday(building, PEOPLE_OCCUPANCY, scope.in_hours(hours.into())).is_some())
     };
     let learnt = learners.iter().filter(|building| knows_week(**building)).count();
     let progress = text::learnt(learnt, learners.len());
@@ -189,7 +190,9 @@ impl Opening {
 
 /// `None`: people were never counted at that time of the week.
 fn is_typically_used(scope: &Scope<'_, Buildings>, building: Twin<'_, Building>, time: Time) -> Option<bool> {
-    let people = |hours: f64| Some(scope.typical(building, PEOPLE_OCCUPANCY, time.plus_seconds(hours * HOUR_S))?.mean);
+    let people = |hours: f64| {
+        Some(scope.typical_of_weekday(building, PEOPLE_OCCUPANCY, time.plus_seconds(hours * HOUR_S))?.mean)
+    };
     let then = people(0.0)?;
     Some(then >= PEOPLE_MIN && then >= SLOPE_SHARE * [-0.5, 0.5].into_iter().filter_map(people).fold(0.0, f64::max))
 }

@@ -227,3 +227,17 @@ fn a_jam_whose_sensor_fails_stays_as_uncertain_until_the_road_has_a_speed() {
     assert_eq!(city.reported("b/quay", JAM), Some(Jam::None));
     assert!(!city.is_uncertain("b/quay", JAM) && !city.doubts_metric(congestion::WIDESPREAD_JAMS));
 }
+
+#[test]
+fn the_jam_of_working_days_is_unusual_on_a_holiday_and_at_the_weekend() {
+    let mut city = city();
+    city.calendar = kvarter_conventions::Calendar::default().with_day(2026, 1, 8);
+    let monday = city.now;
+    let states = [0.0, 1.0, 2.0, 3.0, 4.0, 5.0, 6.0].map(|day: f64| {
+        city.now = monday.plus_seconds((24.0 * day + 8.0) * HOUR_S);
+        drive(&mut city, &["a/ring"], 6, 50.0, 30);
+        drive(&mut city, &["a/ring"], 6, 10.0, 30);
+        city.reported("a/ring", JAM) == Some(Jam::Usual)
+    });
+    assert_eq!(states, [false, false, true, false, true, false, true]);
+}

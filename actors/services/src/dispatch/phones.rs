@@ -27,7 +27,7 @@ impl<'a> Phones<'a> {
     /// Marks have the cluster's time, also in a playback.
     pub(super) fn read<S: Service>(scope: &Scope<'a, S>, vehicles: &[Twin<'a, FleetVehicle>]) -> Self {
         let now_s = scope.now.seconds();
-        let calendar = Calendar(scope.time_zone());
+        let calendar = Calendar::of(scope);
         let is_today = |at_s: i64| calendar.day(at_s as f64) == calendar.day(now_s);
         let mut links = scope.twins::<Link>();
         links.retain(|it| it.status() == Some(link::Status::Active) && district_of_short(it.full_name()) == "city");

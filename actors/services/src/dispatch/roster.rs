@@ -80,7 +80,7 @@ impl<'a> Roster<'a> {
         let mut roster = Self {
             now_s: playback.unwrap_or(scope.now).seconds(),
             is_playback: playback.is_some(),
-            calendar: Calendar(scope.time_zone()),
+            calendar: Calendar::of(scope),
             vehicles: vehicles.clone(),
             crews: Vec::new(),
             phones: Phones::read(scope, &vehicles),

@@ -19,11 +19,13 @@ pub(crate) struct Shift {
 }
 
 impl Calendar<'_> {
-    /// The shift that the properties of a vehicle give it on `day`.
+    /// The shift that the properties of a vehicle give it on `day`. One that is off on Sundays is also off on holidays.
     pub(crate) fn fixed_shift(self, vehicle: Twin<'_, FleetVehicle>, day: i64) -> Option<Shift> {
         let begin = vehicle.shift_start()?;
-        let weekday = WEEKDAYS[usize::try_from(day.rem_euclid(7)).expect("it is not negative")];
-        if vehicle.cells(fleet_vehicle::DAYS_OFF).iter().any(|day_off| day_off.as_str() == Some(weekday)) {
+        let weekday = |day: i64| WEEKDAYS[usize::try_from(day.rem_euclid(7)).expect("it is not negative")];
+        let weekdays = [day, self.days.pattern_day(day)].map(weekday);
+        let days_off = vehicle.cells(fleet_vehicle::DAYS_OFF);
+        if days_off.iter().filter_map(serde_json::Value::as_str).any(|day_off| weekdays.contains(&day_off)) {
             return None;
         }
         let end = vehicle.shift_end().filter(|end| *end > begin).unwrap_or(begin + SHIFT_S / HOUR_S).min(24.0);

@@ -1,7 +1,7 @@
 //! Forecasts a load, which is negative where solar plants give more than is used.
 //!
-//! It is the typical load of that hour, corrected by the forecast of sun and by a fading part of the current residual.
-//! The effect of the sun is learnt, so it includes plants that have no twin.
+//! It is the typical load of that hour on a working day or a day off, corrected by the forecast of sun and by a
+//! fading part of the current residual. The effect of the sun is learnt, so it includes plants that have no twin.
 
 use prost::Message;
 
@@ -54,9 +54,9 @@ pub(super) fn expect(
     span_h: f64,
 ) -> Expected {
     let now = &steps[0];
-    profile.observe(now.hour, current_kw, span_h);
-    sun.observe(current_kw - profile.at(now.hour), now.extra_radiation, span_h);
-    let explained_kw = |step: &OutlookStep| profile.at(step.hour) + sun.extra_kw(step.extra_radiation);
+    profile.observe_in(now.hour, current_kw, span_h);
+    sun.observe(current_kw - profile.expected_in(now.hour), now.extra_radiation, span_h);
+    let explained_kw = |step: &OutlookStep| profile.expected_in(step.hour) + sun.extra_kw(step.extra_radiation);
     let residual_kw = current_kw - explained_kw(now);
     let load_kw = steps.iter().map(|step| explained_kw(step) + step.persistence * residual_kw).collect();
     Expected { load_kw, residual_kw }

@@ -8,7 +8,7 @@ use prost::Message;
 
 use super::Grid;
 use crate::prices::{QUARTER, by_quarter, coming_prices, coming_quarters, export_quarters, quarters};
-use crate::rate::DailyRates;
+use crate::rate::{DailyRates, DayHour};
 
 /// In so many hours, each quarter with a price of its own is a step. Later steps are hours, which saves computing time.
 const FINE_HOURS: i64 = 4;
@@ -43,8 +43,7 @@ pub(super) struct Terms {
 pub(super) struct OutlookStep {
     pub(super) begin: Time,
     pub(super) length_h: f64,
-    /// As [`Scope::local_hour`].
-    pub(super) hour: i64,
+    pub(super) hour: DayHour,
     /// The share of the current residual that is left in this step.
     pub(super) persistence: f64,
     pub(super) terms: Terms,
@@ -92,7 +91,7 @@ impl Profiles {
             let radiation = forecast.solar_radiation.at(begin.max(scope.now).seconds());
             let extra_radiation = radiation.map_or(0.0, |radiation| radiation - self.radiation.at(hour));
             let length_h = quarters.len() as f64 * QUARTER.as_secs_f64() / HOUR_S;
-            OutlookStep { begin, length_h, hour, persistence, terms, extra_radiation }
+            OutlookStep { begin, length_h, hour: DayHour::new(hour, scope.days()), persistence, terms, extra_radiation }
         };
         indices.chunk_by(is_same_step).map(step).collect()
     }

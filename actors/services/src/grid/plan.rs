@@ -101,8 +101,8 @@ impl<'b, 'a> Schedule<'b, 'a> {
         let sun = site.sun.get_or_insert_default();
         let expected = load::expect(&mut site.load, sun, steps, battery.load_kw, span_h);
         let error = site.error.get_or_insert_default();
-        error.observe(steps[0].hour, expected.residual_kw.abs(), span_h);
-        let error_kw = steps.iter().map(|step| SPREAD * error.at(step.hour)).collect();
+        error.observe(steps[0].hour.number, expected.residual_kw.abs(), span_h);
+        let error_kw = steps.iter().map(|step| SPREAD * error.at(step.hour.number)).collect();
         let future = Future::ending(0.0, EXCESS_COST);
         Self { battery, site, load_kw: expected.load_kw, error_kw, discharge_kw: vec![0.0; steps.len()], future }
     }

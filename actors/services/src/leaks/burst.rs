@@ -3,7 +3,8 @@
 //! The reference is a median of the last week, so it follows seasons and needs no leak-free weeks. Irrigation, holidays
 //! and wrong readings raise only some hours, while a burst raises all.
 
-use kvarter_control::{mean, median};
+use kvarter_control::{LocalDays, mean, median};
+use kvarter_conventions::time::WEEK_H;
 use prost::Message;
 
 use super::night::DEVIATION_MIN_M3_H;
@@ -100,15 +101,20 @@ impl RecentFlows {
     }
 
     /// `known_since` is the first hour of a leak that is known already. A burst then has to add to its flow.
-    pub(super) fn burst(&self, known_since: Option<i64>, unobserved_variance: f64) -> Option<Burst> {
-        let latest_m3_h = self.excess_m3_h(0).filter(|excess_m3_h| *excess_m3_h > 0.0)?;
+    pub(super) fn burst(
+        &self,
+        known_since: Option<i64>,
+        unobserved_variance: f64,
+        days: LocalDays<'_>,
+    ) -> Option<Burst> {
+        let latest_m3_h = self.excess_m3_h(0, days).filter(|excess_m3_h| *excess_m3_h > 0.0)?;
         let mean_m3_h = mean((DAY_SLOTS..KEPT_HOURS).filter_map(|ago| self.flow_m3_h(ago)))?.abs();
         let has_whole_week = (WEEK_SLOTS + DAY_SLOTS..KEPT_HOURS).any(|ago| self.flow_m3_h(ago).is_some());
         if !has_whole_week || WINDOWS.iter().all(|window| latest_m3_h <= window.share_min * mean_m3_h) {
             return None;
         }
         let noise_m3_h = self.noise_m3_h()?.hypot(unobserved_variance.sqrt());
-        let excesses_m3_h: Vec<Option<f64>> = (0..2 * DAY_SLOTS).map(|ago| self.excess_m3_h(ago)).collect();
+        let excesses_m3_h: Vec<Option<f64>> = (0..2 * DAY_SLOTS).map(|ago| self.excess_m3_h(ago, days)).collect();
         WINDOWS.iter().find_map(|window| {
             let (inside, before) = excesses_m3_h.split_at(window.hours);
             let known_m3_h = match known_since {
@@ -121,7 +127,7 @@ impl RecentFlows {
             if inside.iter().filter(|excess| !is_high(excess)).count() > window.exceptions {
                 return None;
             }
-            let baseline_m3_h = (0..DAY_SLOTS).filter_map(|ago| self.baseline_m3_h(ago));
+            let baseline_m3_h = (0..DAY_SLOTS).filter_map(|ago| self.baseline_m3_h(ago, days));
             let flow_m3_h = median(inside.iter().flatten().copied())? - known_m3_h;
             Some(Burst {
                 first_hour: self.hour - hours_since_rise(&excesses_m3_h, known_m3_h + flow_m3_h / 2.0),
@@ -138,25 +144,30 @@ impl RecentFlows {
     }
 
     /// Of the last half day. It fades within days, as a lasting flow enters the medians.
-    pub(super) fn median_excess_m3_h(&self) -> Option<f64> {
-        median((0..DAY_SLOTS / 2).filter_map(|ago| self.excess_m3_h(ago)))
+    pub(super) fn median_excess_m3_h(&self, days: LocalDays<'_>) -> Option<f64> {
+        median((0..DAY_SLOTS / 2).filter_map(|ago| self.excess_m3_h(ago, days)))
     }
 
     fn flow_m3_h(&self, ago: usize) -> Option<f64> {
         self.flows_m3_h.get(ago).copied().filter(|flow_m3_h| flow_m3_h.is_finite()).map(f64::from)
     }
 
-    /// A use that the same weekday had in both weeks before is part of the baseline, too.
-    fn baseline_m3_h(&self, ago: usize) -> Option<f64> {
-        let every = |hours: usize| (ago + hours..KEPT_HOURS).step_by(hours).filter_map(|ago| self.flow_m3_h(ago));
-        every(DAY_SLOTS).nth(DAYS_MIN - 1)?;
-        let daily_m3_h = median(every(DAY_SLOTS).take(DAYS))?;
-        let weekly_m3_h = every(WEEK_SLOTS).reduce(f64::min).unwrap_or(daily_m3_h);
+    /// A use that the same weekday had in both weeks before is part of the baseline, too. A holiday counts as a
+    /// Sunday.
+    fn baseline_m3_h(&self, ago: usize, days: LocalDays<'_>) -> Option<f64> {
+        let earlier_days = || (ago + DAY_SLOTS..KEPT_HOURS).step_by(DAY_SLOTS);
+        let flows = || earlier_days().filter_map(|ago| self.flow_m3_h(ago));
+        flows().nth(DAYS_MIN - 1)?;
+        let daily_m3_h = median(flows().take(DAYS))?;
+        let hour_of_week = |ago: usize| days.pattern_hour(self.hour - ago as i64).rem_euclid(WEEK_H);
+        let own_hour = hour_of_week(ago);
+        let alike = earlier_days().filter(|earlier| hour_of_week(*earlier) == own_hour);
+        let weekly_m3_h = alike.filter_map(|ago| self.flow_m3_h(ago)).reduce(f64::min).unwrap_or(daily_m3_h);
         Some(daily_m3_h.max(weekly_m3_h))
     }
 
-    fn excess_m3_h(&self, ago: usize) -> Option<f64> {
-        Some(self.flow_m3_h(ago)? - self.baseline_m3_h(ago)?)
+    fn excess_m3_h(&self, ago: usize, days: LocalDays<'_>) -> Option<f64> {
+        Some(self.flow_m3_h(ago)? - self.baseline_m3_h(ago, days)?)
     }
 
     fn noise_m3_h(&self) -> Option<f64> {

@@ -2,7 +2,7 @@
 
 use kvarter_control::kinds::leaks::text;
 use kvarter_control::kinds::{WaterGauge, WaterPump, WaterTank, water_gauge};
-use kvarter_control::{Scope, Twin, mean, median};
+use kvarter_control::{LocalDays, Scope, Twin, mean, median};
 use kvarter_conventions::time::DAY_H;
 use prost::Message;
 
@@ -155,7 +155,7 @@ pub(super) fn compare<'a>(
     sensors.extend(used_influences(scope));
     let mut records = add_hour(scope, &sensors, gauges, network, hour);
     let all_series: Vec<&Series> = records.iter().flat_map(|record| &record.series).collect();
-    let days = series::unexplained(&all_series, gauges.len(), hour.number);
+    let days = series::unexplained(&all_series, gauges.len(), hour.number, scope.days());
 
     let has_learnt = days_to_learn(scope, gauges) == 0;
     let has_repair = sensors[gauges.len()..].iter().any(|influence| influence.is_out_of_service());
@@ -165,7 +165,14 @@ pub(super) fn compare<'a>(
         let is_on_map = network.is_on_map(index);
         if is_inflow(gauge) {
             let own_hour = Hour { learns: record.learns(is_on_map, hour), ..hour };
-            comparison.zones.push(record.evaluate_zone(gauge.name(), is_on_map, day, suspicions, own_hour));
+            comparison.zones.push(record.evaluate_zone(
+                gauge.name(),
+                is_on_map,
+                day,
+                suspicions,
+                own_hour,
+                scope.days(),
+            ));
         }
         if is_on_map && let Some(share) = record.irregular_share() {
             comparison.irregular_uses.push(network.effects_of_use(index, IRREGULAR_FACTOR * share));
@@ -237,7 +244,7 @@ fn add_hour<'a>(
     if all_series.iter().any(|series| series.has_learnt_other_than(values.len() - gauges.len())) {
         scope.report_loss(text::LEARNS_ANEW);
     }
-    series::add_hour(&mut all_series, gauges.len(), &values, hour, |index| {
+    series::add_hour(&mut all_series, gauges.len(), &values, hour, scope.days(), |index| {
         learns.get(index).copied().unwrap_or(hour.learns)
     });
     records
@@ -310,13 +317,14 @@ impl Record {
         day: &Day,
         suspicions: &[Suspicion],
         hour: Hour,
+        days: LocalDays<'_>,
     ) -> Zone<'a> {
         let oldest = suspicions.iter().find(|suspicion| suspicion.meter == meter);
         self.suspected_h = if oldest.is_some() { DAY_H } else { (self.suspected_h - 1).max(0) };
         if self.night_flow.is_found() && oldest.is_some_and(|oldest| hour.number >= oldest.first_hour + ACCEPTED_H) {
             self.accept_flow(day);
         } else if hour.number > hour.previous {
-            self.evaluate_inflow(day, hour);
+            self.evaluate_inflow(day, hour, days);
         }
         // A leak in another zone moves pumps and tanks beyond what was learnt, so their correction alone proves nothing.
         let has_leak_elsewhere = oldest.is_none() && !suspicions.is_empty();
@@ -337,9 +345,9 @@ impl Record {
         Zone {
             meter,
             is_on_map,
-            burst: recent.until_newest().burst(known_since, day.unobserved_variance),
+            burst: recent.until_newest().burst(known_since, day.unobserved_variance, days),
             base_m3_h: oldest.and_then(|_| recent.base_m3_h()),
-            excess_m3_h: oldest.and_then(|_| recent.median_excess_m3_h()),
+            excess_m3_h: oldest.and_then(|_| recent.median_excess_m3_h(days)),
             night_excess_m3_h: self.night_flow.is_found().then_some(self.night_excess_m3_h),
         }
     }
@@ -351,9 +359,9 @@ impl Record {
         self.night_flow = Rise::default();
     }
 
-    fn evaluate_inflow(&mut self, day: &Day, hour: Hour) {
+    fn evaluate_inflow(&mut self, day: &Day, hour: Hour, days: LocalDays<'_>) {
         if hour.number % DAY_H == night::END_HOUR {
-            self.evaluate_night(day, hour);
+            self.evaluate_night(day, hour, days);
         }
         if let Some(excess) = self.steady_flow.get_or_insert_default().evaluate(day, hour) {
             self.night_excess_m3_h = excess.flow_m3_h;
@@ -362,9 +370,12 @@ impl Record {
         }
     }
 
-    fn evaluate_night(&mut self, day: &Day, hour: Hour) {
-        let nights = self.nights.get_or_insert_default();
-        let today = hour.number.div_euclid(DAY_H);
+    fn evaluate_night(&mut self, day: &Day, hour: Hour, days: LocalDays<'_>) {
+        let learnt = self.nights.get_or_insert_default();
+        // The night of a holiday is evaluated as that of a Sunday. A copy does that, so that nothing is learnt from it.
+        let mut copy = (!days.is_regular_hour(hour.number)).then(|| learnt.clone());
+        let nights = copy.as_mut().unwrap_or(learnt);
+        let today = days.pattern_day(hour.number.div_euclid(DAY_H));
         let alarm = nights.alarm(day, today);
         let Some(excess) = nights.evaluate(day, today).or(alarm) else { return };
         let was_found = self.night_flow.is_found();
@@ -396,7 +407,8 @@ mod tests {
         record.regularity.get_or_insert_default().learn(&day);
         record.night_flow.confirm();
         for number in 0..9 * DAY_H {
-            let zone = record.evaluate_zone("east", false, &day, &[], Hour { number, previous: number, learns: false });
+            let hour = Hour { number, previous: number, learns: false };
+            let zone = record.evaluate_zone("east", false, &day, &[], hour, LocalDays::WITHOUT_HOLIDAYS);
             assert_eq!(zone.night_excess_m3_h.is_some(), number <= 8 * DAY_H, "{number}");
         }
     }

@@ -109,6 +109,7 @@ fn replay(scope: &Scope<'_, Leaks>, sources: &[Source<'_>], gauges: usize) -> Ve
             gauges,
             &values.collect::<Vec<_>>(),
             Hour { number, previous, learns: true },
+            scope.days(),
             |_| true,
         );
         previous = number;

@@ -1,9 +1,9 @@
 //! The weekly baseline and the last day of a gauge, and how pumps and tanks influence it (least squares).
 //!
 //! An hour is learnt when it is a day old, so that a leak is found before it enters the baseline. Lists of series have
-//! the gauges first, and then the influences.
+//! the gauges first, and then the influences. A holiday is compared with a Sunday, and is not learnt.
 
-use kvarter_control::mean;
+use kvarter_control::{LocalDays, mean};
 use kvarter_conventions::time::{DAY_H, WEEK_H};
 use prost::Message;
 
@@ -108,9 +108,10 @@ impl Series {
     }
 
     /// How far an hour of the last day is from the baseline, if that is known from so many weeks.
-    fn deviation(&self, hour: i64, weeks_min: u8) -> Option<f64> {
-        let deviation = self.day[slot(hour, DAY_H)] - self.means[slot(hour, WEEK_H)];
-        (deviation.is_finite() && self.weeks[slot(hour, WEEK_H)] >= weeks_min).then_some(deviation)
+    fn deviation(&self, hour: i64, weeks_min: u8, days: LocalDays<'_>) -> Option<f64> {
+        let hour_of_week = slot(days.pattern_hour(hour), WEEK_H);
+        let deviation = self.day[slot(hour, DAY_H)] - self.means[hour_of_week];
+        (deviation.is_finite() && self.weeks[hour_of_week] >= weeks_min).then_some(deviation)
     }
 
     /// Gives it its size, and marks the hours since the previous one as missing.
@@ -127,13 +128,16 @@ impl Series {
     }
 
     /// `influences` are their deviations in that hour, if all are known.
-    fn learn(&mut self, hour: i64, influences: Option<&[f64]>) {
-        if let (Some(own), Some(influences)) = (self.deviation(hour, 1), influences) {
+    fn learn(&mut self, hour: i64, influences: Option<&[f64]>, days: LocalDays<'_>) {
+        if !days.is_regular_hour(hour) {
+            return;
+        }
+        if let (Some(own), Some(influences)) = (self.deviation(hour, 1, days), influences) {
             for (sum, influence) in self.products.iter_mut().zip(influences) {
                 *sum = KEPT * *sum + own * influence;
             }
         }
-        if let Some(own) = self.deviation(hour, 0) {
+        if let Some(own) = self.deviation(hour, 0, days) {
             let slot = slot(hour, WEEK_H);
             self.weeks[slot] = (self.weeks[slot] + 1).min(WEEKS_MAX);
             self.means[slot] += own / f64::from(self.weeks[slot]);
@@ -147,15 +151,17 @@ pub(super) fn add_hour(
     gauges: usize,
     values: &[Option<f64>],
     hour: Hour,
+    days: LocalDays<'_>,
     learns: impl Fn(usize) -> bool,
 ) {
     let influences = all.len() - gauges;
     all.iter_mut().for_each(|series| series.prepare(hour, influences));
     if hour.number > hour.previous {
         let yesterday = hour.number - DAY_H;
-        let deviations: Option<Vec<f64>> = all[gauges..].iter().map(|series| series.deviation(yesterday, 1)).collect();
+        let deviations: Option<Vec<f64>> =
+            all[gauges..].iter().map(|series| series.deviation(yesterday, 1, days)).collect();
         for index in (0..all.len()).filter(|index| learns(*index)) {
-            all[index].learn(yesterday, deviations.as_deref());
+            all[index].learn(yesterday, deviations.as_deref(), days);
         }
     }
     for (series, value) in all.iter_mut().zip(values) {
@@ -164,11 +170,11 @@ pub(super) fn add_hour(
 }
 
 /// For each of the first `gauges` series, the day that ends with `last_hour`.
-pub(super) fn unexplained(all: &[&Series], gauges: usize, last_hour: i64) -> Vec<Day> {
+pub(super) fn unexplained(all: &[&Series], gauges: usize, last_hour: i64, days: LocalDays<'_>) -> Vec<Day> {
     let (gauges, influences) = all.split_at(gauges);
     let with_all = normal_equations(influences, |_| true);
     let regressions: Vec<_> =
-        (last_hour - DAY_H + 1..=last_hour).map(|hour| Regression::new(influences, hour)).collect();
+        (last_hour - DAY_H + 1..=last_hour).map(|hour| Regression::new(influences, hour, days)).collect();
     let day = |gauge: &&Series| {
         let all_weights = with_all.whiten(gauge.products.clone());
         let mut hours = Vec::with_capacity(DAY_SLOTS);
@@ -178,7 +184,7 @@ pub(super) fn unexplained(all: &[&Series], gauges: usize, last_hour: i64) -> Vec
             let weights = regression.equations.whiten(gauge.products.clone());
             let influence = dot(&weights, &regression.deviations);
             explained.push(influence);
-            hours.push(gauge.deviation(regression.hour, WEEKS_MIN).map(|deviation| deviation - influence));
+            hours.push(gauge.deviation(regression.hour, WEEKS_MIN, days).map(|deviation| deviation - influence));
             unobserved.push((dot(&all_weights, &all_weights) - dot(&weights, &weights)).max(0.0));
         }
         // The first week adds no products. A pump may run all day, so its effect does not average out.
@@ -204,8 +210,8 @@ struct Regression {
 }
 
 impl Regression {
-    fn new(influences: &[&Series], hour: i64) -> Self {
-        let known: Vec<Option<f64>> = influences.iter().map(|series| series.deviation(hour, 1)).collect();
+    fn new(influences: &[&Series], hour: i64, days: LocalDays<'_>) -> Self {
+        let known: Vec<Option<f64>> = influences.iter().map(|series| series.deviation(hour, 1, days)).collect();
         let equations = normal_equations(influences, |index| known[index].is_some());
         let deviations = equations.whiten(known.into_iter().map(Option::unwrap_or_default).collect());
         Self { hour, equations, deviations }
@@ -223,4 +229,25 @@ fn normal_equations(influences: &[&Series], is_known: impl Fn(usize) -> bool) ->
 
 fn slot(hour: i64, period_h: i64) -> usize {
     usize::try_from(hour.rem_euclid(period_h)).expect("below the period")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_holiday_is_compared_with_a_sunday_and_does_not_change_its_weekday() {
+        // Day 4 was a Monday, and day 32 is Monday, 2 February 1970.
+        let calendar = kvarter_conventions::Calendar::default().with_day(1970, 2, 2);
+        let days = LocalDays(&calendar);
+        let mut series = Series::default();
+        for number in 4 * DAY_H..40 * DAY_H {
+            let flow_m3_h = if days.is_day_off(number / DAY_H) { 30.0 } else { 10.0 };
+            let hour = Hour { number, previous: number - 1, learns: true };
+            add_hour(&mut [&mut series], 1, &[Some(flow_m3_h)], hour, days, |_| true);
+            if number >= 32 * DAY_H {
+                assert_eq!(series.deviation(number, WEEKS_MIN, days), Some(0.0), "{number}");
+            }
+        }
+    }
 }

@@ -206,7 +206,9 @@ fn the_influence_of_a_pump_is_learnt_from_an_import_of_any_length() {
     let [gauge, pump] = [2, 3].map(|index| Record::decode_length_delimited(&town.stored()[index][1..]).unwrap());
     assert_eq!((&gauge.imported, &*town.problem()), (&None, ""));
     let all: Vec<_> = gauge.series.iter().chain(&pump.series).collect();
-    let day = series::unexplained(&all, 1, town.service::<Leaks>().hour).remove(0).hours;
+    let day = series::unexplained(&all, 1, town.service::<Leaks>().hour, kvarter_control::LocalDays::WITHOUT_HOLIDAYS)
+        .remove(0)
+        .hours;
     assert!(day.iter().all(|deviation_bar| deviation_bar.unwrap().abs() < 0.01), "{day:?}");
 }
 

@@ -62,7 +62,7 @@ fn clock(hour: f64) -> String {
 
 /// When the clocks next show this hour, also if they are changed before.
 fn next_time_at(scope: &Scope<'_, Lighting>, hour: f64) -> Time {
-    let calendar = Calendar(scope.time_zone());
+    let calendar = Calendar::of(scope);
     let now_s = scope.now.seconds();
     let today = calendar.day(now_s);
     let today_s = calendar.time_s(today, hour);

@@ -312,7 +312,7 @@ impl<'a> Case<'_, 'a> {
     }
 
     fn calendar(&self) -> Calendar<'a> {
-        Calendar(self.scope.time_zone())
+        Calendar::of(self.scope)
     }
 }
 

@@ -9,7 +9,8 @@ use kvarter_conventions::time::as_f64::{DAY_S, HOUR_S};
 use kvarter_routing::{Task, Visit};
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::bin_forecast::{DEFAULT_DEVIATION, DEFAULT_RATE, is_doubted};
+use crate::bin_forecast::{DEFAULT_DEVIATION, DEFAULT_RATE, EVEN, Pace, is_doubted};
+use crate::calendar::Calendar;
 
 /// A truck reaches a bin this long after its shift has begun. Assumed.
 const REACHED_S: f64 = 3.0 * HOUR_S;
@@ -76,6 +77,7 @@ pub(super) struct Bin<'a> {
     pub(super) is_inaccessible: bool,
     /// A connected truck has it among its stops.
     pub(super) is_on_tour: bool,
+    pace: Pace<'a>,
     known: Known,
     last_emptying_s: Option<f64>,
 }
@@ -88,9 +90,10 @@ struct Known {
 }
 
 impl<'a> Bin<'a> {
-    pub(super) fn read(twin: Twin<'a, WasteContainer>, now_s: f64) -> Self {
+    pub(super) fn read(twin: Twin<'a, WasteContainer>, now_s: f64, calendar: Calendar<'a>) -> Self {
+        let pace = Pace { calendar, day_off_factor: twin.day_off_factor().unwrap_or(EVEN) };
         let rate = twin.filling_rate().unwrap_or(DEFAULT_RATE);
-        let known = Known::from_forecast(twin, rate, now_s).or_else(|| Known::from_sensor(twin));
+        let known = Known::from_forecast(twin, rate, pace, now_s).or_else(|| Known::from_sensor(twin));
         let has_recent_status = twin.observed(STATUS).is_some_and(|observed| now_s - observed.seconds() < FIRE_MAX_S);
         Self {
             twin,
@@ -101,6 +104,7 @@ impl<'a> Bin<'a> {
             is_burning: has_recent_status && twin.status() == Some(Status::Burning),
             is_inaccessible: false,
             is_on_tour: false,
+            pace,
             known: known.unwrap_or(Known { level: UNKNOWN_LEVEL, at_s: now_s }),
             last_emptying_s: twin.last_result(DATE_LAST_EMPTYING),
         }
@@ -118,7 +122,7 @@ impl<'a> Bin<'a> {
 
     /// Expected share of the volume, which may be above 1.
     pub(super) fn level(&self, at_s: f64) -> f64 {
-        self.known.level + self.rate * (at_s - self.known.at_s).max(0.0) / DAY_S
+        self.known.level + self.rate * self.pace.mean_days(self.known.at_s, at_s.max(self.known.at_s))
     }
 
     /// Its level then serves only for planning, and is not shown.
@@ -132,7 +136,7 @@ impl<'a> Bin<'a> {
 
     /// When it has this level, if it is not emptied.
     pub(super) fn reaches_s(&self, level: f64) -> f64 {
-        self.known.at_s + (level - self.known.level) / self.rate * DAY_S
+        self.pace.time_after_s(self.known.at_s, (level - self.known.level) / self.rate)
     }
 
     pub(super) fn waste_kind(&self) -> StoredWasteKind {
@@ -159,7 +163,7 @@ impl<'a> Bin<'a> {
             return 0.0;
         }
         let is_due = self.is_due(horizon.begin_s, rules);
-        self.known.spared_days(self.rate, self.deviation, horizon).max(if is_due { 1.0 } else { 0.0 })
+        self.known.spared_days(self.rate, self.deviation, self.pace, horizon).max(if is_due { 1.0 } else { 0.0 })
     }
 
     /// `None` if it is not worth a stop, or no truck may come.
@@ -204,13 +208,13 @@ pub(super) fn bit(kind: StoredWasteKind) -> u32 {
 }
 
 impl Known {
-    fn from_forecast(bin: Twin<'_, WasteContainer>, rate: f64, now_s: f64) -> Option<Self> {
+    fn from_forecast(bin: Twin<'_, WasteContainer>, rate: f64, pace: Pace<'_>, now_s: f64) -> Option<Self> {
         let at_s = bin.forecast_at()?;
         let is_imported = bin.observed(FILLING_LEVEL).is_none();
         if is_imported && now_s - at_s >= IMPORTED_AGE_MAX_S {
             return None;
         }
-        let implied = 1.0 - rate * (bin.last_result(FULL_AT)? - at_s) / DAY_S;
+        let implied = 1.0 - rate * pace.mean_days(at_s, bin.last_result(FULL_AT)?);
         let level = if implied < IMPLIED_LEVEL_MIN { bin.trusted_level()? } else { implied };
         Some(Self { level, at_s })
     }
@@ -220,17 +224,20 @@ impl Known {
     }
 
     /// How much longer the bin is expected to overflow before the next round if it is not emptied on these tours.
-    fn spared_days(&self, rate: f64, deviation: f64, horizon: Horizon) -> f64 {
+    fn spared_days(&self, rate: f64, deviation: f64, pace: Pace<'_>, horizon: Horizon) -> f64 {
         let overflow_probability = |level: f64, days: f64| {
             let headroom = 1.0 - level - rate * days;
             let spread = (deviation * days.sqrt()).hypot(LEVEL_DEVIATION);
             // The logistic function is within 0.01 of the normal distribution, and has longer tails, as waste has.
             1.0 / (1.0 + (1.702 * headroom / spread).exp())
         };
-        let reached_days = (horizon.begin_s + REACHED_S - self.at_s).max(0.0) / DAY_S;
+        let reached_s = horizon.begin_s + REACHED_S;
+        let reached_days = pace.mean_days(self.at_s, reached_s.max(self.at_s));
         let step_days = (horizon.next_round_s - horizon.begin_s) / DAY_S / f64::from(MOMENTS);
-        let spared =
-            |days: f64| overflow_probability(self.level, reached_days + days) - overflow_probability(0.0, days);
+        let spared = |days: f64| {
+            let mean_days = pace.mean_days(reached_s, reached_s + days * DAY_S);
+            overflow_probability(self.level, reached_days + mean_days) - overflow_probability(0.0, mean_days)
+        };
         (0..MOMENTS).map(|moment| spared((f64::from(moment) + 0.5) * step_days) * step_days).sum()
     }
 }

@@ -5,6 +5,7 @@ use kvarter_control::mean;
 use kvarter_conventions::time::as_f64::DAY_S;
 use kvarter_routing::{Task, Vehicle};
 
+use super::BREAK_DAYS_MAX;
 use super::bin::{Bin, Horizon, Rules};
 use super::truck::Truck;
 use crate::calendar::Calendar;
@@ -63,9 +64,9 @@ impl Town<'_> {
         self.trucks.iter().filter_map(|truck| truck.shift(day)).map(|shift| shift.begin_s).reduce(f64::min)
     }
 
-    /// The first day with a shift in the week that begins with `day`, and when that shift begins.
+    /// The first day with a shift from `day` on, and when that shift begins.
     pub(super) fn working_day_from(&self, day: i64) -> Option<(i64, f64)> {
-        (day..day + 7).find_map(|day| Some((day, self.first_shift_s(day)?)))
+        (day..day + BREAK_DAYS_MAX).find_map(|day| Some((day, self.first_shift_s(day)?)))
     }
 
     /// For the tours of `day`, if the last round was on `round_day`.

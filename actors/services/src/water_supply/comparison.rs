@@ -99,7 +99,7 @@ fn gain_over_profile(
     let hours = scope.elapsed.as_secs_f64() / HOUR_S;
     let mut gain = Gain::default();
     for pump in pumps.iter().copied() {
-        let energies_kwh = (real.local_hour..).map(|hour| used_share * profile.energy_kwh(pump, hour));
+        let energies_kwh = (real.hours[0].number..).map(|hour| used_share * profile.energy_kwh(pump, hour));
         gain += prices.value_of_day(scope, all_pumps, pump, energies_kwh);
         gain += prices.value(scope, all_pumps, pump, -pump.active_power()? * hours);
     }

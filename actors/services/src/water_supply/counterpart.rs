@@ -107,7 +107,7 @@ impl Counterpart {
     /// The typical use carries an old or missing level forward, and shows what a silent pump has lifted.
     fn follow_real(&mut self, hours: f64, real: &Situation, tank: &Tank, readings: &Readings<'_>) -> Course {
         let point_m3 = real.capacity_m3 / 100.0;
-        let rise_an_hour = (readings.flow_m3_h - tank.expected_use_m3_h(real.local_hour)) / point_m3;
+        let rise_an_hour = (readings.flow_m3_h - tank.expected_use_m3_h(real.hours[0])) / point_m3;
         let first_level = self.real_level.unwrap_or(real.level);
         let expected = first_level + rise_an_hour * hours;
         let level = readings.level_age_h.map_or(expected, |age_h| real.level + rise_an_hour * age_h);

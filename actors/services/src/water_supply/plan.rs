@@ -7,6 +7,7 @@ use kvarter_control::{Time, Twin, mean};
 use kvarter_conventions::time::as_f64::HOUR_S;
 
 use super::tank::{FULL_PERCENT, Lift, Tank};
+use crate::rate::DayHour;
 use crate::storage::{self, Choice};
 
 /// One step of the plan is one period of the service.
@@ -76,7 +77,8 @@ impl Band {
 #[derive(Clone)]
 pub(super) struct Situation {
     pub(super) now: Time,
-    pub(super) local_hour: i64,
+    /// The present hour and the following 23.
+    pub(super) hours: Vec<DayHour>,
     /// Percent.
     pub(super) level: f64,
     pub(super) level_age: Duration,
@@ -145,7 +147,7 @@ impl Situation {
     /// level as present, but it may have risen since it was read.
     fn without_spilling(&self, wanted: usize, tank: &Tank, lifts: &[Lift]) -> usize {
         let hours = STEP_H + self.level_age.max(LEVEL_INTERVAL).as_secs_f64() / HOUR_S;
-        let use_m3_h = tank.expected_use_m3_h(self.local_hour);
+        let use_m3_h = tank.expected_use_m3_h(self.hours[0]);
         let reached =
             |pumps: usize| self.level + 100.0 * (lifts[pumps].flow_m3_h - use_m3_h) * hours / self.capacity_m3;
         let may_run = |pumps: &usize| reached(*pumps) <= BRIM_PERCENT || reached(pumps - 1) < self.band.low;
@@ -197,14 +199,15 @@ impl Situation {
         let low_kwh_m3 = kwh_m3(self.band.low).max(0.0);
         let learnt_kwh_m3 = (kwh_m3(self.band.high) - low_kwh_m3).min(HEAD_SHARE_MAX * low_kwh_m3).max(0.0);
         let more_kwh_m3 = if tank.calibration.is_some() { ASSUMED_HEAD_SHARE * low_kwh_m3 } else { learnt_kwh_m3 };
-        let use_m3_h = mean((0..24).map(|hour| tank.expected_use_m3_h(hour))).unwrap_or_default();
+        let use_m3_h =
+            mean((0..24).map(|hour| tank.expected_use_m3_h(DayHour::of_working_day(hour)))).unwrap_or_default();
         more_kwh_m3 * use_m3_h.max(0.0) * STEP_H
     }
 
     /// For each step from now on, the effect of each number of pumps.
     fn steps(&self, tank: &Tank, lifts: &[Lift]) -> Vec<Vec<Choice>> {
         let mut steps = Vec::new();
-        for (ahead, hour) in (0..24).zip(self.local_hour..) {
+        for (ahead, hour) in self.hours.iter().copied().enumerate() {
             let price = self.prices.get(ahead).copied().unwrap_or(1.0);
             let use_m3_h = tank.expected_use_m3_h(hour) * USE_FACTOR;
             let choice = |lift: &Lift| Choice {

@@ -18,7 +18,7 @@ use super::pricing::Prices;
 use super::profile::Profile;
 use super::slope::Slope;
 use super::station::{self, is_running, take_turns};
-use crate::rate::{DailyRates, Rate};
+use crate::rate::{DailyRates, DayHour, Rate};
 
 /// From this level on, an inlet valve may throttle the pumps, percent.
 pub(super) const FULL_PERCENT: f64 = 99.0;
@@ -225,9 +225,9 @@ impl Tank {
         self.calibration.as_ref().map_or(0.0, |calibration| calibration.flow_error_m3_h(pumps))
     }
 
-    /// In a local hour.
-    pub(super) fn expected_use_m3_h(&self, hour: i64) -> f64 {
-        self.use_m3_h.at(hour) + self.calibration.as_ref().map_or(0.0, |calibration| calibration.use_error_m3_h(hour))
+    pub(super) fn expected_use_m3_h(&self, hour: DayHour) -> f64 {
+        let error_m3_h = self.calibration.as_ref().map_or(0.0, |calibration| calibration.use_error_m3_h(hour.number));
+        self.use_m3_h.expected_in(hour) + error_m3_h
     }
 
     pub(super) fn lifts_nothing(&self, pump: Pump<'_>) -> bool {
@@ -299,7 +299,7 @@ impl Tank {
     }
 
     /// Keeps the balance while the level is implausible, so that an offset is noticed when it is plausible again.
-    pub(super) fn skip_level(&mut self, twin: Twin<'_, WaterTank>, pumps: &[Pump<'_>], local_hour: i64) {
+    pub(super) fn skip_level(&mut self, twin: Twin<'_, WaterTank>, pumps: &[Pump<'_>], local_hour: DayHour) {
         let observed_s = twin.observed(water_tank::LEVEL).unwrap_or_default().seconds();
         let hours = (observed_s - self.observed_s) / HOUR_S;
         if self.knows_use() && hours > 0.0 && hours < GAP_MAX_H {
@@ -310,7 +310,7 @@ impl Tank {
     }
 
     /// Learns the use from a level that has changed, and checks one that has not. `pumps` are all that fill the tank.
-    pub(super) fn observe_level(&mut self, twin: Twin<'_, WaterTank>, pumps: &[Pump<'_>], local_hour: i64) {
+    pub(super) fn observe_level(&mut self, twin: Twin<'_, WaterTank>, pumps: &[Pump<'_>], local_hour: DayHour) {
         let (Some(level), Some(capacity_m3)) = (twin.level(), twin.capacity()) else { return };
         let observed_s = twin.observed(water_tank::LEVEL).unwrap_or_default().seconds();
         let hours = (observed_s - self.observed_s) / HOUR_S;
@@ -344,7 +344,7 @@ impl Tank {
         if unexplained.abs() > JUMP_PERCENT && (is_large_step || may_hide_step) {
             self.add_jump(unexplained);
         } else if !balance.lacks_flow && !balance.has_skipped {
-            self.use_m3_h.observe(local_hour, used_m3 / balance.hours, balance.hours);
+            self.use_m3_h.observe_in(local_hour, used_m3 / balance.hours, balance.hours);
         }
     }
 
@@ -356,13 +356,13 @@ impl Tank {
         }
     }
 
-    fn add_to_balance(&mut self, pumps: &[Pump<'_>], local_hour: i64, hours: f64) {
+    fn add_to_balance(&mut self, pumps: &[Pump<'_>], local_hour: DayHour, hours: f64) {
         let is_unmetered = |pump: &Pump<'_>| station::flow_m3_h(*pump).is_none() && pump.running() != Some(false);
         let has_suspect =
             pumps.iter().any(|pump| is_running(*pump) && self.periods_without_flow.contains_key(pump.stable_name()));
         self.balance.hours += hours;
         self.balance.pumped_m3 += Lift::of(pumps).flow_m3_h * hours;
-        self.balance.used_m3 += self.use_m3_h.at(local_hour) * hours;
+        self.balance.used_m3 += self.use_m3_h.expected_in(local_hour) * hours;
         self.balance.lacks_flow |= has_suspect || !self.silent_pumps.is_empty() || pumps.iter().any(is_unmetered);
     }
 

@@ -369,8 +369,10 @@ fn the_true_flow_of_a_pump_with_a_wrong_rating_is_learnt_from_the_level() {
     }
     // Items follow the state and the service's own twin. The tank is the first field of its item.
     let tank = Tank::decode_length_delimited(&works.stored()[2][1..]).unwrap();
-    let learnt_m3_h =
-        [tank.lifts(1)[1].flow_m3_h, (0..24).map(|hour| tank.expected_use_m3_h(hour)).sum::<f64>() / 24.0];
+    let learnt_m3_h = [
+        tank.lifts(1)[1].flow_m3_h,
+        (0..24).map(|hour| tank.expected_use_m3_h(DayHour::of_working_day(hour))).sum::<f64>() / 24.0,
+    ];
     assert!((learnt_m3_h[0] - 100.0).abs() < 5.0 && (learnt_m3_h[1] - 20.0).abs() < 2.0, "{learnt_m3_h:?}");
 }
 

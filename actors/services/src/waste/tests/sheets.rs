@@ -221,3 +221,14 @@ fn the_gain_is_the_distance_saved_against_fixed_rounds_in_either_mode() {
         assert!(gain.co2_kg.is_some_and(|kg| (kg - 1.3 * 7.8).abs() < 0.02), "{gain:?}");
     }
 }
+
+#[test]
+fn a_truck_that_is_off_on_sundays_has_no_shift_on_a_holiday() {
+    for (days_off, date) in [(r#"["monday"]"#, "6 January."), (r#"["sunday","monday"]"#, "7 January.")] {
+        let mut town = town(&["a/one"], &[(900.0, 0.6, 0.3)]);
+        town.calendar = kvarter_conventions::Calendar::default().with_day(2026, 1, 6);
+        town.set("a/one", DAYS_OFF, days_off);
+        plan(&mut town);
+        assert!(town.reason("b/0").ends_with(&format!("06:03 on {date}")), "{}", town.reason("b/0"));
+    }
+}
