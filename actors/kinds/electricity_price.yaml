@@ -51,3 +51,9 @@ attributes:
         title: {en: Tariffs in it (EUR/MWh)}
         type: number
     description: Published prices of the coming quarter hours, and the part of each that exports do not earn.
+  - number: 122
+    name: includesTariffs
+    title: {en: Includes tariffs}
+    type: boolean
+    property: true
+    description: If so, the town's tariffs are not added. Without it, that is so while quarterPrices lists a tariff.

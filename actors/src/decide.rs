@@ -47,6 +47,7 @@ mod personal;
 mod plausibility;
 #[cfg(test)]
 pub(crate) mod poison;
+mod prices;
 mod programs;
 mod properties;
 mod readings;

@@ -33,10 +33,12 @@ pub(crate) fn is_stream_of_connector(state: &ShardState, stream: &Stream, connec
 }
 
 impl Decider<'_> {
-    /// Gives the shard's devices their ids, if the cluster version allows it and they have none yet.
+    /// Gives the shard's devices their ids, if the cluster version allows it and they have none yet. At the same
+    /// time, each district gets the setting that keeps its price of electricity.
     pub fn assign_ids(&mut self) {
         if self.scratch.awaits_ids(self.catalog) {
             self.push(Fact::IdsAssigned(message::IdsAssigned {}));
+            self.adopt_prices();
         }
     }
 }

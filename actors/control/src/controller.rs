@@ -293,6 +293,7 @@ impl<S: Service> Controller for Guarded<S> {
             }
         }
         let mut decisions = self.run(ctx, inspection.released.clone(), |service, scope| {
+            scope.check_district_price();
             service.decide(scope);
             scope.release();
             scope.mark_doubts();

@@ -81,6 +81,10 @@ impl Tariffs {
         Self(rows)
     }
 
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
     /// EUR/MWh at an hour of the day. The last row holds over midnight until the first.
     pub fn at(&self, hour: f64) -> f64 {
         let row = self.0.iter().rfind(|row| row[0] <= hour).or(self.0.last());

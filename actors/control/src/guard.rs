@@ -107,7 +107,7 @@ impl Input {
     }
 }
 
-fn property<'a>(twins: &'a dyn Twins, id: TwinId, attribute: &str, role: Role) -> Option<ValueRef<'a>> {
+pub(crate) fn property<'a>(twins: &'a dyn Twins, id: TwinId, attribute: &str, role: Role) -> Option<ValueRef<'a>> {
     let reported = || twins.reported(id, attribute).filter(|reported| reported.quality == Quality::Good);
     let value = twins.desired(id, attribute).in_force.or_else(|| Some(reported()?.value));
     let identity = twins.identity(id);

@@ -1,5 +1,6 @@
 //! A service's view of its district or of the city during one run, and its decisions there.
 
+mod price;
 mod reports;
 
 use std::collections::{BTreeMap, BTreeSet};

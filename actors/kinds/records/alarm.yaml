@@ -184,6 +184,12 @@ texts:
     en: '{fault:text} and is left to its local control'
   gain_lost:
     en: a gain could not be computed, and is not counted
+  price_unconfirmed:
+    en: 'the district has several prices and uses {price:name} until you choose one with `kvarter twin set {record:word} electricityPrice=NAME`'
+  price_ambiguous:
+    en: 'none of the prices of the district is used until you choose one with `kvarter twin set {record:word} electricityPrice=NAME`'
+  price_broken:
+    en: 'the chosen price of the district is not registered, so choose another with `kvarter twin set {record:word} electricityPrice=NAME`'
   steps_fail:
     en: 'its steps fail: {cause:detail}'
   program_stopped:

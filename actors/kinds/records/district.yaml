@@ -20,3 +20,16 @@ attributes:
     bytes_max: 35
     property: true
     description: Only in city/district. The tag of the town's language, such as da. With it, reports and drivers' sheets take their language, currency and heading from the town.
+  - number: 131
+    name: electricityPrice
+    title: {en: Electricity price}
+    type: text
+    property: true
+    refers_to: [electricity_price]
+    description: The price that all services of the district use. A district's only price needs no setting.
+  - number: 132
+    name: keptPrice
+    title: {en: Price kept without a choice}
+    type: text
+    property: true
+    description: Written by the cluster. The price that was in use when another was added, which applies until electricityPrice is set.

@@ -72,5 +72,6 @@ versions! {
     BINDINGS_VERSION = 12: "bindings of devices to connectors",
     SILENT_HOURS_VERSION = 12: "silent hours",
     DOUBTS_VERSION = 12: "uncertain results of services",
+    PRICE_SETTING_VERSION = 12: "the setting of a district's price",
     DAYS_OFF_VERSION = 12: "the fill rates of bins on days off",
 }

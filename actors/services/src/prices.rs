@@ -1,7 +1,7 @@
 //! What electricity is expected to cost: as published, and beyond that by the weekly profile.
 //!
-//! Prices come from an `electricity_price` of the district, or else from the city's forecast, or else from its fixed
-//! price. The city's tariffs are added to each of them.
+//! Prices come from the district's `electricity_price`, or else from the city's forecast, or else from its fixed price.
+//! The city's tariffs are added to each of them, unless the twin's prices include tariffs already.
 //!
 //! A service that plans with prices has [`PRICES`] in its `READS`, and `price` and `comingPrices` of `electricity_price`
 //! among its inputs. For quarter hours it also needs `quarterPrices`.
@@ -37,14 +37,15 @@ struct Quote {
 }
 
 /// What bought power costs now and in the following 23 hours, EUR/MWh; empty if that is unknown. Without a `market`,
-/// the district's first counts.
+/// the district's price applies.
 pub(crate) fn coming_prices<S: Service>(scope: &Scope<'_, S>, market: Option<Market<'_>>) -> Vec<f64> {
     let forecast = scope.forecast();
-    let prices = match priced(scope, market) {
+    let priced = priced(scope, market);
+    let prices = match priced {
         Some((market, current)) => hourly(scope, market, current),
         None => filled(forecast.prices.hourly_means(scope.now.seconds()).take(24).collect(), forecast.fixed_price),
     };
-    with_tariffs(scope, prices)
+    with_tariffs(scope, priced.map(|(market, _)| market), prices)
 }
 
 /// The same from `comingPrices` alone, for a market whose `price` has failed. Later hours get the mean of the published ones.
@@ -53,20 +54,27 @@ pub(crate) fn published_prices<S: Service>(scope: &Scope<'_, S>, market: Market<
     let Some(present) = past_hours.checked_sub(1) else { return Vec::new() };
     let cells = market.cells(COMING_PRICES);
     let prices = filled((present..present + 24).map(|index| cells.get(index)?.as_f64()).collect(), None);
-    with_tariffs(scope, prices)
+    with_tariffs(scope, Some(market), prices)
 }
 
-fn with_tariffs<S: Service>(scope: &Scope<'_, S>, prices: Vec<f64>) -> Vec<f64> {
+fn with_tariffs<S: Service>(scope: &Scope<'_, S>, source: Option<Market<'_>>, prices: Vec<f64>) -> Vec<f64> {
+    if includes_tariffs(scope, source) {
+        return prices;
+    }
     (0..HOURS).zip(prices).map(|(hours, price)| price + tariff(scope, scope.in_hours(hours.into()))).collect()
+}
+
+/// `source` is the twin that the prices come from, or `None` for those of the city.
+fn includes_tariffs<S: Service>(scope: &Scope<'_, S>, source: Option<Market<'_>>) -> bool {
+    // This is asked for each lamp, so the twin's list is read only if the answer matters.
+    !scope.forecast().tariffs.is_empty() && source.is_some_and(|market| scope.includes_tariffs(market))
 }
 
 /// What bought power costs in the quarter hour of now and the following 95, as in [`coming_prices`].
 pub(crate) fn coming_quarters<S: Service>(scope: &Scope<'_, S>, market: Option<Market<'_>>) -> Vec<f64> {
-    quotes(scope, market)
-        .into_iter()
-        .zip(quarters(scope.now))
-        .map(|(quote, at)| quote.price + tariff(scope, at))
-        .collect()
+    let is_included = includes_tariffs(scope, priced(scope, market).map(|(market, _)| market));
+    let cost = |(quote, at): (Quote, Time)| if is_included { quote.price } else { quote.price + tariff(scope, at) };
+    quotes(scope, market).into_iter().zip(quarters(scope.now)).map(cost).collect()
 }
 
 /// What exported power earns in the same quarter hours, EUR/MWh; empty if no price is known.
@@ -83,17 +91,24 @@ pub(crate) fn quarters(now: Time) -> impl Iterator<Item = Time> {
 /// The gain of not buying this energy now. The service needs `price` and `co2Intensity` of `electricity_price` among its
 /// inputs.
 pub(crate) fn electricity_saved<S: Service>(scope: &Scope<'_, S>, energy_kwh: f64) -> Gain {
-    let markets = scope.twins::<ElectricityPrice>();
+    let priced = priced(scope, None);
+    let is_included = includes_tariffs(scope, priced.map(|(market, _)| market));
     let forecast = scope.forecast();
     let now_s = scope.now.seconds();
-    let price = forecast.price_at(now_s, markets.iter().find_map(|market| market.price()));
-    let price = price.map(|price| price + tariff(scope, scope.now));
-    let co2 = forecast.co2_at(now_s, markets.iter().find_map(|market| market.co2_intensity()));
+    let price = forecast.price_at(now_s, priced.map(|(_, price)| price));
+    let price = price.map(|price| if is_included { price } else { price + tariff(scope, scope.now) });
+    let co2 = forecast.co2_at(now_s, current_co2(scope));
     Gain {
         amount: energy_kwh,
         eur: price.map(|eur_per_mwh| energy_kwh * eur_per_mwh / 1_000.0),
         co2_kg: co2.map(|grams_per_kwh| energy_kwh * grams_per_kwh / 1_000.0),
     }
+}
+
+/// Grams for a kWh, by the district's price twin. If that has none, it is the mean of the district's other price twins.
+pub(crate) fn current_co2<S: Service>(scope: &Scope<'_, S>) -> Option<f64> {
+    let own = scope.district_price().and_then(|market| market.co2_intensity());
+    own.or_else(|| mean(scope.twins::<ElectricityPrice>().iter().filter_map(|market| market.co2_intensity())))
 }
 
 /// The values of a forecast for [`quarters`]. Those that it lacks get its mean, and if it has none, `fixed`.
@@ -112,10 +127,10 @@ fn tariff<S: Service>(scope: &Scope<'_, S>, at: Time) -> f64 {
     scope.forecast().tariffs.at(scope.hour_of_week(at.plus_seconds(0.5)) % 24.0)
 }
 
-/// The market that has a current price, and that price.
+/// The given market, or else the district's, with its current price.
 fn priced<'a, S: Service>(scope: &Scope<'a, S>, market: Option<Market<'a>>) -> Option<(Market<'a>, f64)> {
-    let markets = market.map_or_else(|| scope.twins(), |market| vec![market]);
-    markets.into_iter().find_map(|market| Some((market, market.price()?)))
+    let market = market.or_else(|| scope.district_price())?;
+    Some((market, market.price()?))
 }
 
 fn quotes<S: Service>(scope: &Scope<'_, S>, market: Option<Market<'_>>) -> Vec<Quote> {

@@ -41,6 +41,7 @@ mod ownership;
 mod parts;
 mod personal;
 mod plausibility;
+mod prices;
 mod programs;
 mod properties;
 mod readings;

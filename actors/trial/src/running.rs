@@ -7,7 +7,8 @@ use kvarter_control::kinds::alarm::text;
 use kvarter_control::kinds::trial::{BEGIN, BLOCKS, RESULT};
 use kvarter_control::kinds::{buildings, electricity_price, weather};
 use kvarter_control::{
-    AttributeKey, BASELINE, Context, Decisions, GAIN_METRICS, Quality, Time, TwinId, Twins, Value, first_of,
+    AttributeKey, BASELINE, Context, Decisions, DistrictPrice, GAIN_METRICS, PRICE_AGE_MAX_S, Quality, Time, TwinId,
+    Twins, Value, first_of, includes_tariffs, mean,
 };
 use kvarter_conventions::last_part;
 use kvarter_conventions::time::SECOND_US;
@@ -19,9 +20,6 @@ use crate::ledger::Observation;
 use crate::prices::Rates;
 use crate::record::encode_blocks;
 use crate::{Arm, Carrier, Counter, Ledger, Mark, Marks, Sample, TrialPlan, calendar};
-
-/// Prices come each hour, and one may be lost. The services have the same limit.
-const PRICE_AGE_MAX_S: f64 = 7_500.0;
 
 /// Older weather says little about the present one.
 const WEATHER_AGE_MAX_S: f64 = 6.0 * HOUR_S;
@@ -57,7 +55,7 @@ impl RunningTrial {
     /// The kinds whose twins a trial with this plan reads.
     pub fn kinds(plan: &TrialPlan) -> impl Iterator<Item = &str> {
         let counted = plan.counters.iter().map(|counter| counter.kind.as_str());
-        counted.chain([weather::TEMPERATURE.key.kind, electricity_price::PRICE.key.kind])
+        counted.chain([weather::TEMPERATURE.key.kind]).chain(DistrictPrice::KINDS)
     }
 
     pub fn runs_baseline(&self, now: Time) -> bool {
@@ -82,8 +80,8 @@ impl RunningTrial {
         }
         let metric = |name: &str| decisions.metrics.get(name)?.as_ref().number();
         let [energy_kwh, eur, co2_kg] = GAIN_METRICS.map(metric);
-        let measured_c = current(ctx, weather::TEMPERATURE.key, WEATHER_AGE_MAX_S);
-        let sunshine = current(ctx, weather::SOLAR_RADIATION.key, WEATHER_AGE_MAX_S);
+        let measured_c = current_mean(ctx, weather::TEMPERATURE.key, WEATHER_AGE_MAX_S);
+        let sunshine = current_mean(ctx, weather::SOLAR_RADIATION.key, WEATHER_AGE_MAX_S);
         self.ledger.observe(
             &self.plan,
             &Observation {
@@ -174,23 +172,33 @@ fn sample(twins: &dyn Twins, id: TwinId, attribute: &str) -> Option<Sample> {
     Some(Sample { time: reported.observed, value: reported.value.number()? })
 }
 
-/// The value of the district's first twin that has a recent one.
-fn current(ctx: &Context<'_>, key: AttributeKey, age_max_s: f64) -> Option<f64> {
-    let mut samples = ctx.twins.of_kind(key.kind).into_iter().filter_map(|id| sample(ctx.twins, id, key.name));
-    samples.find(|sample| ctx.now.since(sample.time).as_secs_f64() <= age_max_s).map(|sample| sample.value)
+fn current(ctx: &Context<'_>, id: TwinId, key: AttributeKey, age_max_s: f64) -> Option<f64> {
+    let sample = sample(ctx.twins, id, key.name)?;
+    (ctx.now.since(sample.time).as_secs_f64() <= age_max_s).then_some(sample.value)
+}
+
+/// The mean of the district's twins that have a recent value.
+fn current_mean(ctx: &Context<'_>, key: AttributeKey, age_max_s: f64) -> Option<f64> {
+    mean(ctx.twins.of_kind(key.kind).into_iter().filter_map(|id| current(ctx, id, key, age_max_s)))
 }
 
 fn rates(ctx: &Context<'_>) -> Rates {
     let forecast = ctx.forecast;
     let now_s = ctx.now.seconds();
-    let price = forecast.price_at(now_s, current(ctx, electricity_price::PRICE.key, PRICE_AGE_MAX_S));
+    let market = DistrictPrice::of(ctx.twins, ctx.service).twin();
+    let of_market = |key| current(ctx, market?, key, PRICE_AGE_MAX_S);
+    let own_price = of_market(electricity_price::PRICE.key);
+    let is_included = own_price.is_some() && market.is_some_and(|id| includes_tariffs(ctx.twins, id));
+    let price = forecast.price_at(now_s, own_price);
+    let co2_key = electricity_price::CO2_INTENSITY.key;
+    let own_co2 = of_market(co2_key).or_else(|| current_mean(ctx, co2_key, PRICE_AGE_MAX_S));
     let clock = ctx.time_zone.to_datetime(Timestamp::from_microsecond(ctx.now.0).unwrap_or_default());
     let tariff = forecast.tariffs.at(f64::from(clock.hour()) + f64::from(clock.minute()) / 60.0);
     Rates {
-        electricity: price.map(|price| price + tariff),
+        electricity: price.map(|price| if is_included { price } else { price + tariff }),
         heat: heat_price(ctx),
         export: price.map(|price| forecast.export_pay(price)),
-        co2: forecast.co2_at(now_s, current(ctx, electricity_price::CO2_INTENSITY.key, PRICE_AGE_MAX_S)),
+        co2: forecast.co2_at(now_s, own_co2),
     }
 }
 

@@ -15,7 +15,9 @@ use xxhash_rust::xxh3::xxh3_64;
 use crate::catalog::Catalog;
 use crate::kind::{Attribute, DocumentError, FORMAT, Kind, KindError};
 use crate::message::BuiltInKinds;
-use crate::version::{ADDRESSES_VERSION, DAYS_OFF_VERSION, DEVICE_IDS_VERSION, TRANSLATIONS_VERSION};
+use crate::version::{
+    ADDRESSES_VERSION, DAYS_OFF_VERSION, DEVICE_IDS_VERSION, PRICE_SETTING_VERSION, TRANSLATIONS_VERSION,
+};
 
 /// Key of the [`BuiltInKinds`] in the meta group.
 const KEY: &str = "built-in-kinds";
@@ -25,6 +27,8 @@ const LATER_ATTRIBUTES: &[(&str, &str, u32)] = &[
     ("alarm", "deviceId", DEVICE_IDS_VERSION),
     ("alarm", "firstSource", DEVICE_IDS_VERSION),
     ("receiver", "address", ADDRESSES_VERSION),
+    ("district", "electricityPrice", PRICE_SETTING_VERSION),
+    ("district", "keptPrice", PRICE_SETTING_VERSION),
     ("waste_container", "dayOffFactor", DAYS_OFF_VERSION),
 ];
 

@@ -1,13 +1,13 @@
 //! The steps of the next 24 hours, each with its prices, CO2 and sun.
 
 use kvarter_control::kinds::grid::text;
-use kvarter_control::kinds::{Battery, ElectricityPrice, grid};
+use kvarter_control::kinds::{Battery, grid};
 use kvarter_control::{Scope, Time, mean};
 use kvarter_conventions::time::as_f64::HOUR_S;
 use prost::Message;
 
 use super::Grid;
-use crate::prices::{QUARTER, by_quarter, coming_prices, coming_quarters, export_quarters, quarters};
+use crate::prices::{QUARTER, by_quarter, coming_prices, coming_quarters, current_co2, export_quarters, quarters};
 use crate::rate::{DailyRates, DayHour};
 
 /// In so many hours, each quarter with a price of its own is a step. Later steps are hours, which saves computing time.
@@ -116,8 +116,4 @@ pub(super) fn report_missing_forecasts(scope: &mut Scope<'_, Grid>) {
     if !has_co2 && scope.setting(grid::CO2_WEIGHT) > Some(0.0) {
         scope.report_fallback(text::NO_CO2);
     }
-}
-
-fn current_co2(scope: &Scope<'_, Grid>) -> Option<f64> {
-    scope.twins::<ElectricityPrice>().into_iter().find_map(|market| market.co2_intensity())
 }

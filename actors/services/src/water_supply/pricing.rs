@@ -164,11 +164,11 @@ fn prices_of(scope: &Scope<'_, WaterSupply>, pumps: &[Pump<'_>], pump: Pump<'_>)
     }
 }
 
-/// The pump's own tariff, or else that of the first pump, or else a market of the district, if possible one with a price.
+/// The pump's own tariff, or else that of the first pump, or else the district's price.
 fn market_of<'a>(scope: &Scope<'a, WaterSupply>, pumps: &[Pump<'_>], pump: Pump<'_>) -> Option<Market<'a>> {
     let own = scope.linked(pump, water_pump::TARIFF);
     let linked = own.or_else(|| scope.linked(*pumps.first()?, water_pump::TARIFF));
-    linked.or_else(|| scope.twins::<ElectricityPrice>().into_iter().min_by_key(|market| market.price().is_none()))
+    linked.or_else(|| scope.district_price())
 }
 
 fn saved(scope: &Scope<'_, WaterSupply>, energy_kwh: f64, price: Option<f64>, is_expensive: bool) -> Gain {

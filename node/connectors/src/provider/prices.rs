@@ -42,8 +42,9 @@ Examples:
   kvarter connect prices --area DK1 --district harbour --try answer.json
 
 The twin DISTRICT/prices gets `price` and `co2Intensity` each quarter hour, and `comingPrices` and `quarterPrices` each \
-hour. A price is the day-ahead price plus the named tariffs, in EUR/MWh without VAT. The district's services use it \
-without a setting.";
+hour. A price is the day-ahead price plus the named tariffs, in EUR/MWh without VAT. The town's tariffs are not \
+added to a price that has some. If this is the district's only price, its services use it without a setting. Otherwise \
+choose one with `kvarter twin set DISTRICT/district electricityPrice=prices`.";
 
 /// Read electricity prices, grid tariffs and CO2 from Energi Data Service, or prices from ENTSO-E
 #[derive(Debug, clap::Args)]

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use kvarter_api::v1::{self, Device, Priority, Twin};
 use kvarter_control::{Desired, Identity, Quality, Reported, Role, Time, TwinId, Twins, ValueRef};
-use kvarter_conventions::short;
+use kvarter_conventions::{district_of_short, short};
 
 use crate::catalog::{Kinds, role};
 use crate::conversion::microseconds;
@@ -34,7 +34,15 @@ impl<'a> Snapshot<'a> {
             Entry { name: short(&device.name), device, twin }
         };
         let entries: Vec<Entry> = twins.into_iter().map(entry).collect();
-        let ids = entries.iter().zip(0..).map(|(entry, id)| (entry.name.clone(), TwinId(id))).collect();
+        let mut ids = BTreeMap::new();
+        for (entry, id) in entries.iter().zip(0..) {
+            ids.insert(entry.name.clone(), TwinId(id));
+            // References keep the name that a twin had before it was renamed within its district.
+            let former_names = entry.twin.former_names.iter().map(|former| short(&former.name));
+            for name in former_names.filter(|name| district_of_short(name) == district_of_short(&entry.name)) {
+                ids.entry(name).or_insert(TwinId(id));
+            }
+        }
         Self { kinds, entries, ids }
     }
 

@@ -288,3 +288,45 @@ fn an_outage_at_full_light_is_not_learnt_as_the_power_of_the_lamps() {
     meter_cabinet(&mut street, MINIMA, 192.0);
     assert_eq!(gain_kwh(&mut street), 0.064);
 }
+
+#[test]
+fn the_gain_has_the_price_that_the_district_has_chosen() {
+    use kvarter_control::kinds::{District, district};
+
+    let mut street = empty_street();
+    street.forecast.fixed_price = Some(10.0);
+    street.register::<District>("district", None);
+    for (name, price) in [("first", 100.0), ("second", 200.0)] {
+        street.register::<ElectricityPrice>(name, None);
+        street.report(name, electricity_price::PRICE, price);
+    }
+    assert_eq!(paid_eur_mwh(&mut street), 10.0);
+    assert!(street.problem().contains("`kvarter twin set a/district electricityPrice=NAME`"), "{}", street.problem());
+    street.set("district", district::ELECTRICITY_PRICE, "second");
+    assert_eq!((paid_eur_mwh(&mut street), street.problem()), (200.0, String::new()));
+    street.retire("second");
+    assert_eq!(paid_eur_mwh(&mut street), 10.0);
+    assert!(street.problem().contains("is not registered"), "{}", street.problem());
+}
+
+#[test]
+fn the_tariffs_of_the_town_are_not_added_to_a_price_that_includes_tariffs() {
+    let mut street = empty_street();
+    street.forecast.tariffs = kvarter_control::Tariffs::decode("[0,50]");
+    street.register::<ElectricityPrice>("market", None);
+    street.report("market", electricity_price::PRICE, 200.0);
+    assert_eq!(paid_eur_mwh(&mut street), 250.0);
+    street.report("market", electricity_price::QUARTER_PRICES, "[0,200,50]");
+    assert_eq!(paid_eur_mwh(&mut street), 200.0);
+    street.set("market", electricity_price::INCLUDES_TARIFFS, false);
+    assert_eq!(paid_eur_mwh(&mut street), 250.0);
+}
+
+/// The price at which the next gain is counted, rounded to ten euros.
+fn paid_eur_mwh(street: &mut Harness) -> f64 {
+    street.set("lamp", POWER_RATING, 2_000.0);
+    street.report("lamp", DIMMING_LEVEL, 30.0);
+    let before_eur = street.gain().eur.unwrap_or_default();
+    let saved_kwh = gain_kwh(street);
+    (100.0 * (street.gain().eur.unwrap() - before_eur) / saved_kwh).round() * 10.0
+}

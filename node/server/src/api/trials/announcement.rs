@@ -6,9 +6,13 @@ use std::ops::Range;
 
 use kvarter_api::v1::{BatchGetTwinsRequest, GetTwinHistoryRequest, HistoryPoint, TrialMeterUse, Twin};
 use kvarter_control::kinds::{electricity_price, weather};
-use kvarter_control::{AttributeKey, Time};
+use kvarter_control::{AttributeKey, DistrictPrice, Time, Twins as _, mean};
+use kvarter_conventions::time::HOUR;
 use kvarter_conventions::time::as_f64::DAY_S;
 use kvarter_conventions::{DeviceName, district_of_short};
+use kvarter_records::catalog::Kinds;
+use kvarter_records::conversion::kind_to_public;
+use kvarter_records::input_check::Snapshot;
 use kvarter_trial::{Announcement, Carrier, CounterHistory, MeterHistory, Sample, TrialPlan, announce};
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, timeout_at};
@@ -20,6 +24,9 @@ use crate::api::caller::Caller;
 use crate::api::conversion::{microseconds, timestamp};
 use crate::api::status;
 use crate::api::twins::{batch, history};
+
+/// The estimate reads at most this many twins of a kind to find the district's price and weather.
+const SOURCES_MAX: usize = 1_000;
 
 /// Returns the trial's announcement (the smallest saving that it can detect), and each meter's recent consumption. If
 /// that saving cannot be estimated, the reason is added to `warnings`.
@@ -67,9 +74,9 @@ async fn read(caller: &Caller, plan: &TrialPlan, meters: &Meters) -> Result<Opti
         |(counter, readings): (&ReportedCounter, _)| CounterHistory { carrier: counter.carrier, readings };
     let counters = meters.counters.iter().zip(readings?).map(with_carrier).collect();
     let district = district_of_short(&plan.service);
-    let prices = search.of_first_twin(district, electricity_price::PRICE.key).await?;
-    let temperatures = search.of_first_twin(district, weather::TEMPERATURE.key).await?;
-    let sunshine = search.of_first_twin(district, weather::SOLAR_RADIATION.key).await?;
+    let prices = Box::pin(search.of_price(&plan.service)).await?;
+    let temperatures = search.of_weather(district, weather::TEMPERATURE.key).await?;
+    let sunshine = search.of_weather(district, weather::SOLAR_RADIATION.key).await?;
     let calendar = caller.catalog().calendar().clone();
     Ok(Some(MeterHistory { counters, prices, temperatures, sunshine, place: meters.place, calendar }))
 }
@@ -108,13 +115,40 @@ impl Search<'_> {
         self.samples(&series).await
     }
 
-    /// Returns the readings of the attribute `key` from the district's first twin of that kind, or none if there is no
-    /// such twin.
-    async fn of_first_twin(&self, district: &str, key: AttributeKey) -> Result<Vec<Sample>, Status> {
-        let twins = meters::of_kind(self.caller, district, key.kind, 1).await?;
-        let series = Vec::from_iter(twins.first().map(|twin| (twin, key.name)));
+    /// Returns the prices of the twin that applies to the district of `service`, or none if there is no such twin.
+    async fn of_price(&self, service: &str) -> Result<Vec<Sample>, Status> {
+        let mut twins = Vec::new();
+        for kind in DistrictPrice::KINDS {
+            twins.extend(meters::of_kind(self.caller, district_of_short(service), kind, SOURCES_MAX).await?);
+        }
+        let chosen = price_twin(self.caller, service, &twins);
+        let series = Vec::from_iter(chosen.map(|twin| (twin, electricity_price::PRICE.key.name)));
         Ok(self.samples(&series).await?.concat())
     }
+
+    /// Returns the hourly means of the attribute `key` over the district's twins of its kind.
+    async fn of_weather(&self, district: &str, key: AttributeKey) -> Result<Vec<Sample>, Status> {
+        let twins = meters::of_kind(self.caller, district, key.kind, SOURCES_MAX).await?;
+        let series: Vec<(&Twin, &str)> = twins.iter().map(|twin| (twin, key.name)).collect();
+        let mut hours: BTreeMap<Time, Vec<f64>> = BTreeMap::new();
+        for sample in self.samples(&series).await?.concat() {
+            hours.entry(sample.time.floor(HOUR)).or_default().push(sample.value);
+        }
+        Ok(hours
+            .into_iter()
+            .filter_map(|(time, values)| Some(Sample { time, value: mean(values.into_iter())? }))
+            .collect())
+    }
+}
+
+/// Returns the one of `twins` that gives the district of `service` its price.
+fn price_twin<'a>(caller: &Caller, service: &str, twins: &'a [Twin]) -> Option<&'a Twin> {
+    let catalog = caller.catalog();
+    let kinds =
+        Kinds::new(DistrictPrice::KINDS.into_iter().filter_map(|kind| Some(kind_to_public(catalog.kind(kind)?))));
+    let snapshot = Snapshot::new(&kinds, twins.to_vec());
+    let name = snapshot.identity(DistrictPrice::of(&snapshot, service).twin()?).name;
+    twins.iter().find(|twin| meters::name_of(twin) == name)
 }
 
 fn sample(point: &HistoryPoint) -> Option<Sample> {

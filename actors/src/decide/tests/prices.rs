@@ -1,0 +1,66 @@
+//! Tests of what keeps a district's price of electricity: at an upgrade, and when price twins come, move and go.
+
+use kvarter_control::{DistrictPrice, Twins as _};
+
+use super::conditions::attached;
+use super::moves::relocate;
+use super::*;
+use crate::service::{DistrictTwins, Members};
+
+const KIND: &str = "electricity_price";
+
+/// The price of the district `a`, and whether it needs no choice.
+fn price(shard: &Shard) -> (Option<String>, bool) {
+    let mut members = Members::new();
+    for kind in DistrictPrice::KINDS {
+        members.insert(kind.to_owned(), shard.state.of_kind_beside(kind, "a/grid").map(TwinRef::number).collect());
+    }
+    let twins = DistrictTwins { state: &shard.state, catalog: &shard.catalog, service: "a/grid", members: &members };
+    let price = DistrictPrice::of(&twins, "a/grid");
+    (price.twin().map(|id| twins.identity(id).name.to_owned()), matches!(price, DistrictPrice::Settled(_)))
+}
+
+#[test]
+fn an_upgrade_keeps_the_price_in_use_through_a_rename() {
+    let mut shard = attached(KIND, &["a/silent", "a/tariff", "a/spot", "b/only"]);
+    shard.submit(&[(1, 1, 0, ValueRef::Number(50.0)), (2, 1, 0, ValueRef::Number(90.0))]);
+    shard.register([labelled("a/pump", "water_pump", "tariff", "tariff")]);
+    let mut shard = shard.with_ids();
+    assert_eq!(price(&shard), (Some("a/tariff".into()), true));
+    assert!(shard.state.device_named("b/district").is_none(), "an only price needs no setting");
+    shard.rename("a/tariff", "a/fixed");
+    assert_eq!(price(&shard), (Some("a/fixed".into()), true));
+    shard.register([with_properties("a/district", "district", &[("electricityPrice", ValueRef::Text("spot"))])]);
+    assert_eq!(price(&shard), (Some("a/spot".into()), true));
+    shard.ask(retire("a/spot"));
+    assert_eq!(price(&shard), (None, false));
+}
+
+#[test]
+fn a_price_in_use_stays_when_another_is_registered_or_moves_in() {
+    for moves_in in [false, true] {
+        let mut shard = attached(KIND, &["a/spot"]).with_ids();
+        shard.submit(&[(0, 1, 0, ValueRef::Number(90.0))]);
+        assert_eq!(price(&shard), (Some("a/spot".into()), true));
+        if moves_in {
+            relocate(&mut Shard::with(KIND, &["b/other"]).with_ids(), "b/other", &mut shard, "a/other");
+        } else {
+            shard.register([device("a/other", KIND)]);
+        }
+        assert_eq!(price(&shard), (Some("a/spot".into()), false));
+        shard.register([labelled("a/pump", "water_pump", "tariff", "other")]);
+        assert_eq!(price(&shard), (Some("a/spot".into()), true));
+    }
+}
+
+#[test]
+fn the_order_of_registration_chooses_no_price() {
+    for names in [["a/spot", "a/tariff"], ["a/tariff", "a/spot"]] {
+        let mut shard = Shard::new().with_ids();
+        shard.register(names.map(|name| device(name, KIND)));
+        assert_eq!(price(&shard), (None, false));
+        assert!(shard.state.device_named("a/district").is_some(), "the choice needs the record");
+        shard.register([labelled("a/pump", "water_pump", "tariff", "tariff")]);
+        assert_eq!(price(&shard), (Some("a/spot".into()), true));
+    }
+}
