@@ -22,6 +22,9 @@ pub const PLAN: &str = "plan";
 /// The code for a device that the framework has released. No kind needs a template for it.
 const RELEASED: &str = "released";
 
+/// The reasons, as service and code, which say that a device's own control rightly holds back the desired value.
+const HELD_BACK: [(&str, &str); 1] = [("lighting", "photocell")];
+
 /// The last word of the reasons of a service that only advises.
 const ADVICE: &str = "advice";
 
@@ -141,6 +144,12 @@ impl<'a> StoredReason<'a> {
     /// Whether the framework has released the device.
     pub fn is_release(&self) -> bool {
         self.code == RELEASED
+    }
+
+    /// Whether the service expects the device to differ from its desired value, as a lamp does while its photocell keeps
+    /// it off. Such a device is not released for that, and does not meet an alarm rule with `ignored`.
+    pub fn is_held_back(&self) -> bool {
+        !self.is_advice && HELD_BACK.contains(&(self.service, self.code))
     }
 
     /// A template of its code with its arguments, in the notation of the template's language. An argument that it lacks,

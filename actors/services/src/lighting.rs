@@ -21,7 +21,7 @@ use kvarter_control::kinds::{
     self, Luminaire, electricity_meter, lighting, luminaire, presence_sensor, traffic_flow_sensor,
 };
 use kvarter_control::{
-    AttributeKey, Correction, Gains, Kind as _, Reading, Reason, Scope, Service, TrialDesign, Twin, mean,
+    AttributeKey, Correction, Gains, Kind as _, Reading, Reason, Scope, Service, Time, TrialDesign, Twin, mean,
 };
 use kvarter_conventions::Sun;
 use prost::Message;
@@ -53,6 +53,7 @@ pub(crate) struct Lighting {
 
 /// What all lamps of a district share in one decision.
 struct District<'a> {
+    now: Time,
     sun: Sun,
     twilight: Twilight,
     roads: Roads<'a>,
@@ -137,6 +138,7 @@ impl Service for Lighting {
 impl<'a> District<'a> {
     fn read(scope: &mut Scope<'a, Lighting>, powers: &[Option<Power>], twilight: Twilight) -> Self {
         Self {
+            now: scope.now,
             sun: Sun::at(scope.now.0),
             twilight,
             roads: Roads::read(scope),
@@ -184,7 +186,7 @@ impl<'a> District<'a> {
         } else {
             (minimum, reason::twilight(minimum))
         };
-        let is_held_off = is_ready && target > 0.0 && lamp.dimming_level().is_some_and(|level| level <= 0.0);
+        let is_held_off = by_day <= 0.0 && target > 0.0 && self.twilight.keeps_off(lamp, self.now);
         let reason = if is_held_off { reason::photocell() } else { reason };
         let must_be_lit = lamp.place().is_some() && sun_deg < sky::CIVIL_DEG.start && minimum > 0.0;
         Light { target, previous, is_dark, must_be_lit, is_held_off, reason }

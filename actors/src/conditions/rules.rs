@@ -5,10 +5,10 @@ use kvarter_model::interval::{Expectation, SilenceRules};
 use crate::kind::{AlarmRule, Attribute, Kind, Limit, Trigger, is_named};
 use crate::message::Condition;
 use crate::state::TwinRef;
-use crate::{AttributeNumber, Catalog, ReportedValue, TwinValue};
+use crate::{AttributeNumber, Catalog, Priority, ReportedValue, TwinValue};
 use kvarter_control::kinds::alarm::text;
 use kvarter_control::kinds::{ideas, open_data, reports};
-use kvarter_control::{AttributeKey, ValueRef};
+use kvarter_control::{AttributeKey, REASON, StoredReason, ValueRef};
 
 /// The [`crate::ReportedValue::quality`] of a value that is out of range.
 const OUT_OF_RANGE: u8 = 3;
@@ -161,7 +161,12 @@ pub(super) fn evaluate(rule: &AlarmRule, kind: &Kind, twin: TwinRef<'_>) -> Verd
             Some(_) | None => Verdict::NotMet,
         },
         Trigger::Ignored { attribute } => {
-            if !twin.diverging().any(|desired| desired.attribute == *attribute) {
+            let Some(desired) = twin.diverging().find(|desired| desired.attribute == *attribute) else {
+                return Verdict::NotMet;
+            };
+            // A reason outlasts its service, and says nothing about a value that a person has set.
+            let is_by_service = twin.wanted(desired).is_some_and(|wanted| wanted.priority == Priority::Service);
+            if is_by_service && reason(kind, twin).is_some_and(|reason| reason.is_held_back()) {
                 return Verdict::NotMet;
             }
             let (is_connected, _) = twin.connectivity();
@@ -199,6 +204,10 @@ fn case_counts(kind: &Kind, metric: &str, twin: TwinRef<'_>) -> Vec<i64> {
 
 fn error_code<'t>(kind: &Kind, twin: TwinRef<'t>) -> Option<&'t str> {
     twin.value(kind.attribute_named(ERROR_CODE)?)?.text().filter(|code| !code.is_empty())
+}
+
+fn reason<'t>(kind: &Kind, twin: TwinRef<'t>) -> Option<StoredReason<'t>> {
+    StoredReason::parse(twin.value(kind.attribute_named(REASON)?)?.text()?)
 }
 
 fn is_uncertain(twin: TwinRef<'_>, attribute: AttributeNumber) -> bool {

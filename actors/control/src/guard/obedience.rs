@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use kvarter_conventions::time::DAY;
 use prost::Message;
 
-use crate::{Fault, Finding, Input, Inspection, Time, TwinId, Twins, ValueRef};
+use crate::{Fault, Finding, Input, Inspection, REASON, StoredReason, Time, TwinId, Twins, ValueRef};
 
 /// A device that was released is tried again this long after it began to deviate, seconds.
 const RETRY_AFTER_S: u64 = DAY.as_secs();
@@ -105,10 +105,18 @@ fn deviation(twins: &dyn Twins, id: TwinId, input: &Input, now: Time, known: Opt
     if desired.is_overridden || desired.is_met || is_near(desired.own?, reported.value, input.rounds_down_by) {
         return None;
     }
+    if is_held_back(twins, id) {
+        return None;
+    }
     let since_us = known.map_or(now.0, |known| known.since_us);
     // Only a later reading is evidence: a silent device may have followed.
     let is_confirmed = reported.observed.since(Time(since_us)).as_secs() >= input.follows_within_s.into();
     Some(Deviation { attribute: input.attribute.clone(), fingerprint, since_us, is_confirmed })
+}
+
+fn is_held_back(twins: &dyn Twins, id: TwinId) -> bool {
+    let Some(ValueRef::Text(stored)) = twins.reported(id, REASON).map(|reason| reason.value) else { return false };
+    StoredReason::parse(stored).is_some_and(|reason| reason.is_held_back())
 }
 
 fn is_near(desired: ValueRef<'_>, reported: ValueRef<'_>, step: f64) -> bool {

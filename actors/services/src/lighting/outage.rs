@@ -29,6 +29,12 @@ pub(super) fn is_off_at_night(lamp: Twin<'_, Luminaire>) -> bool {
     Sun::at(time.0).elevation_deg(place) < CIVIL_DEG.start
 }
 
+/// Whether its last report of being off is from before the night, and so recent that the next one may still come.
+pub(super) fn may_have_gone_on(lamp: Twin<'_, Luminaire>, now: Time) -> bool {
+    let Some((time, place)) = reported_off(lamp).zip(lamp.place()) else { return false };
+    now.since(time) <= SILENCE_MAX && Sun::at(time.0).elevation_deg(place) >= CIVIL_DEG.start
+}
+
 pub(super) fn is_silent(lamp: Twin<'_, Luminaire>, now: Time) -> bool {
     let latest = lamp.observed(DIMMING_LEVEL).max(lamp.observed(POWER_STATE)).max(lamp.observed(ACTIVE_POWER));
     latest.is_some_and(|latest| now.since(latest) > SILENCE_MAX)

@@ -5,8 +5,8 @@ use kvarter_control::kinds::{Luminaire, Weather, lighting};
 use kvarter_control::{Scope, Time, Twin};
 use kvarter_conventions::Sun;
 
-use super::Lighting;
 use super::sky::{CIVIL_DEG, Sky, above_dark_deg};
+use super::{Lighting, outage};
 
 /// At dusk, lamps are switched this early, seconds: the service decides once a minute, and a command may take two.
 const LEAD_S: f64 = 180.0;
@@ -32,6 +32,7 @@ pub(super) struct Twilight {
     /// Where the previous control's photocell would switch.
     photocell_deg: f64,
     pub(super) is_dusk: bool,
+    has_photocells: bool,
     /// Lamps have photocells, and it is civil twilight, in which these switch.
     pub(super) photocells_may_switch: bool,
 }
@@ -49,12 +50,27 @@ impl Twilight {
         let skies = scope.twins::<Weather>().into_iter().filter_map(|station| Sky::read(scope, station));
         let Some(sky) = skies.max_by(|one, other| one.bright_deg().total_cmp(&other.bright_deg())) else {
             let dark_deg = UNMEASURED_DARK_DEG;
-            return Self { on_deg: OVERCAST_ON_DEG, dark_deg, photocell_deg: dark_deg, is_dusk, photocells_may_switch };
+            return Self {
+                on_deg: OVERCAST_ON_DEG,
+                dark_deg,
+                photocell_deg: dark_deg,
+                is_dusk,
+                has_photocells,
+                photocells_may_switch,
+            };
         };
         let on_deg = (sky.bright_deg() + sinking_deg.max(0.0)).min(OVERCAST_ON_DEG);
         let dark_deg = sky.dark_deg();
         let photocell_deg = (dark_deg + above_dark_deg(PHOTOCELL_LUX)).min(PHOTOCELL_MAX_DEG);
-        Self { on_deg, dark_deg, photocell_deg, is_dusk, photocells_may_switch }
+        Self { on_deg, dark_deg, photocell_deg, is_dusk, has_photocells, photocells_may_switch }
+    }
+
+    /// Whether a lamp reports level 0 only because of its photocell. That holds throughout civil twilight, which lasts
+    /// all night in a northern summer. It also holds afterwards until the lamp's next report is overdue, since many lamps
+    /// do not report at once when they are switched.
+    pub(super) fn keeps_off(&self, lamp: Twin<'_, Luminaire>, now: Time) -> bool {
+        let is_off = lamp.dimming_level().is_some_and(|level| level <= 0.0);
+        self.has_photocells && is_off && (self.photocells_may_switch || outage::may_have_gone_on(lamp, now))
     }
 
     /// The elevation below which the previous control gives its level `at_night`. A trial runs that control, and must

@@ -226,6 +226,35 @@ fn a_gateway_that_only_repeats_a_reading_is_silent_also_after_its_restart() {
 }
 
 #[test]
+fn a_lamp_that_its_photocell_keeps_off_does_not_ignore_its_service() {
+    let mut shard = attached("luminaire", &["a/lamp"]);
+    shard.submit(&[(0, 1, 0, ValueRef::Number(0.0))]);
+    let mut index = 0;
+    let mut is_ignoring_after = |shard: &mut Shard, reason: &str| {
+        let set = vec![named_value("dimmingLevel", ValueRef::Number(30.0))];
+        let figures = vec![named_value("reason", ValueRef::Text(reason))];
+        let step = message::StepService {
+            name: "a/lighting".into(),
+            kind: "lighting".into(),
+            expected: (index > 0).then_some(message::LogPosition { index, ordinal: 0 }),
+            cursor: Some(message::LogPosition { index: index + 1, ordinal: 0 }),
+            wishes: vec![message::PatchDesired { name: "a/lamp".into(), set, ..Default::default() }],
+            derived: vec![message::DeviceFigures { name: "a/lamp".into(), figures }],
+            ..Default::default()
+        };
+        index += 1;
+        super::commands::taken(shard, step);
+        !is_over(shard, &alarm("ignored", "a/lamp", ""))
+    };
+    is_ignoring_after(&mut shard, "lighting.daylight");
+    super::commands::set_mode(&mut shard, "automatic");
+    assert!(is_ignoring_after(&mut shard, "lighting.twilight level=30"));
+    assert!(!is_ignoring_after(&mut shard, "lighting.photocell"));
+    shard.ask(patch("a/lamp", "dimmingLevel", ValueRef::Number(80.0), 0));
+    assert!(is_ignoring_after(&mut shard, "lighting.photocell"), "a person has set this level");
+}
+
+#[test]
 fn an_ignored_value_alarm_is_not_cleared_without_a_connection_or_a_catalog() {
     let mut shard = attached("luminaire", &["a/lamp"]);
     shard.ask(patch("a/lamp", "dimmingLevel", ONE, 0));
