@@ -1,8 +1,11 @@
 //! On-call rotas: which receiver of alarms is on duty, by the days and hours of schedules.
 //!
-//! A [`DutyPlan`] is what a record stores, and [`Rota::read`] checks it. Deliberately not here: who gets which alarm.
+//! A [`DutyPlan`] is what a record stores, and [`Rota::read`] checks it. `swap_states` finds the swaps that have
+//! passed or are overridden, and `past` joins the shifts of earlier plans. Deliberately not here: who gets which alarm.
 //! The notifier decides that.
 
+mod past;
+mod swap_states;
 mod swap_times;
 
 use std::collections::BTreeSet;
@@ -15,6 +18,8 @@ use kvarter_conventions::time::WEEK_H;
 use kvarter_conventions::{Calendar, Country, Point};
 use serde::{Deserialize, Serialize};
 
+pub use self::past::{Revision, past_shifts};
+pub use self::swap_states::{Extent, SwapState};
 use self::swap_times::SwapTimes;
 use crate::days::Days;
 use crate::error::{Mistake, ScheduleError, check_count};
@@ -149,11 +154,7 @@ impl Rota {
             Some(Assignment { span: self.duty_day.on(*date, zone, Point::default())?, receiver: self.turn(*date) })
         };
         let weekly: Vec<_> = dates.iter().filter_map(assign).collect();
-        let mut swapped = Vec::new();
-        for swap in &self.swaps {
-            let spans = swap.times.spans(&dates, zone, &self.holidays);
-            swapped.extend(spans.into_iter().map(|span| Assignment { span, receiver: swap.receiver }));
-        }
+        let swapped = self.assignments(&self.swaps, &dates, zone);
         let edges = weekly.iter().chain(&swapped).flat_map(|it| [it.span.start, it.span.end]);
         let begins: BTreeSet<Time> = edges.chain([span.start]).filter(|time| span.contains(time)).collect();
 
@@ -172,6 +173,16 @@ impl Rota {
             shifts.push(DutyShift { span: begin..span.end, call_order, is_swapped });
         }
         shifts
+    }
+
+    /// The times that `swaps` assign on the `dates`, in the order of the swaps.
+    fn assignments(&self, swaps: &[Swap], dates: &[Date], zone: &TimeZone) -> Vec<Assignment> {
+        let mut assignments = Vec::new();
+        for swap in swaps {
+            let spans = swap.times.spans(dates, zone, &self.holidays);
+            assignments.extend(spans.into_iter().map(|span| Assignment { span, receiver: swap.receiver }));
+        }
+        assignments
     }
 
     /// The index of the receiver whose week has `date`. `None` before the first day.

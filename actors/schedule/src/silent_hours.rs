@@ -10,8 +10,8 @@ use std::str::FromStr;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, ToSpan as _};
-use kvarter_conventions::Point;
 use kvarter_conventions::time::DAY_US;
+use kvarter_conventions::{Calendar, Point};
 
 use crate::days::Weekdays;
 use crate::hours::Hours;
@@ -146,7 +146,8 @@ impl SilentTimes {
     }
 
     fn windows_on(&self, date: Date) -> Vec<Range<i64>> {
-        let entries = self.entries.iter().filter(|entry| entry.weekdays.is_none_or(|days| days.contains(date, None)));
+        let entries =
+            self.entries.iter().filter(|entry| entry.weekdays.is_none_or(|days| days.contains(date, Calendar::NONE)));
         let windows = entries.filter_map(|entry| entry.hours.on(date, &self.zone, self.place));
         let mut windows: Vec<Range<i64>> = windows.map(|window| window.start.0..window.end.0).collect();
         windows.retain(|window| !window.is_empty());

@@ -18,11 +18,14 @@ const HANDOVER_DEFAULT: &str = "08:00";
 
 #[derive(Debug, clap::Subcommand)]
 pub(super) enum RotaCommand {
-    /// Show who is on duty, now and in the next weeks
+    /// Show who is on duty, now and in the next weeks, or who was
     List {
         /// How many days to show, up to 366
         #[arg(long = "for", value_name = "DAYS", default_value_t = SHOWN_DAYS)]
         days: u32,
+        /// Also show who was on duty in this many days before now, up to 366
+        #[arg(long = "past", value_name = "DAYS", default_value_t = 0)]
+        past_days: u32,
     },
     /// Create or change a rota, in which receivers take a week each
     #[command(after_help = "\
@@ -38,7 +41,9 @@ Examples:
   kvarter rota swap water 2027-01-09..2027-01-10 --to bo
   kvarter rota swap water 2027-01-08T15:00..2027-01-11T08:00 --to bo
   kvarter rota swap water 2027-01-08 --hours 15:00..08:00 --to bo
-  kvarter rota swap water 2027-01-08 --undo")]
+  kvarter rota swap water 2027-01-08 --undo
+
+Where swaps overlap, the later one counts. A swap changes no duty that is over, so one in the past gets a warning.")]
     Swap(SwapArguments),
     /// Remove a rota, so that its receivers get all alarms again
     Remove {
@@ -86,15 +91,15 @@ pub(super) struct SwapArguments {
 impl Call for RotaCommand {
     async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
         match self {
-            Self::List { days } => return show::rotas(client, days, output).await,
+            Self::List { days, past_days } => return show::rotas(client, days, past_days, output).await,
             Self::Put(arguments) => arguments.put(client, output).await?,
-            Self::Swap(arguments) => arguments.swap(client).await?,
+            Self::Swap(arguments) => arguments.swap(client, output).await?,
             Self::Remove { name } => {
                 client.remove_rota(&name).await?;
                 return Ok(output.print(&json!({ "name": name, "change": "removed" }), format!("{name} is removed"))?);
             }
         }
-        show::rotas(client, SHOWN_DAYS, output).await
+        show::rotas(client, SHOWN_DAYS, 0, output).await
     }
 }
 
@@ -118,7 +123,7 @@ impl RotaArguments {
 }
 
 impl SwapArguments {
-    async fn swap(self, client: &Client) -> anyhow::Result<()> {
+    async fn swap(self, client: &Client, output: Output) -> anyhow::Result<()> {
         let Self { name, days, to, gap, undo, hours } = self;
         let stored = find(client, &name).await?;
         let mut rota = stored.with_context(|| format!("there is no rota `{name}`: see `kvarter rota list`"))?;
@@ -132,7 +137,10 @@ impl SwapArguments {
             rota.swaps.retain(|swap| swap.days != new.days || swap.hours != new.hours);
             rota.swaps.push(new);
         }
-        Ok(client.put_rota(rota).await?)
+        for warning in client.submit_rota(rota, false).await?.warnings {
+            output.note(format!("warning: {warning}"))?;
+        }
+        Ok(())
     }
 }
 

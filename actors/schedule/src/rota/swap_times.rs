@@ -63,6 +63,17 @@ impl SwapTimes {
         }
     }
 
+    /// From its first begin to its last end. `None` if it returns every year.
+    pub(super) fn bounds(self, zone: &TimeZone) -> Option<Range<Time>> {
+        let dates = match self {
+            Self::Daily(Days::Dates(first, last), _) => vec![first, last],
+            Self::Daily(Days::Yearly(..) | Days::Holidays, _) => return None,
+            Self::Period(..) => Vec::new(),
+        };
+        let spans = self.spans(&dates, zone, Calendar::NONE);
+        Some(spans.first()?.start..spans.last()?.end)
+    }
+
     /// The whole period, or the daily windows that begin on one of the `dates`.
     pub(super) fn spans(self, dates: &[Date], zone: &TimeZone, holidays: &Calendar) -> Vec<Range<Time>> {
         match self {

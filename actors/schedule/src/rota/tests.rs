@@ -17,14 +17,23 @@ fn with_swap(receiver: &str, days: &str, hours: &str) -> DutyPlan {
     plan
 }
 
-/// The begin and the call order of each.
+fn zone() -> TimeZone {
+    TimeZone::get("Europe/Copenhagen").unwrap()
+}
+
+fn time(date: &str) -> Time {
+    Time(zone().to_timestamp(date.parse().unwrap()).unwrap().as_microsecond())
+}
+
 fn shifts(plan: &DutyPlan, from: &str, until: &str) -> Vec<String> {
-    let zone = TimeZone::get("Europe/Copenhagen").unwrap();
-    let time = |date: &str| Time(zone.to_timestamp(date.parse().unwrap()).unwrap().as_microsecond());
-    let shifts = Rota::read(plan).unwrap().shifts(time(from)..time(until), &zone);
+    described(&Rota::read(plan).unwrap().shifts(time(from)..time(until), &zone()))
+}
+
+/// The begin and the call order of each.
+fn described(shifts: &[DutyShift]) -> Vec<String> {
     assert!(shifts.windows(2).all(|pair| pair[0].span.end == pair[1].span.start));
     let shown = |shift: &DutyShift| {
-        let begin = zone.to_datetime(Timestamp::from_microsecond(shift.span.start.0).unwrap());
+        let begin = zone().to_datetime(Timestamp::from_microsecond(shift.span.start.0).unwrap());
         format!("{} {}", begin.strftime("%m-%d %H:%M"), shift.call_order.concat())
     };
     shifts.iter().map(shown).collect()
@@ -105,4 +114,60 @@ fn a_swap_for_holidays_follows_the_towns_calendar() {
     assert_eq!(on_duty(Calendar::NONE), "a");
     assert_eq!(on_duty(&Calendar::of_country("SE")), "c");
     assert_eq!(on_duty(&Calendar::default().with_day(2027, 1, 6)), "c");
+}
+
+#[test]
+fn a_swap_passes_at_the_handover_after_its_last_day_unless_it_returns_every_year() {
+    let passed = |days: &str, now: &str| {
+        Rota::read(&with_swap("a", days, "")).unwrap().swap_states(time(now), &zone())[1].passed
+    };
+    let days = "2027-02-01..2027-02-02";
+    assert_eq!(passed(days, "2027-02-01T08:00"), Extent::Nothing);
+    assert_eq!(passed(days, "2027-02-03T07:59"), Extent::Part);
+    assert_eq!(passed(days, "2027-02-03T08:00"), Extent::All);
+    assert_eq!(passed("2027-02-01T15:00..2027-02-01T16:00", "2027-02-01T15:30"), Extent::Part);
+    assert_eq!(passed("02-01", "2027-03-01"), Extent::Nothing);
+}
+
+#[test]
+fn a_swap_is_overridden_where_later_ones_name_another_receiver() {
+    let overridden = |swaps: &[(&str, &str)]| {
+        let swap = |&(receiver, days): &(&str, &str)| with_swap(receiver, days, "").swaps.remove(1);
+        let plan = DutyPlan { swaps: swaps.iter().map(swap).collect(), ..plan() };
+        Rota::read(&plan).unwrap().swap_states(time("2027-01-05"), &zone())[0].overridden
+    };
+    let weekend = ("c", "2027-01-09..2027-01-10");
+    assert_eq!(overridden(&[weekend, ("b", "2027-01-11")]), Extent::Nothing);
+    assert_eq!(overridden(&[weekend, ("c", "2027-01-10")]), Extent::Nothing);
+    assert_eq!(overridden(&[weekend, ("", "2027-01-10T12:00..2027-01-10T13:00")]), Extent::Part);
+    assert_eq!(overridden(&[weekend, ("a", "2027-01-09"), ("b", "2027-01-10")]), Extent::All);
+    assert_eq!(overridden(&[weekend, ("b", "jan..dec")]), Extent::All);
+    assert_eq!(overridden(&[("c", "12-24"), ("b", "2027-12-24")]), Extent::Part);
+}
+
+#[test]
+fn the_past_follows_the_plan_that_was_in_force_at_each_time() {
+    let revision = |since: &str, plan: Option<DutyPlan>| Revision {
+        since: time(since),
+        rota: plan.map(|plan| Rota::read(&plan).unwrap()),
+    };
+    let revisions = [
+        revision("2027-01-05", Some(plan())),
+        revision("2027-01-07", Some(with_swap("b", "2027-01-05..2027-01-07", ""))),
+        revision("2027-01-12", None),
+        revision("2027-01-13", Some(plan())),
+        revision("2027-01-14", Some(with_swap("a", "2027-01-04", ""))),
+    ];
+    assert_eq!(
+        described(&past_shifts(&revisions, &(time("2027-01-01")..time("2027-01-15")), &zone())),
+        [
+            "01-05 00:00 abc",
+            "01-07 00:00 bca",
+            "01-08 08:00 abc",
+            "01-09 08:00 cba",
+            "01-11 08:00 bca",
+            "01-12 00:00 ",
+            "01-13 00:00 bca"
+        ]
+    );
 }

@@ -65,7 +65,7 @@ pub(crate) async fn apply(
         }
         let mut removed = known.map(|known| known.swaps.clone()).unwrap_or_default();
         removed.retain(|swap| !rota.swaps.contains(swap));
-        let outcome = if dry_run { client.check_rota(rota).await } else { client.put_rota(rota).await };
+        let outcome = client.submit_rota(rota, dry_run).await;
         if let Err(error @ ApiError::Rejected { .. }) = &outcome {
             output.print(
                 &json!({ "rota": name, "error": error.to_string() }),
@@ -74,12 +74,15 @@ pub(crate) async fn apply(
             refused += 1;
             continue;
         }
-        outcome?;
+        let warnings = outcome?.warnings;
         let change = if known.is_some() { "changed" } else { "new" };
         output.print(&json!({ "rota": name, "change": change }), format!("rota {name}: {change}"))?;
         for RotaSwap { days, .. } in removed {
             let text = format!("rota {name}: loses its swap of {days}, which is not in the file");
             output.print(&json!({ "rota": name, "removed_swap": days }), text)?;
+        }
+        for warning in warnings {
+            output.note(format!("rota {name}: warning: {warning}"))?;
         }
         changed += 1;
     }

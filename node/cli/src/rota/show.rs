@@ -1,31 +1,41 @@
 //! Rotas with their shifts, as text and as JSON.
 
+use anyhow::ensure;
+use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use kvarter_api::Client;
-use kvarter_api::v1::{AlarmReceiver, Rota, RotaShift, RotaSwap};
+use kvarter_api::v1::{AlarmReceiver, Rota, RotaPast, RotaShift, RotaSwap, RotaSwapState, StoredRota};
 use kvarter_kit::output::Output;
 use kvarter_kit::time;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::json::{self, fields};
 use crate::table::Table;
 
 const GAP: &str = "nobody, so all are notified";
 
-pub(super) async fn rotas(client: &Client, days: u32, output: Output) -> anyhow::Result<()> {
-    let listed = client.rotas(days).await?;
+pub(super) async fn rotas(client: &Client, days: u32, past_days: u32, output: Output) -> anyhow::Result<()> {
+    let listed = client.rotas_with_past(days, past_days).await?;
+    let has_past = listed.rotas.iter().all(|stored| stored.past.is_some());
+    ensure!(past_days == 0 || has_past, "this node cannot show the past of rotas: upgrade it, or leave out --past");
     let zone = time::shown_zone(client, output).await;
     let mut outsiders: Vec<&String> = listed.receivers.iter().map(|it| &it.name).collect();
     for stored in &listed.rotas {
         let Some(rota) = &stored.rota else { continue };
         outsiders.retain(|name| !rota.receivers.contains(name));
-        let warnings: Vec<String> = rota.receivers.iter().filter_map(|name| warning(name, &listed.receivers)).collect();
+        let mut warnings: Vec<String> =
+            rota.receivers.iter().filter_map(|name| warning(name, &listed.receivers)).collect();
+        let gaps = stored.past.iter().flat_map(|past| &past.warnings);
+        warnings.extend(gaps.map(|gap| format!("its past may be wrong: {gap}")));
         let Rota { name, first_day, handover, .. } = rota;
         let mut lines = vec![format!("{name}: {}, a week each from {first_day} {handover}", rota.receivers.join(", "))];
-        lines.extend(rota.swaps.iter().map(swap_line));
+        lines.extend(swaps(rota, stored).map(|(swap, state)| swap_line(swap, state)));
         lines.extend(warnings.iter().map(|warning| format!("warning: {warning}")));
-        lines.push(format!("{}\n", table(&stored.shifts, &zone)));
-        output.print(&to_json(rota, &stored.shifts, &warnings), lines.join("\n"))?;
+        if let Some(since) = stored.past.as_ref().and_then(|past| past.known_since_time) {
+            lines.push(format!("its past is known from {}", moment(time::from_message(since), &zone)));
+        }
+        lines.push(format!("{}\n", table(stored, &zone)));
+        output.print(&to_json(rota, stored, &warnings), lines.join("\n"))?;
     }
     if output.is_json() {
         return Ok(());
@@ -44,16 +54,37 @@ fn warning(name: &str, receivers: &[AlarmReceiver]) -> Option<String> {
     }
 }
 
-fn swap_line(RotaSwap { receiver, days, hours }: &RotaSwap) -> String {
-    let when = format!("{days} {hours}");
-    format!("swap {}: {}", when.trim_end(), if receiver.is_empty() { GAP } else { receiver })
+/// Each swap with its state. A node of an earlier release sends no states.
+fn swaps<'a>(rota: &'a Rota, stored: &'a StoredRota) -> impl Iterator<Item = (&'a RotaSwap, RotaSwapState)> {
+    let states = stored.swap_states.iter().copied().chain(std::iter::repeat(RotaSwapState::default()));
+    rota.swaps.iter().zip(states)
 }
 
-fn table(shifts: &[RotaShift], zone: &TimeZone) -> Table {
+fn swap_line(RotaSwap { receiver, days, hours }: &RotaSwap, state: RotaSwapState) -> String {
+    let when = format!("{days} {hours}");
+    let mut line = format!("swap {}: {}", when.trim_end(), if receiver.is_empty() { GAP } else { receiver });
+    for (applies, remark) in [
+        (state.passed, " (has passed)"),
+        (state.overridden, " (overridden by a later swap)"),
+        (state.partly_overridden, " (partly overridden by a later swap)"),
+    ] {
+        if applies {
+            line.push_str(remark);
+        }
+    }
+    line
+}
+
+fn moment(time: Timestamp, zone: &TimeZone) -> String {
+    time.to_zoned(zone.clone()).strftime("%a %Y-%m-%d %H:%M%:z").to_string()
+}
+
+fn table(stored: &StoredRota, zone: &TimeZone) -> Table {
+    let past = stored.past.as_ref().map_or(&[][..], |past| &past.shifts[..]);
     let mut table = Table::new(&["FROM", "ON DUTY", "THEN"]);
-    for (index, shift) in shifts.iter().enumerate() {
-        let begin = time::from_message(shift.begin_time.unwrap_or_default()).to_zoned(zone.clone());
-        let begin = if index == 0 { "now".to_owned() } else { begin.strftime("%a %Y-%m-%d %H:%M%:z").to_string() };
+    for (index, shift) in past.iter().chain(&stored.shifts).enumerate() {
+        let begin = time::from_message(shift.begin_time.unwrap_or_default());
+        let begin = if index == past.len() { "now".to_owned() } else { moment(begin, zone) };
         match shift.call_order.split_first() {
             Some((on_duty, others)) => table.row([&begin, on_duty, &others.join(", ")]),
             None => table.row([&begin, &GAP, &""]),
@@ -62,17 +93,33 @@ fn table(shifts: &[RotaShift], zone: &TimeZone) -> Table {
     table
 }
 
-fn to_json(rota: &Rota, shifts: &[RotaShift], warnings: &[String]) -> Value {
-    let swap = |it: &RotaSwap| fields!(it: receiver, days, hours);
+fn to_json(rota: &Rota, stored: &StoredRota, warnings: &[String]) -> Value {
+    let swap = |(it, state): (&RotaSwap, RotaSwapState)| {
+        fields!(it: receiver, days, hours;
+            "passed": state.passed,
+            "partly_passed": state.partly_passed,
+            "overridden": state.overridden,
+            "partly_overridden": state.partly_overridden,
+        )
+    };
+    fields!(rota: name, receivers, first_day, handover;
+        "swaps": Value::from_iter(swaps(rota, stored).map(swap)),
+        "shifts": shifts_to_json(&stored.shifts),
+        "past": stored.past.as_ref().map(past_to_json),
+        "warnings": warnings,
+    )
+}
+
+fn past_to_json(past: &RotaPast) -> Value {
+    json!({ "shifts": shifts_to_json(&past.shifts), "known_since_time": json::time(past.known_since_time.as_ref()) })
+}
+
+fn shifts_to_json(shifts: &[RotaShift]) -> Value {
     let shift = |it: &RotaShift| {
         fields!(it: call_order, swapped;
             "begin_time": json::time(it.begin_time.as_ref()),
             "end_time": json::time(it.end_time.as_ref()),
         )
     };
-    fields!(rota: name, receivers, first_day, handover;
-        "swaps": Value::from_iter(rota.swaps.iter().map(swap)),
-        "shifts": Value::from_iter(shifts.iter().map(shift)),
-        "warnings": warnings,
-    )
+    Value::from_iter(shifts.iter().map(shift))
 }

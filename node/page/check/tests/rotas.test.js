@@ -55,3 +55,32 @@ test("a swap puts a colleague on duty until it is removed", async () => {
 
   await until("the rota starts the alarm service", () => cluster.run("service", "set", "city/alarms", "escalateAfter=120").then(() => true, () => false));
 });
+
+test("a swap in the past gets a warning and changes no past duty, and an overridden one is marked", async () => {
+  await addReceiver("carl");
+  await addReceiver("dora");
+  await cluster.run("rota", "remove", "water");
+  await cluster.run("rota", "put", "lamps", "carl", "--from", "2020-01-06");
+  const listed = async () => (await cluster.call("RotaService/ListRotas", { pastDays: 7 })).rotas[0];
+  await until("carl has been on duty for a second", async () => (await listed()).past.shifts);
+  await cluster.run("rota", "put", "lamps", "carl", "dora");
+  assert.match(await cluster.run("rota", "swap", "lamps", "2020-01-06..2099-01-01", "--to", "dora"), /warning: .* begins in the past/);
+  assert.match(await cluster.run("rota", "swap", "lamps", "2021-01-04", "--to", "dora"), /warning: .* lies in the past/);
+  assert.match(await cluster.run("rota", "list", "--past", "7"), /its past is known from .*\n.*\n.* carl *\n/);
+
+  const page = await openPage(browser, cluster, "/on-call", { problems });
+  const press = (/** @type {string} */ name) => page.getByRole("button", { name, exact: true }).click();
+  await press("Swap duty");
+  await page.getByLabel("Who takes the duty").selectOption("carl");
+  await page.getByLabel("First day").fill("2021-01-03");
+  await page.getByLabel("Last day").fill("2021-01-06");
+  await press("Save");
+  await page.getByRole("alert").getByText("it lies in the past").waitFor();
+  await page.getByText("overridden by a later swap", { exact: true }).waitFor();
+
+  await press("Past duties");
+  const past = page.locator(".card", { has: page.getByRole("heading", { name: "Past duties" }) });
+  await past.getByText("Duties are known from").waitFor();
+  assert.equal(await past.locator(".row-title").last().textContent(), "carl");
+  assert.deepEqual(await violations(page), []);
+});

@@ -1,4 +1,4 @@
-// Who is on call: each rota with its next shifts. The forms are in `rotas/`.
+// Who is on call: each rota with its next shifts. Its forms, swaps and past are in `rotas/`.
 import { change } from "../api.js";
 import { Detail, Heading, ReadStatus, useRead } from "../parts.js";
 import { Confirmed } from "../parts/confirm.js";
@@ -6,12 +6,14 @@ import { Card, Empty, Row } from "../parts/layout.js";
 import { html, useState } from "../vendor/preact.js";
 import { day, exactDuration, t, timeOfDay, titleOf } from "../words.js";
 import { RotaForm } from "./rotas/form.js";
+import { Past } from "./rotas/past.js";
 import { mayChangeRotas } from "./rotas/rota.js";
 import { SwapForm, Swaps } from "./rotas/swaps.js";
 
 /**
  * @typedef {import("./rotas/rota.js").Receiver} Receiver
  * @typedef {import("./rotas/rota.js").Shift} Shift
+ * @typedef {import("./rotas/rota.js").SwapState} SwapState
  */
 
 const EVERY_MS = 3000;
@@ -36,27 +38,41 @@ function Skipped({ name, receivers }) {
   return receiver.error && html`<p data-tone="warning">${t("rotas-failing", { name })} <${Detail} text=${receiver.error} /></p>`;
 }
 
-/** @param {{rota: import("./rotas/rota.js").Rota, shifts?: Shift[], receivers: Receiver[], onChange: () => void}} props */
-function RotaSection({ rota, shifts = [], receivers, onChange }) {
+/** @param {{rota: import("./rotas/rota.js").Rota, shifts?: Shift[], swapStates?: SwapState[], receivers: Receiver[], onChange: () => void}} props */
+function RotaSection({ rota, shifts = [], swapStates = [], receivers, onChange }) {
   const [form, setForm] = useState(/** @type {"" | "swap" | "weeks"} */ (""));
   const close = () => {
     setForm("");
+    onChange();
+  };
+  const [showsPast, setShowsPast] = useState(false);
+  const [added, setAdded] = useState(/** @type {SwapState} */ ({}));
+  const openSwap = () => {
+    setAdded({});
+    setForm("swap");
+  };
+  const undone = () => {
+    setAdded({});
     onChange();
   };
   const title = titleOf(rota);
   const remove = () => change("RotaService/RemoveRota", { name: rota.name }).then(onChange);
   return html`<h2>${title}</h2>
     <div class="actions">
-      ${mayChangeRotas() && html`<button type="button" class="main" aria-expanded=${form === "swap"} onClick=${() => setForm("swap")}>${t("rotas-swap")}</button>
+      ${mayChangeRotas() && html`<button type="button" class="main" aria-expanded=${form === "swap"} onClick=${openSwap}>${t("rotas-swap")}</button>
         <button type="button" aria-expanded=${form === "weeks"} onClick=${() => setForm("weeks")}>${t("add-edit")}</button>
         <${Confirmed} action=${t("remove")} question=${t("rotas-remove-question", { title })} consequence=${t("rotas-remove-consequence")} work=${remove} />`}
+      <button type="button" aria-expanded=${showsPast} onClick=${() => setShowsPast(!showsPast)}>${t("rotas-past")}</button>
       <a class="button" href=${`/device/city/rota-${rota.name}`}>${t("device-technical")}</a>
     </div>
     ${rota.receivers.map((name) => html`<${Skipped} name=${name} receivers=${receivers} />`)}
-    ${form === "swap" && html`<${Card}><${SwapForm} rota=${rota} backup=${shifts[0]?.callOrder?.[1]} close=${close} /><//>`}
+    ${form === "swap" && html`<${Card}><${SwapForm} rota=${rota} backup=${shifts[0]?.callOrder?.[1]} onAdd=${setAdded} close=${close} /><//>`}
+    ${added.passed && html`<p role="alert" data-tone="warning">${t("rotas-swap-in-past")}</p>`}
+    ${added.partlyPassed && html`<p role="alert" data-tone="warning">${t("rotas-swap-partly-in-past")}</p>`}
     ${form === "weeks" && html`<${Card}><${RotaForm} stored=${rota} receivers=${receivers} close=${close} /><//>`}
+    ${showsPast && html`<${Past} name=${rota.name} />`}
     <${Card} isFlush><ol>${shifts.map((shift, index) => html`<${ShiftRow} shift=${shift} isNow=${index === 0} />`)}</ol><//>
-    <${Swaps} rota=${rota} onChange=${onChange} />`;
+    <${Swaps} rota=${rota} states=${swapStates} onChange=${undone} />`;
 }
 
 export function RotasView() {

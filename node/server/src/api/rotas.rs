@@ -1,5 +1,7 @@
 //! RotaService: reads and writes the records of on-call rotas. `kvarter_schedule::rota` validates them and computes
-//! their shifts.
+//! their shifts, and `past` finds their earlier plans.
+
+mod past;
 
 use std::collections::BTreeMap;
 
@@ -9,16 +11,16 @@ use kvarter_api::v1::rota_service_server::RotaService;
 use kvarter_api::v1::{
     self, AlarmReceiver, BatchGetTwinsRequest, ListRotasRequest, ListRotasResponse, ListTwinsRequest,
     PatchDesiredRequest, PutRotaRequest, PutRotaResponse, RemoveRotaRequest, RemoveRotaResponse, RotaShift, RotaSwap,
-    StoredRota, Value,
+    RotaSwapState, StoredRota, Value,
 };
 use kvarter_control::kinds::{self, alarms, receiver, rota};
 use kvarter_control::{Kind, Time};
-use kvarter_conventions::time::SECOND_US;
 use kvarter_conventions::time::as_f64::DAY_S;
+use kvarter_conventions::time::{DAY_US, SECOND_US};
 use kvarter_conventions::{Country, DeviceName};
 use kvarter_records::conversion::kind_to_public;
 use kvarter_records::{Record, patch, set};
-use kvarter_schedule::rota::{DutyPlan, DutyShift, PlannedSwap, RECORD_PREFIX, Rota};
+use kvarter_schedule::rota::{DutyPlan, DutyShift, Extent, PlannedSwap, RECORD_PREFIX, Rota, SwapState};
 use tonic::{Code, Request, Response, Status};
 
 use crate::api::caller::Caller;
@@ -43,16 +45,24 @@ impl RotaService for Rotas {
     async fn list_rotas(&self, request: Request<ListRotasRequest>) -> Result<Response<ListRotasResponse>, Status> {
         let (caller, request) = Caller::of(request)?;
         let days = status::checked_size("days", request.days, DAYS_DEFAULT, DAYS_MAX)?;
+        let past_days = status::checked_size("past_days", request.past_days, 0, DAYS_MAX)?;
         let now = Time(caller.now_s() * SECOND_US);
         let end = now.plus_seconds(f64::from(days) * DAY_S);
-        let with_shifts = |record: RotaRecord| {
+        let mut rotas = Vec::new();
+        for record in stored(&caller).await? {
+            let mut listed = StoredRota::default();
             // A rota whose plan is invalid is listed without shifts. All of its receivers are then notified.
-            let shifts = Rota::read_in(&record.plan, caller.catalog().calendar())
-                .map(|it| it.shifts(now..end, caller.time_zone()))
-                .unwrap_or_default();
-            StoredRota { rota: Some(record.into_public()), shifts: shifts.into_iter().map(shift_to_public).collect() }
-        };
-        let rotas = stored(&caller).await?.into_iter().map(with_shifts).collect();
+            if let Ok(rota) = Rota::read_in(&record.plan, caller.catalog().calendar()) {
+                listed.shifts = rota.shifts(now..end, caller.time_zone()).into_iter().map(shift_to_public).collect();
+                listed.swap_states = rota.swap_states(now, caller.time_zone()).iter().map(state_to_public).collect();
+            }
+            if past_days > 0 {
+                let begin = Time(now.0 - i64::from(past_days) * DAY_US);
+                listed.past = Some(Box::pin(past::read(&caller, &record, begin..now)).await?);
+            }
+            listed.rota = Some(record.into_public());
+            rotas.push(listed);
+        }
         let receivers = receivers(&caller).await?;
         let escalate_after = escalate_after(&caller).await?;
         Ok(Response::new(ListRotasResponse { rotas, receivers, escalate_after }))
@@ -66,7 +76,8 @@ impl RotaService for Rotas {
         require_kind(&caller)?;
         let checked = Rota::read_in(&new.plan, caller.catalog().calendar())
             .map_err(|error| status::invalid(error.field, error.message))?;
-        let plan = checked.to_plan().encode();
+        let canonical = checked.to_plan();
+        let plan = canonical.encode();
         let values = [rota::STATUS.with(rota::Status::Active), rota::DUTY_PLAN.with(&plan)];
         let registration = message::DeviceRegistration {
             name: record.short(),
@@ -75,10 +86,16 @@ impl RotaService for Rotas {
             ..message::DeviceRegistration::default()
         };
         caller.check_may_register(&registration).map_err(|failure| status::of_failure(&failure))?;
-        check_new_receivers(&caller, &new).await?;
+        let old = stored(&caller).await?.into_iter().find(|it| it.name == new.name);
+        let old = old.map(|it| it.plan).unwrap_or_default();
+        check_new_receivers(&caller, &canonical, &old).await?;
+        let states = checked.swap_states(Time(caller.now_s() * SECOND_US), caller.time_zone());
+        let added = canonical.swaps.iter().zip(&states).filter(|(swap, _)| !old.swaps.contains(swap));
+        let warnings = added.filter_map(|(swap, state)| past_warning(swap, state.passed)).collect();
+        let response = PutRotaResponse { warnings, swap_states: states.iter().map(state_to_public).collect() };
         if request.dry_run {
             caller.audit().mark_as_routine();
-            return Ok(Response::new(PutRotaResponse {}));
+            return Ok(Response::new(response));
         }
         if new.version == 0 {
             register(&caller, registration, true).await?;
@@ -86,7 +103,7 @@ impl RotaService for Rotas {
             let change = patch(record.as_str(), [set(rota::DUTY_PLAN, &plan)]);
             twins::patch(&caller, PatchDesiredRequest { if_version: new.version, ..change }).await?;
         }
-        Ok(Response::new(PutRotaResponse {}))
+        Ok(Response::new(response))
     }
 
     async fn remove_rota(&self, request: Request<RemoveRotaRequest>) -> Result<Response<RemoveRotaResponse>, Status> {
@@ -135,6 +152,26 @@ fn shift_to_public(shift: DutyShift) -> RotaShift {
     }
 }
 
+fn state_to_public(state: &SwapState) -> RotaSwapState {
+    RotaSwapState {
+        passed: state.passed == Extent::All,
+        partly_passed: state.passed == Extent::Part,
+        overridden: state.overridden == Extent::All,
+        partly_overridden: state.overridden == Extent::Part,
+    }
+}
+
+fn past_warning(swap: &PlannedSwap, passed: Extent) -> Option<String> {
+    let days = &swap.days;
+    match passed {
+        Extent::Nothing => None,
+        Extent::Part => Some(format!("the swap of {days} begins in the past, and changes the duty only from now on")),
+        Extent::All => {
+            Some(format!("the swap of {days} lies in the past, so it changes no duty: check the date and its year"))
+        }
+    }
+}
+
 fn record_of(name: &str) -> Result<DeviceName, Status> {
     match DeviceName::from_short(&format!("{RECORD_PREFIX}{name}")) {
         Ok(record) if !name.is_empty() => Ok(record),
@@ -152,11 +189,9 @@ fn require_kind(caller: &Caller) -> Result<(), Status> {
 
 /// Checks that each receiver (a recipient of alarm notifications) newly added to a rota is configured in a notifier. A
 /// receiver that is no longer configured may stay in the rota, so that it does not block a swap of shifts.
-async fn check_new_receivers(caller: &Caller, new: &RotaRecord) -> Result<(), Status> {
+async fn check_new_receivers(caller: &Caller, new: &DutyPlan, old: &DutyPlan) -> Result<(), Status> {
     let known: Vec<String> = receivers(caller).await?.into_iter().map(|it| it.name).collect();
-    let old = stored(caller).await?.into_iter().find(|it| it.name == new.name);
-    let kept = old.map(|it| it.plan.receivers).unwrap_or_default();
-    let Some(name) = new.plan.receivers.iter().find(|name| !known.contains(name) && !kept.contains(name)) else {
+    let Some(name) = new.receivers.iter().find(|name| !known.contains(name) && !old.receivers.contains(name)) else {
         return Ok(());
     };
     let problem = format!("no notifier has a receiver `{name}`: add it to edge.toml, or see `kvarter rota list`");

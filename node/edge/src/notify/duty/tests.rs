@@ -21,7 +21,7 @@ struct Team {
 fn rota(receivers: &str, call_order: &str) -> StoredRota {
     let names = |letters: &str| letters.chars().map(String::from).collect();
     let shifts = vec![RotaShift { call_order: names(call_order), ..RotaShift::default() }];
-    StoredRota { rota: Some(Rota { receivers: names(receivers), ..Rota::default() }), shifts }
+    StoredRota { rota: Some(Rota { receivers: names(receivers), ..Rota::default() }), shifts, ..StoredRota::default() }
 }
 
 fn pump(state: State) -> [Alarm; 1] {

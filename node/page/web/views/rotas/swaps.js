@@ -8,7 +8,10 @@ import { endsOf } from "../schedules/syntax.js";
 import { clockText, daysText, hoursText } from "../schedules/wording.js";
 import { mayChangeRotas, putRota } from "./rota.js";
 
-/** @typedef {import("./rota.js").Rota} Rota */
+/**
+ * @typedef {import("./rota.js").Rota} Rota
+ * @typedef {import("./rota.js").SwapState} SwapState
+ */
 
 const SATURDAY = 6;
 
@@ -21,17 +24,19 @@ function weekend() {
   return { first, last: date.toISOString().slice(0, 10) };
 }
 
-/** @param {{rota: Rota, backup?: string, close: () => void}} props */
-export function SwapForm({ rota, backup = rota.receivers[0], close }) {
+/** @param {{rota: Rota, backup?: string, onAdd: (state: SwapState) => void, close: () => void}} props */
+export function SwapForm({ rota, backup = rota.receivers[0], onAdd, close }) {
   const [draft, setDraft] = useState({ ...weekend(), receiver: backup, begin: rota.handover, end: rota.handover });
   const [isDaily, setDaily] = useState(false);
   const { isBusy, error, submitting } = useWork();
   /** @param {keyof typeof draft} key */
   const field = (key) => ({ value: draft[key], onInput: (/** @type {any} */ event) => setDraft({ ...draft, [key]: event.target.value }) });
-  const submit = submitting(() => {
+  const submit = submitting(async () => {
     const { receiver, first, last, begin, end } = draft;
     const swap = isDaily ? { receiver, days: `${first}..${last}`, hours: `${begin}..${end}` } : { receiver, days: `${first}T${begin}..${last}T${end}` };
-    return putRota({ ...rota, swaps: [...(rota.swaps ?? []), swap] }).then(close);
+    const { swapStates } = await putRota({ ...rota, swaps: [...(rota.swaps ?? []), swap] });
+    onAdd(swapStates?.at(-1) ?? {});
+    close();
   });
   return html`<form class="stacked" onSubmit=${submit}>
     <label class="field">${t("rotas-stand-in")} <select ...${field("receiver")}>
@@ -65,12 +70,18 @@ function timesText({ days, hours }) {
   return hours ? `${daysText(days)} · ${hoursText(hours)}` : daysText(days);
 }
 
-/** The newest first. @param {{rota: Rota, onChange: () => void}} props */
-export function Swaps({ rota, onChange }) {
+/** Its times, and why it does less than they say. @param {{swap: import("./rota.js").Swap, state?: SwapState}} props */
+function About({ swap, state = {} }) {
+  const overridden = (state.overridden && t("rotas-swap-overridden")) || (state.partlyOverridden && t("rotas-swap-partly-overridden"));
+  return html`${timesText(swap)}${state.passed && ` · ${t("rotas-swap-passed")}`}${overridden && html` · <span data-tone="warning">${overridden}</span>`}`;
+}
+
+/** The newest first. @param {{rota: Rota, states: SwapState[], onChange: () => void}} props */
+export function Swaps({ rota, states, onChange }) {
   const { swaps = [] } = rota;
   const rows = swaps.map((swap, index) => {
     const undo = () => putRota({ ...rota, swaps: swaps.toSpliced(index, 1) }).then(onChange);
-    return html`<${Row} title=${swap.receiver || t("rotas-gap")} subtitle=${timesText(swap)} action=${mayChangeRotas() && html`<${Act} work=${undo}>${t("rotas-undo")}<//>`} />`;
+    return html`<${Row} title=${swap.receiver || t("rotas-gap")} subtitle=${html`<${About} swap=${swap} state=${states[index]} />`} action=${mayChangeRotas() && html`<${Act} work=${undo}>${t("rotas-undo")}<//>`} />`;
   });
   return rows.length > 0 && html`<${Card} title=${t("rotas-swaps")} isFlush><ul>${rows.toReversed()}</ul><//>`;
 }
