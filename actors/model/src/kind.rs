@@ -50,7 +50,7 @@ const WHOLE_MAX: f64 = 9_007_199_254_740_992.0;
 macro_rules! same_fields {
     (Kind: $then:ident!($($arguments:tt)*)) => {
         $then!($($arguments)* name, description, source, headline, alarms, interlocks, safe_after_s, closed, kept_days,
-            title, baseline, rough, about, counted)
+            title, baseline, rough, about, counted, system)
     };
     (Attribute: $then:ident!($($arguments:tt)*)) => {
         $then!($($arguments)* name, unit, minimum, maximum, values, writable, interval_s, tolerance, change_interval_s,
@@ -141,6 +141,9 @@ pub struct Kind {
     /// For devices about people: open data counts those in which this attribute is above zero or true.
     #[serde(default)]
     pub counted: String,
+    /// The city system that it belongs to. Empty: its default. Read it with [`crate::system::of`].
+    #[serde(default)]
+    pub system: String,
     /// New devices of this kind are refused, and it is not listed; stored devices stay readable.
     #[serde(skip)]
     pub is_retired: bool,

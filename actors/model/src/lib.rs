@@ -13,6 +13,7 @@ pub mod ownership;
 pub mod part;
 mod playbook;
 pub mod town;
+pub mod system;
 pub mod version;
 
 pub use attribute_number::AttributeNumber;

@@ -106,6 +106,14 @@ export function iconOf(kind) {
   return ICONS.get(kind) ?? (isService(kind) ? "workflow" : "cpu");
 }
 
+/** The ids of all city systems, as selections of alarms name them. */
+export const SYSTEM_IDS = [...TABLE.map(({ id }) => id), /** @type {const} */ ("other")];
+
+/** The id of the city system of a kind or a service, as in `actors/model/src/system.rs`. @param {string} kind @returns {string} */
+export function systemIdOf(kind) {
+  return kinds.value.get(kind)?.system || (TABLE.find((row) => Object.hasOwn(row.kinds, kind) || Object.hasOwn(row.services, kind))?.id ?? "other");
+}
+
 /** A text, so that `systems` changes only when a kind comes or goes. */
 const presentKinds = computed(() => [...twinCounts.value.keys()].sort().join());
 
@@ -113,15 +121,20 @@ const presentKinds = computed(() => [...twinCounts.value.keys()].sort().join());
 export const systems = computed(() => {
   const present = presentKinds.value.split(",").filter((kind) => kinds.value.has(kind));
   const existing = (/** @type {string[]} */ names) => [...new Set(names)].filter((name) => present.includes(name));
-  const listed = TABLE.filter((row) => existing(Object.keys({ ...row.services, ...row.kinds })).length > 0).map((row) => ({
-    id: row.id,
-    icon: row.icon,
-    title: t(`system-title-${row.id}`),
-    services: existing(Object.keys(row.services)),
-    allServices: Object.keys(row.services),
-    kinds: existing([...Object.keys(row.kinds), ...(row.uses ?? [])]),
-  }));
-  const unlisted = present.filter((kind) => !ICONS.has(kind));
+  const listed = TABLE.flatMap((row) => {
+    const members = [...new Set([...Object.keys({ ...row.services, ...row.kinds }), ...kinds.value.keys()])].filter((kind) => systemIdOf(kind) === row.id);
+    const services = members.filter((kind) => Object.hasOwn(row.services, kind) || (!Object.hasOwn(row.kinds, kind) && isService(kind)));
+    if (existing(members).length === 0) return [];
+    return [{
+      id: row.id,
+      icon: row.icon,
+      title: t(`system-title-${row.id}`),
+      services: existing(services),
+      allServices: services,
+      kinds: existing([...members.filter((kind) => !services.includes(kind)), ...(row.uses ?? [])]),
+    }];
+  });
+  const unlisted = present.filter((kind) => systemIdOf(kind) === "other" && (!ICONS.has(kind) || kinds.value.get(kind)?.system));
   const added = unlisted.filter(isService).map((service) => ({
     // No name of a kind has a hyphen.
     id: `service-${service}`,
@@ -141,8 +154,8 @@ export const allServices = computed(() => [...new Set([...systems.value.flatMap(
 
 /** The system that a kind or a service belongs to. @param {string} kind */
 export function systemOf(kind) {
-  const id = TABLE.find((row) => Object.hasOwn(row.kinds, kind))?.id;
-  return systems.value.find((system) => (id ? system.id === id : system.allServices.includes(kind) || system.kinds.includes(kind)));
+  const id = systemIdOf(kind);
+  return systems.value.find((system) => (id !== "other" ? system.id === id : system.allServices.includes(kind) || system.kinds.includes(kind)));
 }
 
 /** In all languages. @param {System} system */

@@ -35,7 +35,7 @@
  * @typedef {{name: string, title?: Title, description?: string, arguments?: Attribute[], sets?: Record<string, string>, holdS?: number}} CommandKind
  * @typedef {{kind: string, attribute: string, releases?: string[], required?: boolean, ageMaxS?: number, followsWithinS?: number, alternative?: string[], without?: string, withoutIn?: Title}} Input
  * @typedef {{
- *   name: string, description?: string, attributes?: Attribute[], commands?: CommandKind[], class?: string, headline?: string, about?: string,
+ *   name: string, description?: string, attributes?: Attribute[], commands?: CommandKind[], class?: string, headline?: string, about?: string, system?: string,
  *   closed?: string[], title?: Title, alarmTitles?: Record<string, {title?: Title}>, safeState?: Record<string, Value>,
  *   inputs?: Input[], baseline?: Title, rough?: boolean, texts?: Record<string, {title?: Title}>,
  * }} Kind

@@ -177,6 +177,7 @@ impl Kind {
             .or_else(|| self.plausibility_fault())
             .or_else(|| self.personal_fault())
             .or_else(|| self.publication_fault())
+            .or_else(|| self.system_fault())
     }
 
     fn interlocks_fault(&self) -> Option<(String, String)> {

@@ -14,8 +14,10 @@ macro_rules! names {
 pub(crate) fn text(kind: &Kind) -> String {
     let json = json::kind(kind);
     let fields = |names: &[&str]| names.iter().map(|name| format!("{name}: {}\n", json[name])).collect::<String>();
+    // Earlier releases refuse a file with this field.
+    let system = if kind.system.is_empty() { String::new() } else { fields(&["system"]) };
     format!(
-        "{}class: {}\nattributes:{}\ncommands:{}\ninputs:{}\n{}",
+        "{}{system}class: {}\nattributes:{}\ncommands:{}\ninputs:{}\n{}",
         fields(&["name", "title", "description", "source"]),
         json["class"].to_string().to_lowercase(),
         list(kind.attributes.iter().map(attribute)),
