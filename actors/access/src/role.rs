@@ -64,7 +64,7 @@ impl Role {
             purpose: "`kvarter portal`",
             parts: &[
                 (&[Read], &["alarm", "district", "road_segment", "warning"]),
-                (&[Read], &["bus", "bus_stop", "garage", "parking_bay", "public_transport", "timetable"]),
+                (&[Read], &["bus", "bus_line", "bus_stop", "garage", "parking_bay", "public_transport", "timetable"]),
                 (&[Read], &["fleet_vehicle", "job", "tour", "waste_container"]),
                 (&[Read], &["data_set", "report_category"]),
                 (&[Read, ReadPersonal, EditRecords], &["report", "report_comment", "report_follower"]),

@@ -102,3 +102,6 @@ inputs:
   - kind: bus
     attribute: departures
     without: The bus is expected to leave its stops early when it can.
+  - kind: bus_line
+    attribute: cancellations
+    without: Every trip is expected to run, and to call at all its stops.

@@ -12,7 +12,7 @@ pub const OTHER: &str = "other";
 const BUILT_IN: [(&str, &str); 14] = [
     ("lighting", "lighting luminaire cabinet presence_sensor"),
     ("traffic", "signals congestion traffic_signal traffic_flow_sensor road_segment"),
-    ("buses", "public_transport bus bus_stop timetable"),
+    ("buses", "public_transport bus bus_line bus_stop timetable"),
     ("parking", "parking_guidance garage parking_bay parking_sign"),
     ("waste", "waste bin_forecast waste_container"),
     ("fleets", "fleet sharing fleet_vehicle sharing_station tour logbook job zone"),

@@ -1,8 +1,10 @@
 //! Vehicles on streets: distances and ways ([`Streets`]), zones ([`Area`]), the search for short tours ([`Planning`]),
-//! the form in which vehicles receive them ([`Stop`]) and drivers mark them ([`Logbook`]), and timetables ([`Pattern`]).
+//! the form in which vehicles receive them ([`Stop`]) and drivers mark them ([`Logbook`]), and timetables ([`Pattern`])
+//! with their [`Cancellations`].
 //!
 //! Pure: the same input gives the same tours. Nothing here knows twins, bins or jobs.
 
+mod cancellation;
 mod geometry;
 mod logbook;
 mod pattern;
@@ -11,6 +13,7 @@ mod problem;
 mod stop;
 mod streets;
 
+pub use cancellation::{Cancellation, Cancellations, Omission};
 pub use geometry::{Area, line_from_geojson};
 pub use logbook::{Logbook, UNDO_S, vehicle_record};
 pub use pattern::{Pattern, TripRow, repeated_trip};

@@ -17,11 +17,13 @@ use std::time::Duration;
 
 use kvarter_control::kinds::bus::{CURRENT_STATUS, CURRENT_STOP_SEQUENCE, CurrentStatus, DEPARTURES, TRIP_ID};
 use kvarter_control::kinds::public_transport::{reason, text};
-use kvarter_control::kinds::{self, BusStop, public_transport};
+use kvarter_control::kinds::{self, BusStop, bus_line, public_transport};
 use kvarter_control::{
     AttributeKey, Correction, Kind as _, READING_LEAD_MAX_S, Reach, Reading, Scope, Service, Time, Twin, Unstored,
     mean, stored_times,
 };
+use kvarter_conventions::district_of_short;
+use kvarter_routing::Cancellations;
 use prost::Message;
 
 use self::timetable::{DISTRICT_LABEL, Journey, NoJourney, Timetable, TimetableCache, trip_key};
@@ -179,10 +181,15 @@ impl Service for PublicTransport {
         self.learn(scope, &timetable, &twins);
         self.forget_buses(scope, &twins);
         let mut tours = self.tours(scope, &timetable, &twins);
+        let cancellations = cancellations(scope);
+        for tour in &mut tours {
+            tour.drop_cancelled_visits(&timetable, &cancellations);
+        }
         let holds = connections::holds(scope, &tours, self.now_s.into());
         for (index, hold) in &holds {
             tours[*index].hold = Some(hold.clone());
             tours[*index].visits = self.forecast(&tours[*index], &timetable);
+            tours[*index].drop_cancelled_visits(&timetable, &cancellations);
         }
         for tour in &tours {
             scope.set(tour.bus, DEPARTURES, &tour.departures());
@@ -282,6 +289,14 @@ impl Bus {
         let due_s = (i64::from(self.stop_since_s) + planned_s).max(journey.departure_s(place));
         i64::from(self.seen_s) > due_s + STUCK_AFTER_S
     }
+}
+
+fn cancellations(scope: &Scope<'_, PublicTransport>) -> Cancellations {
+    let mut cancellations = Cancellations::default();
+    for line in scope.all::<kinds::BusLine>() {
+        cancellations.add(district_of_short(line.full_name()), line.get(bus_line::CANCELLATIONS).unwrap_or_default());
+    }
+    cancellations
 }
 
 fn explain_buses(scope: &mut Scope<'_, PublicTransport>, tours: &[Tour<'_>], twins: &BusTwins<'_>) {

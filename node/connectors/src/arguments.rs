@@ -119,6 +119,7 @@ impl CommonArguments {
         }
         if !kinds.is_empty() {
             kinds.insert(health::KIND.to_owned());
+            kinds.extend(description.further_kind.map(str::to_owned));
         }
         grant("gateway", &Vec::from_iter(districts), &Vec::from_iter(kinds))
     }

@@ -94,6 +94,8 @@ pub(crate) struct Description {
     pub(crate) kind: Option<String>,
     /// Whether the connector can only serve devices of `kind`.
     pub(crate) has_fixed_kind: bool,
+    /// Another kind of which it registers twins, besides `kind`.
+    pub(crate) further_kind: Option<&'static str>,
     /// If not empty, the connector serves the already registered devices of these kinds and registers no new ones.
     pub(crate) served_kinds: Vec<String>,
     /// Whether messages identify the physical sensor, which can be replaced while the device stays the same.

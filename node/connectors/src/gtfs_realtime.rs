@@ -1,10 +1,11 @@
 //! `kvarter connect gtfs-realtime`: polls an operator's vehicle positions, and reports them as buses.
 //!
 //! This file calls the operator's server and the cluster. `fleet` decides which positions in a response are new and
-//! which twin each belongs to. `matching` finds the stop and the delay for a position on one of the `trips`. The
-//! protobuf messages are defined in `node/kit`.
+//! which twin each belongs to. `matching` finds the stop and the delay for a position on one of the `trips`. `lines`
+//! finds the cancellations. The protobuf messages are defined in `node/kit`.
 
 mod fleet;
+mod lines;
 mod matching;
 mod source;
 #[cfg(test)]
@@ -14,7 +15,7 @@ mod trips;
 use std::time::Duration;
 
 use anyhow::Context as _;
-use futures::future::try_join_all;
+use futures::future::{join, try_join_all};
 use jiff::Timestamp;
 use kvarter_api::{Client, DistrictName};
 use kvarter_conventions::Backoff;
@@ -25,7 +26,8 @@ use kvarter_kit::{random, through_outages};
 use tokio::time::{Instant, sleep};
 
 use self::fleet::Fleet;
-use self::source::{FeedServer, SourceArguments, decode};
+use self::lines::Lines;
+use self::source::{Content, Feeds, SourceArguments, decode};
 use self::trips::Trips;
 use crate::arguments::grant;
 use crate::connector::{Connector, Description, Kinds, Kit, kind_named};
@@ -35,6 +37,7 @@ use crate::observation::Message;
 use crate::provider::fetch::Failure;
 
 const KIND: &str = "bus";
+const LINE_KIND: &str = "bus_line";
 
 /// How often the timetable is read again, in order to notice a new import.
 const TIMETABLE_REFRESH: Duration = Duration::from_secs(60);
@@ -48,10 +51,12 @@ Examples:
   kvarter import gtfs gtfs.zip --district transit
   kvarter connect gtfs-realtime --url https://buses.example/positions.pb --district transit
   kvarter connect gtfs-realtime --url https://buses.example/positions.pb --header-file key.txt --district transit
+  kvarter connect gtfs-realtime --url https://buses.example/positions.pb --trip-updates-url https://buses.example/updates.pb --district transit
   kvarter connect gtfs-realtime --try positions.pb --district transit
 
 --district is that of the imported timetable. A position needs only a trip_id and a place: the connector finds its \
-stop and its delay. Each vehicle becomes a twin of the kind `bus`, and the portal's /stops shows live departures.";
+stop and its delay. Each vehicle becomes a twin of the kind `bus`, and the portal's /stops shows live departures. \
+With trip updates, it also shows which are cancelled.";
 
 /// Read the positions of buses from an operator's GTFS-Realtime feed
 #[derive(Debug, clap::Args)]
@@ -68,13 +73,17 @@ pub(crate) struct GtfsRealtimeArguments {
 }
 
 pub(crate) struct GtfsRealtime {
-    /// The server to poll. `None` only in a dry run (`--try`).
-    server: Option<FeedServer>,
+    /// The feeds to poll. `None` only in a dry run (`--try`).
+    feeds: Option<Feeds>,
     pause: Duration,
     fleet: Fleet,
+    lines: Lines,
     /// `None` until [`Connector::load`] has read the timetable.
     timetable: Option<Timetable>,
 }
+
+/// The response of the separate feed of trip updates, if there is one.
+type Updates = Result<Option<FeedMessage>, Failure>;
 
 /// The connector's cached copy of a district's timetable.
 struct Timetable {
@@ -87,9 +96,10 @@ struct Timetable {
 impl GtfsRealtimeArguments {
     pub(crate) fn connector(self, is_dry_run: bool) -> anyhow::Result<GtfsRealtime> {
         Ok(GtfsRealtime {
-            server: if is_dry_run { None } else { Some(self.source.server()?) },
+            feeds: if is_dry_run { None } else { Some(self.source.feeds()?) },
             pause: Duration::from_secs(self.poll_every),
             fleet: Fleet::new(self.ignore_unknown_trips),
+            lines: Lines::new(self.ignore_unknown_trips),
             timetable: None,
         })
     }
@@ -126,10 +136,17 @@ fn role_advice(district: &DistrictName) -> String {
 
 impl Connector for GtfsRealtime {
     fn describe(&self) -> Description {
-        let origin = self.server.as_ref().map_or_else(|| "a file".to_owned(), FeedServer::origin);
+        let origin = self.feeds.as_ref().map_or_else(|| "a file".to_owned(), |feeds| feeds.positions.origin());
         let source = format!("GTFS-Realtime vehicle positions from {origin}");
         let kind = Some(KIND.to_owned());
-        Description { name: "gtfs-realtime".to_owned(), source, kind, has_fixed_kind: true, ..Description::default() }
+        Description {
+            name: "gtfs-realtime".to_owned(),
+            source,
+            kind,
+            has_fixed_kind: true,
+            further_kind: Some(LINE_KIND),
+            ..Description::default()
+        }
     }
 
     fn grants(&self, district: &str) -> Vec<Grant> {
@@ -137,8 +154,13 @@ impl Connector for GtfsRealtime {
     }
 
     async fn probe(&self) -> anyhow::Result<()> {
-        let server = self.server.as_ref().expect("it is no dry run");
-        server.call().await.map(drop).map_err(|failure| suspect(failure.suspected_keys, failure.reason).into())
+        let feeds = self.feeds.as_ref().expect("it is no dry run");
+        feeds.positions.call().await.map_err(|failure| suspect(failure.suspected_keys, failure.reason))?;
+        if let Some(server) = &feeds.trip_updates {
+            let keys = &["trip_updates_url", "trip_updates_url_file"];
+            server.call().await.map_err(|failure| suspect(keys, updates_problem(&failure)))?;
+        }
+        Ok(())
     }
 
     fn check(&mut self, kinds: &Kinds) -> anyhow::Result<()> {
@@ -151,7 +173,7 @@ impl Connector for GtfsRealtime {
         self.fleet.is_by_name = naming.is_by_name();
         // A dry run does not load the buses' last positions from their twins, so that it shows the whole recording even
         // if the buses have reported newer positions.
-        if self.server.is_none() {
+        if self.feeds.is_none() {
             return Ok(());
         }
         let mut names = Vec::from_iter(naming.own_devices(client, false).await?.into_keys());
@@ -159,7 +181,9 @@ impl Connector for GtfsRealtime {
         for (name, twin) in through_outages(|| client.twins_following(&names)).await? {
             if let Some(device) = &twin.device {
                 let bound_id = naming.bindings.sender_id(&name).map(str::to_owned);
-                self.fleet.resume(bound_id.unwrap_or_else(|| naming.stored_address(&name, device).id), &twin);
+                let id = bound_id.unwrap_or_else(|| naming.stored_address(&name, device).id);
+                self.lines.resume(&id, &twin);
+                self.fleet.resume(id, &twin);
             }
         }
         Ok(())
@@ -167,25 +191,30 @@ impl Connector for GtfsRealtime {
 
     fn recorded(&self, recording: &[u8]) -> anyhow::Result<Vec<Message>> {
         let trips = self.timetable.as_ref().expect("it is loaded").trips().map_err(anyhow::Error::msg)?;
-        let feed = decode(recording).map_err(anyhow::Error::msg)?;
+        let feed = decode(recording, Content::Both).map_err(anyhow::Error::msg)?;
         let recorded_s = fleet::feed_time_s(&feed).unwrap_or_else(|| Timestamp::now().as_second());
-        Ok(self.fleet.clone().read(&feed, trips, recorded_s).messages)
+        let mut messages = self.fleet.clone().read(&feed, trips, recorded_s).messages;
+        messages.extend(self.lines.clone().read(&[&feed], trips, recorded_s));
+        Ok(messages)
     }
 
     async fn run(mut self, mut kit: Kit<'_>) -> anyhow::Result<()> {
         kit.orders.close();
-        let server = self.server.take().expect("it is no dry run");
+        let feeds = self.feeds.take().expect("it is no dry run");
         let mut timetable = self.timetable.take().expect("it is loaded");
         let backoff = Backoff { first: self.pause, max: BACKOFF_FACTOR * self.pause };
         let mut failures = 0;
-        while let Some(answer) = kit.stop.run_until_cancelled(server.call()).await {
+        while let Some((answer, updates)) = kit.stop.run_until_cancelled(call(&feeds)).await {
             let mut pause = self.pause;
+            if let Err(failure) = &updates {
+                pause = pause.max(asked_pause(failure));
+            }
             match answer {
                 Ok(feed) => {
                     failures = 0;
                     timetable = timetable.refreshed().await?;
                     match timetable.trips() {
-                        Ok(trips) => self.report(&feed, trips, &kit).await?,
+                        Ok(trips) => self.report(&feed, &updates, trips, &kit).await?,
                         Err(problem) => kit.health.fail_at_source(problem),
                     }
                 }
@@ -202,10 +231,23 @@ impl Connector for GtfsRealtime {
 }
 
 impl GtfsRealtime {
-    /// Submits the new positions in `feed`. Waits until they are committed, so that responses do not pile up while the
-    /// cluster is unavailable.
-    async fn report(&mut self, feed: &FeedMessage, trips: &Trips, kit: &Kit<'_>) -> anyhow::Result<()> {
-        let changes = self.fleet.read(feed, trips, kit.intake.now().as_second());
+    /// Submits the new positions in `feed`, and the changed cancellations. Waits until they are committed, so that
+    /// responses do not pile up while the cluster is unavailable.
+    async fn report(
+        &mut self,
+        feed: &FeedMessage,
+        updates: &Updates,
+        trips: &Trips,
+        kit: &Kit<'_>,
+    ) -> anyhow::Result<()> {
+        let now_s = kit.intake.now().as_second();
+        let mut changes = self.fleet.read(feed, trips, now_s);
+        match updates {
+            Ok(Some(updates)) => changes.messages.extend(self.lines.read(&[feed, updates], trips, now_s)),
+            Ok(None) => changes.messages.extend(self.lines.read(&[feed], trips, now_s)),
+            // A failed call withdraws no cancellation.
+            Err(failure) => changes.problem = changes.problem.or_else(|| Some(updates_problem(failure))),
+        }
         match changes.problem {
             Some(problem) => kit.health.fail_at_source(problem),
             None => kit.health.succeed(),
@@ -216,6 +258,21 @@ impl GtfsRealtime {
         }
         try_join_all(receipts).await.map(drop).context("the connector has ended")
     }
+}
+
+/// Calls both feeds at once.
+async fn call(feeds: &Feeds) -> (Result<FeedMessage, Failure>, Updates) {
+    let updates = async {
+        match &feeds.trip_updates {
+            Some(server) => server.call().await.map(Some),
+            None => Ok(None),
+        }
+    };
+    Box::pin(join(feeds.positions.call(), updates)).await
+}
+
+fn updates_problem(failure: &Failure) -> String {
+    format!("the trip updates cannot be read, so boards learn of no cancellation: {}", failure.reason)
 }
 
 fn asked_pause(failure: &Failure) -> Duration {

@@ -6,12 +6,15 @@ use prost::Message;
 
 /// Of `incrementality`.
 pub const FULL_DATASET: i32 = 0;
-/// Of `schedule_relationship`.
+/// Of the `schedule_relationship` of a trip.
 pub const SCHEDULED: i32 = 0;
 pub const ADDED: i32 = 1;
+pub const UNSCHEDULED: i32 = 2;
 pub const CANCELED: i32 = 3;
 pub const DUPLICATED: i32 = 6;
 pub const DELETED: i32 = 7;
+/// Of the `schedule_relationship` of a stop in a trip.
+pub const SKIPPED: i32 = 1;
 /// Of `current_status`.
 pub const STOPPED_AT: i32 = 1;
 pub const IN_TRANSIT_TO: i32 = 2;

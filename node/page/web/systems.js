@@ -27,7 +27,7 @@ const TABLE = [
   {
     id: "buses", icon: "bus",
     services: { public_transport: "bus" },
-    kinds: { bus: "bus", bus_stop: "signpost", timetable: "calendar-clock" },
+    kinds: { bus: "bus", bus_line: "route", bus_stop: "signpost", timetable: "calendar-clock" },
   },
   {
     id: "parking", icon: "square-parking",

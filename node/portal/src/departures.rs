@@ -19,9 +19,10 @@ use kvarter_conventions::{district_of_short, name_part};
 use kvarter_records::Record;
 use kvarter_records::kinds::bus_stop::ARRIVALS;
 use kvarter_records::kinds::{self, BusStop, public_transport};
+use kvarter_routing::Omission;
 use maud::{Markup, html};
 
-use self::board::{Bus, Departure, Prediction, SILENT_MAX_S, Timetable};
+use self::board::{Bus, Departure, Line, Prediction, SILENT_MAX_S, Timetable};
 pub(crate) use self::realtime::Editions;
 use crate::search::Search;
 use crate::warnings::notice;
@@ -140,9 +141,10 @@ async fn find(visit: Visit) -> Answer {
 async fn show(visit: Visit, Path((district, stop)): Path<(String, String)>) -> Answer {
     let name = format!("{district}/{stop}");
     let city = visit.city();
-    let (stops, timetables, buses, service, warnings) = futures::try_join!(
+    let (stops, timetables, lines, buses, service, warnings) = futures::try_join!(
         city.all::<Stop>(),
         city.all::<Timetable>(),
+        Box::pin(city.all::<Line>()),
         city.all::<Bus>(),
         city.all::<Predicted>(),
         city.all::<Warning>()
@@ -151,7 +153,8 @@ async fn show(visit: Visit, Path((district, stop)): Path<(String, String)>) -> A
     let now_s = visit.now.as_second();
     let is_predicting = service.iter().any(|it| it.is_current(now_s));
     let predictions = if is_predicting { &stop.predictions[..] } else { &[] };
-    let departures = board::departures(&name, &timetables, predictions, &buses, now_s);
+    let cancellations = board::cancellations(&lines);
+    let departures = board::departures(&name, &timetables, &cancellations, predictions, &buses, now_s);
     let mut warnings = Warning::in_force(&warnings, now_s);
     warnings.retain(|warning| warning.covers(district_of_short(&name), stop.place));
     let subtitle = text!(visit, "portal-departures-updated", time = visit.clock(stops.read_at));
@@ -169,6 +172,9 @@ async fn show(visit: Visit, Path((district, stop)): Path<(String, String)>) -> A
 fn row(visit: &Visit, departure: &Departure<'_>) -> Markup {
     let planned = Timestamp::from_second(departure.planned_s).unwrap_or_default();
     let is_tomorrow = planned > visit.now && !visit.is_today(planned);
+    if let Some(omission) = departure.omission {
+        return cancelled_row(visit, departure, omission, planned, is_tomorrow);
+    }
     let timetable = if is_tomorrow {
         text!(visit, "portal-departures-tomorrow")
     } else if departure.is_overdue(visit.now.as_second()) {
@@ -193,6 +199,30 @@ fn row(visit: &Visit, departure: &Departure<'_>) -> Markup {
                 }
             }
             span.big.lasting[is_live] { (visit.clock(planned)) }
+        }
+    }
+}
+
+fn cancelled_row(
+    visit: &Visit,
+    departure: &Departure<'_>,
+    omission: &Omission,
+    planned: Timestamp,
+    is_tomorrow: bool,
+) -> Markup {
+    let cause = match omission {
+        Omission::Stops(_) => text!(visit, "portal-departures-skips"),
+        Omission::Cancelled | Omission::Deleted => text!(visit, "portal-departures-cancelled"),
+    };
+    html! {
+        li {
+            span.badge { (departure.line) }
+            div.grow {
+                strong { (departure.destination) }
+                p.quiet.warning { (cause) }
+                @if is_tomorrow { p.quiet { (text!(visit, "portal-departures-tomorrow")) } }
+            }
+            s.big { (visit.clock(planned)) }
         }
     }
 }

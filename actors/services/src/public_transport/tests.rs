@@ -113,6 +113,17 @@ fn a_late_bus_is_expected_late_at_all_stops_ahead() {
 }
 
 #[test]
+fn no_stop_announces_a_cancelled_trip_or_a_bus_that_skips_it() {
+    for (omission, announced) in [("3", [true, false, true]), ("cancelled", [false; 3])] {
+        let mut town = Town::new();
+        town.city.register::<kinds::BusLine>("a/bus-line-1", None);
+        town.city.report("a/bus-line-1", bus_line::CANCELLATIONS, &json!(["1-ten", TEN_S, omission]).to_string());
+        town.report("1", "ten", 2, InTransitTo, MINUTE_S);
+        assert_eq!(["a/2", "a/3", "a/4"].map(|stop| town.expected_s(stop, "1-ten").is_some()), announced);
+    }
+}
+
+#[test]
 fn a_bus_that_is_first_seen_between_stops_is_not_taken_to_have_just_left() {
     let mut town = Town::new();
     town.report("1", "ten", 2, InTransitTo, 90);

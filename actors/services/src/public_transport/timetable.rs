@@ -132,6 +132,11 @@ impl Timetable {
         Ok(Journey { id, ..journey })
     }
 
+    /// The name of its trip in the timetable. A bus may report a repeated trip by a shorter id.
+    pub(super) fn name_of(&self, journey: &Journey<'_>) -> &str {
+        &self.trips[journey.trip].id
+    }
+
     /// What the bus does after `journey`.
     pub(super) fn next(&self, journey: &Journey<'_>) -> Option<Journey<'_>> {
         let trip = &self.trips[journey.trip];

@@ -2,6 +2,7 @@
 
 use kvarter_control::Twin;
 use kvarter_control::kinds::{self, bus};
+use kvarter_routing::Cancellations;
 use serde_json::json;
 
 use super::connections::Hold;
@@ -55,6 +56,14 @@ impl<'a> Tour<'a> {
         let places = 0..self.journey.pattern.stops.len();
         let times = places.map(|place| json!(self.journey.departure_s(place).max(self.held_until_s(place))));
         serde_json::Value::Array(std::iter::once(json!(self.journey.id)).chain(times).collect()).to_string()
+    }
+
+    /// No stop announces a visit that the operator has cancelled, and no bus waits for one.
+    pub(super) fn drop_cancelled_visits(&mut self, timetable: &Timetable, cancellations: &Cancellations) {
+        self.visits.retain(|Visit { journey, place, .. }| {
+            let omission = cancellations.find(&journey.pattern.district, timetable.name_of(journey), journey.start_s);
+            !omission.is_some_and(|omission| omission.leaves_out(journey.pattern.sequences[*place]))
+        });
     }
 
     /// Zero if it waits for nobody at this stop of its trip.

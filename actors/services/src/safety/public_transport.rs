@@ -3,7 +3,7 @@
 use kvarter_control::kinds::bus::{
     CURRENT_STATUS, CURRENT_STOP_SEQUENCE, CurrentStatus, DELAY, DEPARTURES, OCCUPANCY, TRIP_ID,
 };
-use kvarter_control::kinds::{Bus, BusStop, bus_stop, timetable};
+use kvarter_control::kinds::{Bus, BusLine, BusStop, bus_line, bus_stop, timetable};
 use kvarter_control::test_harness::{Harness, SensorFault};
 use kvarter_conventions::time::MINUTE;
 use serde_json::json;
@@ -38,6 +38,7 @@ impl Plant for Line {
         let stops: Vec<String> = (1..=STOPS).map(stop).collect();
         stops.iter().for_each(|stop| harness.register::<BusStop>(stop, None));
         harness.register::<Bus>("bus", None);
+        harness.register::<BusLine>("bus-line-1", None);
         add_timetable(harness, "line", "1", &stops, &json!(["night", 0, ""]));
         harness.set("line", timetable::FIRST_DAY, "2026-01-05");
         harness.set("line", timetable::OPERATING_DAYS, "1");
@@ -57,6 +58,7 @@ impl Plant for Line {
         harness.report("bus", DELAY, 0);
         harness.report("bus", OCCUPANCY, 0.3);
         harness.report("bus", DEPARTURES, &departures);
+        harness.report("bus-line-1", bus_line::CANCELLATIONS, "[]");
     }
 
     fn check(&self, harness: &Harness) -> Result<(), String> {

@@ -41,6 +41,7 @@ class Operator(BaseHTTPRequestHandler):
 
     start_s = 0
     key = ""
+    cancelled = ""
 
     @classmethod
     def hours_behind_utc(cls) -> int:
@@ -92,13 +93,20 @@ class Operator(BaseHTTPRequestHandler):
         entities = [{"id": str(number), "vehicle": vehicle} for number, vehicle in enumerate(buses)]
         return gzip.compress(encode({"header": {"gtfs_realtime_version": "1.0"}, "entity": entities}, SCHEMA))
 
+    @classmethod
+    def trip_updates(cls) -> bytes:
+        trip = {"trip_id": cls.cancelled, "start_date": cls.day(), "schedule_relationship": 3}
+        entities = [{"id": "1", "trip_update": {"trip": trip}}] if cls.cancelled else []
+        return encode({"header": {"gtfs_realtime_version": "2.0"}, "entity": entities}, SCHEMA)
+
     def do_GET(self) -> None:
         is_allowed = self.headers["X-Api-Key"] == self.key and self.headers["Accept"].startswith(
             "application/x-protobuf"
         )
         self.send_response(200 if is_allowed else 401)
         self.end_headers()
-        self.wfile.write(self.positions() if is_allowed else f"{KEY} is not valid yet".encode())
+        feed = self.trip_updates if self.path == "/updates" else self.positions
+        self.wfile.write(feed() if is_allowed else f"{KEY} is not valid yet".encode())
 
     def log_message(self, *_: object) -> None:
         pass
@@ -135,6 +143,7 @@ class GtfsRealtime(OnCluster):
         self.addCleanup(server.shutdown)
         (self.data / "key.txt").write_text(f"X-Api-Key: {KEY}\r\n", encoding="utf-16")
         source = f"--url http://127.0.0.1:{server.server_port}/{KEY}?key={KEY} --header-file {self.data}/key.txt"
+        source += f" --trip-updates-url http://127.0.0.1:{server.server_port}/updates"
         log = self.start_logged(f"connect gtfs-realtime {source} --district transit --poll-every 1")
         self.eventually(lambda: "401 Unauthorized" in log.read_text())
         Operator.write_timetable(self.data / "gtfs.zip")
@@ -193,3 +202,9 @@ class GtfsRealtime(OnCluster):
         self.validate()
         self.kvarter("incident warning cancel 1 1")
         self.eventually(lambda: not self.entities("-sa", "alert"))
+
+        Operator.cancelled = "Tur:1 Ø"
+        self.eventually(lambda: b"Cancelled" in self.get("/stops/transit/7?lang=en"))
+        self.eventually(
+            lambda: 3 in [it.get("trip").get("schedule_relationship") for it in self.entities("-tu", "trip_update")]
+        )

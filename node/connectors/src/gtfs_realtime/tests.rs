@@ -4,12 +4,14 @@ use std::collections::BTreeMap;
 
 use kvarter_conventions::Point;
 use kvarter_kit::gtfs_realtime::{
-    FeedEntity, FeedHeader, FeedMessage, Position, STOPPED_AT, TripDescriptor, VehicleDescriptor, VehiclePosition,
+    CANCELED, DELETED, DUPLICATED, FeedEntity, FeedHeader, FeedMessage, Position, SCHEDULED, SKIPPED, STOPPED_AT,
+    StopTimeUpdate, TripDescriptor, TripUpdate, VehicleDescriptor, VehiclePosition,
 };
 use kvarter_routing::Pattern;
 use serde_json::json;
 
 use super::fleet::{Changes, Fleet};
+use super::lines::Lines;
 use super::source::headers;
 use super::trips::{Route, Stop, Trips};
 
@@ -216,4 +218,74 @@ fn doubtful_positions_are_refused_by_cause_and_register_no_bus() {
 fn an_error_in_the_file_of_headers_does_not_quote_it() {
     assert_eq!(headers("X-Api-Key: a:b \r\n\r\n").unwrap()["x-api-key"], "a:b");
     assert_eq!(headers("\ns3cret").unwrap_err().to_string(), "line 2 is not `NAME: VALUE`");
+}
+
+fn update(id: &str, relationship: i32, start_date: &str, start_time: &str) -> TripUpdate {
+    let trip = TripDescriptor {
+        trip_id: Some(id.to_owned()),
+        route_id: Some("r".to_owned()),
+        start_date: Some(start_date.to_owned()),
+        start_time: Some(start_time.to_owned()),
+        schedule_relationship: Some(relationship),
+        ..TripDescriptor::default()
+    };
+    TripUpdate { trip: Some(trip), ..TripUpdate::default() }
+}
+
+/// Reads a feed of `updates`, and returns what each message is about, then its trips, each with what it leaves out.
+fn cancelled(lines: &mut Lines, at_s: i64, updates: &[TripUpdate]) -> String {
+    let entity = updates.iter().map(|it| FeedEntity { trip_update: Some(it.clone().into()), ..FeedEntity::default() });
+    let feed = FeedMessage { header: None, entity: entity.collect() };
+    let mut words = Vec::new();
+    for message in lines.read(&[&feed], &Operator::new(LOOP).trips, EIGHT_S + at_s) {
+        words.push(message.origin);
+        for observation in message.observations.into_iter().flatten() {
+            let list = observation.fields[0].value.clone().unwrap();
+            words.extend(list.as_array().unwrap().iter().filter_map(|cell| cell.as_str().map(str::to_owned)));
+        }
+    }
+    words.join(" ")
+}
+
+#[test]
+fn a_cancellation_names_one_departure_on_one_day() {
+    let read = |at_s, update| cancelled(&mut Lines::new(false), at_s, &[update]);
+    assert_eq!(read(-20_000, update("t", CANCELED, "", "")), "bus-line-2a t cancelled");
+    assert_eq!(read(-40_000, update("t", DELETED, "20260106", "")), "bus-line-2a t deleted");
+    assert_eq!(read(0, update("f", CANCELED, "20260106", "08:05:00")), "bus-line-2a f 08:05:00 cancelled");
+    assert_eq!(read(59_000, update("", CANCELED, "20260106", "24:30:00")), "bus-line-2a night cancelled");
+    assert_eq!(read(0, update("t", CANCELED, "20260107", "")), "unknown cancellations");
+    assert_eq!(read(0, update("f", CANCELED, "", "")), "unknown cancellations");
+    assert_eq!(read(0, update("", CANCELED, "", "08:00:00")), "unknown cancellations");
+    assert_eq!(read(0, update("x", SCHEDULED, "", "")), "");
+}
+
+#[test]
+fn only_the_stops_that_a_planned_trip_calls_skipped_are_left_out() {
+    let stop = |stop_sequence, stop_id: Option<&str>, relationship| StopTimeUpdate {
+        stop_sequence,
+        stop_id: stop_id.map(str::to_owned),
+        schedule_relationship: Some(relationship),
+        ..StopTimeUpdate::default()
+    };
+    let no_data = 2;
+    let stops = [stop(Some(10), None, SKIPPED), stop(Some(20), None, no_data), stop(None, Some("S3"), SKIPPED)];
+    let read = |relationship| {
+        let update = TripUpdate { stop_time_update: stops.to_vec(), ..update("t", relationship, "", "") };
+        cancelled(&mut Lines::new(false), 0, &[update])
+    };
+    assert_eq!(read(SCHEDULED), "bus-line-2a t 10 30");
+    assert_eq!(read(DUPLICATED), "");
+}
+
+#[test]
+fn a_cancellation_that_leaves_the_feed_is_withdrawn_unless_its_departure_has_passed() {
+    let mut lines = Lines::new(false);
+    let updates = [update("t", CANCELED, "", "")];
+    assert_eq!(cancelled(&mut lines, -60, &updates), "bus-line-2a t cancelled");
+    assert_eq!(cancelled(&mut lines, -50, &updates), "");
+    assert_eq!(cancelled(&mut lines, -40, &[]), "bus-line-2a");
+    assert_eq!(cancelled(&mut lines, -30, &updates), "bus-line-2a t cancelled");
+    assert_eq!(cancelled(&mut lines, 30, &[]), "");
+    assert_eq!(cancelled(&mut lines, 40, &[update("t", SCHEDULED, "", "")]), "bus-line-2a");
 }

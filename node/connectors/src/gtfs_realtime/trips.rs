@@ -3,10 +3,12 @@
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
+use jiff::civil::Date;
 use kvarter_api::v1::{Twin, Value};
 use kvarter_api::{ApiError, Client, DistrictName, TwinSelection};
 use kvarter_conventions::time::{DAY_S, HOUR_S};
 use kvarter_conventions::{ID_LABEL, Point, last_part, short};
+use kvarter_kit::gtfs_realtime::TripDescriptor;
 use kvarter_kit::or_empty;
 use kvarter_records::Record;
 use kvarter_records::kinds::timetable;
@@ -153,9 +155,67 @@ impl Trips {
         }
         runs.into_iter().map(|(_, run)| run).collect()
     }
+
+    /// Returns the one departure that a trip update is about, which may be days ahead. Returns `None` if the timetable
+    /// has no such departure, or if several fit equally well.
+    pub(super) fn run_of(&self, stated: &TripDescriptor, at_s: i64) -> Option<Run<'_>> {
+        let day = match stated.start_date().trim() {
+            "" => None,
+            date => Some(Date::strptime("%Y%m%d", date).ok()?),
+        };
+        let stated_id = stated.trip_id().trim();
+        let ids: Vec<&str> = match stated_id {
+            "" => self.by_route.get(stated.route_id().trim())?.iter().map(String::as_str).collect(),
+            id => vec![id],
+        };
+        let stated_s = seconds_of(stated.start_time());
+        let mut found = Vec::new();
+        for id in ids {
+            for trip in self.by_id.get(id)? {
+                let is_repeated = trip.name != id;
+                // The id alone names a trip that leaves once a day.
+                let is_named = !stated_id.is_empty() && !is_repeated;
+                let distance_s = if is_named { 0 } else { clock_distance_s(trip.start_s, stated_s?) };
+                let tolerance_s = if is_repeated { REPEATED_START_TOLERANCE_S } else { START_TOLERANCE_S };
+                let has_direction = stated.direction_id.zip(trip.route.direction).is_none_or(|(one, own)| one == own);
+                if distance_s <= tolerance_s && (has_direction || !stated_id.is_empty()) {
+                    found.extend(trip.run_on(day, at_s).map(|run| (distance_s, run)));
+                }
+            }
+        }
+        // Without a date, the timetables of two seasons may each have a departure.
+        found.sort_by_key(|(distance_s, run)| (*distance_s, (run.start_s - at_s).abs()));
+        match &found[..] {
+            [(least_s, best), (next_s, next), ..] if least_s == next_s && best.name != next.name => None,
+            _ => found.first().map(|(_, run)| *run),
+        }
+    }
+}
+
+impl Run<'_> {
+    /// When even a very late bus has ended it, seconds since 1970.
+    pub(super) fn over_s(&self) -> i64 {
+        self.start_s + self.route.pattern.arrivals_s.last().expect("a pattern has stops") + AFTER_S
+    }
 }
 
 impl Trip {
+    /// Returns its departure on the service day `day`. Without one, that is the departure that a bus can be on at `at_s`,
+    /// or else the one of that day.
+    fn run_on(&self, day: Option<Date>, at_s: i64) -> Option<Run<'_>> {
+        if day.is_none()
+            && let Some(run) = self.runs(at_s).next()
+        {
+            return Some(run);
+        }
+        let pattern = &self.route.pattern;
+        let day = day.unwrap_or_else(|| pattern.day_of(at_s));
+        if !pattern.runs_on(day) {
+            return None;
+        }
+        Some(Run { name: &self.name, route: &self.route, start_s: pattern.midnight_s(day)? + self.start_s })
+    }
+
     fn runs(&self, at_s: i64) -> impl Iterator<Item = Run<'_>> {
         let length_s = self.route.pattern.arrivals_s.last().expect("a pattern has stops");
         let starts_s = self.route.pattern.runs_around(self.start_s, at_s).map(|(_day, start_s)| start_s);

@@ -53,7 +53,7 @@ fn the_other_sources_get_roles_for_what_they_read_and_write() {
     );
     assert_eq!(
         grants("source = 'gtfs-realtime'; url = 'http://localhost'; district = 'transit'"),
-        ["gateway transit bus connector", "reader transit bus_stop timetable"]
+        ["gateway transit bus bus_line connector", "reader transit bus_stop timetable"]
     );
 }
 

@@ -1,4 +1,5 @@
-//! The next departures at a stop: the timetable, with live times for the buses that report. Pure.
+//! The next departures at a stop: the timetable, with live times for the buses that report, and with the operator's
+//! cancellations. Pure.
 //!
 //! Times are seconds since 1970.
 
@@ -9,9 +10,9 @@ use kvarter_api::v1::{Attribute, Twin, Value};
 use kvarter_conventions::district_of_short;
 use kvarter_conventions::time::{DAY_S, HOUR_S};
 use kvarter_records::Record;
-use kvarter_records::kinds::{self, bus, timetable};
+use kvarter_records::kinds::{self, bus, bus_line, timetable};
 use kvarter_records::rows::{self, bus_stop::Arrivals};
-use kvarter_routing::{Pattern, TripRow};
+use kvarter_routing::{Cancellations, Omission, Pattern, TripRow};
 
 use super::entities::Vehicle;
 use crate::Listed;
@@ -23,11 +24,19 @@ pub(super) const DEVIATION_S: i64 = 3 * HOUR_S;
 const AHEAD_S: i64 = DAY_S;
 /// A departure stays for the time that a bus stands at the stop.
 const BOARDING_S: i64 = 45;
+/// A cancelled departure stays for this long, for passengers who take their bus to be late.
+const CANCELLED_SHOWN_S: i64 = 300;
 const ROWS: usize = 10;
 
 pub(super) struct Timetable {
     pub(super) pattern: Pattern,
     pub(super) trips: Vec<TripRow>,
+}
+
+pub(super) struct Line {
+    district: String,
+    /// The stored list.
+    cancellations: String,
 }
 
 /// A row of a stop's `arrivals`.
@@ -56,6 +65,8 @@ pub(super) struct Departure<'a> {
     pub(super) planned_s: i64,
     /// `None`: only the timetable is known.
     pub(super) expected_s: Option<i64>,
+    /// Why no bus comes for this departure, if none does.
+    pub(super) omission: Option<&'a Omission>,
     trip: &'a str,
     pattern: &'a Pattern,
     /// Of the stop in the pattern.
@@ -71,6 +82,24 @@ impl Listed for Timetable {
             Pattern::read(district_of_short(&record.name()), |name| Twin::value(record, name)?.text())?;
         (!record.is(timetable::STATUS, timetable::Status::Expired)).then_some(Self { pattern, trips })
     }
+}
+
+impl Listed for Line {
+    type Kind = kinds::BusLine;
+    const REFRESH: Duration = Duration::from_secs(5);
+
+    fn read(record: &Record<'_, Self::Kind>) -> Option<Self> {
+        let cancellations = record.value(bus_line::CANCELLATIONS)?.text()?.to_owned();
+        Some(Self { district: district_of_short(&record.name()).to_owned(), cancellations })
+    }
+}
+
+pub(super) fn cancellations(lines: &[Line]) -> Cancellations {
+    let mut cancellations = Cancellations::default();
+    for line in lines {
+        cancellations.add(&line.district, &line.cancellations);
+    }
+    cancellations
 }
 
 impl Listed for Bus {
@@ -129,11 +158,12 @@ pub(super) fn leaves_s(pattern: &Pattern, index: usize, planned_s: i64, arrival_
 pub(super) fn departures<'a>(
     stop: &str,
     timetables: &'a [Timetable],
+    cancellations: &'a Cancellations,
     predictions: &[Prediction],
     buses: &[Bus],
     now_s: i64,
 ) -> Vec<Departure<'a>> {
-    let mut departures = planned(stop, timetables, now_s);
+    let mut departures = planned(stop, timetables, cancellations, now_s);
     for prediction in predictions {
         // No bus has the trip yet if it is the next one of a bus.
         let bus = buses
@@ -165,21 +195,31 @@ pub(super) fn departures<'a>(
 }
 
 /// Includes arrivals at the end of a line, so that their predictions are not taken for other departures.
-fn planned<'a>(stop: &str, timetables: &'a [Timetable], now_s: i64) -> Vec<Departure<'a>> {
+fn planned<'a>(
+    stop: &str,
+    timetables: &'a [Timetable],
+    cancellations: &'a Cancellations,
+    now_s: i64,
+) -> Vec<Departure<'a>> {
     let mut departures = Vec::new();
     for Timetable { pattern, trips } in timetables {
         for index in (0..pattern.stops.len()).filter(|index| pattern.stops[*index] == stop) {
             let today = pattern.day_of(now_s);
             let days = [today.yesterday(), Ok(today), today.tomorrow()].into_iter().flatten();
             for midnight_s in days.filter(|day| pattern.runs_on(*day)).filter_map(|day| pattern.midnight_s(day)) {
-                departures.extend(trips.iter().map(|(trip, start_s, _block)| Departure {
-                    line: &pattern.line,
-                    destination: pattern.head_sign(index),
-                    planned_s: midnight_s + start_s + pattern.departures_s[index],
-                    expected_s: None,
-                    trip,
-                    pattern,
-                    index,
+                departures.extend(trips.iter().map(|(trip, start_s, _block)| {
+                    Departure {
+                        line: &pattern.line,
+                        destination: pattern.head_sign(index),
+                        planned_s: midnight_s + start_s + pattern.departures_s[index],
+                        expected_s: None,
+                        omission: cancellations
+                            .find(&pattern.district, trip, midnight_s + start_s)
+                            .filter(|omission| omission.leaves_out(pattern.sequences[index])),
+                        trip,
+                        pattern,
+                        index,
+                    }
                 }));
             }
         }
@@ -210,6 +250,10 @@ impl Departure<'_> {
 
     /// Uses the reports of the bus on this trip. Returns whether the departure is still to come.
     fn follow(&mut self, bus: Option<&Bus>, now_s: i64) -> bool {
+        if let Some(omission) = self.omission {
+            self.expected_s = None;
+            return *omission != Omission::Deleted && self.planned_s >= now_s - CANCELLED_SHOWN_S;
+        }
         if let Some(bus) = bus
             && let Some(index) = self.pattern.place(bus.sequence)
             && self.planned_s - now_s < DEVIATION_S
@@ -238,7 +282,7 @@ mod tests {
     const EIGHT_S: i64 = 1_767_682_800;
 
     /// Trips leave `a/1` at 08:00, 08:30 and 24:30 on that day only, and need five minutes to each further stop.
-    fn board(stop: &str, predictions: &[Prediction], buses: &[Bus], minute: i64) -> Vec<(i64, Option<i64>)> {
+    fn timetables() -> [Timetable; 1] {
         let record = BTreeMap::from([
             ("line", "2A"),
             ("stops", r#"["a/1","a/2","a/3"]"#),
@@ -251,9 +295,14 @@ mod tests {
             ("timezone", "Europe/Copenhagen"),
         ]);
         let (pattern, trips) = Pattern::read("a", |name| record.get(name).copied()).unwrap();
-        let timetables = [Timetable { pattern, trips }];
+        [Timetable { pattern, trips }]
+    }
+
+    fn board(stop: &str, predictions: &[Prediction], buses: &[Bus], minute: i64) -> Vec<(i64, Option<i64>)> {
+        let timetables = timetables();
+        let cancellations = Cancellations::default();
         let minutes = |at_s: i64| (at_s - EIGHT_S) / 60;
-        let departures = departures(stop, &timetables, predictions, buses, EIGHT_S + 60 * minute);
+        let departures = departures(stop, &timetables, &cancellations, predictions, buses, EIGHT_S + 60 * minute);
         departures.iter().map(|it| (minutes(it.planned_s), it.expected_s.map(minutes))).collect()
     }
 
@@ -285,6 +334,24 @@ mod tests {
         assert_eq!(board("a/2", &predicted("t1", 12), &bus(2, 10, None), 10)[0], (5, Some(12)));
         assert_eq!(board("a/2", &[], &bus(2, 10, Some(480)), 10)[0], (5, Some(13)));
         assert_eq!(board("a/2", &[], &bus(3, 4, None), 4)[0], (35, None));
+    }
+
+    #[test]
+    fn a_cancelled_departure_is_marked_and_has_no_live_time_and_a_deleted_one_is_left_out() {
+        let timetables = timetables();
+        let first = |district: &str, start_s: i64, omission: &str| {
+            let line =
+                Line { district: district.to_owned(), cancellations: format!(r#"["t1",{start_s},"{omission}"]"#) };
+            let cancellations = cancellations(&[line]);
+            let listed = departures("a/2", &timetables, &cancellations, &predicted("t1", 7), &bus(1, 0, None), EIGHT_S);
+            (listed[0].planned_s - EIGHT_S, listed[0].omission.is_some(), listed[0].expected_s.is_some())
+        };
+        assert_eq!(first("a", EIGHT_S, "cancelled"), (300, true, false));
+        assert_eq!(first("a", EIGHT_S, "2"), (300, true, false));
+        assert_eq!(first("a", EIGHT_S, "deleted"), (2_100, false, false));
+        assert_eq!(first("a", EIGHT_S, "1"), (300, false, true), "it skips another stop");
+        assert_eq!(first("a", EIGHT_S - DAY_S, "cancelled"), (300, false, true), "that was yesterday");
+        assert_eq!(first("b", EIGHT_S, "cancelled"), (300, false, true), "that is another operator");
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! Buses and released warnings as entities of GTFS-Realtime, with the ids of the operator's GTFS feed. Pure.
+//! Buses, cancellations and released warnings as entities of GTFS-Realtime, with the ids of the operator's GTFS feed. Pure.
 //!
 //! Times are seconds since 1970.
 
@@ -9,13 +9,13 @@ use kvarter_api::Warning;
 use kvarter_api::v1::{Quality, Twin, value};
 use kvarter_conventions::{ID_LABEL, last_part};
 use kvarter_kit::gtfs_realtime::{
-    Alert, EntitySelector, FeedEntity, KMH_PER_MPS, Position, SCHEDULED, STOP_STATUSES, STOPPED_AT, StopTimeEvent,
-    StopTimeUpdate, TimeRange, TranslatedString, Translation, TripDescriptor, TripUpdate, VEHICLE_LABEL,
-    VehicleDescriptor, VehiclePosition,
+    Alert, CANCELED, DELETED, EntitySelector, FeedEntity, KMH_PER_MPS, Position, SCHEDULED, SKIPPED, STOP_STATUSES,
+    STOPPED_AT, StopTimeEvent, StopTimeUpdate, TimeRange, TranslatedString, Translation, TripDescriptor, TripUpdate,
+    VEHICLE_LABEL, VehicleDescriptor, VehiclePosition,
 };
 use kvarter_records::Record;
 use kvarter_records::kinds::{self, bus};
-use kvarter_routing::{Pattern, repeated_trip};
+use kvarter_routing::{Cancellations, Omission, Pattern, repeated_trip};
 
 use super::Stop;
 use super::board::{Bus, DEVIATION_S, SILENT_MAX_S, Timetable, leaves_s};
@@ -36,6 +36,7 @@ pub(super) struct Network<'a> {
     district: &'a str,
     /// Of all districts.
     timetables: &'a [Timetable],
+    cancellations: &'a Cancellations,
     /// Those that the district's trips serve, by name.
     stops: BTreeMap<&'a str, &'a Stop>,
     now_s: i64,
@@ -50,6 +51,7 @@ struct Run<'a> {
     start_time: Option<&'a str>,
     day: Date,
     start_s: i64,
+    omission: Option<&'a Omission>,
 }
 
 /// A bus on its run.
@@ -94,17 +96,24 @@ impl Vehicle {
 }
 
 impl<'a> Network<'a> {
-    pub(super) fn new(district: &'a str, timetables: &'a [Timetable], stops: &'a [Stop], now_s: i64) -> Self {
+    pub(super) fn new(
+        district: &'a str,
+        timetables: &'a [Timetable],
+        cancellations: &'a Cancellations,
+        stops: &'a [Stop],
+        now_s: i64,
+    ) -> Self {
         let own = timetables.iter().filter(|it| it.pattern.district == district);
         let served: BTreeSet<_> = own.flat_map(|it| &it.pattern.stops).collect();
         let stops = stops.iter().filter(|stop| served.contains(&stop.name)).map(|stop| (&*stop.name, stop)).collect();
-        Self { district, timetables, stops, now_s }
+        Self { district, timetables, cancellations, stops, now_s }
     }
 
     /// The trip updates, and the vehicle positions.
     pub(super) fn buses(&self, buses: &'a [Bus], is_predicting: bool) -> (Vec<FeedEntity>, Vec<FeedEntity>) {
         let mut updates = Vec::new();
         let mut positions = Vec::new();
+        let mut updated = BTreeSet::new();
         for journey in self.journeys(buses) {
             let Journey { bus, run, index } = journey;
             let entity = FeedEntity { id: bus.vehicle.id.clone(), ..FeedEntity::default() };
@@ -120,13 +129,52 @@ impl<'a> Network<'a> {
             };
             let stop_time_update = self.stop_times(&journey, is_predicting);
             if !stop_time_update.is_empty() {
+                updated.insert((run.trip_id, run.start_s));
                 let VehiclePosition { trip, vehicle, timestamp, .. } = position.clone();
                 let update = TripUpdate { trip, stop_time_update, vehicle, timestamp };
                 updates.push(FeedEntity { trip_update: Some(update.into()), ..entity.clone() });
             }
             positions.push(FeedEntity { vehicle: Some(position.into()), ..entity });
         }
+        let others = self.affected_runs().into_iter().filter(|run| !updated.contains(&(run.trip_id, run.start_s)));
+        updates.extend(others.map(|run| self.cancellation(&run)));
         (updates, positions)
+    }
+
+    /// The district's runs that are cancelled or skip a stop, until their planned end.
+    fn affected_runs(&self) -> Vec<Run<'a>> {
+        let mut runs = Vec::new();
+        for Timetable { pattern, trips } in self.timetables.iter().filter(|it| it.pattern.district == self.district) {
+            for (name, start_s, _block) in trips {
+                if self.cancellations.has_trip(self.district, name) {
+                    runs.extend(self.runs_of(pattern, name, *start_s));
+                }
+            }
+        }
+        runs.retain(|run| run.omission.is_some() && run.arrival_s(run.pattern.stops.len() - 1) >= self.now_s);
+        runs
+    }
+
+    /// The trip update of a run for which no bus has times.
+    fn cancellation(&self, run: &Run<'_>) -> FeedEntity {
+        let skipped = (0..run.pattern.stops.len()).filter(|index| run.skips(*index));
+        let update = TripUpdate {
+            trip: Some(run.descriptor()),
+            stop_time_update: skipped.map(|index| self.skipped_stop(run, index)).collect(),
+            vehicle: None,
+            timestamp: Some(self.now_s),
+        };
+        let id = format!("{} {}", run.trip_id, run.start_s);
+        FeedEntity { id, trip_update: Some(update.into()), ..FeedEntity::default() }
+    }
+
+    fn skipped_stop(&self, run: &Run<'_>, index: usize) -> StopTimeUpdate {
+        StopTimeUpdate {
+            stop_sequence: Some(run.pattern.sequences[index]),
+            stop_id: self.stop_id(run.pattern, index),
+            schedule_relationship: Some(SKIPPED),
+            ..StopTimeUpdate::default()
+        }
     }
 
     /// Of several buses on one run or with one id, only the one that has reported last.
@@ -139,6 +187,7 @@ impl<'a> Network<'a> {
         let mut ids = BTreeSet::new();
         journeys.retain(|Journey { bus, run, .. }| {
             run.pattern.district == self.district
+                && matches!(run.omission, None | Some(Omission::Stops(_)))
                 && ids.insert(&bus.vehicle.id)
                 && taken.insert((run.trip_id, run.start_s))
         });
@@ -151,16 +200,26 @@ impl<'a> Network<'a> {
         let mut runs: BTreeMap<_, _> = buses.iter().map(|bus| (&*bus.trip, Vec::new())).collect();
         for Timetable { pattern, trips } in self.timetables {
             for (name, start_s, _block) in trips {
-                let (repeated_id, start_time) = repeated_trip(name, *start_s).unzip();
-                let trip_id = repeated_id.unwrap_or(name);
+                let repeated_id = repeated_trip(name, *start_s).map(|(id, _)| id);
                 for reported in repeated_id.into_iter().chain([name.as_str()]) {
                     let Some(runs) = runs.get_mut(reported) else { continue };
-                    let around = pattern.runs_around(*start_s, self.now_s);
-                    runs.extend(around.map(|(day, start_s)| Run { pattern, trip_id, start_time, day, start_s }));
+                    runs.extend(self.runs_of(pattern, name, *start_s));
                 }
             }
         }
         runs
+    }
+
+    /// The runs within about a day of the trip `name`, which starts `start_s` after midnight.
+    fn runs_of(&self, pattern: &'a Pattern, name: &'a str, start_s: i64) -> Vec<Run<'a>> {
+        let cancellations = self.cancellations;
+        let (repeated_id, start_time) = repeated_trip(name, start_s).unzip();
+        let trip_id = repeated_id.unwrap_or(name);
+        let runs = pattern.runs_around(start_s, self.now_s).map(|(day, start_s)| {
+            let omission = cancellations.find(&pattern.district, name, start_s);
+            Run { pattern, trip_id, start_time, day, start_s, omission }
+        });
+        runs.collect()
     }
 
     /// A stop without a prediction gets the delay of the one before it, or that of the bus.
@@ -171,6 +230,10 @@ impl<'a> Network<'a> {
         let mut earliest_s = if bus.vehicle.status == Some(STOPPED_AT) { 0 } else { bus.seen_s };
         let mut updates = Vec::new();
         for index in journey.index..run.pattern.stops.len() {
+            if run.skips(index) {
+                updates.push(self.skipped_stop(run, index));
+                continue;
+            }
             let predicted_s = if is_predicting { self.predicted_s(journey, index, delay_s.unwrap_or(0)) } else { None };
             let Some(arrival_s) = predicted_s.or(delay_s.map(|delay_s| run.arrival_s(index) + delay_s)) else {
                 continue;
@@ -244,17 +307,27 @@ impl Run<'_> {
         self.start_s + self.pattern.arrivals_s[index]
     }
 
+    /// Whether it runs, but not to the stop at `index`.
+    fn skips(&self, index: usize) -> bool {
+        matches!(self.omission, Some(Omission::Stops(skipped)) if skipped.contains(&self.pattern.sequences[index]))
+    }
+
     /// None for a repeated trip: its value depends on `exact_times`, which is not imported.
     fn relationship(&self) -> Option<i32> {
         self.start_time.is_none().then_some(SCHEDULED)
     }
 
     fn descriptor(&self) -> TripDescriptor {
+        let schedule_relationship = match self.omission {
+            Some(Omission::Cancelled) => Some(CANCELED),
+            Some(Omission::Deleted) => Some(DELETED),
+            Some(Omission::Stops(_)) | None => self.relationship(),
+        };
         TripDescriptor {
             trip_id: Some(self.trip_id.to_owned()),
             start_time: self.start_time.map(str::to_owned),
             start_date: Some(self.day.strftime("%Y%m%d").to_string()),
-            schedule_relationship: self.relationship(),
+            schedule_relationship,
             ..TripDescriptor::default()
         }
     }

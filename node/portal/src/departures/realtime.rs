@@ -13,7 +13,7 @@ use kvarter_kit::gtfs_realtime::{FULL_DATASET, FeedEntity, FeedHeader, FeedMessa
 use parking_lot::Mutex;
 use prost::Message as _;
 
-use super::board::{Bus, Timetable};
+use super::board::{self, Bus, Line, Timetable};
 use super::entities::Network;
 use super::{Predicted, Stop};
 use crate::warnings::FEED_AGE_MAX_S;
@@ -37,9 +37,10 @@ struct Edition {
 pub(super) async fn feed(visit: Visit, Path((district, file)): Path<(String, String)>) -> Answer {
     let index = FILES.iter().position(|known| *known == file).ok_or(Problem::NotFound)?;
     let city = visit.city();
-    let (stops, timetables, buses, service, warnings) = futures::try_join!(
+    let (stops, timetables, lines, buses, service, warnings) = futures::try_join!(
         city.all::<Stop>(),
         city.all::<Timetable>(),
+        Box::pin(city.all::<Line>()),
         city.all::<Bus>(),
         city.all::<Predicted>(),
         city.all::<Warning>()
@@ -54,7 +55,8 @@ pub(super) async fn feed(visit: Visit, Path((district, file)): Path<(String, Str
     }
     let edition = editions.entry(district.clone()).or_default();
     if (now_s - edition.made_s).abs() >= EDITION_S {
-        let network = Network::new(&district, &timetables, &stops, now_s);
+        let cancellations = board::cancellations(&lines);
+        let network = Network::new(&district, &timetables, &cancellations, &stops, now_s);
         let (updates, positions) = network.buses(&buses, service.iter().any(|it| it.is_current(now_s)));
         let alerts = network.alerts(&warnings, &visit.portal.url("/warnings"), visit.portal.languages.local_tag());
         *edition = Edition { made_s: now_s, feeds: [updates, positions, alerts].map(|it| encode(it, now_s)) };
