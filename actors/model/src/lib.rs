@@ -12,8 +12,8 @@ pub mod modbus;
 pub mod ownership;
 pub mod part;
 mod playbook;
-pub mod town;
 pub mod system;
+pub mod town;
 pub mod version;
 
 pub use attribute_number::AttributeNumber;
