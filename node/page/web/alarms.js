@@ -1,8 +1,9 @@
-// Alarms, read from their records. Every view of them uses the same list.
+// Alarms, read from their records. Every view of them uses the same list, or the part of it that is in the person's own systems.
 import { may, maySome, visibility } from "./access.js";
 import { contact } from "./api.js";
 import { GONE, city, version } from "./city.js";
 import { Content } from "./content.js";
+import { admits, ownSystems } from "./own_systems.js";
 import { getTwins, kinds, patch } from "./parts.js";
 import { place } from "./place.js";
 import { recordNames } from "./records.js";
@@ -25,12 +26,28 @@ const CHANGES_AT_ONCE = 6;
  *   state: "escalated" | "active" | "acknowledged" | "shelved" | "cleared", source: string, description: string, raisedMs: number,
  *   clearedMs: number, members: string[], memberCount: number, note: string, incident: string, place: {latitude?: number, longitude?: number} | undefined,
  *   labels: Record<string, string> | undefined, acknowledgedMs: number, acknowledgedBy?: string, shelvedUntilMs: number, shelvedBy?: string,
- *   isOutOfService: boolean,
+ *   isOutOfService: boolean, aboutKinds: string[],
  * }} Alarm
  */
 
 /** Those first that need somebody most; `null` before the first answer. @type {import("./vendor/preact.js").Signal<Alarm[] | null>} */
 export const alarms = signal(null);
+
+/** Those of the person's own systems, or all if there is no limit. Lists, counts and announcements use these. */
+export const shownAlarms = computed(() => alarms.value?.filter(({ aboutKinds }) => admits(aboutKinds)) ?? null);
+
+/** The incidents that are not closed. They are read only while there is a limit. @type {import("./vendor/preact.js").Signal<{name: string, hasReports: boolean}[]>} */
+const openIncidents = signal([]);
+
+/** The names of the incidents of which the limit admits neither an alarm nor the citizens' reports. */
+export const hiddenIncidents = computed(() => {
+  const hidden = openIncidents.value.filter(({ name, hasReports }) => {
+    const members = alarms.value?.filter(({ incident }) => incident === name).map(({ aboutKinds }) => aboutKinds) ?? [];
+    if (hasReports) members.push(["report"]);
+    return members.length > 0 && !members.some(admits);
+  });
+  return hidden.map(({ name }) => name);
+});
 
 /** Whether the last attempt to read them has failed. */
 export const areAlarmsOld = signal(false);
@@ -71,6 +88,22 @@ export function ruleTitle({ rule }, kind = "") {
   return titleOf({ name: rule, title: titleIn(kind) ?? titleIn("alarm") });
 }
 
+/**
+ * The kinds of an alarm's cause and members. Empty if it is about the cluster, or if some of its members are unknown.
+ * @param {Content<"alarm">} record
+ */
+function aboutKindsOf(record) {
+  const common = record.twin.device.labels?.about_kind;
+  const members = record.rows("members").map(({ member }) => member);
+  // The cluster's alarm `overflow` has no kind, and stands for alarms of any system.
+  const isUnknown = record.text("rule") === "overflow" || record.number("memberCount") > members.length;
+  if (isUnknown && !common) return [];
+  const named = [record.text("alertSource"), ...members].map((name) => city.value.kindOf(name));
+  const found = [...new Set([common ?? "", ...named])].filter(Boolean);
+  // A connector belongs to the people whose devices it serves.
+  return found.length > 1 ? found.filter((kind) => kind !== "connector") : found;
+}
+
 /** @param {Twin} twin @returns {Alarm} */
 function alarmOf(twin) {
   const { device } = twin;
@@ -96,6 +129,7 @@ function alarmOf(twin) {
     shelvedUntilMs: record.ms("shelvedUntil"),
     shelvedBy: record.holder("shelvedUntil"),
     isOutOfService: record.value("outOfService")?.boolean === true,
+    aboutKinds: aboutKindsOf(record),
   };
 }
 
@@ -116,7 +150,8 @@ export async function lookAtAlarms() {
   const names = recordNames("alarm");
   const known = knownCleared(names);
   const skipped = new Set(known.map(({ name }) => name));
-  const twins = await getTwins(names.filter((name) => !skipped.has(name)));
+  const incidentNames = ownSystems.value.length > 0 ? recordNames("incident", 0) : [];
+  const [twins, incidents] = await Promise.all([getTwins(names.filter((name) => !skipped.has(name))), getTwins(incidentNames)]);
   // A late answer may be from before an acknowledgement, or have what the user may no longer read.
   if (look !== looks || rights !== visibility.value) return;
   const found = [...twins.map(alarmOf), ...known];
@@ -126,6 +161,8 @@ export async function lookAtAlarms() {
     other.raisedMs - one.raisedMs,
   );
   if (JSON.stringify(found) !== JSON.stringify(alarms.value)) alarms.value = found;
+  const open = incidents.map((twin) => ({ name: short(twin.device.name), hasReports: new Content("incident", twin).number("reports") > 0 }));
+  if (JSON.stringify(open) !== JSON.stringify(openIncidents.value)) openIncidents.value = open;
 }
 
 /** Looks again every few seconds, and sooner when the map changes. */
@@ -177,7 +214,7 @@ export async function actOn(some, change) {
   return { left, failure };
 }
 
-/** The open alarms about twins of some kinds. @param {string[]} kindNames */
+/** The open alarms about twins of some kinds, as far as they are shown. @param {string[]} kindNames */
 export function openAlarmsOf(kindNames) {
-  return alarms.value?.filter((alarm) => isOpen(alarm) && kindNames.includes(alarm.labels?.about_kind ?? "")) ?? [];
+  return shownAlarms.value?.filter((alarm) => isOpen(alarm) && kindNames.includes(alarm.labels?.about_kind ?? "")) ?? [];
 }

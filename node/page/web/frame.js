@@ -1,6 +1,6 @@
 // What surrounds every view: the menu, the search, and whether what is shown is the present.
 import { caller, hasRole, maySome } from "./access.js";
-import { alarms, isOpen } from "./alarms.js";
+import { alarms, isOpen, shownAlarms } from "./alarms.js";
 import { contact, isSignedOut, read, session } from "./api.js";
 import { streamFailure, tick } from "./city.js";
 import { timeZone } from "./clock.js";
@@ -14,6 +14,7 @@ import { Search } from "./search.js";
 import { choose, theme } from "./theme.js";
 import { html, useEffect, useRef, useState } from "./vendor/preact.js";
 import { addressOf, offeredViews } from "./views.js";
+import { LimitNotice } from "./views/alarms/limit.js";
 import { LANGUAGES, duration, language, moment, speak, t, titled } from "./words.js";
 
 /** How long it is said that the page has found another node. */
@@ -26,7 +27,7 @@ const hasShortcuts = () => window.localStorage.getItem(SHORTCUTS) !== "off";
 /** @param {{target: HTMLInputElement}} event */
 const storeShortcuts = ({ target }) => window.localStorage.setItem(SHORTCUTS, target.checked ? "on" : "off");
 
-/** Says when the page knows nothing new, and when what it shows is no present. */
+/** Says when the page knows nothing new, when what it shows is no present, and when it hides alarms. */
 function Notices() {
   void tick.value;
   const { since, gap, node } = contact.value;
@@ -37,6 +38,7 @@ function Notices() {
     ${!isSignedOut.value && since !== null && html`<p class="notice alarm">${t("frame-lost", { time: moment(since) })}</p>`}
     ${!isSignedOut.value && since === null && failure && html`<p class="notice alarm">${t("frame-stream-fails", { time: moment(failure.since), cause: failure.cause })}</p>`}
     ${since === null && !failure && isFresh && html`<p class="notice">${t("frame-found", { node: String(node), time: duration(gap.ms) })}</p>`}
+    <${LimitNotice} hasAction=${place.value.path !== "/wall"} />
   </div>`;
 }
 
@@ -46,10 +48,11 @@ function Announcer() {
   const [text, setText] = useState("");
   useEffect(() => {
     if (!alarms.value) return;
-    const open = alarms.value.filter(isOpen).map((alarm) => `${alarm.name} ${alarm.raisedMs}`);
+    const idsOf = (/** @type {import("./alarms.js").Alarm[]} */ some) => some.filter(isOpen).map((alarm) => `${alarm.name} ${alarm.raisedMs}`);
     const before = known.current;
-    const fresh = before ? open.filter((one) => !before.has(one)).length : 0;
-    known.current = new Set([...(before ?? []), ...open]);
+    const fresh = before ? idsOf(shownAlarms.value ?? []).filter((one) => !before.has(one)).length : 0;
+    // A hidden alarm counts as known, since it is not new when the limit ends.
+    known.current = new Set([...(before ?? []), ...idsOf(alarms.value)]);
     if (fresh > 0) setText(`${t("frame-announced", { count: fresh })} (${moment(Date.now())})`);
   }, [alarms.value]);
   return html`<div class="unseen" aria-live="polite">${text}</div>`;

@@ -1,6 +1,6 @@
 // All views, in the order of the menu. A new one is a file in `views/` and a line in `VIEWS`.
 import { maySeeCluster, maySome } from "./access.js";
-import { alarms, isOpen, isSerious } from "./alarms.js";
+import { hiddenIncidents, isOpen, isSerious, shownAlarms } from "./alarms.js";
 import { townCount } from "./city.js";
 import { maySeeConnectors } from "./connectors.js";
 import { isService, kinds } from "./parts.js";
@@ -89,13 +89,13 @@ const VIEWS = [
 
 /** @returns {{count: number, tone: Tone}} */
 function alarmBadge() {
-  const open = alarms.value?.filter(isOpen) ?? [];
+  const open = shownAlarms.value?.filter(isOpen) ?? [];
   return { count: open.length, tone: open.some(isSerious) ? "alarm" : "warning" };
 }
 
 /** @returns {{count: number, tone: Tone}} */
 function incidentBadge() {
-  return { count: townCount("incident"), tone: "alarm" };
+  return { count: Math.max(0, townCount("incident") - hiddenIncidents.value.length), tone: "alarm" };
 }
 
 function workBadge() {

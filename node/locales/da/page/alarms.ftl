@@ -8,6 +8,18 @@ page-alarms-members = { $count ->
 page-alarms-behind-gateway = bag gatewayen »{ $name }«
 page-alarms-all = Alle alarmer
 page-alarms-not-found = Alarmen er ophørt for længe siden, eller din rolle omfatter den ikke.
+page-alarms-own-systems = Mine systemer
+page-alarms-own-systems-hint = Vælg de systemer, hvis alarmer du vil se. Alarmer om klyngen og om beskeder, der ikke kan leveres, vises altid. Valget ændrer ikke, hvem der får besked.
+page-alarms-limited = Alarmerne er begrænset til dine systemer: { $names }.
+page-alarms-hidden = { $count ->
+    [one] { $count } åben alarm er skjult.
+   *[other] { $count } åbne alarmer er skjult.
+}
+page-alarms-hidden-incidents = { $count ->
+    [one] { $count } hændelse er skjult.
+   *[other] { $count } hændelser er skjult.
+}
+page-alarms-end-limit = Vis alle systemer
 page-alarms-affected = Berørte enheder
 page-alarms-causes = Årsager
 page-alarms-select-all = Vælg alle { $count }

@@ -11,6 +11,18 @@ page-alarms-members = { $count ->
 page-alarms-behind-gateway = behind the gateway “{ $name }”
 page-alarms-all = All alarms
 page-alarms-not-found = This alarm ended long ago, or your role does not cover it.
+page-alarms-own-systems = My systems
+page-alarms-own-systems-hint = Choose the systems whose alarms you want to see. Alarms about the cluster and about failed deliveries are always shown. This does not change who is notified.
+page-alarms-limited = Alarms are limited to your systems: { $names }.
+page-alarms-hidden = { $count ->
+    [one] { $count } open alarm is hidden.
+   *[other] { $count } open alarms are hidden.
+}
+page-alarms-hidden-incidents = { $count ->
+    [one] { $count } incident is hidden.
+   *[other] { $count } incidents are hidden.
+}
+page-alarms-end-limit = Show all systems
 page-alarms-affected = Affected devices
 page-alarms-causes = Causes
 page-alarms-select-all = Select all { $count }

@@ -1,4 +1,4 @@
-// An on-call rota is made and swapped on the page.
+// An on-call rota is made and swapped on the page, and a person limits the page's alarms to their own systems.
 import assert from "node:assert/strict";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -83,4 +83,41 @@ test("a swap in the past gets a warning and changes no past duty, and an overrid
   await past.getByText("Duties are known from").waitFor();
   assert.equal(await past.locator(".row-title").last().textContent(), "carl");
   assert.deepEqual(await violations(page), []);
+});
+
+test("a limit to one's own systems hides the other alarms, says so, and is remembered for that person", async () => {
+  await cluster.register([twin("quay/lamp", "luminaire"), twin("quay/bin", "waste_container")]);
+  (await cluster.device("quay/lamp")).types("status=defectiveLamp");
+  (await cluster.device("quay/bin")).types("status=burning");
+  const page = await openPage(browser, cluster, "/alarms", { problems });
+  const press = (/** @type {string} */ name) => page.getByRole("button", { name, exact: true }).click();
+  const lamp = page.locator(".alarm", { hasText: "Defective lamp" });
+  const bin = page.locator('.alarm:has(a[href$="quay/bin"])');
+  await lamp.waitFor();
+  await bin.waitFor();
+  await press("My systems");
+  await press("Lighting");
+  await bin.waitFor({ state: "detached" });
+  assert.equal(await lamp.count(), 1);
+  assert.deepEqual(await violations(page), []);
+
+  await page.goto(new URL("/", page.url()).href);
+  await page.getByText(/^Alarms are limited to your systems: Lighting\. [1-9] open alarms? (is|are) hidden/).waitFor();
+  await page.locator(".needs").getByText("Defective lamp").waitFor();
+  assert.equal(await page.locator('.needs a[href$="quay/bin"]').count(), 0);
+
+  const seen = await page.evaluate(async () => {
+    const [{ admits, ownSystems }, { caller }] = await Promise.all([import("/own_systems.js"), import("/access.js")]);
+    const admitted = [[], ["receiver"], ["pump", "luminaire"], ["pump"]].map(admits);
+    const own = caller.value;
+    caller.value = { ...own, subject: "client:colleague" };
+    const ofColleague = ownSystems.value;
+    caller.value = own;
+    return { admitted, ofColleague };
+  });
+  assert.deepEqual(seen, { admitted: [true, true, true, false], ofColleague: [] });
+  await page.goto(new URL("/alarms", page.url()).href);
+  await press("Show all systems");
+  await bin.waitFor();
+  assert.equal(await page.locator(".notice.limit").count(), 0);
 });

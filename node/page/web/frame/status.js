@@ -1,6 +1,6 @@
 // How the city and the cluster are, in a few words each, and what time it is.
 import { maySeeCluster } from "../access.js";
-import { alarms, areAlarmsOld, isOpen, isSerious } from "../alarms.js";
+import { areAlarmsOld, isOpen, isSerious, shownAlarms } from "../alarms.js";
 import { deviceNow, present } from "../city.js";
 import { formatTime, offsetMs } from "../clock.js";
 import { MINUTE_MS } from "../parts/duration.js";
@@ -17,10 +17,10 @@ function Status({ name, href, icon, tone, children }) {
 /** The most urgent thing that needs a person. */
 export function Attention() {
   if (areAlarmsOld.value) return html`<${Status} name="attention" href="/alarms" icon="triangle-alert" tone="warning">${t("frame-alarms-old")}<//>`;
-  if (!alarms.value) return null;
-  const open = alarms.value.filter(isOpen);
+  if (!shownAlarms.value) return null;
+  const open = shownAlarms.value.filter(isOpen);
   const serious = open.filter(isSerious).length;
-  const shelved = alarms.value.filter((alarm) => alarm.state === "shelved").length;
+  const shelved = shownAlarms.value.filter((alarm) => alarm.state === "shelved").length;
   if (serious > 0) return html`<${Status} name="attention" href="/alarms" icon="siren" tone="alarm">${t("frame-serious-alarms", { count: serious })}<//>`;
   if (open.length > 0) return html`<${Status} name="attention" href="/alarms" icon="triangle-alert" tone="warning">${t("frame-open-alarms", { count: open.length })}<//>`;
   if (shelved > 0) return html`<${Status} name="attention" href="/alarms?show=shelved" icon="bell-off" tone="quiet">${t("frame-shelved-alarms", { count: shelved })}<//>`;

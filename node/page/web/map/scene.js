@@ -1,5 +1,5 @@
 // What the map of a system, or the overview, has to show.
-import { alarms, isOpen, isSerious, openAlarmsOf } from "../alarms.js";
+import { isOpen, isSerious, openAlarmsOf, shownAlarms } from "../alarms.js";
 import { twinCounts } from "../city.js";
 import { isDeviceKind, kinds as catalog } from "../parts.js";
 import { place } from "../place.js";
@@ -44,7 +44,7 @@ export function kindsOf(system) {
 
 /** Serious ones come last, and so lie on top. @param {System | undefined} system @returns {Mark[]} */
 function alarmMarks(system) {
-  const open = system ? openAlarmsOf(system.kinds) : (alarms.value ?? []).filter(isOpen);
+  const open = system ? openAlarmsOf(system.kinds) : (shownAlarms.value ?? []).filter(isOpen);
   const placed = open.filter((alarm) => pointOf(alarm.source) || alarm.place);
   return placed.sort((one, other) => Number(isSerious(one)) - Number(isSerious(other))).map((alarm) => {
     const icon = placed.length <= ALARM_ICONS_MAX[isSerious(alarm) ? "serious" : "other"] ? iconOf(alarm.labels?.about_kind ?? "alarm") : "";
@@ -80,7 +80,7 @@ export function useScene(system, { chosen: tour, foreign }, box) {
   const { twins: details, crowded } = useDetails(catalog.value.size > 0 ? wanted : [], box);
   const districts = [...(districtTitles.value ?? [])].filter(([id]) => id !== "city");
   const lines = useMemo(() => shapesOf(details, !system), [details, streets.value, system?.id]);
-  const alarmed = useMemo(() => alarmMarks(system), [alarms.value, system]);
+  const alarmed = useMemo(() => alarmMarks(system), [shownAlarms.value, system]);
   /** @type {Mark[]} */
   const labels = districts.map(([id, title]) => ({ symbol: ["label", title], name: `${id}/district` }));
   return {

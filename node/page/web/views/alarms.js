@@ -1,5 +1,5 @@
 // Alarms, grouped by what has to be done with them. Several can be selected, and acknowledged or shelved together.
-import { acknowledge, alarms, areAlarmsOld, isNew, isOpen, isSerious, lookAtAlarms, mayActOn, ruleTitle, unshelve } from "../alarms.js";
+import { acknowledge, alarms, areAlarmsOld, isNew, isOpen, isSerious, lookAtAlarms, mayActOn, ruleTitle, shownAlarms, unshelve } from "../alarms.js";
 import { Act, Heading, kindName } from "../parts.js";
 import { Chips, Tabs } from "../parts/choices.js";
 import { Card, Empty } from "../parts/layout.js";
@@ -8,6 +8,7 @@ import { CLOSED_MAX } from "../records.js";
 import { TwinLink, useDevices } from "../twins.js";
 import { html, useState } from "../vendor/preact.js";
 import { districtTitle, locale, shortMoment, t, titleOfName, titled } from "../words.js";
+import { OwnSystemsChoice } from "./alarms/limit.js";
 import { Repairs } from "./alarms/repairs.js";
 import { Selection } from "./alarms/selection.js";
 import { Handling, Problem, Severity, Source, kindOf, subjectOf } from "./alarms/wording.js";
@@ -102,7 +103,8 @@ export function AlarmView({ name }) {
 }
 
 export function AlarmsView() {
-  const all = alarms.value ?? [];
+  const [isChoosing, setChoosing] = useState(false);
+  const all = shownAlarms.value ?? [];
   const groups = new Map([
     ["open", all.filter(isOpen)],
     ["shelved", all.filter((alarm) => alarm.state === "shelved")],
@@ -115,8 +117,12 @@ export function AlarmsView() {
   return html`<section class="page inbox">
     <div class="title-bar">
       <${Heading}>${t("view-alarms")}<//>
-      ${maySeeRotas() && html`<a class="button" href="/on-call">${t("rotas-title")}</a>`}
+      <div class="actions">
+        <button type="button" aria-expanded=${isChoosing} onClick=${() => setChoosing(!isChoosing)}>${t("alarms-own-systems")}</button>
+        ${maySeeRotas() && html`<a class="button" href="/on-call">${t("rotas-title")}</a>`}
+      </div>
     </div>
+    ${isChoosing && html`<${OwnSystemsChoice} />`}
     ${areAlarmsOld.value && html`<p role="alert" data-tone="warning">${t("frame-alarms-old")}</p>`}
     <${Tabs} label=${t("state")} choices=${tabs} chosen=${group} onChoose=${(/** @type {string} */ id) => refine({ show: id === "open" ? "" : id })} />
     ${alarms.value ? html`<${AlarmList} key=${group} group=${group} grouped=${groups.get(group)} />` : html`<p class="quiet">${t("loading")}</p>`}

@@ -1,5 +1,6 @@
 // Reads and changes the records of the operations centre.
 import { maySome } from "../../access.js";
+import { hiddenIncidents } from "../../alarms.js";
 import { read } from "../../api.js";
 import { city, twinCounts } from "../../city.js";
 import { Content } from "../../content.js";
@@ -41,12 +42,13 @@ async function readParts({ name }, signal) {
   return { incident: contentsOf("incident", twins).at(0), steps: contentsOf("incident_step", twins), entries: contentsOf("incident_entry", twins), warnings };
 }
 
-/** The newest first; `null` until they are read. @param {number} closedMax */
+/** The newest first, without the open ones outside of the person's own systems; `null` until they are read. @param {number} closedMax */
 export function useIncidents(closedMax) {
   const hasNone = closedMax === 0 && !twinCounts.value.get("incident");
   const { data, error } = usePolled(readIncidents, city.value.isComplete && !hasNone ? { closedMax } : null, EVERY_MS);
   const twins = /** @type {Twin[] | null} */ (hasNone ? [] : data);
-  return { incidents: twins && twins.map((twin) => new Content("incident", twin)), error };
+  const incidents = twins && twins.map((twin) => new Content("incident", twin)).filter(({ name }) => !hiddenIncidents.value.includes(name));
+  return { incidents, error };
 }
 
 /** An incident with its steps, warnings and log, the oldest first. @param {string} name `city/{incident}` */

@@ -1,7 +1,8 @@
 // What needs a person: incidents, serious alarms, services with a problem, other new alarms as far as there is room, and work that nobody has.
-import { acknowledge, alarms, isNew, isOpen, isSerious, lookAtAlarms, mayActOn, openAlarmsOf, ruleTitle } from "../../alarms.js";
+import { acknowledge, isNew, isOpen, isSerious, lookAtAlarms, mayActOn, openAlarmsOf, ruleTitle, shownAlarms } from "../../alarms.js";
 import { townCount } from "../../city.js";
 import { ownName } from "../../holders.js";
+import { admits } from "../../own_systems.js";
 import { Act, InlineForm, ReadStatus, kindName, usePolled } from "../../parts.js";
 import { Card, Empty, Row } from "../../parts/layout.js";
 import { chosenDistrict, hasProblem, hasStopped, textOf } from "../../services.js";
@@ -110,10 +111,10 @@ export function Needs({ services, hasActions }) {
   const { work, isWorkKnown, error, again } = useUnassignedWork(true);
   const { incidents } = useIncidents(0);
   const ongoing = new Set(incidents?.filter((one) => one.text("status") === "open").map(({ name }) => name));
-  const troubled = services?.map(({ twins }) => twins.filter(hasProblem)).filter((twins) => twins.length > 0) ?? [];
+  const troubled = services?.filter(({ kind }) => admits([kind.name])).map(({ twins }) => twins.filter(hasProblem)).filter((twins) => twins.length > 0) ?? [];
   // The alarm of a service repeats its problem.
   const repeated = new Set(troubled.flat().map(({ device }) => short(device.name)));
-  const open = alarms.value?.filter((alarm) => isOpen(alarm) && !repeated.has(alarm.source) && !ongoing.has(alarm.incident)) ?? [];
+  const open = shownAlarms.value?.filter((alarm) => isOpen(alarm) && !repeated.has(alarm.source) && !ongoing.has(alarm.incident)) ?? [];
   const serious = grouped(open.filter(isSerious), alarmKey);
   const minor = grouped(open.filter((alarm) => !isSerious(alarm) && isNew(alarm)), alarmKey);
   const listed = { serious: serious.slice(0, ROWS_OF_EACH), troubled: troubled.slice(0, ROWS_OF_EACH), work: grouped(work, taskTitle).slice(0, ROWS_OF_EACH) };
@@ -128,7 +129,7 @@ export function Needs({ services, hasActions }) {
   ];
   const rest = others.filter(({ count }) => count > 0);
   const total = (incidents?.length ?? 0) + [...serious, ...minor].flat().length + troubled.length + work.length;
-  const isKnown = incidents !== null && alarms.value !== null && services !== null && isWorkKnown;
+  const isKnown = incidents !== null && shownAlarms.value !== null && services !== null && isWorkKnown;
   return html`<${Card} isFlush title=${t("today-needs-person")} aside=${total > 0 ? number(total) : undefined}>
     <div class="needs" tabindex="0" role="group" aria-label=${t("today-needs-person")}>
       <${ReadStatus} error=${error} isPadded />
