@@ -101,6 +101,7 @@ impl Service for Alarms {
             now_s: whole_seconds(city.now.0),
             escalate_s: city.setting(alarms::ESCALATE_AFTER).unwrap_or(f64::INFINITY),
             stores_ids: city.has_attribute(alarm::DEVICE_ID.key) && city.has_attribute(alarm::FIRST_SOURCE.key),
+            stores_member_kinds: city.has_attribute(alarm::MEMBER_KINDS.key),
             absences: findings.absences.iter().map(|absence| (absence.key(), absence)).collect(),
             findings: &findings,
             timers: Timers::new(city.now.0, starts),
@@ -146,6 +147,8 @@ struct Run<'a, 'r> {
     escalate_s: f64,
     /// Whether the cluster's kind `alarm` has the attributes `deviceId` and `firstSource`.
     stores_ids: bool,
+    /// The cluster's kind `alarm` has the attribute `memberKinds`.
+    stores_member_kinds: bool,
     findings: &'r Findings,
     absences: BTreeMap<String, &'r Absence>,
     timers: Timers,
@@ -314,6 +317,7 @@ impl Run<'_, '_> {
     fn raise(&mut self, condition: Condition) -> usize {
         let (name, mut content) = self.records.raise(&condition, self.now_s, self.stores_ids);
         content.extend(self.id_content(condition.source()));
+        content.extend(self.member_kinds(&condition, None));
         let cost = cost(&content);
         self.raised.push(Raised { name, content, condition });
         cost

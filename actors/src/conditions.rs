@@ -168,6 +168,7 @@ impl<'a> Scan<'a> {
         }
         if rules.kind.class == Class::Record {
             self.conditions.extend(receivers::undelivered(rules.kind, twin, self.now));
+            self.conditions.extend(receivers::unknown_selection(rules.kind, twin));
             self.conditions.extend(parts::condition(rules.kind, twin, self.now));
             self.conditions.extend(parts::certificate(rules.kind, twin, self.now));
             self.conditions.extend(parts::verification(rules.kind, twin, self.now));
@@ -474,6 +475,7 @@ impl Condition {
     /// Keeps only the labels that `twin` has in common with the devices already added. The first device provides the
     /// initial labels.
     fn share_labels(&mut self, twin: TwinRef<'_>) {
+        self.note_kind(&format!("{}/{}", kvarter_conventions::district_of_short(twin.name()), twin.kind()));
         let target = twin.access_target();
         if self.member_count == 0 {
             self.labels = target.alarm_labels();
@@ -484,6 +486,14 @@ impl Condition {
 
     fn keep_labels_of(&mut self, other: &Self) {
         self.labels.retain(|key, value| other.labels.get(key) == Some(value));
+        other.member_kinds.iter().for_each(|kind| self.note_kind(kind));
+    }
+
+    /// Notes that one of its devices has this `{district}/{kind}`.
+    fn note_kind(&mut self, kind: &str) {
+        if let Err(index) = self.member_kinds.binary_search_by(|known| known.as_str().cmp(kind)) {
+            self.member_kinds.insert(index, kind.to_owned());
+        }
     }
 
     /// Counts another device that this alarm condition covers, and lists its name unless the list of names is full.
@@ -535,6 +545,14 @@ impl Condition {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_merged_condition_has_each_district_and_kind_of_its_parts_once() {
+        let of = |kinds: [&str; 2]| Condition { member_kinds: kinds.map(str::to_owned).into(), ..Condition::default() };
+        let mut merged = of(["a/luminaire", "b/pump"]);
+        merged.merge(of(["a/cabinet", "a/luminaire"]));
+        assert_eq!(merged.member_kinds, ["a/cabinet", "a/luminaire", "b/pump"]);
+    }
 
     #[test]
     fn a_full_answer_leaves_out_the_least_severe_conditions() {

@@ -122,6 +122,12 @@ attributes:
     title: {en: First source}
     type: text
     description: The source under which the alarm was raised, if a rename or a move has changed it since.
+  - number: 30
+    name: memberKinds
+    title: {en: Kinds of the affected devices}
+    type: text
+    bytes_max: 2000
+    description: If not all members are named, each district and kind among them, such as `quay/pump quay/basin`.
 # The rules of the cluster itself. Those of a kind have their titles there.
 alarm_titles:
   silent: {en: No readings}
@@ -152,6 +158,7 @@ alarm_titles:
   schedule_problem: {en: Schedule has a problem}
   undelivered: {en: Alarms are not delivered}
   unserved: {en: No notifier is running}
+  unknown_selection: {en: Selection of a receiver is wrong}
   part_down: {en: Part runs nowhere}
   part_failing: {en: Part keeps failing}
   part_certificate: {en: Part needs a new certificate}
@@ -274,6 +281,8 @@ texts:
     en: 'alarms do not reach {receiver:word}: {cause:detail}'
   no_notifier:
     en: 'no notifier runs for it; start one, or: kvarter twin retire {record:word}'
+  unknown_selection:
+    en: 'correct the selection of the receiver {receiver:word}: {cause:detail}'
   part_down:
     en: 'no server has it: start `kvarter edge` on one of its `servers`, or on any if it names none; if the part is no longer in edge.toml, run `kvarter edge enrol --prune`'
   part_failing:

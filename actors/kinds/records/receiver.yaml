@@ -63,3 +63,14 @@ attributes:
     bytes_max: 200
     personal_days: 30
     description: Only mail receivers have one. It is renewed for as long as a notifier serves the receiver.
+  - number: 10
+    name: wants
+    title: {en: Selection and severity}
+    type: text
+    bytes_max: 2200
+    description: JSON, from the notifier's configuration. Nodes and other notifiers compute from it who gets an alarm.
+  - number: 11
+    name: selectionProblem
+    title: {en: Problem with the selection}
+    type: text
+    description: Names a kind or a district of the selection that does not exist. Empty if there is none.

@@ -16,6 +16,8 @@ use crate::message::{Absence, Condition};
 
 /// The label that gives access to an alarm by the district of its devices.
 const DISTRICT_LABEL: &str = "about_district";
+/// Capacity of the attribute `memberKinds`.
+const MEMBER_KINDS_BYTES_MAX: usize = 2_000;
 
 /// The device, gateway or node that an alarm is about.
 #[derive(Clone, Copy)]
@@ -89,6 +91,20 @@ impl Run<'_, '_> {
         id.map(|id| alarm::DEVICE_ID.with(&id.to_string())).into_iter().collect()
     }
 
+    /// Returns the value that tells notifiers whose devices an alarm covers, if `condition` has too many to name them all.
+    /// `stored` is the record's present value. A list that does not fit is stored as empty, which means unknown.
+    pub(super) fn member_kinds(&self, condition: &Condition, stored: Option<&str>) -> Content {
+        let names_all = condition.members.len() >= condition.member_count as usize;
+        if !self.stores_member_kinds || names_all || condition.member_kinds.is_empty() {
+            return Content::new();
+        }
+        let mut kinds = condition.member_kinds.join(" ");
+        if kinds.len() > MEMBER_KINDS_BYTES_MAX {
+            kinds.clear();
+        }
+        if stored == Some(kinds.as_str()) { Content::new() } else { vec![alarm::MEMBER_KINDS.with(&kinds)] }
+    }
+
     /// Returns the values and labels to write so that an active alarm names its devices as they are called now. If its
     /// `condition` was found, that provides the members and the labels.
     pub(super) fn follow(
@@ -106,6 +122,7 @@ impl Run<'_, '_> {
             content.extend(alarm.first_source_before(name));
         }
         if let Some(condition) = condition {
+            content.extend(self.member_kinds(condition, alarm.0.member_kinds()));
             return (content, Some(condition.labels.clone()));
         }
         let known: Vec<&str> = members(alarm.0.members().unwrap_or_default()).collect();

@@ -47,3 +47,19 @@ pub(super) fn undelivered(kind: &Kind, record: TwinRef<'_>, now: Timestamp) -> O
     let text = text::undelivered(name.as_str(), cause);
     Some(Condition { lasting_s, ..Condition::with_numbers(rule, "high", record.name(), &text) })
 }
+
+/// Returns the alarm condition for a receiver whose notifier has found that its selection names an unknown kind or
+/// district. Such a receiver would otherwise miss its alarms unnoticed.
+pub(super) fn unknown_selection(kind: &Kind, record: TwinRef<'_>) -> Option<Condition> {
+    if !is_receiver(kind) || setting::is_closed(kind, record) {
+        return None;
+    }
+    let text = |name| setting::value(kind, Some(record), name).and_then(Value::text).unwrap_or_default();
+    let problem = text("selectionProblem");
+    if problem.is_empty() {
+        return None;
+    }
+    let name = without_addresses(split_receiver(text("receiver")).0);
+    let text = text::unknown_selection(name.as_str(), without_addresses(problem));
+    Some(Condition::new("unknown_selection", "medium", record.name(), &text))
+}
