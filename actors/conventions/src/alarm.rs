@@ -12,3 +12,12 @@ pub fn is_acknowledged(acknowledged_s: Option<f64>, raised_s: Option<f64>) -> bo
 pub fn is_shelved(until_s: Option<f64>, is_out_of_service: bool, now_s: f64) -> bool {
     is_out_of_service || until_s > Some(now_s)
 }
+
+/// How long an incident of this severity waits for a lead before it escalates, seconds.
+pub fn incident_escalation_s(severity: &str) -> u32 {
+    match severity {
+        "critical" => 300,
+        "high" => 900,
+        _ => 3_600,
+    }
+}

@@ -12,6 +12,7 @@ pub mod modbus;
 pub mod ownership;
 pub mod part;
 mod playbook;
+pub mod selection;
 pub mod system;
 pub mod town;
 pub mod version;

@@ -68,6 +68,7 @@ versions! {
     LAST_ORDERS_VERSION = 12: "handing back retired devices",
     UNCERTAIN_IMPORTS_VERSION = 12: "importing uncertain readings",
     CORRECTIONS_VERSION = 12: "correcting exchanges",
+    SELECTIONS_VERSION = 12: "selections of rotas",
     ADDRESSES_VERSION = 12: "addresses of receivers as personal data",
     BINDINGS_VERSION = 12: "bindings of devices to connectors",
     SILENT_HOURS_VERSION = 12: "silent hours",

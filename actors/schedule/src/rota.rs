@@ -16,6 +16,7 @@ use jiff::tz::TimeZone;
 use kvarter_control::Time;
 use kvarter_conventions::time::WEEK_H;
 use kvarter_conventions::{Calendar, Country, Point};
+use kvarter_model::selection::Selection;
 use serde::{Deserialize, Serialize};
 
 pub use self::past::{Revision, past_shifts};
@@ -41,6 +42,9 @@ pub struct DutyPlan {
     pub swaps: Vec<PlannedSwap>,
     /// The code of the country whose public holidays count while the town's calendar is empty; may be empty.
     pub country: String,
+    /// Left out while it is empty, since release 0.2.0 refuses a plan with this field.
+    #[serde(skip_serializing_if = "Selection::is_empty")]
+    pub selection: Selection,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -61,6 +65,7 @@ pub struct Rota {
     swaps: Vec<Swap>,
     country: Option<&'static Country>,
     holidays: Calendar,
+    selection: Selection,
 }
 
 #[derive(Debug)]
@@ -114,8 +119,12 @@ impl Rota {
             .ok_or_else(|| malformed("handover", &plan.handover, "write a time such as 08:00"))?;
         let country = Country::with_code(&plan.country);
         let holidays = if town.is_empty() { Calendar::of_country(&plan.country) } else { town.clone() };
-        let mut rota =
-            Self { receivers: plan.receivers.clone(), first_day, duty_day, swaps: Vec::new(), country, holidays };
+        let selection = plan.selection.clone();
+        selection
+            .check()
+            .map_err(|error| Mistake::Malformed.of(format!("selection.{}", error.field), "", error.message))?;
+        let receivers = plan.receivers.clone();
+        let mut rota = Self { receivers, first_day, duty_day, swaps: Vec::new(), country, holidays, selection };
         for (index, swap) in plan.swaps.iter().enumerate() {
             rota.swaps.push(rota.read_swap(&format!("swaps[{index}]"), swap)?);
         }
@@ -144,6 +153,7 @@ impl Rota {
             handover: self.duty_day.begin_text(),
             swaps: self.swaps.iter().map(planned).collect(),
             country: self.country.map_or("", |country| country.code).to_owned(),
+            selection: self.selection.clone(),
         }
     }
 

@@ -1,6 +1,7 @@
 //! `kvarter alarm`: what is wrong in the city, and who is notified.
 
 mod notify;
+mod who;
 
 use std::collections::BTreeMap;
 use std::process::ExitCode;
@@ -23,6 +24,7 @@ use super::call::{self, Call, ClientCommand};
 use super::table::Table;
 use super::{duration, subjects};
 use notify::NotifyArguments;
+use who::WhoArguments;
 
 /// Alarms in a list for people; more would not help them.
 const SHOWN_MAX: usize = 50;
@@ -84,6 +86,15 @@ Examples:
         #[arg(long, default_value = "")]
         note: String,
     },
+    /// Show who would be told about an alarm or a work order, and when
+    #[command(after_help = "\
+Examples:
+  kvarter alarm who blocked-harbour-pump-1                 an existing alarm
+  kvarter alarm who harbour/pump-1 --severity critical     an alarm that this device would raise now
+  kvarter alarm who harbour/lamp-7 --work-order            a new work order for this device
+
+It sends nothing. The answer follows from the selections of receivers and rotas, by the notifier's own rules.")]
+    Who(WhoArguments),
     /// Print alarms when they change, until interrupted
     Watch {
         #[command(flatten)]
@@ -130,6 +141,7 @@ impl Call for AlarmCall {
                 let until_s = Calendar::read(client).await?.now.as_second() + i64::try_from(time.as_secs())?;
                 change(client, output, &name, set(alarm::SHELVED_UNTIL, until_s as f64), &note).await
             }
+            Self::Who(arguments) => arguments.run(client, output).await,
             Self::Watch { selection } => watch(client, output, &selection).await,
         }
     }

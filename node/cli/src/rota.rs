@@ -1,6 +1,7 @@
 //! `kvarter rota`: which receivers of alarms are on call. The cluster checks a rota, and computes its shifts.
 
 pub(crate) mod portable;
+mod selection;
 mod show;
 
 use anyhow::{Context as _, ensure};
@@ -11,6 +12,7 @@ use kvarter_kit::output::Output;
 use kvarter_kit::time;
 use serde_json::json;
 
+use self::selection::RotaSelectionArguments;
 use super::call::Call;
 
 const SHOWN_DAYS: u32 = 35;
@@ -32,8 +34,11 @@ pub(super) enum RotaCommand {
 Examples:
   kvarter rota put water anna bo carl
   kvarter rota put water anna bo carl --from 2027-01-08 --handover 15:00
+  kvarter rota put water anna bo carl --system water
+  kvarter rota put port dora erik --district harbour --label owner=port
 
-Only the receiver on duty gets an alarm. If nobody acknowledges it, it goes to the next. Receivers in no rota get all alarms.")]
+Only the receiver on duty gets an alarm. If nobody acknowledges it, it goes to the next. A new rota without a selection gets all \
+alarms. The options of a selection replace the whole stored one, and without them it stays. `kvarter alarm who` shows the result.")]
     Put(RotaArguments),
     /// Give the duty to another receiver for some days
     #[command(after_help = "\
@@ -45,7 +50,7 @@ Examples:
 
 Where swaps overlap, the later one counts. A swap changes no duty that is over, so one in the past gets a warning.")]
     Swap(SwapArguments),
-    /// Remove a rota, so that its receivers get all alarms again
+    /// Remove a rota, so that its shifts and its selection no longer limit its receivers
     Remove {
         /// Name of the rota
         name: String,
@@ -65,6 +70,8 @@ pub(super) struct RotaArguments {
     /// The time at which the duty changes. Default for a new rota: 08:00
     #[arg(long, value_name = "TIME")]
     handover: Option<String>,
+    #[command(flatten)]
+    selection: RotaSelectionArguments,
 }
 
 #[derive(Debug, clap::Args)]
@@ -114,6 +121,7 @@ impl RotaArguments {
         rota.receivers = self.receivers;
         rota.first_day = self.first_day.unwrap_or(rota.first_day);
         rota.handover = self.handover.unwrap_or(rota.handover);
+        rota.selection = self.selection.into_selection()?;
         client.put_rota(rota).await?;
         for RotaSwap { receiver, days, .. } in dropped {
             output.note(format!("removed the swap of {days}, since {receiver} has left the rota"))?;

@@ -2,9 +2,11 @@
 //!
 //! One `watcher` polls the cluster. Each webhook and each mail address is a `channel`, which compares the alarms with
 //! its `ledger` and sends the difference, as `wording` writes it. Notifiers with the same receivers agree by a `lease` on
-//! which of them sends. `part` is what `kvarter edge` and the notifier's own command run. `duty` applies the on-call rotas.
+//! which of them sends. `part` is what `kvarter edge` and the notifier's own command run. `duty` applies selections and on-call
+//! rotas, to the devices that `concerns` has looked up.
 
 mod channel;
+mod concerns;
 mod config;
 mod duty;
 mod format;
@@ -20,6 +22,7 @@ mod pace;
 mod part;
 mod receiver;
 mod rotas;
+mod selections;
 mod store;
 #[cfg(test)]
 mod test_harness;
@@ -66,6 +69,11 @@ Example of a configuration:
   name = \"on-call\"
   severity = \"critical\"
   language = \"da\"                           # default: en
+  systems = [\"water\"]                       # optional; a device has to meet all criteria that are given
+  # kinds = [\"pump\"]
+  # districts = [\"harbour\"]
+  # labels = { owner = \"town\" }
+  # rest = true                             # instead of those: what no other selection takes
   mail = [\"duty@example.org\"]
 
   [[receiver]]
@@ -90,6 +98,8 @@ Example of a configuration:
 
 Receivers are notified when an alarm is raised, escalates, changes or is cleared, and when the cluster does not \
 answer. A failed delivery is retried, and is itself an alarm. A retry has the same `Idempotency-Key` or `Message-ID`.
+
+A receiver without a selection gets everything. `kvarter alarm who` shows who would get an alarm, and when.
 
 Run a notifier with the same configuration on each of several servers: one delivers, and another takes over when it \
 fails. `kvarter edge` does that for the table [notifier] of edge.toml, and --test also reads such a file.";

@@ -1,6 +1,7 @@
 //! An alarm as people and programs see it, read from its record in the city.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use kvarter_api::v1::Twin;
 use kvarter_api::{ApiError, Client, DistrictName, TwinSelection};
@@ -10,6 +11,7 @@ use kvarter_model::CITY;
 use kvarter_records::Record;
 pub use kvarter_records::alarm::State;
 use kvarter_records::kinds::{self, alarm};
+use kvarter_records::routing::{Concern, Origin};
 use kvarter_records::rows::alarm::Members;
 use serde::{Deserialize, Serialize};
 
@@ -65,7 +67,16 @@ pub struct Alarm {
     pub(super) last_cleared_s: i64,
     #[serde(skip)]
     pub(super) routing: Routing,
-    /// The receivers that need not get it, since others of their rota are on duty.
+    /// What its record says about its devices.
+    #[serde(skip)]
+    pub(super) origin: Arc<Origin>,
+    /// Its devices, as selections see them. Empty until the notifier has looked them up.
+    #[serde(skip)]
+    pub(super) concern: Arc<Concern>,
+    /// The receivers whose selections do not admit it.
+    #[serde(skip)]
+    pub(super) unselected: BTreeSet<String>,
+    /// The receivers that need not get it: the unselected ones, and those that are off duty.
     #[serde(skip)]
     pub(super) spared: BTreeSet<String>,
     /// Of an outage: why the last call has failed.
@@ -158,6 +169,9 @@ impl Alarm {
             related: None,
             last_cleared_s: number(alarm::CLEARED_AT),
             routing: Routing { incident: text(alarm::INCIDENT), ..Routing::default() },
+            origin: Arc::new(Origin::of_alarm(twin)),
+            concern: Arc::default(),
+            unselected: BTreeSet::new(),
             spared: BTreeSet::new(),
             call_error: None,
             version: twin.version,

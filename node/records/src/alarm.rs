@@ -4,7 +4,7 @@ use kvarter_conventions::alarm::{is_acknowledged, is_shelved};
 use serde::{Deserialize, Serialize};
 
 use crate::Record;
-use crate::kinds::{Alarm, alarm};
+use crate::kinds::{Alarm, Incident, alarm, incident};
 
 /// Those first that need somebody most.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -29,6 +29,21 @@ impl Record<'_, Alarm> {
         } else if is_acknowledged(seconds(alarm::ACKNOWLEDGED_AT), seconds(alarm::RAISED_AT)) {
             State::Acknowledged
         } else if self.is(alarm::ESCALATED, true) {
+            State::Escalated
+        } else {
+            State::Active
+        }
+    }
+}
+
+impl Record<'_, Incident> {
+    /// Receivers get an incident like an alarm. Taking its lead acknowledges it, and it is over once it is calm.
+    pub fn delivery_state(&self) -> State {
+        if self.whole(incident::CLOSED_AT).unwrap_or(0) != 0 || self.is(incident::STATUS, incident::Status::Calm) {
+            State::Cleared
+        } else if self.whole(incident::TAKEN_AT).unwrap_or(0) > 0 {
+            State::Acknowledged
+        } else if self.whole(incident::ESCALATIONS).unwrap_or(0) > 0 {
             State::Escalated
         } else {
             State::Active

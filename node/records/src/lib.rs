@@ -18,6 +18,7 @@ pub mod plan;
 mod record;
 pub mod report;
 pub mod round;
+pub mod routing;
 pub mod rows;
 pub mod sentences;
 mod state;

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 
-use kvarter_api::v1::ErrorReason;
+use kvarter_api::v1::{AlarmSelection, ErrorReason, Rota, RouteAlarmRequest, RoutingReason};
 use serde_json::Value as Json;
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::TcpListener;
@@ -146,6 +146,10 @@ async fn a_receiver_gets_no_alarm_until_a_swap_puts_it_on_duty() {
     let (dir, mut tasks) = (tempfile::tempdir().unwrap(), JoinSet::new());
     let webhooks = Webhooks::start(dir.path(), &mut tasks).await;
     webhooks.is_repaired.store(true, Ordering::Relaxed);
+    let config = dir.path().join("receivers.toml");
+    let selecting =
+        std::fs::read_to_string(&config).unwrap().replace("language", "districts = ['park', 'prak']\nlanguage");
+    std::fs::write(config, selecting).unwrap();
     let first = notifier(&cluster, dir.path(), "only");
     cluster.eventually("a heartbeat", async || (*webhooks.heartbeats.lock().unwrap() > 0).then_some(())).await;
     assert!(terminate(first).await.success());
@@ -164,6 +168,34 @@ async fn a_receiver_gets_no_alarm_until_a_swap_puts_it_on_duty() {
     webhooks.wait_for(&cluster, "raised burning").await;
     let refused = cluster.client().put_rota(outdated).await.unwrap_err();
     assert_eq!(refused.reason(), Some(ErrorReason::VersionConflict));
+
+    webhooks.wait_for(&cluster, "raised unknown_selection").await;
+    Box::pin(check_who_is_told(&cluster)).await;
+}
+
+/// `room` is on duty in the rota `water`, and `moved`, which selects the district `park`, is its backup.
+async fn check_who_is_told(cluster: &ProcessCluster) {
+    let client = cluster.client();
+    let stored = async || client.rotas(1).await.unwrap().rotas.remove(0).rota.unwrap();
+    let selection = Some(AlarmSelection { districts: vec!["prak".to_owned()], ..AlarmSelection::default() });
+    let refused = client.put_rota(Rota { selection, ..stored().await }).await.unwrap_err();
+    assert_eq!(refused.reason(), Some(ErrorReason::Invalid));
+    cluster.command(&["rota", "put", "water", "room", "moved", "--system", "waste"]).await;
+    client.put_rota(Rota { selection: None, ..stored().await }).await.unwrap();
+    assert_eq!(stored().await.selection.unwrap().systems, ["waste"], "a released client must not remove it");
+
+    let told = cluster.command(&["alarm", "who", "burning-park-bin"]).await;
+    assert!(told.contains("critical in waste") && told.contains("selected, in the rota water"), "{told}");
+    let ask = async |name: &str| {
+        let request = RouteAlarmRequest { name: name.to_owned(), ..RouteAlarmRequest::default() };
+        let answer = client.route_alarm(request).await.unwrap();
+        let now_s = answer.time.unwrap().seconds;
+        let routed = answer.receivers.iter().map(|it| (it.reason(), it.time.unwrap().seconds - now_s));
+        routed.collect::<Vec<_>>()
+    };
+    assert_eq!(ask("park/bin").await, [(RoutingReason::Selected, 0), (RoutingReason::Selected, 900)]);
+    cluster.register("park/pump", "pump").await;
+    assert_eq!(ask("park/pump").await, [(RoutingReason::Fallback, 0); 2]);
 }
 
 #[tokio::test]

@@ -171,3 +171,14 @@ fn the_past_follows_the_plan_that_was_in_force_at_each_time() {
         ]
     );
 }
+
+#[test]
+fn a_selection_is_checked_and_is_stored_only_if_there_is_one() {
+    assert!(!plan().encode().contains("selection"), "release 0.2.0 would refuse the plan");
+    let mut selecting = plan();
+    selecting.selection.systems.push("water".to_owned());
+    let stored = Rota::read(&selecting).unwrap().to_plan().encode();
+    assert_eq!(DutyPlan::parse(&stored).unwrap().selection, selecting.selection);
+    selecting.selection.systems.push("watter".to_owned());
+    assert_eq!(Rota::read(&selecting).unwrap_err().field, "selection.systems");
+}

@@ -275,12 +275,8 @@ impl Incident {
     }
 
     fn escalate(&mut self, city: &mut City<'_>) {
-        let delay_s = match self.severity() {
-            _ if self.escalations >= ESCALATIONS => REMINDER_S,
-            Severity::Critical => 300.0,
-            Severity::High => 900.0,
-            Severity::Medium => HOUR_S,
-        };
+        let usual_s = kvarter_conventions::alarm::incident_escalation_s(self.severity().name());
+        let delay_s = if self.escalations >= ESCALATIONS { REMINDER_S } else { f64::from(usual_s) };
         if self.taken_s.is_none() && city.now.seconds() >= self.escalated_s + delay_s {
             self.escalations += 1;
             self.escalated_s = city.now.seconds();

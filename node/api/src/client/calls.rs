@@ -92,6 +92,7 @@ calls! {
         list_rotas(ListRotasRequest) -> v1::ListRotasResponse: Read,
         put_rota(PutRotaRequest) -> v1::PutRotaResponse: Write,
         remove_rota(RemoveRotaRequest) -> v1::RemoveRotaResponse: Write,
+        route_alarm(RouteAlarmRequest) -> v1::RouteAlarmResponse: Read,
     }
     schedule_service_client::ScheduleServiceClient {
         put_schedule(PutScheduleRequest) -> v1::PutScheduleResponse: LongWrite,

@@ -2,7 +2,9 @@
 
 use super::Client;
 use crate::error::ApiError;
-use crate::v1::{ListRotasRequest, ListRotasResponse, PutRotaRequest, PutRotaResponse, RemoveRotaRequest, Rota};
+use crate::v1::{
+    ListRotasRequest, ListRotasResponse, PutRotaRequest, PutRotaResponse, RemoveRotaRequest, Rota, RouteAlarmRequest, RouteAlarmResponse,
+};
 
 /// Has their records.
 const DISTRICT: Option<&str> = Some("city");
@@ -31,6 +33,11 @@ impl Client {
     /// Like [`Self::put_rota`], or with `dry_run` like [`Self::check_rota`]. The response warns of swaps in the past.
     pub async fn submit_rota(&self, rota: Rota, dry_run: bool) -> Result<PutRotaResponse, ApiError> {
         self.call(DISTRICT, PutRotaRequest { rota: Some(rota), dry_run }).await
+    }
+
+    /// Says who would be told about an alarm, an incident or a work order, and when. Sends nothing.
+    pub async fn route_alarm(&self, request: RouteAlarmRequest) -> Result<RouteAlarmResponse, ApiError> {
+        self.call(DISTRICT, request).await
     }
 
     /// Removes a rota, so that its receivers get all alarms again.

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use kvarter_api::v1::{Rota, RotaSwap};
 use kvarter_api::{ApiError, Client};
 use kvarter_kit::output::Output;
+use kvarter_records::routing::{Selection, selection_from_public, selection_to_public};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
@@ -19,6 +20,8 @@ pub(crate) struct PortableRota {
     handover: String,
     #[serde(default)]
     swaps: Vec<PortableSwap>,
+    #[serde(default, skip_serializing_if = "Selection::is_empty")]
+    selection: Selection,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -31,15 +34,17 @@ struct PortableSwap {
 }
 
 impl PortableRota {
-    fn of(Rota { receivers, first_day, handover, swaps, .. }: Rota) -> Self {
+    fn of(Rota { receivers, first_day, handover, swaps, selection, .. }: Rota) -> Self {
         let swaps = swaps.into_iter().map(|RotaSwap { receiver, days, hours }| PortableSwap { receiver, days, hours });
-        Self { receivers, first_day, handover, swaps: swaps.collect() }
+        Self { receivers, first_day, handover, swaps: swaps.collect(), selection: selection_from_public(selection) }
     }
 
     fn to_rota(&self, name: &str, version: u64) -> Rota {
-        let Self { receivers, first_day, handover, swaps } = self.clone();
+        let Self { receivers, first_day, handover, swaps, selection } = self.clone();
+        // An absent selection would keep the stored one.
+        let selection = Some(selection_to_public(selection).unwrap_or_default());
         let swaps = swaps.into_iter().map(|PortableSwap { receiver, days, hours }| RotaSwap { receiver, days, hours });
-        Rota { name: name.to_owned(), receivers, first_day, handover, swaps: swaps.collect(), version }
+        Rota { name: name.to_owned(), receivers, first_day, handover, swaps: swaps.collect(), version, selection }
     }
 }
 
@@ -60,7 +65,7 @@ pub(crate) async fn apply(
     for (name, portable) in wanted {
         let known = stored.iter().find(|rota| rota.name == *name);
         let rota = portable.to_rota(name, known.map_or(0, |known| known.version));
-        if known == Some(&rota) {
+        if known.cloned().map(PortableRota::of).as_ref() == Some(portable) {
             continue;
         }
         let mut removed = known.map(|known| known.swaps.clone()).unwrap_or_default();

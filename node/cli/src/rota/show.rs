@@ -7,6 +7,7 @@ use kvarter_api::Client;
 use kvarter_api::v1::{AlarmReceiver, Rota, RotaPast, RotaShift, RotaSwap, RotaSwapState, StoredRota};
 use kvarter_kit::output::Output;
 use kvarter_kit::time;
+use kvarter_records::routing::selection_from_public;
 use serde_json::{Value, json};
 
 use crate::json::{self, fields};
@@ -43,7 +44,20 @@ pub(super) async fn rotas(client: &Client, days: u32, past_days: u32, output: Ou
     if listed.rotas.is_empty() {
         output.line("no rotas; `kvarter rota put --help` has examples")?;
     }
-    Ok(outsiders.iter().try_for_each(|name| output.line(format!("{name} is in no rota, and is always notified")))?)
+    for rota in listed.rotas.iter().filter_map(|stored| stored.rota.as_ref()).filter(|rota| rota.selection.is_some()) {
+        output.line(format!("the rota {} selects {}", rota.name, selection_from_public(rota.selection.clone())))?;
+    }
+    for AlarmReceiver { name, selection, selection_problem, .. } in &listed.receivers {
+        if selection.is_some() {
+            output.line(format!("the receiver {name} selects {}", selection_from_public(selection.clone())))?;
+        } else if outsiders.contains(&name) {
+            output.line(format!("{name} is in no rota, and is always notified"))?;
+        }
+        if !selection_problem.is_empty() {
+            output.line(format!("warning: {name}: {selection_problem}"))?;
+        }
+    }
+    Ok(())
 }
 
 fn warning(name: &str, receivers: &[AlarmReceiver]) -> Option<String> {
@@ -107,6 +121,7 @@ fn to_json(rota: &Rota, stored: &StoredRota, warnings: &[String]) -> Value {
         "shifts": shifts_to_json(&stored.shifts),
         "past": stored.past.as_ref().map(past_to_json),
         "warnings": warnings,
+        "selection": selection_from_public(rota.selection.clone()),
     )
 }
 

@@ -1,4 +1,4 @@
-//! The notifier's settings: its own file, or its table in `edge.toml`. Errors quote no value, which may be a secret.
+//! The notifier's settings: its own file, or its table in `edge.toml`. Errors quote no value that may be a secret.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -11,6 +11,7 @@ use kvarter_kit::text_file::{read_secret, secret_toml};
 use kvarter_kit::tls;
 use kvarter_languages::{Language, Languages};
 use kvarter_outbound::Trust;
+use kvarter_records::routing::Selection;
 use lettre::message::Mailbox;
 use reqwest::Url;
 use serde::Deserialize;
@@ -56,6 +57,16 @@ struct ReceiverSettings {
     #[serde(default)]
     work_orders: bool,
     crew: Option<String>,
+    #[serde(default)]
+    systems: Vec<String>,
+    #[serde(default)]
+    kinds: Vec<String>,
+    #[serde(default)]
+    districts: Vec<String>,
+    #[serde(default)]
+    labels: BTreeMap<String, String>,
+    #[serde(default)]
+    rest: bool,
     webhook: Option<String>,
     webhook_file: Option<PathBuf>,
     #[serde(default)]
@@ -146,6 +157,7 @@ impl Config {
     fn add(&mut self, key: &str, settings: &ReceiverSettings, default_language: Language) -> Result<(), Fault> {
         let name = &settings.name;
         let topic = settings.topic()?;
+        let selection = settings.selection()?;
         let language = settings.language.as_ref().map_or(Ok(default_language), |tag| default_language.all().find(tag));
         let language = language.map_err(|error| Fault::new("language", error))?;
         let is_file_name = !name.is_empty() && !name.contains(['/', '\\', '.']);
@@ -160,7 +172,9 @@ impl Config {
             };
         let severity = settings.severity.unwrap_or(Severity::Medium);
         for destination in destinations {
-            self.receivers.push(Receiver::new(name.clone(), severity, topic.clone(), language, destination));
+            let receiver =
+                Receiver::new(name.clone(), severity, topic.clone(), selection.clone(), language, destination);
+            self.receivers.push(receiver);
         }
         Ok(())
     }
@@ -232,6 +246,18 @@ impl ReceiverSettings {
         let is_named = self.crew.as_ref().is_none_or(|crew| !crew.trim().is_empty());
         require(is_named, "crew", "`crew` is empty: leave it out")?;
         Ok(Topic::WorkOrders { crew: self.crew.clone() })
+    }
+
+    fn selection(&self) -> Result<Selection, Fault> {
+        let selection = Selection {
+            systems: self.systems.clone(),
+            kinds: self.kinds.clone(),
+            districts: self.districts.clone(),
+            labels: self.labels.clone(),
+            rest: self.rest,
+        };
+        selection.check().map_err(|error| Fault::new(error.field, error.message))?;
+        Ok(selection)
     }
 
     fn webhook_key(&self) -> &'static str {

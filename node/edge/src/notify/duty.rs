@@ -1,40 +1,56 @@
-//! Decides which receivers an alarm spares, since others of their rota are on duty. Pure.
+//! Decides which receivers an alarm or a work order spares: those that do not select it, and those that are off duty. Pure.
 //!
-//! Nothing is stored: the answer follows from the rotas and how long the alarm has waited. In
-//! doubt, nobody is spared. A receiver that already knows an alarm follows it to its end; `ledger` sees to that.
+//! The rules are in `kvarter_records::routing`, which nodes use too. This module adds how long each alarm has waited.
+//! Nothing is stored. A receiver that already knows an alarm follows it to its end; `ledger` sees to that.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use kvarter_api::v1::{ListRotasResponse, StoredRota};
+use kvarter_api::v1::ListRotasResponse;
+use kvarter_records::routing::{Case, Reason, Roster, Sort, Waiting};
 
 use super::groups;
 use super::incidents::{MESSAGE, incident_of};
 use super::receiver::Receiver;
-use crate::record::{Alarm, State};
-
-/// Time for the cluster to mark an alarm as escalated, so that the next receiver gets one message and not two, seconds.
-const ESCALATION_MARGIN_S: i64 = 20;
-/// An alarm that begins further in the future shows a wrong clock, seconds.
-const AHEAD_MAX_S: i64 = 60;
+use crate::record::{Alarm, Severity, State, word};
 
 /// Since when each alarm has waited for an acknowledgement, seconds since 1970. Unlike `raised_s`, it stays when the alarm
 /// gets worse, and leaves out the time in which the alarm is shelved. A restarted notifier begins with `raised_s`.
 pub(super) type WaitingSince = BTreeMap<String, i64>;
 
 pub(super) struct Duty<'a> {
-    pub(super) rotas: &'a ListRotasResponse,
-    /// Those of the configuration for which this notifier knows of no failure.
-    pub(super) working: Vec<&'a Receiver>,
-    pub(super) now_s: i64,
+    roster: Roster,
+    /// Those of this notifier's configuration.
+    receivers: Vec<&'a Receiver>,
+    now_s: i64,
 }
 
-impl Duty<'_> {
-    /// Sets `spared` of each alarm. A playbook's message to one receiver ignores the rotas.
+impl<'a> Duty<'a> {
+    /// `own` has the receivers of the configuration, each with whether this notifier can deliver to it. `listed` also has
+    /// those of other notifiers.
+    pub(super) fn new(listed: &ListRotasResponse, own: &[(&'a Receiver, bool)], now_s: i64) -> Self {
+        let mut roster = Roster::new(listed);
+        for (receiver, _) in own {
+            let name = &receiver.name;
+            let is_failing = listed.receivers.iter().any(|it| it.name == *name && !it.error.is_empty());
+            let is_delivering = own.iter().any(|(other, is_delivering)| other.name == *name && *is_delivering);
+            roster.set_receiver(name, receiver.wants(), is_delivering && !is_failing);
+        }
+        Self { roster, receivers: own.iter().map(|(receiver, _)| *receiver).collect(), now_s }
+    }
+
+    /// Whether routing needs the `concern` of alarms and work orders.
+    pub(super) fn has_selections(&self) -> bool {
+        self.roster.has_selections()
+    }
+
+    /// Sets `unselected` and `spared` of each alarm.
     pub(super) fn route(&self, alarms: &mut [Alarm], earlier: &WaitingSince) -> WaitingSince {
         let mut waiting = WaitingSince::new();
-        if self.rotas.rotas.is_empty() {
+        if !self.roster.has_rotas() && !self.has_selections() {
             return waiting;
         }
+        // Whether one alarm answers another depends on the receivers that select them.
+        alarms.iter_mut().for_each(|alarm| self.spare(alarm, 0));
         let answers = AnsweringAlarms::among(alarms);
         let waits: Vec<bool> =
             alarms.iter().map(|alarm| alarm.is_unacknowledged() && !answers.include(alarm)).collect();
@@ -43,50 +59,45 @@ impl Duty<'_> {
             if alarm.state != State::Cleared {
                 waiting.insert(alarm.name.clone(), since_s);
             }
-            if alarm.routing.addressee.is_none() {
-                let escalations = if is_waiting { self.escalations(alarm, since_s) } else { 0 };
-                alarm.spared = self.spared(alarm, escalations);
+            let escalates_s = (alarm.state == State::Escalated).then_some(self.now_s);
+            let escalations =
+                self.roster.escalations(is_waiting.then_some(Waiting { since_s, escalates_s }), self.now_s);
+            if escalations > 0 {
+                self.spare(alarm, escalations);
             }
         }
         waiting
     }
 
-    /// How many receivers it has reached after the first.
-    fn escalations(&self, alarm: &Alarm, since_s: i64) -> usize {
-        let age_s = self.now_s.saturating_sub(since_s);
-        let interval_s = self.rotas.escalate_after.map_or(0, |interval| interval.seconds);
-        if age_s < -AHEAD_MAX_S || interval_s <= 0 {
-            return usize::MAX;
+    /// Sets `unselected` and `spared` of each work order.
+    pub(super) fn route_orders(&self, orders: &mut [Alarm]) {
+        orders.iter_mut().for_each(|order| self.spare(order, 0));
+    }
+
+    /// A playbook's message to one receiver ignores selections and rotas. Its other messages pass every `severity`.
+    fn spare(&self, alarm: &mut Alarm, escalations: usize) {
+        if alarm.routing.addressee.is_some() {
+            return;
         }
-        let by_age = usize::try_from((age_s - ESCALATION_MARGIN_S) / interval_s).unwrap_or(0);
-        by_age.max(usize::from(alarm.state == State::Escalated))
-    }
-
-    /// A receiver in several rotas gets the alarm if one of them calls it.
-    fn spared(&self, alarm: &Alarm, escalations: usize) -> BTreeSet<String> {
-        let rotas = &self.rotas.rotas;
-        let called: BTreeSet<&String> = rotas.iter().flat_map(|rota| self.called(rota, alarm, escalations)).collect();
-        rotas.iter().flat_map(members).filter(|name| !called.contains(name)).cloned().collect()
-    }
-
-    /// A receiver that the alarm cannot reach is still tried, but does not count.
-    fn called<'r>(&self, rota: &'r StoredRota, alarm: &Alarm, escalations: usize) -> &'r [String] {
-        let Some(shift) = rota.shifts.first() else { return members(rota) };
-        let mut reachable = shift.call_order.iter().enumerate().filter(|(_, name)| self.reaches(alarm, name));
-        match reachable.nth(escalations) {
-            Some((last, _)) => &shift.call_order[..=last],
-            None => members(rota),
+        let severity = word(if alarm.rule == MESSAGE { &Severity::Critical } else { &alarm.severity });
+        let sort = match &alarm.work_order {
+            Some(details) => Sort::WorkOrder { crew: &details.crew },
+            None => Sort::Alarm { severity: &severity },
+        };
+        let about_receiver = self.receivers.iter().find(|it| it.is_source_of(alarm)).map(|it| it.name.as_str());
+        let verdicts =
+            self.roster.route(Case { sort, concern: &alarm.concern, about_receiver }, escalations, self.now_s);
+        alarm.unselected.clear();
+        alarm.spared.clear();
+        for (name, verdict) in verdicts {
+            if verdict.reason == Reason::NotSelected {
+                alarm.unselected.insert(name.to_owned());
+            }
+            if matches!(verdict.reason, Reason::NotSelected | Reason::OffDuty) {
+                alarm.spared.insert(name.to_owned());
+            }
         }
     }
-
-    fn reaches(&self, alarm: &Alarm, name: &str) -> bool {
-        let is_failing = self.rotas.receivers.iter().any(|it| it.name == name && !it.error.is_empty());
-        !is_failing && self.working.iter().any(|receiver| receiver.name == name && receiver.wants(alarm))
-    }
-}
-
-fn members(stored: &StoredRota) -> &[String] {
-    stored.rota.as_ref().map(|rota| rota.receivers.as_slice()).unwrap_or_default()
 }
 
 /// Finds the few alarms that may answer another one.
@@ -116,6 +127,10 @@ impl<'a> AnsweringAlarms<'a> {
 
 /// People acknowledge only the alarm that they were sent for a cause, and an incident instead of its messages.
 fn answers(other: &Alarm, alarm: &Alarm) -> bool {
+    // The lighting contractor's acknowledgement says nothing about a pump that has failed for the same reason.
+    if !other.unselected.is_subset(&alarm.unselected) {
+        return false;
+    }
     match other.state {
         State::Acknowledged if alarm.rule == MESSAGE => incident_of(alarm) == Some(&*other.name),
         State::Acknowledged => groups::stands_for(other, alarm),

@@ -30,8 +30,14 @@ pub(super) struct Groups {
 }
 
 impl Groups {
-    /// `open` has the alarms that the receiver knows, and `severity` is the lowest that it wants.
-    pub(super) fn update(&mut self, alarms: &[&Alarm], open: &BTreeMap<String, Alarm>, severity: Severity, now_s: i64) {
+    /// `open` has the alarms that the receiver knows, and `admits` says whether its severity and selection admit an alarm.
+    pub(super) fn update(
+        &mut self,
+        alarms: &[&Alarm],
+        open: &BTreeMap<String, Alarm>,
+        admits: impl Fn(&Alarm) -> bool,
+        now_s: i64,
+    ) {
         let active = || alarms.iter().filter(|alarm| alarm.state != State::Cleared);
         let followed: BTreeSet<&str> = active().map(|alarm| &*alarm.same_cause_as).collect();
         let lasting: BTreeSet<&str> = active().map(|alarm| &*alarm.name).collect();
@@ -40,11 +46,9 @@ impl Groups {
         for alarm in alarms.iter().filter(|alarm| followed.contains(alarm.group())) {
             let is_first = alarm.same_cause_as.is_empty();
             let is_known = match alarm.state {
-                State::Cleared => is_first && alarm.severity >= severity,
+                State::Cleared => is_first && admits(alarm),
                 // An incident stands for a muted alarm.
-                _ => {
-                    open.contains_key(&alarm.name) || (is_first && alarm.routing.is_muted && alarm.severity >= severity)
-                }
+                _ => open.contains_key(&alarm.name) || (is_first && alarm.routing.is_muted && admits(alarm)),
             };
             if is_known {
                 note(&mut self.notified, alarm.group(), alarm.severity);

@@ -8,6 +8,7 @@ mod planted;
 mod tests;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use kvarter_api::v1::{Twin, Value};
@@ -17,6 +18,7 @@ use kvarter_conventions::last_part;
 use kvarter_kit::time;
 use kvarter_records::Record;
 use kvarter_records::kinds::{Incident, incident, incident_step, operations};
+use kvarter_records::routing::Origin;
 
 use crate::record;
 use crate::record::{Alarm, Routing, Severity, State, records};
@@ -26,7 +28,7 @@ pub(super) const INCIDENT: &str = "open-incident";
 pub(super) const MESSAGE: &str = "playbook-message";
 
 /// A new alarm waits at most this long for the service to check it, seconds.
-const DELAY_MAX_S: u64 = 20;
+pub(super) const DELAY_MAX_S: u64 = 20;
 
 /// All alarms, with the incidents and the messages of their playbooks.
 pub(super) async fn alarms(client: &Client) -> Result<Vec<Alarm>, ApiError> {
@@ -79,18 +81,17 @@ fn combine(
 fn of_incident(twin: &Twin, now_s: i64) -> Option<Alarm> {
     let content = Record::of(twin);
     let severity = <Severity as clap::ValueEnum>::from_str(content.variant(incident::SEVERITY), true).ok()?;
-    let (state, cleared_s) = match content.whole(incident::CLOSED_AT).unwrap_or(0) {
-        0 if content.is(incident::STATUS, incident::Status::Calm) => (State::Cleared, now_s),
-        0 if content.whole(incident::TAKEN_AT).unwrap_or(0) > 0 => (State::Acknowledged, 0),
-        0 if content.whole(incident::ESCALATIONS).unwrap_or(0) > 0 => (State::Escalated, 0),
-        0 => (State::Active, 0),
-        closed_s => (State::Cleared, closed_s),
+    let state = content.delivery_state();
+    let cleared_s = match content.whole(incident::CLOSED_AT).unwrap_or(0) {
+        0 if state == State::Cleared => now_s,
+        closed_s => closed_s,
     };
     Some(Alarm {
         rule: INCIDENT.to_owned(),
         state,
         raised_s: content.whole(incident::OPENED_AT).unwrap_or(0),
         cleared_s,
+        origin: Arc::new(Origin::of_incident(twin)),
         version: twin.version,
         ..Alarm::local(
             content.local_name(),

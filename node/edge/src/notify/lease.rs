@@ -26,6 +26,7 @@ const FAILING_TURN_S: i64 = 60;
 /// Capacity of the record for texts.
 const NAME_BYTES_MAX: usize = 200;
 const ERROR_BYTES_MAX: usize = 600;
+const PROBLEM_BYTES_MAX: usize = 250;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Role {
@@ -47,6 +48,15 @@ pub(super) struct Lease {
     renewed_s: i64,
     delivered: String,
     error: String,
+    wants: String,
+    selection_problem: String,
+}
+
+/// What a notifier stores about a receiver besides its lease, if the cluster has the attributes for that.
+#[derive(Clone, Copy)]
+pub(super) struct Announcement<'a> {
+    /// Empty if the selection is sound. `None` until it has been checked.
+    pub(super) selection_problem: Option<&'a str>,
 }
 
 /// The leases by the last part of their records' names.
@@ -66,6 +76,8 @@ impl Lease {
             renewed_s: content.whole(receiver::RENEWED_AT).unwrap_or(0),
             delivered: content.text(receiver::DELIVERED).to_owned(),
             error: content.text(receiver::ERROR).to_owned(),
+            wants: content.text(receiver::WANTS).to_owned(),
+            selection_problem: content.text(receiver::SELECTION_PROBLEM).to_owned(),
         }
     }
 
@@ -121,10 +133,12 @@ impl Lease {
         receiver: &Receiver,
         notifier: &str,
         outcome: &Outcome,
+        announcement: Option<Announcement<'_>>,
     ) -> Result<Role, ApiError> {
         let standby = Role::Standby { delivered: self.delivered.clone() };
         let Some(next) = self.next(notifier, outcome, time::of(client.clock()).as_second()) else { return Ok(standby) };
-        if next == *self {
+        let announced = announcement.map(|announcement| self.changes(receiver, announcement)).unwrap_or_default();
+        if next == *self && announced.is_empty() {
             return Ok(Role::Holder);
         }
         // The cluster moves the address to a personal attribute, and removes addresses from the error.
@@ -138,11 +152,25 @@ impl Lease {
             set(receiver::DELIVERED, &next.delivered),
             set(receiver::ERROR, &next.error),
         ];
-        match self.write(client, &receiver.record, values.into()).await {
+        match self.write(client, &receiver.record, values.into_iter().chain(announced).collect()).await {
             Ok(()) => Ok(Role::Holder),
             Err(error) if error.reason() == Some(ErrorReason::VersionConflict) => Ok(standby),
             Err(error) => Err(error),
         }
+    }
+
+    /// The values of `announcement` that the record does not have yet.
+    fn changes(&self, receiver: &Receiver, announcement: Announcement<'_>) -> Vec<Change> {
+        let mut changes = Vec::new();
+        let wants = receiver.wants().encode();
+        if wants != self.wants {
+            changes.push(set(receiver::WANTS, &wants));
+        }
+        let problem = announcement.selection_problem.map(|problem| printable(problem, PROBLEM_BYTES_MAX));
+        if let Some(problem) = problem.filter(|problem| *problem != self.selection_problem) {
+            changes.push(set(receiver::SELECTION_PROBLEM, &problem));
+        }
+        changes
     }
 
     /// Gives up the lease.

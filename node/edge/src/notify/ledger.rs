@@ -25,7 +25,7 @@ pub(super) struct Ledger {
     out_of_scope: BTreeMap<String, Alarm>,
     /// Alarms whose end needs no message, with the times at which they were raised.
     closed: BTreeMap<String, i64>,
-    /// Alarms that have just ended while the receiver was off duty, with the times at which that was first seen.
+    /// Alarms that have just ended while the receiver was spared, with the times at which that was first seen.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     spared_ends: BTreeMap<String, i64>,
     /// For open alarms whose devices were renamed or moved: their first sources. Work orders have them only here.
@@ -94,7 +94,7 @@ impl Ledger {
         }
     }
 
-    /// Whether the receiver is off duty for an alarm that it does not know.
+    /// Whether the receiver does not select an alarm or is off duty, and does not know the alarm yet.
     pub(super) fn is_spared(&self, alarm: &Alarm) -> bool {
         alarm.spared.contains(&self.receiver) && !self.open.contains_key(&alarm.name)
     }
@@ -112,7 +112,8 @@ impl Ledger {
         self.has_baseline = true;
         let urgency = |change: &Change| (change.event == Event::Cleared, Reverse(change.alarm.severity));
         changes.sort_by_key(urgency);
-        self.groups.update(alarms, &self.open, severity, now_s);
+        let admits = |alarm: &Alarm| alarm.severity >= severity && !alarm.unselected.contains(&self.receiver);
+        self.groups.update(alarms, &self.open, admits, now_s);
         for Change { alarm, .. } in self.groups.withhold(&mut changes, &self.open) {
             self.closed.insert(alarm.name, alarm.raised_s);
         }

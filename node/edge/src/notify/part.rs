@@ -13,8 +13,8 @@ use kvarter_languages::Languages;
 use toml::{Table, Value};
 
 use super::log::Log;
-use super::receiver::Destination;
-use super::{Config, serve};
+use super::receiver::{Destination, Receiver};
+use super::{Config, selections, serve};
 
 const TABLE: &str = "notifier";
 const MAIL_SERVER: &str = "mail_server";
@@ -78,7 +78,7 @@ impl Part for Notifier {
         }
     }
 
-    fn probe(self: Box<Self>, _client: Option<Client>) -> LocalBoxFuture<'static, Vec<Fault>> {
+    fn probe(self: Box<Self>, client: Option<Client>) -> LocalBoxFuture<'static, Vec<Fault>> {
         Box::pin(async move {
             let config = &self.config;
             let mut webhooks = Vec::new();
@@ -94,6 +94,17 @@ impl Part for Notifier {
             let mut faults: Vec<Fault> = join_all(probes).await.into_iter().flatten().collect();
             if let Some(server) = &config.mail_server {
                 faults.extend(server.probe().await.err().map(|error| Fault::new(MAIL_SERVER, error)));
+            }
+            if let Some(client) = &client {
+                let receivers: Vec<&Receiver> = config.receivers.iter().collect();
+                match Box::pin(selections::problems(client, &receivers)).await {
+                    Ok(problems) => {
+                        for (name, problem) in problems.iter().filter(|(_, problem)| !problem.is_empty()) {
+                            faults.push(Fault::new("receiver", format!("receiver `{name}`: {problem}")));
+                        }
+                    }
+                    Err(error) => faults.push(Fault::new("receiver", format!("cannot check the selections: {error}"))),
+                }
             }
             faults
         })

@@ -7,6 +7,7 @@ use kvarter_kit::mail::{Mail, MailServer};
 use kvarter_kit::time::now;
 use kvarter_languages::Language;
 use kvarter_model::CITY;
+use kvarter_records::routing::{Selection, Wants, crew_digest};
 use lettre::message::Mailbox;
 use serde_json::{Value, json};
 use tokio::sync::watch;
@@ -14,12 +15,11 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use super::format::{Format, Present};
 use super::glossary::Glossary;
-use super::incidents::MESSAGE;
 use super::ledger::Ledger;
 use super::notice::{Change, Event, Notice};
 use super::webhook::Webhook;
 use super::wording::Wording;
-use crate::record::{Alarm, Severity};
+use crate::record::{Alarm, Severity, word};
 
 /// Characters of the receiver's name within the name of its record.
 const READABLE_CHARS_MAX: usize = 24;
@@ -29,6 +29,7 @@ pub(super) struct Receiver {
     /// The lowest severity that it wants.
     pub(super) severity: Severity,
     pub(super) topic: Topic,
+    pub(super) selection: Selection,
     language: Language,
     pub(super) destination: Destination,
     /// Last part of the name of its record in the cluster. Notifiers have the same only if they would send the same changes.
@@ -54,6 +55,7 @@ impl Receiver {
         name: String,
         severity: Severity,
         topic: Topic,
+        selection: Selection,
         language: Language,
         destination: Destination,
     ) -> Self {
@@ -64,17 +66,34 @@ impl Receiver {
         if let Topic::WorkOrders { crew } = &topic {
             target += &format!(" work orders {}", json!(crew));
         }
+        if !selection.is_empty() {
+            target += &selection.encode();
+        }
         // Half of the hash tells receivers apart, and is too short to reveal a secret address.
         let hash = xxh3_64(format!("{name} {} {target}", json!(severity)).as_bytes()) >> 32;
         let readable = |sign: char| if sign.is_ascii_alphanumeric() { sign.to_ascii_lowercase() } else { '-' };
         let readable: String = name.chars().map(readable).take(READABLE_CHARS_MAX).collect();
-        Self { record: format!("receiver-{readable}-{hash:08x}"), name, severity, topic, language, destination }
+        let record = format!("receiver-{readable}-{hash:08x}");
+        Self { record, name, severity, topic, selection, language, destination }
     }
 
-    /// Whether its configuration lets it get an alarm that has no addressee.
-    pub(super) fn wants(&self, alarm: &Alarm) -> bool {
-        let is_about_itself = alarm.source.split_once('/') == Some((CITY, &*self.record));
-        self.topic == Topic::Alarms && !is_about_itself && (alarm.severity >= self.severity || alarm.rule == MESSAGE)
+    /// What routing needs to know of it. It has no address, so the cluster may store it for all readers.
+    pub(super) fn wants(&self) -> Wants {
+        let crew = match &self.topic {
+            Topic::Alarms => None,
+            Topic::WorkOrders { crew } => crew.as_deref(),
+        };
+        Wants {
+            severity: word(&self.severity),
+            work_orders: self.topic != Topic::Alarms,
+            crew_digest: crew.map(crew_digest).unwrap_or_default(),
+            selection: self.selection.clone(),
+        }
+    }
+
+    /// Whether the alarm reports a problem of this receiver.
+    pub(super) fn is_source_of(&self, alarm: &Alarm) -> bool {
+        alarm.source.split_once('/') == Some((CITY, &*self.record))
     }
 
     pub(super) fn mail_address(&self) -> Option<&str> {

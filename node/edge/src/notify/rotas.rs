@@ -1,4 +1,4 @@
-//! Reads the on-call rotas for each poll. Without them, all receivers are notified.
+//! Reads the on-call rotas and all receivers for each poll. Without them, only the selections in the configuration apply.
 
 use std::time::Duration;
 
@@ -37,6 +37,6 @@ impl KnownRotas {
             return Ok(());
         }
         *self = Self { is_failure_logged: true, ..Self::default() };
-        log.error(&format!("cannot read the on-call rotas, so all receivers are notified: {error}"))
+        log.error(&format!("cannot read the on-call rotas, so their shifts and selections do not apply: {error}"))
     }
 }

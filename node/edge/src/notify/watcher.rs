@@ -18,13 +18,15 @@ use tokio::time::{Instant, sleep, timeout};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::channel::Outcome;
+use super::concerns::Concerns;
 use super::duty::{Duty, WaitingSince};
 use super::glossary::{self, Glossary, Wanted};
 use super::incidents::alarms;
-use super::lease::{self, Lease, Role, leases};
+use super::lease::{self, Announcement, Lease, Role, leases};
 use super::log::Log;
 use super::receiver::{Receiver, Topic};
 use super::rotas::KnownRotas;
+use super::selections::{self, Problems};
 use super::work_orders::{self, WorkOrders};
 use crate::record::{Alarm, Severity};
 use crate::town;
@@ -68,6 +70,9 @@ pub(super) struct Watcher<'a> {
     log: Log,
     client: Option<Client>,
     rotas: KnownRotas,
+    concerns: Concerns,
+    /// Those of the receivers' selections, at the last poll.
+    problems: Problems,
     waiting: WaitingSince,
     answered: Instant,
     /// Whether the notifier's roles covered all alarms after the last poll.
@@ -88,6 +93,7 @@ impl Snapshot {
         for order in work_orders.as_deref().unwrap_or_default() {
             content += &essentials(order);
             content.extend(order.work_order.as_ref().map(|details| &*details.crew));
+            content.extend(order.spared.iter().map(String::as_str));
         }
         Self { digest: format!("{:016x}", xxh3_64(content.as_bytes())), alarms, work_orders, is_partial: false }
     }
@@ -115,14 +121,14 @@ impl View {
         }
     }
 
-    /// Nobody can acknowledge alarms during an outage, so those that wait for it spare nobody.
+    /// Nobody can acknowledge alarms during an outage, so those that wait for it go to all who select them.
     pub(super) fn note_outage(&mut self, outage: Alarm) {
         if self.outage.is_some() {
             return;
         }
         if let Some(latest) = self.latest() {
             let mut alarms = latest.alarms.clone();
-            alarms.iter_mut().filter(|it| it.is_unacknowledged()).for_each(|it| it.spared.clear());
+            alarms.iter_mut().filter(|it| it.is_unacknowledged()).for_each(|it| it.spared.clone_from(&it.unselected));
             let snapshot =
                 Snapshot { is_partial: latest.is_partial, ..Snapshot::new(alarms, latest.work_orders.clone()) };
             self.advance(snapshot, self.roles.clone());
@@ -156,6 +162,8 @@ impl<'a> Watcher<'a> {
             log,
             client: None,
             rotas: KnownRotas::default(),
+            concerns: Concerns::default(),
+            problems: Problems::new(),
             waiting: WaitingSince::new(),
             answered: Instant::now(),
             read_all: false,
@@ -172,8 +180,12 @@ impl<'a> Watcher<'a> {
         let following = work_orders::follow(&client, &orders, self.log);
         let (wanted_tx, wanted) = watch::channel(Wanted::default());
         let looking_up = Box::pin(glossary::follow(&client, wanted, self.glossary, self.log));
+        let receivers: Vec<&Receiver> = self.outcomes.iter().map(|(receiver, _)| *receiver).collect();
+        let problems = watch::Sender::new(Problems::new());
+        let checking = Box::pin(selections::follow(&client, &receivers, &problems, self.log));
         let polling = async {
             loop {
+                self.problems.clone_from(&problems.borrow());
                 let latest = orders.borrow().clone();
                 self.poll(&client, latest, &wanted_tx).await?;
                 sleep(POLL_INTERVAL).await;
@@ -182,6 +194,7 @@ impl<'a> Watcher<'a> {
         tokio::select! {
             ended = polling => ended,
             ended = looking_up => ended,
+            ended = checking => ended,
             ended = following, if wants_orders => ended,
             never = connection.follow_certificate(&client) => match never {},
         }
@@ -226,7 +239,7 @@ impl<'a> Watcher<'a> {
         };
         self.answered = Instant::now();
         Box::pin(self.rotas.refresh(client, self.log)).await?;
-        self.waiting = self.duty(client).route(&mut alarms, &self.waiting);
+        let orders = Box::pin(self.route(client, &mut alarms, orders)).await;
         let mut snapshot = Snapshot::new(alarms, orders);
         let mut roles = BTreeMap::new();
         let ((), maintained, caller) = tokio::join!(
@@ -252,13 +265,27 @@ impl<'a> Watcher<'a> {
         Ok(())
     }
 
-    fn duty(&self, client: &Client) -> Duty<'_> {
-        let working = self.outcomes.iter().filter(|(_, outcome)| !matches!(*outcome.borrow(), Outcome::Failed(_)));
-        Duty {
-            rotas: &self.rotas.listed,
-            working: working.map(|(receiver, _)| *receiver).collect(),
-            now_s: kvarter_kit::time::of(client.clock()).as_second(),
+    /// Marks the receivers that each alarm spares, and returns the work orders with the same marks.
+    async fn route(&mut self, client: &Client, alarms: &mut [Alarm], mut orders: WorkOrders) -> WorkOrders {
+        let mut own = Vec::new();
+        for (receiver, outcome) in self.outcomes {
+            own.push((*receiver, !matches!(*outcome.borrow(), Outcome::Failed(_))));
         }
+        let now_s = kvarter_kit::time::of(client.clock()).as_second();
+        let duty = Duty::new(&self.rotas.listed, &own, now_s);
+        if duty.has_selections() {
+            let records: Vec<&Alarm> = alarms.iter().chain(orders.as_deref().unwrap_or_default()).collect();
+            self.concerns.refresh(client, &records).await;
+            self.concerns.assign(alarms, now_s);
+            if let Some(listed) = &mut orders {
+                let mut routed = listed.to_vec();
+                self.concerns.assign(&mut routed, now_s);
+                duty.route_orders(&mut routed);
+                *listed = routed.into();
+            }
+        }
+        self.waiting = duty.route(alarms, &self.waiting);
+        orders
     }
 
     fn on_failure(&mut self, error: &str) -> std::io::Result<()> {
@@ -284,7 +311,9 @@ impl<'a> Watcher<'a> {
         let own: Vec<_> = self.outcomes.iter().filter_map(|it| Some((it, known.remove(&it.0.record)?))).collect();
         let maintained = own.iter().map(async |((receiver, outcome), lease)| {
             let outcome = outcome.borrow().clone();
-            (receiver.record.clone(), lease.maintain(client, receiver, self.notifier, &outcome).await)
+            let selection_problem = self.problems.get(&receiver.name).map(String::as_str);
+            let announcement = self.rotas.listed.stores_selections.then_some(Announcement { selection_problem });
+            (receiver.record.clone(), lease.maintain(client, receiver, self.notifier, &outcome, announcement).await)
         });
         let mut failure = Ok(());
         for (record, role) in join_all(maintained).await {

@@ -9,6 +9,7 @@ use kvarter_api::{Client, TwinSelection, without_drills};
 use kvarter_conventions::short;
 use kvarter_records::Record;
 use kvarter_records::kinds::work_order;
+use kvarter_records::routing::Origin;
 use kvarter_records::work_order::is_closed;
 use tokio::sync::watch;
 use tokio::time::sleep;
@@ -69,6 +70,7 @@ pub(super) fn read(twin: &Twin) -> Option<Alarm> {
         rule: KIND.to_owned(),
         state: if is_closed(&status) { State::Cleared } else { State::Active },
         raised_s: twin.register_time?.seconds,
+        origin: Arc::new(Origin::of_work_order(twin)),
         version: twin.version,
         work_order: Some(WorkDetails {
             status,

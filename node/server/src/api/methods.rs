@@ -143,6 +143,7 @@ fn need(service: &str, method: &str) -> Option<Need> {
         ("OrderService", "PreviewOrder" | "StartOrder" | "HaltOrder" | "UndoOrder") => Somewhere(&[Steer]),
 
         ("RotaService", "ListRotas") => Somewhere(&[Read]),
+        ("RotaService", "RouteAlarm") => Everywhere(&[Read]),
         ("RotaService", "PutRota" | "RemoveRota") => Somewhere(&[EditRecords]),
 
         ("ScheduleService", "GetSchedule" | "ListSchedules" | "PreviewSchedule") => Somewhere(&[Read]),

@@ -19,6 +19,7 @@ use kvarter_conventions::time::as_f64::DAY_S;
 use kvarter_conventions::time::{DAY_US, SECOND_US};
 use kvarter_conventions::{Country, DeviceName};
 use kvarter_records::conversion::kind_to_public;
+use kvarter_records::routing::{Wants, selection_from_public, selection_to_public};
 use kvarter_records::{Record, patch, set};
 use kvarter_schedule::rota::{DutyPlan, DutyShift, Extent, PlannedSwap, RECORD_PREFIX, Rota, SwapState};
 use tonic::{Code, Request, Response, Status};
@@ -28,8 +29,13 @@ use crate::api::schedules::record::register;
 use crate::api::status;
 use crate::api::twins::{self, batch, list};
 
+mod route;
+mod selection;
+
 const DAYS_DEFAULT: u32 = 35;
 const DAYS_MAX: u32 = 366;
+/// A receiver counts as served for this long after its lease was renewed, as for the alarm `unserved`.
+const SERVED_S: u64 = 60;
 
 pub(crate) struct Rotas;
 
@@ -65,12 +71,15 @@ impl RotaService for Rotas {
         }
         let receivers = receivers(&caller).await?;
         let escalate_after = escalate_after(&caller).await?;
-        Ok(Response::new(ListRotasResponse { rotas, receivers, escalate_after }))
+        let kind_systems = selection::kind_systems(&caller);
+        let stores_selections = selection::is_stored_for_receivers(&caller);
+        Ok(Response::new(ListRotasResponse { rotas, receivers, escalate_after, kind_systems, stores_selections }))
     }
 
     async fn put_rota(&self, request: Request<PutRotaRequest>) -> Result<Response<PutRotaResponse>, Status> {
         let (caller, request) = Caller::of(request)?;
         let public = request.rota.ok_or_else(|| status::invalid("rota", "it is required"))?;
+        let public = Box::pin(selection::settle(&caller, public)).await?;
         let new = RotaRecord::from_public(public, &caller);
         let record = record_of(&new.name)?;
         require_kind(&caller)?;
@@ -115,6 +124,18 @@ impl RotaService for Rotas {
         twins::patch(&caller, patch(record.as_str(), [set(rota::STATUS, rota::Status::Removed)])).await?;
         Ok(Response::new(RemoveRotaResponse {}))
     }
+
+    async fn route_alarm(
+        &self,
+        request: Request<v1::RouteAlarmRequest>,
+    ) -> Result<Response<v1::RouteAlarmResponse>, Status> {
+        // The answer is computed from the same listing that notifiers poll.
+        let listing =
+            Request::from_parts(request.metadata().clone(), request.extensions().clone(), ListRotasRequest::default());
+        let (caller, request) = Caller::of(request)?;
+        let listed = self.list_rotas(listing).await?.into_inner();
+        Ok(Response::new(Box::pin(route::answer(&caller, &listed, &request)).await?))
+    }
 }
 
 impl RotaRecord {
@@ -128,17 +149,31 @@ impl RotaRecord {
     }
 
     fn from_public(public: v1::Rota, caller: &Caller) -> Self {
-        let v1::Rota { name, receivers, first_day, handover, swaps, version } = public;
+        let v1::Rota { name, receivers, first_day, handover, swaps, version, selection } = public;
+        let selection = selection_from_public(selection);
         let swaps = swaps.into_iter().map(|RotaSwap { receiver, days, hours }| PlannedSwap { receiver, days, hours });
         let country = caller.time_zone().iana_name().and_then(Country::with_time_zone);
         let country = country.map_or("", |country| country.code).to_owned();
-        Self { name, version, plan: DutyPlan { receivers, first_day, handover, swaps: swaps.collect(), country } }
+        Self {
+            name,
+            version,
+            plan: DutyPlan { receivers, first_day, handover, swaps: swaps.collect(), country, selection },
+        }
     }
 
     fn into_public(self) -> v1::Rota {
-        let DutyPlan { receivers, first_day, handover, swaps, .. } = self.plan;
+        let DutyPlan { receivers, first_day, handover, swaps, selection, .. } = self.plan;
+        let selection = selection_to_public(selection);
         let swaps = swaps.into_iter().map(|PlannedSwap { receiver, days, hours }| RotaSwap { receiver, days, hours });
-        v1::Rota { name: self.name, receivers, first_day, handover, swaps: swaps.collect(), version: self.version }
+        v1::Rota {
+            name: self.name,
+            receivers,
+            first_day,
+            handover,
+            swaps: swaps.collect(),
+            version: self.version,
+            selection,
+        }
     }
 }
 
@@ -205,19 +240,36 @@ async fn stored(caller: &Caller) -> Result<Vec<RotaRecord>, Status> {
     Ok(records::<kinds::Rota>(caller).await?.iter().filter_map(RotaRecord::of).collect())
 }
 
+/// A receiver has a record for each address, and for each configuration that notifiers have for it. The settings are
+/// those that were renewed last, and an error of any record counts.
 async fn receivers(caller: &Caller) -> Result<Vec<AlarmReceiver>, Status> {
-    let mut errors: BTreeMap<String, String> = BTreeMap::new();
-    for record in records::<kinds::Receiver>(caller).await? {
-        if !record.has(receiver::RECEIVER) || record.is(receiver::STATUS, receiver::Status::Removed) {
-            continue;
-        }
+    let mut found = records::<kinds::Receiver>(caller).await?;
+    found.retain(|record| record.has(receiver::RECEIVER) && !record.is(receiver::STATUS, receiver::Status::Removed));
+    found.sort_by_key(|record| std::cmp::Reverse(record.whole(receiver::RENEWED_AT)));
+    let mut by_name: BTreeMap<String, AlarmReceiver> = BTreeMap::new();
+    for record in &found {
         let (name, _) = split_receiver(record.text(receiver::RECEIVER));
-        let error = errors.entry(name.to_owned()).or_default();
-        if error.is_empty() {
-            error.push_str(record.text(receiver::ERROR));
+        let known = by_name.entry(name.to_owned()).or_insert_with(|| receiver_to_public(name, record, caller.now_s()));
+        // Of several errors, the same one is shown whichever record was renewed last.
+        if known.error.as_str() < record.text(receiver::ERROR) {
+            record.text(receiver::ERROR).clone_into(&mut known.error);
         }
     }
-    Ok(errors.into_iter().map(|(name, error)| AlarmReceiver { name, error }).collect())
+    Ok(by_name.into_values().collect())
+}
+
+fn receiver_to_public(name: &str, record: &Record<'_, kinds::Receiver>, now_s: i64) -> AlarmReceiver {
+    let Wants { severity, work_orders, crew_digest, selection } = Wants::parse(record.text(receiver::WANTS));
+    AlarmReceiver {
+        name: name.to_owned(),
+        error: String::new(),
+        severity,
+        work_orders,
+        crew_digest,
+        selection: selection_to_public(selection),
+        served: record.whole(receiver::RENEWED_AT).is_some_and(|renewed_s| renewed_s.abs_diff(now_s) <= SERVED_S),
+        selection_problem: record.text(receiver::SELECTION_PROBLEM).to_owned(),
+    }
 }
 
 async fn escalate_after(caller: &Caller) -> Result<Option<prost_types::Duration>, Status> {

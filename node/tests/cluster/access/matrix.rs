@@ -216,6 +216,9 @@ fn rules_of_rotas() -> Vec<Rule> {
     let put = r#"{"rota": {"name": "water", "receivers": ["anna"], "firstDay": "2027-01-04", "handover": "08:00"}}"#;
     vec![
         rule("RotaService/ListRotas", ANY_READERS, "{}"),
+        rule("RotaService/RouteAlarm", READERS, r#"{"name": "districts/city/devices/none"}"#)
+            .for_whole_city()
+            .answers(Code::NotFound, "there is no alarm"),
         rule("RotaService/PutRota", "operator engineer admin", put)
             .for_whole_city()
             .answers(Code::InvalidArgument, "no notifier has"),

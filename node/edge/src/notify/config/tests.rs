@@ -21,6 +21,8 @@ fn a_wrong_configuration_is_explained_without_its_secrets() {
         (format!("{hook}\nheaders = {{ Key = \"s3cret\\n\" }}"), "header `Key` has a character"),
         (format!("{hook}\nlanguage = 'de'"), "receiver `a`: there is no language \"de\"; there are en, da"),
         (format!("{hook}\n[page]\naddress = 'https://k.example/open?link=s3cret'"), "[page]: `address` must"),
+        (format!("{hook}\nsystems = ['watter']"), "receiver `a`: there is no city system `watter`; there are lighting"),
+        (format!("{hook}\nrest = true\nkinds = ['pump']"), "`rest` cannot be combined"),
         (format!("{hook}\ncrew = 'Roads'"), "only with `work_orders = true`"),
         (format!("{hook}\nwork_orders = true\nseverity = 'high'"), "work orders have no `severity`"),
         (format!("{hook}\nformat = 'discord'"), "`format` must be kvarter, slack, teams"),

@@ -1,13 +1,17 @@
 //! What the receivers `a`, `b` and `c` of a rota get, through their ledgers.
 
-use kvarter_api::v1::{AlarmReceiver, Rota, RotaShift};
+use std::sync::Arc;
 
+use kvarter_api::v1::{AlarmReceiver, AlarmSelection, Device, Rota, RotaShift, StoredRota, Twin};
+use kvarter_records::routing::{Concern, Origin};
+
+use super::super::concerns::Concerns;
 use super::super::config::Config;
+use super::super::incidents::INCIDENT;
 use super::super::ledger::Ledger;
 use super::super::test_harness::{alarm, config};
 use super::super::watcher::{Snapshot, View};
 use super::*;
-use crate::record::{Severity, word};
 
 struct Team {
     config: Config,
@@ -34,7 +38,7 @@ impl Team {
         let escalate_after = Some(prost_types::Duration { seconds: 900, nanos: 0 });
         let mut team = Self {
             config: config(&["a", "b", "c"].map(table).concat()),
-            rotas: ListRotasResponse { rotas: rotas.into(), receivers: Vec::new(), escalate_after },
+            rotas: ListRotasResponse { rotas: rotas.into(), escalate_after, ..ListRotasResponse::default() },
             waiting: WaitingSince::new(),
             ledgers: vec![serde_json::to_string(&Ledger::default()).unwrap(); 3],
         };
@@ -48,7 +52,8 @@ impl Team {
 
     fn snapshot(&mut self, alarms: &[Alarm], now_s: i64) -> Snapshot {
         let mut alarms = alarms.to_vec();
-        let duty = Duty { rotas: &self.rotas, working: self.config.receivers.iter().collect(), now_s };
+        let own: Vec<_> = self.config.receivers.iter().map(|receiver| (receiver, true)).collect();
+        let duty = Duty::new(&self.rotas, &own, now_s);
         self.waiting = duty.route(&mut alarms, &self.waiting);
         Snapshot::new(alarms, None)
     }
@@ -113,7 +118,11 @@ fn a_handover_brings_the_open_alarms_and_both_receivers_get_their_end() {
 fn the_next_receiver_gets_an_alarm_that_cleared_just_before_the_first_one_failed() {
     let mut team = Team::standard();
     assert_eq!(team.poll(&pump(State::Cleared), 1_010), "a cleared");
-    team.rotas.receivers.push(AlarmReceiver { name: "a".to_owned(), error: "503".to_owned() });
+    team.rotas.receivers.push(AlarmReceiver {
+        name: "a".to_owned(),
+        error: "503".to_owned(),
+        ..AlarmReceiver::default()
+    });
     assert_eq!(team.poll(&pump(State::Cleared), 1_025), "b cleared");
 }
 
@@ -160,4 +169,90 @@ fn a_further_case_does_not_postpone_the_next_receiver() {
     let mut team = Team::standard();
     assert_eq!(team.poll(&pump(State::Active), 10), "a raised");
     assert_eq!(team.poll(&[Alarm { raised_s: 929, ..alarm("pump") }], 930), "a raised, b raised");
+}
+
+fn selecting(system: &str, receivers: &str) -> StoredRota {
+    let mut stored = rota(receivers, receivers);
+    let selection = AlarmSelection { systems: vec![system.to_owned()], ..AlarmSelection::default() };
+    stored.rota.as_mut().unwrap().selection = Some(selection);
+    stored
+}
+
+/// `a` and `b` are the water crew, and `c` is the lighting contractor.
+fn owners() -> Team {
+    Team::new([selecting("water", "ab"), selecting("lighting", "c")])
+}
+
+/// An alarm about a device of `kind`, which is also its name.
+fn about(kind: &str) -> Alarm {
+    let device = Device { name: "districts/quay/devices/one".to_owned(), kind: kind.to_owned(), ..Device::default() };
+    let concern = Concern::of_twin(&Twin { device: Some(device), ..Twin::default() });
+    Alarm { concern: Arc::new(concern), ..alarm(kind) }
+}
+
+#[test]
+fn each_owner_gets_only_its_own_alarms_and_their_ends() {
+    let mut team = Team::new([selecting("water", "a"), selecting("lighting", "b")]);
+    team.config.receivers[2].selection.rest = true;
+    let mut alarms = Vec::new();
+    for (kind, expected) in [("pump", "a raised"), ("luminaire", "b raised"), ("waste_container", "c raised")] {
+        alarms.push(about(kind));
+        assert_eq!(team.poll(&alarms, 10), expected);
+    }
+    alarms.iter_mut().for_each(|alarm| alarm.state = State::Cleared);
+    assert_eq!(team.poll(&alarms, 20), "a cleared, b cleared, c cleared");
+    assert_eq!(team.poll(&alarms, 900), "");
+}
+
+#[test]
+fn an_alarm_that_changes_its_owner_reaches_the_new_one_and_both_get_its_end() {
+    let mut team = owners();
+    assert_eq!(team.poll(&[about("pump")], 10), "a raised");
+    let passed_on = Alarm { name: "pump".to_owned(), rule: "pump".to_owned(), ..about("luminaire") };
+    assert_eq!(team.poll(std::slice::from_ref(&passed_on), 20), "c raised");
+    assert_eq!(team.poll(&[Alarm { state: State::Cleared, ..passed_on }], 30), "a cleared, c cleared");
+}
+
+#[test]
+fn the_first_alarm_of_a_cause_does_not_stand_for_that_of_another_owner() {
+    let follower = Alarm { same_cause_as: "cabinet".to_owned(), ..about("pump") };
+    let mut team = owners();
+    let alarms = [Alarm { state: State::Acknowledged, ..about("cabinet") }, follower.clone()];
+    assert_eq!(team.poll(&alarms, 10), "a raised, c raised");
+    assert_eq!(team.poll(&alarms, 930), "b raised", "the water crew has not acknowledged");
+    let alarms = [Alarm { state: State::Cleared, ..about("cabinet") }, follower];
+    assert_eq!(owners().poll(&alarms, 10), "a raised, c cleared");
+}
+
+#[test]
+fn an_outage_wakes_the_whole_rota_of_an_alarm_but_no_other_owner() {
+    let mut team = owners();
+    let mut view = View::default();
+    view.advance(team.snapshot(&[about("pump")], 10), [].into());
+    view.note_outage(alarm(Alarm::OUTAGE));
+    assert_eq!(team.deliver(view.latest().unwrap(), 50), "a raised, b raised");
+}
+
+#[test]
+fn a_working_receiver_of_another_notifier_keeps_its_alarms_from_the_fallback() {
+    let mut team = owners();
+    let selection = Some(AlarmSelection { rest: true, ..AlarmSelection::default() });
+    let severity = "medium".to_owned();
+    let room = AlarmReceiver { name: "room".to_owned(), severity, selection, served: true, ..AlarmReceiver::default() };
+    team.rotas.receivers.push(room);
+    assert_eq!(team.poll(&[about("bus")], 10), "");
+    team.rotas.receivers[0].served = false;
+    assert_eq!(team.poll(&[about("bus")], 80), "a raised, b raised, c raised");
+}
+
+#[test]
+fn an_incident_goes_to_the_owners_of_its_alarms() {
+    let labels = [("about_kind".to_owned(), "pump".to_owned())].into();
+    let record = Twin { device: Some(Device { labels, ..Device::default() }), ..Twin::default() };
+    let mut member = Alarm { origin: Arc::new(Origin::of_alarm(&record)), ..alarm("pump") };
+    member.routing.incident = "city/incident-1".to_owned();
+    member.routing.is_muted = true;
+    let mut alarms = [Alarm { rule: INCIDENT.to_owned(), ..alarm("incident-1") }, member];
+    Concerns::default().assign(&mut alarms, 10);
+    assert_eq!(owners().poll(&alarms, 10), "a raised");
 }

@@ -28,7 +28,7 @@ const HIDDEN: &str = "…";
 const NAMES: [&str; 7] = ["name", "names", "device", "parent", "add", "remove", "connector"];
 const SUBJECTS: [&str; 3] = ["subject", "person", "client"];
 /// String fields that are safe to show in the log, because engineers choose their contents.
-const SHOWN: [&str; 7] = ["action", "attribute", "clear", "districts", "kind", "kinds", "labels"];
+const SHOWN: [&str; 8] = ["action", "attribute", "clear", "districts", "kind", "kinds", "labels", "systems"];
 /// String fields of a schedule, an on-call rota or the calendar that are safe to show in the audit log. A rota's
 /// receivers are left out, since they may be people's names.
 const SHOWN_TIMES: [&str; 10] =

@@ -1,0 +1,72 @@
+//! Checks that the kinds and districts in the selections of receivers exist.
+//!
+//! A notifier has to start without a cluster, and a district may be added later, so such a name cannot be refused with the
+//! configuration. The notifier logs it instead, and writes it to the receiver's record, where it raises an alarm.
+
+use std::collections::BTreeMap;
+use std::convert::Infallible;
+use std::time::Duration;
+
+use kvarter_api::v1::ListTwinsRequest;
+use kvarter_api::{ApiError, Client, DistrictName};
+use kvarter_records::routing::{Selection, SelectionError};
+use tokio::sync::watch;
+use tokio::time::sleep;
+
+use super::log::Log;
+use super::receiver::Receiver;
+
+const CHECK_INTERVAL: Duration = Duration::from_secs(30);
+
+/// By the names of the receivers that have been checked. Empty: there is no problem.
+pub(super) type Problems = BTreeMap<String, String>;
+
+/// The first problem of each receiver's selection. It calls the cluster only for selections with kinds or districts.
+pub(super) async fn problems(client: &Client, receivers: &[&Receiver]) -> Result<Problems, ApiError> {
+    let needs_kinds = receivers.iter().any(|receiver| !receiver.selection.kinds.is_empty());
+    let kinds = if needs_kinds { client.stored_kinds().await? } else { Vec::new() };
+    let declared: BTreeMap<&str, &str> = kinds.iter().map(|kind| (kind.name.as_str(), kind.system.as_str())).collect();
+    let mut problems = Problems::new();
+    for receiver in receivers {
+        let problem = match receiver.selection.check_kinds(&declared) {
+            Ok(()) => unknown_district(client, &receiver.selection).await?,
+            Err(error) => Some(error),
+        };
+        problems.insert(receiver.name.clone(), problem.map(|error| error.message).unwrap_or_default());
+    }
+    Ok(problems)
+}
+
+async fn unknown_district(client: &Client, selection: &Selection) -> Result<Option<SelectionError>, ApiError> {
+    for district in &selection.districts {
+        let request =
+            ListTwinsRequest { parent: DistrictName::in_full(district), page_size: 1, ..ListTwinsRequest::default() };
+        match client.twin_page(request).await {
+            Ok(_) => {}
+            Err(error) if error.is_not_found() => return Ok(Some(SelectionError::no_district(district))),
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(None)
+}
+
+/// Keeps `known` up to date. Ends only if the output cannot be written.
+pub(super) async fn follow(
+    client: &Client,
+    receivers: &[&Receiver],
+    known: &watch::Sender<Problems>,
+    log: Log,
+) -> anyhow::Result<Infallible> {
+    loop {
+        // The watcher reports a cluster that does not answer.
+        if let Ok(found) = problems(client, receivers).await {
+            let earlier = known.send_replace(found.clone());
+            for (name, problem) in &found {
+                if !problem.is_empty() && earlier.get(name) != Some(problem) {
+                    log.error(&format!("the selection of the receiver `{name}` is wrong: {problem}"))?;
+                }
+            }
+        }
+        sleep(CHECK_INTERVAL).await;
+    }
+}
