@@ -22,6 +22,7 @@ import { IncidentsView } from "./views/incidents.js";
 import { maySeeIncidents } from "./views/incidents/record.js";
 import { IndicatorsView } from "./views/indicators.js";
 import { LinksView, mayMakeLinks } from "./views/links.js";
+import { NotifiedView } from "./views/notified.js";
 import { OrdersView } from "./views/orders.js";
 import { isOrderable } from "./views/orders/selection.js";
 import { PersonView, maySeePersonalData } from "./views/person.js";
@@ -29,6 +30,7 @@ import { ReportsView, maySeeReports, reportBadge } from "./views/reports.js";
 import { RolesView, maySeeRoles } from "./views/roles.js";
 import { RotasView } from "./views/rotas.js";
 import { maySeeRotas } from "./views/rotas/rota.js";
+import { mayAskWhoIsTold } from "./views/rotas/selection.js";
 import { ScheduleView } from "./views/schedule.js";
 import { SchedulesView } from "./views/schedules.js";
 import { EditScheduleView, NewScheduleView } from "./views/schedules/form.js";
@@ -60,6 +62,7 @@ const VIEWS = [
   { id: "alarms", route: "/alarms", View: AlarmsView, menu: "top", icon: "bell", key: "a", badge: alarmBadge },
   { id: "alarms", route: "/alarms/:name", View: AlarmView },
   { id: "alarms", route: "/on-call", View: RotasView, isOffered: maySeeRotas, title: () => t("rotas-title") },
+  { id: "alarms", route: "/notified", View: NotifiedView, isOffered: mayAskWhoIsTold, title: () => t("notified-title") },
   { id: "work", route: "/work", View: WorkView, menu: "top", icon: "clipboard-list", key: "j", isOffered: maySeeWork, badge: workBadge },
   { id: "work", route: "/links", View: LinksView, isOffered: mayMakeLinks, title: () => t("links-title") },
   { id: "reports", route: "/reports", View: ReportsView, menu: "top", icon: "inbox", isOffered: maySeeReports, badge: reportBadge },

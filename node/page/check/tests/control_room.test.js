@@ -47,6 +47,7 @@ const VIEWS = [
   ["/device/works/gauge-0?attribute=load", ".chart canvas"],
   ["/compare?kind=gauge&span=this-month", ".compare-notes p"],
   ["/orders?kind=gauge", "form.order"],
+  ["/notified", ".notified form"],
   ["/on-call", ".rotas .empty-state"],
   ["/holidays", ".holidays .row"],
   ["/schedules", ".schedules .empty-state"],

@@ -37,6 +37,7 @@ const VIEWS = [
   ["/ideas?chosen=city/idea-1", "blockquote ~ .report-actions"],
   ["/ideas?chosen=city/round-1", "form.stacked"],
   ["/orders?kind=luminaire", ".order-progress"],
+  ["/notified", ".notified form"],
   ["/on-call", ".rotas .empty-state"],
   ["/holidays", ".holidays .row"],
   ["/schedules", ".schedules .row"],

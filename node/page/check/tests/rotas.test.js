@@ -121,3 +121,23 @@ test("a limit to one's own systems hides the other alarms, says so, and is remem
   await bin.waitFor();
   assert.equal(await page.locator(".notice.limit").count(), 0);
 });
+
+test("a rota selects a city system, and the page says who would be told", async () => {
+  await addReceiver("carl");
+  await cluster.register([twin("quay/pump-1", "pump")]);
+  const page = await openPage(browser, cluster, "/on-call", { problems });
+  await page.getByRole("button", { name: "New rota" }).click();
+  await page.getByLabel("Name", { exact: true }).fill("pumps");
+  await page.getByLabel("Week 1").selectOption("carl");
+  await page.getByLabel("Alarms for this rota").selectOption("some");
+  await page.getByRole("checkbox", { name: "Water and floods" }).check();
+  await page.getByRole("button", { name: "Save", exact: true }).click();
+  await page.getByText(/pumps.* gets: .*Water and floods/).waitFor();
+
+  await page.getByRole("link", { name: "Who is told?" }).click();
+  await page.getByLabel("Alarm, work order or device").fill("quay/pump-1");
+  await page.getByRole("button", { name: "Show the receivers" }).click();
+  // No notifier runs in this test, so no receiver works.
+  await page.locator(".row", { hasText: "carl" }).getByText(/Told at once · no working receiver admits it/).waitFor();
+  assert.deepEqual(await violations(page), []);
+});

@@ -13,6 +13,7 @@ import { Repairs } from "./alarms/repairs.js";
 import { Selection } from "./alarms/selection.js";
 import { Handling, Problem, Severity, Source, kindOf, subjectOf } from "./alarms/wording.js";
 import { maySeeRotas } from "./rotas/rota.js";
+import { NotifiedLink } from "./rotas/selection.js";
 
 const ROWS = 100;
 
@@ -99,6 +100,7 @@ export function AlarmView({ name }) {
     <div class="inbox-head"><${Heading}>${kindName("alarm")}<//><a href="/alarms">${t("alarms-all")}</a></div>
     ${areAlarmsOld.value && html`<p role="alert" data-tone="warning">${t("frame-alarms-old")}</p>`}
     ${alarm ? html`<${AlarmList} group="" grouped=${[alarm]} />` : html`<p class="quiet">${alarms.value ? t("alarms-not-found") : t("loading")}</p>`}
+    ${alarm && html`<div class="actions"><${NotifiedLink} name=${alarm.name} /></div>`}
   </section>`;
 }
 

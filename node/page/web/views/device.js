@@ -30,6 +30,7 @@ import { Departures } from "./system/now/departures.js";
 import { WARNINGS } from "./system/remarks.js";
 import { KIND as WORK_ORDER } from "./work/order.js";
 import { WorkCard } from "./work/row.js";
+import { NotifiedLink } from "./rotas/selection.js";
 
 /** @typedef {import("./device/twin.js").Shown} Shown */
 
@@ -89,6 +90,7 @@ function Head({ shown }) {
         ${toSchedule && html`<a class="button" href=${toSchedule}><${Icon} name="calendar-clock" />${t("schedules-new")}</a>`}
         ${!twin.outOfService && html`<${RepairButton} shown=${shown} action=${t("repair-take-out")} />`}
         <${MoveButton} action=${t("move-one")} isOffered=${mayEdit(twin.device) && may("configure", twin.device)} names=${() => [short(twin.device.name)]} />
+        ${(!isRecord(kind.name) || ["alarm", "incident", "work_order"].includes(kind.name)) && html`<${NotifiedLink} name=${twin.device.name} />`}
         ${mayEdit(twin.device) && html`<a class="button" href=${`/edit/${short(twin.device.name)}`}><${Icon} name="sliders-horizontal" />${t("add-edit")}</a>`}
       </div>
     </div>

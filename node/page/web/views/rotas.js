@@ -8,6 +8,7 @@ import { day, exactDuration, t, timeOfDay, titleOf } from "../words.js";
 import { RotaForm } from "./rotas/form.js";
 import { Past } from "./rotas/past.js";
 import { mayChangeRotas } from "./rotas/rota.js";
+import { NotifiedLink, Selected } from "./rotas/selection.js";
 import { SwapForm, Swaps } from "./rotas/swaps.js";
 
 /**
@@ -79,7 +80,7 @@ export function RotasView() {
   const { data, error, again } = useRead("RotaService/ListRotas", { days: DAYS }, EVERY_MS);
   const [isAdding, setAdding] = useState(false);
   const { rotas = [], receivers = [], escalateAfter } = /** @type {import("./rotas/rota.js").Listed} */ (data ?? {});
-  const outsiders = receivers.map(({ name }) => name).filter((name) => !rotas.some(({ rota }) => rota.receivers.includes(name)));
+  const outsiders = receivers.filter((receiver) => !("selection" in receiver)).map(({ name }) => name).filter((name) => !rotas.some(({ rota }) => rota.receivers.includes(name)));
   const close = () => {
     setAdding(false);
     again();
@@ -87,11 +88,13 @@ export function RotasView() {
   return html`<section class="page rotas">
     <div class="title-bar">
       <${Heading}>${t("rotas-title")}<//>
+      <${NotifiedLink} name="" />
       ${mayChangeRotas() && receivers.length > 0 && html`<button type="button" aria-expanded=${isAdding} onClick=${() => setAdding(true)}>${t("rotas-new")}</button>`}
     </div>
     <${ReadStatus} error=${error} isLoading=${!data} />
     ${escalateAfter && html`<p class="quiet">${t("rotas-rule", { time: exactDuration(parseFloat(escalateAfter) * 1000) })}</p>`}
     ${outsiders.length > 0 && html`<p class="quiet">${t("rotas-outsiders", { names: outsiders.join(", ") })}</p>`}
+    ${[...rotas.map(({ rota }) => rota), ...receivers].map((one) => html`<${Selected} ...${one} />`)}
     ${isAdding && html`<${Card} title=${t("rotas-new")}><${RotaForm} receivers=${receivers} close=${close} /><//>`}
     ${data && rotas.length === 0 && !isAdding && html`<${Card}><${Empty} icon="bell" title=${t("rotas-none")}>${t("rotas-none-hint")}<//><//>`}
     ${rotas.map((stored) => html`<${RotaSection} key=${stored.rota.name} ...${stored} receivers=${receivers} onChange=${again} />`)}

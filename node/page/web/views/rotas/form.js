@@ -4,8 +4,9 @@ import { useWork } from "../../parts.js";
 import { html, useState } from "../../vendor/preact.js";
 import { t } from "../../words.js";
 import { putRota } from "./rota.js";
+import { SelectionFields } from "./selection.js";
 
-/** @typedef {import("./rota.js").Rota} Rota */
+/** @typedef {import("./rota.js").Rota & {selection?: import("./selection.js").AlarmSelection}} Rota */
 
 /** Its first week began on this week's Monday. @returns {Rota} */
 function newRota() {
@@ -47,6 +48,7 @@ export function RotaForm({ stored, receivers, close }) {
       <label class="field">${t("rotas-begin")} <input type="date" ...${field("firstDay")} /></label>
       <label class="field">${t("rotas-handover")} <input type="time" ...${field("handover")} /></label>
     </div>
+    <${SelectionFields} selection=${rota.selection} onChange=${(/** @type {Rota["selection"]} */ selection) => setRota({ ...rota, selection })} />
     ${swaps?.length !== rota.swaps?.length && html`<p role="status" data-tone="warning">${t("rotas-swaps-dropped")}</p>`}
     ${error && html`<p class="error" role="alert">${error}</p>`}
     <div class="actions">
