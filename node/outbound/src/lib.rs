@@ -21,6 +21,6 @@ mod trust;
 pub use error::ConnectionError;
 pub use proxies::Proxies;
 pub use route::{Route, RouteConnector, Socket, handshake};
-pub use store::{StoreError, UnusableStore, open_store};
+pub use store::{StoreError, UnusableStore, delete_and_check, open_store};
 pub use text::{decoded, plain_pem};
 pub use trust::{Trust, UnusablePem, provider};

@@ -4,6 +4,7 @@
 //! S3-compatible stores lack, so single requests are the default here. For Azure, the library has only bulk requests.
 
 mod connector;
+mod deletion;
 mod error;
 #[cfg(test)]
 mod tests;
@@ -18,6 +19,7 @@ use object_store::{ClientConfigKey, ObjectStore, ObjectStoreScheme};
 use url::Url;
 
 use self::connector::{Cloud, StoreConnector, parse_flag};
+pub use self::deletion::delete_and_check;
 pub use self::error::StoreError;
 
 /// Why a store cannot be opened. No request has been sent.

@@ -12,7 +12,7 @@ use axum::body::Body;
 use bytes::Bytes;
 use kvarter_conventions::portal_store::{self, TOWN, VOTES};
 use kvarter_kit::part::place::try_writing;
-use kvarter_outbound::StoreError;
+use kvarter_outbound::{StoreError, delete_and_check};
 use object_store::local::LocalFileSystem;
 use object_store::path::Path;
 use object_store::prefix::PrefixStore;
@@ -156,8 +156,8 @@ impl Store {
 
     /// Also checks that the file is gone, because some stores confirm deletions that they do not carry out.
     async fn delete_in(&self, files: &dyn ObjectStore, name: &str) -> Result<(), Problem> {
-        self.call(if_present(files.delete(&name.into()))).await?;
-        if self.has(name).await? {
+        let is_gone = self.call(delete_and_check(files, &Path::from(name))).await?;
+        if !is_gone {
             return Err(self.failure(format_args!("it has confirmed the deletion of {name}, but still has that file")));
         }
         Ok(())

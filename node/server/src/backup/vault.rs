@@ -6,13 +6,12 @@ mod directory;
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 use std::{fmt, iter};
 
-use anyhow::{Context, bail, ensure};
+use anyhow::{Context, ensure};
 use bytes::Bytes;
 use futures::TryStreamExt;
-use kvarter_outbound::StoreError;
+use kvarter_outbound::{StoreError, delete_and_check};
 use object_store::local::LocalFileSystem;
 use object_store::path::Path as Name;
 use object_store::{ObjectMeta, ObjectStore, ObjectStoreExt};
@@ -35,8 +34,6 @@ const PART_BYTES: usize = 8 << 20;
 const REQUEST_TIMEOUT: (&str, &str) = ("timeout", "5m");
 /// The error number of a disk that cannot read a sector.
 const EIO: i32 = 5;
-/// The pauses before each check that a deleted object is gone. Some stores show such an object for a moment longer.
-const DELETION_CHECK_PAUSES: [Duration; 3] = [Duration::ZERO, Duration::from_millis(100), Duration::from_millis(900)];
 /// The object of [`Vault::try_writing`]. Its name is fixed, so that a store that refuses deletions keeps only one.
 const PROBE: &str = ".probe";
 
@@ -227,22 +224,10 @@ impl Vault {
     /// Deletes an object, and checks that it is gone, because some stores confirm deletions that they do not carry out.
     /// Also succeeds if the object does not exist.
     pub async fn delete(&self, name: &str) -> anyhow::Result<()> {
-        let path = self.name(name);
-        match self.store.delete(&path).await {
-            Ok(()) | Err(object_store::Error::NotFound { .. }) => {}
-            Err(error) => return Err(StoreError::from(error)).with_context(|| format!("{name} in {self}")),
-        }
-        for pause in DELETION_CHECK_PAUSES {
-            if !pause.is_zero() {
-                tokio::time::sleep(pause).await;
-            }
-            match self.store.head(&path).await {
-                Ok(_still_there) => {}
-                Err(object_store::Error::NotFound { .. }) => return Ok(()),
-                Err(error) => return Err(StoreError::from(error)).with_context(|| format!("{name} in {self}")),
-            }
-        }
-        bail!("{self} has confirmed the deletion of {name}, but still has that object")
+        let outcome = delete_and_check(&*self.store, &self.name(name)).await;
+        let is_gone = outcome.map_err(StoreError::from).with_context(|| format!("{name} in {self}"))?;
+        ensure!(is_gone, "{self} has confirmed the deletion of {name}, but still has that object");
+        Ok(())
     }
 
     /// Checks that the store lets backups write, with an empty object that no backup uses. A store that refuses to delete

@@ -22,6 +22,8 @@ enum OnDelete {
     Delete,
     Refuse,
     Pretend,
+    /// The object is shown once more after its deletion.
+    Lag,
 }
 
 #[derive(Default)]
@@ -41,13 +43,14 @@ impl MockBucket {
                 self.lengths.insert(key.to_owned(), length);
                 200
             }
+            ("HEAD", OnDelete::Lag) => self.lengths.remove(key).map_or(404, |_length| 200),
             ("HEAD", _) if self.lengths.contains_key(key) => 200,
             ("HEAD", _) => 404,
             ("DELETE", OnDelete::Delete) => {
                 self.lengths.remove(key);
                 204
             }
-            ("DELETE", OnDelete::Pretend) => 204,
+            ("DELETE", OnDelete::Pretend | OnDelete::Lag) => 204,
             _ => 403,
         };
         (status, String::new())
@@ -120,6 +123,10 @@ async fn a_store_that_does_not_delete_is_an_error_and_no_running_backup_is_blame
     Marker::set(&vault).await.unwrap().remove().await.unwrap();
     vault.try_writing().await.unwrap();
     assert_eq!(vault.list("").await.unwrap(), [""; 0]);
+
+    bucket.lock().on_delete = OnDelete::Lag;
+    vault.put("a", Vec::new()).await.unwrap();
+    vault.delete("a").await.unwrap();
 
     bucket.lock().refuses_writes = true;
     let error = vault.try_writing().await.unwrap_err();
