@@ -35,6 +35,8 @@ mod sources;
 pub(crate) mod staging;
 mod state;
 mod take;
+#[cfg(test)]
+mod test_harness;
 mod timeline;
 pub(crate) mod town;
 mod vault;

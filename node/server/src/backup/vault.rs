@@ -263,4 +263,6 @@ impl fmt::Display for Vault {
 #[cfg(test)]
 mod deletion_tests;
 #[cfg(test)]
+mod test_harness;
+#[cfg(test)]
 mod tests;

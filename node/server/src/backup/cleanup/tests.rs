@@ -2,48 +2,19 @@
 
 use std::time::SystemTime;
 
-use tempfile::TempDir;
-
 use super::*;
-use crate::backup::Progress;
-use crate::backup::files::{File, FileList, Part};
-use crate::backup::manifest::Piece;
+use crate::backup::files::Part;
 use crate::backup::running::Marker;
-
-struct TestPlace {
-    directory: TempDir,
-    vault: Vault,
-    progress: Progress,
-}
+use crate::backup::test_harness::TestPlace;
 
 impl TestPlace {
-    fn new() -> Self {
-        let directory = tempfile::tempdir().unwrap();
-        let vault = Vault::open_plain(directory.path().to_str().unwrap()).unwrap();
-        Self { directory, vault, progress: Progress::new(|_| {}) }
-    }
-
-    fn objects(&self) -> Objects<'_> {
-        Objects { vault: &self.vault, town: "t", progress: &self.progress }
-    }
-
     /// Stores a backup of four objects: a piece of state, a photo, the file list and the manifest.
     async fn back_up(&self, began_us: i64) -> Manifest {
-        let piece = Piece { name: format!("shard-1/{began_us:020}-7"), ..Piece::default() };
-        self.vault.put(&piece.name, vec![1]).await.unwrap();
-        let files = vec![File { path: format!("{began_us}.jpg"), bytes: 1, version: String::new() }];
-        let read = async |_: &File, _| Ok(Some(vec![1]));
-        let (files, _) = self.objects().store(Part::Portal, files, &[].into(), read).await.unwrap();
-        let mut manifest = Manifest::sample("a", began_us);
-        manifest.shards.insert(1, vec![piece]);
-        let list = self.objects().put_list(&FileList { files, ..FileList::default() }).await.unwrap();
-        manifest.lists.insert(Part::Portal, list);
-        self.vault.put(&manifest.name(), manifest.encode().unwrap()).await.unwrap();
-        manifest
+        self.store_backup(began_us, &[format!("{began_us}.jpg").as_str()]).await.0
     }
 
     fn write_garbage(&self, name: &str) {
-        std::fs::write(self.directory.path().join(name), [0; 100]).unwrap();
+        std::fs::write(self.path(name), [0; 100]).unwrap();
     }
 
     fn cleanup(&self, days: u32) -> Cleanup<'_> {
@@ -98,7 +69,7 @@ async fn nothing_is_deleted_while_another_backup_runs() {
     Marker::set(&place.vault).await.unwrap().remove().await.unwrap();
     assert_eq!(place.clean(0).await, (9, POSTPONED.to_owned()));
 
-    let abandoned = place.directory.path().join(&place.vault.list("running").await.unwrap()[0]);
+    let abandoned = place.path(&place.vault.list("running").await.unwrap()[0]);
     std::fs::File::open(abandoned).unwrap().set_modified(SystemTime::UNIX_EPOCH).unwrap();
     Marker::set(&place.vault).await.unwrap().remove().await.unwrap();
     assert_eq!(place.clean(0).await, (4, String::new()));
@@ -134,7 +105,7 @@ async fn a_symlink_loop_is_foreign_only_among_manifests_and_pieces() {
     let place = TestPlace::new();
     place.back_up(2).await;
     for (target, link) in [(".", "manifests/loop"), ("loop", "shard-1/loop"), ("shard-2", "shard-2")] {
-        std::os::unix::fs::symlink(target, place.directory.path().join(link)).unwrap();
+        std::os::unix::fs::symlink(target, place.path(link)).unwrap();
     }
     let mut inventory = BackupInventory::default();
     assert_eq!(place.cleanup(0).run(&mut inventory).await.unwrap().notes, [foreign_note("shard-1/loop")]);

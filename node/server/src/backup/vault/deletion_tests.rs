@@ -2,17 +2,13 @@
 
 use std::sync::Arc;
 
-use http::header::{CONTENT_LENGTH, ETAG, LAST_MODIFIED};
+use http::header::CONTENT_LENGTH;
 use http::{Method, Request, Response};
 use http_body_util::{BodyExt as _, Full};
 use hyper::body::Incoming;
-use hyper::server::conn::http1;
-use hyper::service::service_fn;
-use hyper_util::rt::TokioIo;
 use parking_lot::Mutex;
-use tokio::net::TcpListener;
-use tokio::task::JoinSet;
 
+use super::test_harness::{mock_vault, object_response};
 use super::*;
 use crate::backup::running::{Marker, is_any_running};
 
@@ -71,43 +67,15 @@ async fn respond(bucket: Arc<Mutex<MockBucket>>, request: Request<Incoming>) -> 
     let key = request.uri().path().trim_start_matches("/city/").to_owned();
     let length = request.into_body().collect().await?.to_bytes().len();
     let (status, body) = bucket.lock().answer(&method, &key, length);
-    let response = Response::builder()
-        .status(status)
-        .header(CONTENT_LENGTH, body.len())
-        .header(ETAG, "\"1\"")
-        .header(LAST_MODIFIED, "Tue, 22 Dec 2026 17:00:00 GMT");
-    Ok(response.body(body.into())?)
-}
-
-async fn serve(bucket: Arc<Mutex<MockBucket>>, listener: TcpListener) {
-    let mut connections = JoinSet::new();
-    loop {
-        let (stream, _) = listener.accept().await.unwrap();
-        let bucket = Arc::clone(&bucket);
-        let service = service_fn(move |request| respond(Arc::clone(&bucket), request));
-        connections.spawn(http1::Builder::new().serve_connection(TokioIo::new(stream), service));
-    }
+    Ok(object_response().status(status).header(CONTENT_LENGTH, body.len()).body(body.into())?)
 }
 
 #[tokio::test]
 async fn a_store_that_does_not_delete_is_an_error_and_no_running_backup_is_blamed() {
-    kvarter_testing::use_ring();
-    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let endpoint = format!("http://{}", listener.local_addr().unwrap());
-    let variables = [
-        ("AWS_ENDPOINT", endpoint.as_str()),
-        ("AWS_ALLOW_HTTP", "true"),
-        ("AWS_DISABLE_BULK_DELETE", "true"),
-        ("AWS_REGION", "here"),
-        ("AWS_ACCESS_KEY_ID", "name"),
-        ("AWS_SECRET_ACCESS_KEY", "secret"),
-    ];
-    let variables = variables.map(|(name, value)| (name.to_owned(), value.to_owned()));
-    let plain = Vault::connect("s3://city/backups", variables.into_iter()).unwrap();
-    let vault = Vault { key: Some(key(&[1; KEY_BYTES_MIN]).unwrap()), ..plain };
     let bucket = Arc::new(Mutex::new(MockBucket::default()));
-    let mut serving = JoinSet::new();
-    serving.spawn(serve(Arc::clone(&bucket), listener));
+    let served = Arc::clone(&bucket);
+    let (plain, _serving) = mock_vault(move |request| respond(Arc::clone(&served), request)).await;
+    let vault = Vault { key: Some(key(&[1; KEY_BYTES_MIN]).unwrap()), ..plain };
 
     for (on_delete, cause) in [(OnDelete::Refuse, "403"), (OnDelete::Pretend, "still has that object")] {
         bucket.lock().on_delete = on_delete;

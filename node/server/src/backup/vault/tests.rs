@@ -4,17 +4,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use http::header::{CONTENT_RANGE, ETAG, LAST_MODIFIED, RANGE};
+use http::header::{CONTENT_RANGE, RANGE};
 use http::{Method, Request, Response};
 use http_body_util::{BodyExt as _, Full};
 use hyper::body::Incoming;
-use hyper::server::conn::http1;
-use hyper::service::service_fn;
-use hyper_util::rt::TokioIo;
 use parking_lot::Mutex;
-use tokio::net::TcpListener;
-use tokio::task::JoinSet;
 
+use super::test_harness::{mock_vault, object_response};
 use super::*;
 
 #[tokio::test]
@@ -67,16 +63,6 @@ impl SlowStore {
     /// The delay of each request. It is longer than the default timeout of the object store client.
     const DELAY: Duration = Duration::from_secs(60);
 
-    async fn serve(self, listener: TcpListener) {
-        let mut connections = JoinSet::new();
-        loop {
-            let (stream, _) = listener.accept().await.unwrap();
-            let store = self.clone();
-            let answer = service_fn(move |request| store.clone().answer(request));
-            connections.spawn(http1::Builder::new().serve_connection(TokioIo::new(stream), answer));
-        }
-    }
-
     async fn answer(self, request: Request<Incoming>) -> anyhow::Result<Response<Full<Bytes>>> {
         let (method, path) = (request.method().clone(), request.uri().path().to_owned());
         let query = request.uri().query().unwrap_or_default().to_owned();
@@ -85,7 +71,7 @@ impl SlowStore {
         assert!(body.len() <= PART_BYTES, "{} bytes in one request", body.len());
         tokio::time::advance(Self::DELAY).await;
         let mut objects = self.0.lock();
-        let answer = Response::builder().header(ETAG, "\"1\"").header(LAST_MODIFIED, "Tue, 22 Dec 2026 17:00:00 GMT");
+        let answer = object_response();
         let text = match (method, query.as_str()) {
             (Method::POST, "uploads" | "uploads=") => {
                 "<InitiateMultipartUploadResult><UploadId>7</UploadId></InitiateMultipartUploadResult>"
@@ -116,20 +102,9 @@ impl SlowStore {
 #[tokio::test(start_paused = true)]
 async fn a_backup_to_a_slow_store_does_not_time_out() {
     let _frozen = kvarter_testing::FrozenTime::begin();
-    kvarter_testing::use_ring();
-    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let endpoint = format!("http://{}", listener.local_addr().unwrap());
-    let variables = [
-        ("AWS_ENDPOINT", endpoint.as_str()),
-        ("AWS_ALLOW_HTTP", "true"),
-        ("AWS_REGION", "here"),
-        ("AWS_ACCESS_KEY_ID", "name"),
-        ("AWS_SECRET_ACCESS_KEY", "secret"),
-    ];
-    let variables = variables.map(|(name, value)| (name.to_owned(), value.to_owned()));
-    let vault = Vault::connect("s3://city/backups", variables.into_iter()).unwrap();
-    let (store, mut serving) = (SlowStore::default(), JoinSet::new());
-    serving.spawn(store.clone().serve(listener));
+    let store = SlowStore::default();
+    let served = store.clone();
+    let (vault, _serving) = mock_vault(move |request| served.clone().answer(request)).await;
     for length in [100, 2 * PART_BYTES + 1] {
         let (name, bytes) = (format!("shard-1/{length}"), (0..=250).cycle().take(length).collect::<Vec<u8>>());
         vault.put(&name, bytes.clone()).await.unwrap();

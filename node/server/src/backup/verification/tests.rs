@@ -1,58 +1,16 @@
 //! Verifications of backups in a directory, with damage, outages, restarts and newer backups.
 
-use std::path::PathBuf;
-
 use kvarter_conventions::time::{DAY, DAY_US};
-use tempfile::TempDir;
 
 use super::*;
-use crate::backup::files::{File, FileList, Part, short_digest};
-use crate::backup::manifest::Manifest;
+use crate::backup::test_harness::TestPlace;
 
 /// At this rate each object takes a minute or more, so a step reads exactly one.
 const PACE: VerificationPace = VerificationPace { every: DAY, bytes_per_second: 1 << 10 };
 
-struct TestBackups {
-    directory: TempDir,
-    vault: Vault,
-    progress: Progress,
-}
-
-impl TestBackups {
-    fn new() -> Self {
-        let directory = tempfile::tempdir().unwrap();
-        let vault = Vault::open_plain(directory.path().to_str().unwrap()).unwrap();
-        Self { directory, vault, progress: Progress::new(|_| {}) }
-    }
-
-    fn objects(&self) -> Objects<'_> {
-        Objects { vault: &self.vault, town: "t", progress: &self.progress }
-    }
-
-    fn path(&self, name: &str) -> PathBuf {
-        self.directory.path().join(name)
-    }
-
+impl TestPlace {
     fn verifier(&self) -> Verifier {
         Verifier::new(Vault::open_plain(self.directory.path().to_str().unwrap()).unwrap(), PACE)
-    }
-
-    /// Stores a backup with a piece of state and `photos`, all written anew. Returns the names of its manifest, its file
-    /// list, its piece and its photos, in this order.
-    async fn back_up(&self, began_us: i64, photos: &[&str]) -> Vec<String> {
-        let name = format!("shard-1/{began_us:020}-7");
-        self.vault.put(&name, vec![1]).await.unwrap();
-        let piece = Piece { name: name.clone(), checksum: Some(short_digest([1_u8])), ..Piece::default() };
-        let files = photos.iter().map(|path| File { path: (*path).to_owned(), bytes: 1, version: String::new() });
-        let read = async |_: &File, _| Ok(Some(vec![1]));
-        let (files, _) = self.objects().store(Part::Portal, files.collect(), &[].into(), read).await.unwrap();
-        let list = FileList { files, ..FileList::default() };
-        let list_name = self.objects().put_list(&list).await.unwrap();
-        let mut manifest = Manifest::sample("a", began_us);
-        manifest.shards.insert(1, vec![piece]);
-        manifest.lists.insert(Part::Portal, list_name.clone());
-        self.vault.put(&manifest.name(), manifest.encode().unwrap()).await.unwrap();
-        [vec![manifest.name(), list_name, name], self.objects().of_list(Part::Portal, &list)].concat()
     }
 
     fn flip_a_bit(&self, name: &str) {
@@ -74,8 +32,8 @@ async fn settle(verifier: &mut Verifier, now_us: i64) -> VerificationRecord {
 
 #[tokio::test(start_paused = true)]
 async fn a_verification_keeps_to_its_rate_and_its_interval() {
-    let backups = TestBackups::new();
-    backups.back_up(1, &["a.jpg", "b.jpg"]).await;
+    let backups = TestPlace::new();
+    backups.store_backup(1, &["a.jpg", "b.jpg"]).await;
     let mut verifier = backups.verifier();
     let began = Instant::now();
     let record = settle(&mut verifier, 10).await;
@@ -93,10 +51,10 @@ async fn a_verification_keeps_to_its_rate_and_its_interval() {
 
 #[tokio::test(start_paused = true)]
 async fn a_verification_ends_although_each_step_has_a_new_server_and_a_newer_backup() {
-    let backups = TestBackups::new();
+    let backups = TestPlace::new();
     let mut verified = Vec::new();
     for now_us in 1..=3 {
-        backups.back_up(now_us, &["a.jpg", "b.jpg"]).await;
+        backups.store_backup(now_us, &["a.jpg", "b.jpg"]).await;
         let mut verifier = backups.verifier();
         verifier.step("t", now_us).await.unwrap();
         let record = verifier.record().unwrap();
@@ -107,11 +65,11 @@ async fn a_verification_ends_although_each_step_has_a_new_server_and_a_newer_bac
 
 #[tokio::test(start_paused = true)]
 async fn objects_that_are_deleted_with_their_backup_are_no_damage() {
-    let backups = TestBackups::new();
-    let expired = backups.back_up(1, &["a.jpg", "b.jpg"]).await;
+    let backups = TestPlace::new();
+    let (_, expired) = backups.store_backup(1, &["a.jpg", "b.jpg"]).await;
     let mut verifier = backups.verifier();
     verifier.step("t", 1).await.unwrap();
-    backups.back_up(2, &["c.jpg"]).await;
+    backups.store_backup(2, &["c.jpg"]).await;
     for name in expired {
         backups.vault.delete(&name).await.unwrap();
     }
@@ -122,14 +80,14 @@ async fn objects_that_are_deleted_with_their_backup_are_no_damage() {
 #[tokio::test(start_paused = true)]
 async fn damage_to_any_object_lasts_until_a_sound_backup_has_been_read() {
     for index in 0..4 {
-        let backups = TestBackups::new();
-        backups.back_up(1, &[]).await;
-        let name = backups.back_up(2, &["a.jpg"]).await.remove(index);
+        let backups = TestPlace::new();
+        backups.store_backup(1, &[]).await;
+        let name = backups.store_backup(2, &["a.jpg"]).await.1.remove(index);
         backups.flip_a_bit(&name);
         for _start in 0..2 {
             assert_eq!(Vec::from_iter(settle(&mut backups.verifier(), 2).await.damaged), [name.as_str()]);
         }
-        backups.back_up(3, &["a.jpg"]).await;
+        backups.store_backup(3, &["a.jpg"]).await;
         let record = settle(&mut backups.verifier(), 3).await;
         assert!(record.damaged.is_empty() && record.verified_us.is_some(), "{name}: {record:?}");
     }
@@ -137,10 +95,10 @@ async fn damage_to_any_object_lasts_until_a_sound_backup_has_been_read() {
 
 #[tokio::test(start_paused = true)]
 async fn a_replacement_that_is_damaged_too_does_not_end_the_damage() {
-    let backups = TestBackups::new();
+    let backups = TestPlace::new();
     let mut verifier = backups.verifier();
     for now_us in 1..=2 {
-        let piece = backups.back_up(now_us, &[]).await.remove(2);
+        let piece = backups.store_backup(now_us, &[]).await.1.remove(2);
         backups.flip_a_bit(&piece);
         assert_eq!(Vec::from_iter(settle(&mut verifier, now_us).await.damaged), [piece]);
     }
@@ -148,20 +106,20 @@ async fn a_replacement_that_is_damaged_too_does_not_end_the_damage() {
 
 #[tokio::test(start_paused = true)]
 async fn a_damaged_file_that_one_backup_leaves_out_is_not_reused_by_a_later_one() {
-    let backups = TestBackups::new();
-    let photo = backups.back_up(1, &["a.jpg"]).await.remove(3);
+    let backups = TestPlace::new();
+    let photo = backups.store_backup(1, &["a.jpg"]).await.1.remove(3);
     backups.flip_a_bit(&photo);
     let mut verifier = backups.verifier();
     settle(&mut verifier, 1).await;
-    backups.back_up(2, &[]).await;
+    backups.store_backup(2, &[]).await;
     let record = settle(&mut verifier, 2).await;
     assert!(record.damaged.is_empty() && record.unsound.contains(&photo), "{record:?}");
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_store_that_fails_or_has_lost_its_mount_is_no_damage() {
-    let backups = TestBackups::new();
-    let photo = backups.back_up(1, &["a.jpg"]).await.remove(3);
+    let backups = TestPlace::new();
+    let photo = backups.store_backup(1, &["a.jpg"]).await.1.remove(3);
     let mut verifier = backups.verifier();
     verifier.step("t", 1).await.unwrap();
 
