@@ -83,52 +83,82 @@ impl Verifier {
             let mut record = stored.unwrap_or_else(|| VerificationRecord::new(now_us));
             record.forget_future_times(now_us);
 
-            if !record.damaged.is_empty() || !record.unsound.is_empty() {
-                let last_manifest = manifest_names(objects.vault).await?.pop();
-                if self.rechecked != last_manifest {
-                    Box::pin(reader.recheck(&mut record)).await?;
-                    record.save(objects).await?;
-                    self.record = Some(record.clone());
-                    self.rechecked = last_manifest;
-                }
-            }
-            if !record.is_due(now_us, self.pace.every) {
+            let mut step = Step { reader, record, saved: &mut self.record, rechecked: &mut self.rechecked };
+            Box::pin(step.recheck_after_new_backup()).await?;
+            if !step.record.is_due(now_us, self.pace.every) {
                 return Ok(());
             }
-
-            let mut unread = match unread {
-                Some(unread) if record.cursor.is_some() => unread,
-                _ => {
-                    let newest = NewestBackup::read(objects).await?;
-                    if !newest.unreadable.is_empty() {
-                        // The objects of this backup are not known, so the verification waits for the next backup.
-                        if !newest.unreadable.is_subset(&record.damaged) {
-                            record.damaged.extend(newest.unreadable);
-                            record.save(objects).await?;
-                            self.record = Some(record);
-                        }
-                        return Ok(());
-                    }
-                    newest.objects
-                }
-            };
-            let unsound_before = record.unsound.len();
-            let read = Box::pin(reader.read_some(&mut unread, &mut record)).await;
-            if record.unsound.len() > unsound_before {
-                Box::pin(reader.find_damage(&mut record)).await?;
-                self.rechecked = None;
-            }
-            if read.is_ok() && unread.is_empty() {
-                record.cursor = None;
-                record.verified_us = Some(now_us);
-            }
-            // What was read before a failure is saved too, so that a store that often fails is still verified.
-            record.save(objects).await?;
-            self.record = Some(record);
-            read?;
+            let Some(mut unread) = Box::pin(step.objects_to_read(unread)).await? else { return Ok(()) };
+            Box::pin(step.read(&mut unread, now_us)).await?;
             self.unread = Some(unread).filter(|unread| !unread.is_empty());
             Ok(())
         })
+    }
+}
+
+/// One step of a [`Verifier`]. It changes a copy of the record, which the verifier shows only once it is saved.
+struct Step<'a> {
+    reader: PacedReader<'a>,
+    record: VerificationRecord,
+    /// The verifier's `record`.
+    saved: &'a mut Option<VerificationRecord>,
+    /// The verifier's `rechecked`.
+    rechecked: &'a mut Option<String>,
+}
+
+impl Step<'_> {
+    /// Reads the unsound objects again, if a new backup may have replaced them.
+    async fn recheck_after_new_backup(&mut self) -> anyhow::Result<()> {
+        if self.record.damaged.is_empty() && self.record.unsound.is_empty() {
+            return Ok(());
+        }
+        let last_manifest = manifest_names(self.reader.objects.vault).await?.pop();
+        if *self.rechecked != last_manifest {
+            Box::pin(self.reader.recheck(&mut self.record)).await?;
+            self.save().await?;
+            *self.rechecked = last_manifest;
+        }
+        Ok(())
+    }
+
+    /// Returns what the last step has left `unread`, or else the objects of the newest backup. Returns `None` if damage
+    /// hides which objects that backup has. The verification then waits for the next backup.
+    async fn objects_to_read(&mut self, unread: Option<NeededObjects>) -> anyhow::Result<Option<NeededObjects>> {
+        if unread.is_some() && self.record.cursor.is_some() {
+            return Ok(unread);
+        }
+        let newest = NewestBackup::read(self.reader.objects).await?;
+        if newest.unreadable.is_empty() {
+            return Ok(Some(newest.objects));
+        }
+        if !newest.unreadable.is_subset(&self.record.damaged) {
+            self.record.damaged.extend(newest.unreadable);
+            self.save().await?;
+        }
+        Ok(None)
+    }
+
+    /// Reads the next objects of `unread`, and ends the verification if none is left.
+    async fn read(&mut self, unread: &mut NeededObjects, now_us: i64) -> anyhow::Result<()> {
+        let unsound_before = self.record.unsound.len();
+        let read = Box::pin(self.reader.read_some(unread, &mut self.record)).await;
+        if self.record.unsound.len() > unsound_before {
+            Box::pin(self.reader.find_damage(&mut self.record)).await?;
+            *self.rechecked = None;
+        }
+        if read.is_ok() && unread.is_empty() {
+            self.record.cursor = None;
+            self.record.verified_us = Some(now_us);
+        }
+        // What was read before a failure is saved too, so that a store that often fails is still verified.
+        self.save().await?;
+        read
+    }
+
+    async fn save(&mut self) -> anyhow::Result<()> {
+        self.record.save(self.reader.objects).await?;
+        *self.saved = Some(self.record.clone());
+        Ok(())
     }
 }
 
