@@ -8,7 +8,6 @@
 #[cfg(test)]
 extern crate self as kvarter_actors;
 
-mod addresses;
 mod alarms;
 mod apply;
 mod authorization;
@@ -45,7 +44,6 @@ mod supervision;
 mod trials;
 mod version_11;
 
-pub use addresses::split_receiver;
 pub use apply::ordinals;
 pub use authorization::check_may_register;
 pub use city::{

@@ -24,6 +24,7 @@ mod vendor;
 pub use authors::{AuthorError, LinkSort};
 pub use bindings::{BINDINGS_MAX, SCOPE_VALUES_MAX};
 pub use credentials::{CREDENTIALS_MAX, DIGEST_BYTES, credential_id};
+pub use makers::with_linked_sessions;
 pub use message::{Binding, Credential, Grant, Identity, Person, Policy, Proof, Rights, Scope};
 pub use permission::Permission;
 pub use policy::{ChangeError, Refusal};

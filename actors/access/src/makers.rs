@@ -8,6 +8,22 @@ use std::collections::BTreeSet;
 
 use crate::{Binding, Credential, Identity, Policy, Proof, Role};
 
+/// Returns the ids of `sessions`, of the sessions of the personal links that were made in them, and so on. `links` has
+/// the id of each link's session, and then the id of the credential with which that link was made.
+pub fn with_linked_sessions(mut sessions: BTreeSet<String>, links: &[(&str, &str)]) -> BTreeSet<String> {
+    loop {
+        let count = sessions.len();
+        for &(session, made_with) in links {
+            if sessions.contains(made_with) {
+                sessions.insert(session.to_owned());
+            }
+        }
+        if sessions.len() == count {
+            return sessions;
+        }
+    }
+}
+
 impl Policy {
     /// What a new credential stores about the `caller` that makes it. Of the caller's groups, it keeps only those that
     /// have the role `admin`.
@@ -54,28 +70,23 @@ impl Policy {
 
     /// Revokes the sessions of the personal links whose makers pass `is_meant`.
     pub(crate) fn revoke_links_of(&mut self, is_meant: impl Fn(&Identity) -> bool, now_us: i64) {
-        let sessions = self.linked_sessions(is_meant);
+        let meant = self.links().filter(|(_, maker)| is_meant(maker));
+        let sessions: BTreeSet<String> = meant.map(|(id, _)| id.to_owned()).collect();
         self.revoke_with_their_links(sessions, now_us);
     }
 
-    /// The ids of the sessions of the personal links whose makers pass `is_meant`, including those that have ended.
-    fn linked_sessions(&self, is_meant: impl Fn(&Identity) -> bool) -> BTreeSet<String> {
-        let linked = self.credentials.iter().filter(|(_, session)| session.maker_of_link().is_some_and(&is_meant));
-        linked.map(|(id, _)| id.clone()).collect()
+    /// The id and the maker of each personal link's session, including those that have ended.
+    fn links(&self) -> impl Iterator<Item = (&str, &Identity)> {
+        self.credentials.iter().filter_map(|(id, session)| Some((id.as_str(), session.maker_of_link()?)))
     }
 
     /// Revokes `sessions`, the sessions of the links that were made in them, and so on.
-    fn revoke_with_their_links(&mut self, mut sessions: BTreeSet<String>, now_us: i64) {
+    fn revoke_with_their_links(&mut self, sessions: BTreeSet<String>, now_us: i64) {
         if sessions.is_empty() {
             return;
         }
-        loop {
-            let further = self.linked_sessions(|maker| sessions.contains(&maker.credential));
-            if further.is_subset(&sessions) {
-                break;
-            }
-            sessions.extend(further);
-        }
+        let links: Vec<(&str, &str)> = self.links().map(|(id, maker)| (id, maker.credential.as_str())).collect();
+        let sessions = with_linked_sessions(sessions, &links);
         for id in &sessions {
             if let Some(session) = self.credentials.get_mut(id) {
                 session.revoke(now_us);

@@ -5,6 +5,7 @@
 //!
 //! Pure functions of their arguments: the caller provides time and randomness.
 
+pub mod addresses;
 pub mod alarm;
 mod backoff;
 mod bearer;

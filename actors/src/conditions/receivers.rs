@@ -3,9 +3,9 @@
 
 use kvarter_cluster::Timestamp;
 use kvarter_control::kinds::alarm::text;
+use kvarter_conventions::addresses::{split_receiver, without_addresses};
 use kvarter_conventions::time::SECOND_US;
 
-use crate::addresses::{split_receiver, without_addresses};
 use crate::kind::Kind;
 use crate::message::Condition;
 use crate::setting;

@@ -10,8 +10,8 @@ use std::borrow::Cow;
 
 use kvarter_control::kinds::{self, alarm, receiver};
 use kvarter_control::{Kind as _, Value, ValueRef};
+use kvarter_conventions::addresses::{addresses_in, split_receiver, without_addresses};
 
-use crate::addresses::{addresses_in, split_receiver, without_addresses};
 use crate::decide::Decider;
 use crate::message::{NamedValue, PatchDesired};
 use crate::state::desired_values::DesiredValue;

@@ -6,9 +6,9 @@ use std::collections::BTreeMap;
 
 use kvarter_control::Kind as _;
 use kvarter_control::kinds::{self, receiver, rota};
+use kvarter_conventions::addresses::{addresses_in, split_receiver};
 
 use super::{Search, Stored, contains_words, words};
-use crate::addresses::{addresses_in, split_receiver};
 use crate::decide::receivers::texts_with_addresses;
 use crate::message::FoundReceiver;
 use crate::{TwinRef, setting};

@@ -6,7 +6,7 @@ mod past;
 use std::collections::BTreeMap;
 
 use kvarter_actors::version::ROTAS_VERSION;
-use kvarter_actors::{CITY, message, split_receiver};
+use kvarter_actors::{CITY, message};
 use kvarter_api::v1::rota_service_server::RotaService;
 use kvarter_api::v1::{
     self, AlarmReceiver, BatchGetTwinsRequest, ListRotasRequest, ListRotasResponse, ListTwinsRequest,
@@ -15,6 +15,7 @@ use kvarter_api::v1::{
 };
 use kvarter_control::kinds::{self, alarms, receiver, rota};
 use kvarter_control::{Kind, Time};
+use kvarter_conventions::addresses::split_receiver;
 use kvarter_conventions::time::as_f64::DAY_S;
 use kvarter_conventions::time::{DAY_US, SECOND_US};
 use kvarter_conventions::{Country, DeviceName};

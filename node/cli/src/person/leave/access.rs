@@ -61,18 +61,10 @@ pub(super) fn list(
 /// The valid sessions of other people that end with the colleague: those of the colleague's personal links, and those
 /// of the links that were made in such a session in turn.
 pub(super) fn linked_sessions<'h>(colleague: &Colleague, holdings: &'h Holdings) -> Vec<&'h Credential> {
-    let mut ids: BTreeSet<String> = BTreeSet::new();
-    loop {
-        let count = ids.len();
-        for session in holdings.credentials.iter().filter(|it| it.r#type() == CredentialType::Session) {
-            if colleague.subjects.contains(&session.made_by) || ids.contains(&session.made_with) {
-                ids.insert(session.id.clone());
-            }
-        }
-        if ids.len() == count {
-            break;
-        }
-    }
+    let sessions = || holdings.credentials.iter().filter(|it| it.r#type() == CredentialType::Session);
+    let made = sessions().filter(|it| colleague.subjects.contains(&it.made_by)).map(|it| it.id.clone());
+    let links: Vec<(&str, &str)> = sessions().map(|it| (it.id.as_str(), it.made_with.as_str())).collect();
+    let ids = kvarter_access::with_linked_sessions(made.collect(), &links);
     valid(holdings).filter(|it| ids.contains(&it.id) && !colleague.subjects.contains(&it.subject)).collect()
 }
 

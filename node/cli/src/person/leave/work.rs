@@ -6,6 +6,7 @@ use jiff::Zoned;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
 use kvarter_api::v1::{DesiredValue, OrderState, Rota, RotaSwap, Twin};
+use kvarter_conventions::addresses::split_receiver;
 use kvarter_conventions::last_part;
 use kvarter_import::value;
 use kvarter_records::Record;
@@ -48,16 +49,11 @@ pub(super) struct OnCall {
 }
 
 impl OnCall {
-    /// Releases before 0.3.0 stored the address with the name, as `NAME (ADDRESS)`. The notifier writes that form in
-    /// `node/edge/src/notify/receiver.rs`, and the cluster reads it with `split_receiver` in `actors/src/addresses.rs`.
-    /// This crate does not depend on the actors, so it has the same rule here: change all three together.
+    /// Releases before 0.3.0 stored the address with the name, as `NAME (ADDRESS)`.
     pub(super) fn of(twin: &Twin) -> Self {
         let record = Record::<kinds::Receiver>::of(twin);
-        let text = record.text(receiver::RECEIVER);
-        let (name, address) = match text.rsplit_once(" (") {
-            Some((name, address)) if address.contains('@') => (name, address.trim_end_matches(')')),
-            _ => (text, record.text(receiver::ADDRESS)),
-        };
+        let (name, address) = split_receiver(record.text(receiver::RECEIVER));
+        let address = address.unwrap_or_else(|| record.text(receiver::ADDRESS));
         let is_removed = record.is(receiver::STATUS, receiver::Status::Removed);
         Self { name: name.to_owned(), address: address.to_owned(), is_removed }
     }

@@ -1,7 +1,7 @@
 //! Finds mail addresses in the texts that notifiers write, and leaves them out. Pure.
 //!
 //! Notifiers of all releases name a mail receiver as `NAME (ADDRESS)`, and mail servers quote addresses in their errors.
-//! `decide/receivers.rs` keeps these addresses out of the attributes that everybody may read.
+//! Nodes keep these addresses out of the attributes that everybody may read.
 
 use std::cmp::Reverse;
 
@@ -17,14 +17,15 @@ pub fn split_receiver(receiver: &str) -> (&str, Option<&str>) {
     }
 }
 
-pub(crate) fn addresses_in(text: &str) -> impl Iterator<Item = &str> {
+/// Returns the words of `text` that look like mail addresses.
+pub fn addresses_in(text: &str) -> impl Iterator<Item = &str> {
     let parts = text.split(|sign: char| sign.is_whitespace() || "<>()[],;:=\"".contains(sign));
     let words = parts.map(|part| part.trim_matches(['.', '\'', '`']));
     words.filter(|word| word.split_once('@').is_some_and(|(user, domain)| !user.is_empty() && !domain.is_empty()))
 }
 
 /// Returns `text` with an omission mark in the place of each address. An address in brackets is left out with them.
-pub(crate) fn without_addresses(text: &str) -> String {
+pub fn without_addresses(text: &str) -> String {
     let mut addresses: Vec<&str> = addresses_in(text).collect();
     // One address may be the end of another.
     addresses.sort_by_key(|address| Reverse(address.len()));
