@@ -40,6 +40,7 @@ pub(super) fn of_shard(
     Ok(ListBackupFilesResponse {
         files: listed(files),
         portal_files: portal_files(&view.state, &catalog),
+        reports_without_photos: reports_without_photos(&view.state, &catalog),
         devices: view.state.counters().devices,
         revoked_links: revoked.map(|link| link.name().to_owned()).collect(),
         repairs: repairs::list(city, &view.state),
@@ -93,6 +94,13 @@ fn portal_files(state: &ShardState, catalog: &Catalog) -> Vec<String> {
         files.extend(extensions.iter().map(|extension| portal_store::vote(fingerprint, extension)));
     }
     files
+}
+
+/// Returns the last part of the name of each report that never had photos, or whose photos have been erased.
+fn reports_without_photos(state: &ShardState, catalog: &Catalog) -> Vec<String> {
+    let reports = state.of_kind("report", DeviceNumber(0));
+    let without_photos = reports.filter(|report| text(*report, "photos", catalog).is_empty());
+    without_photos.map(|report| last_part(report.name()).to_owned()).collect()
 }
 
 /// Returns the text value of `attribute` in `record`, or an empty string if there is none.

@@ -148,12 +148,8 @@ impl Copier<'_> {
     }
 
     /// Copies the store of the citizens' web portal. The encryption keys of open votes are left out, because anyone who
-    /// has the backup could read the ballots with them. If `only_photos` is given, all other photos are left out too.
-    pub(super) async fn portal_store(
-        &mut self,
-        place: &str,
-        only_photos: Option<&[String]>,
-    ) -> anyhow::Result<Vec<File>> {
+    /// has the backup could read the ballots with them. So are the photos that `photos` does not allow.
+    pub(super) async fn portal_store(&mut self, place: &str, photos: &PhotoChoice<'_>) -> anyhow::Result<Vec<File>> {
         ensure!(place.contains("://") || Path::new(place).is_dir(), "there is no directory {place}");
         let store = Vault::open_plain(place)?;
         if let Some(town) = town_of(&store).await?.filter(|town| town != self.objects.town) {
@@ -171,9 +167,7 @@ impl Copier<'_> {
                 files.push(File { path: object.name, bytes: object.bytes, version });
             }
         }
-        if let Some(named) = only_photos {
-            self.notes.extend(leave_out_other_photos(&mut files, named));
-        }
+        self.notes.extend(photos.apply(&mut files));
         self.copy(Part::Portal, files, async |file: &File, _whole| store.get_if_present(&file.path).await).await
     }
 
@@ -199,18 +193,30 @@ impl Copier<'_> {
     }
 }
 
-/// Removes the photos that are not in `named` from `files`. Returns a note if there were any.
-fn leave_out_other_photos(files: &mut Vec<File>, named: &[String]) -> Option<String> {
-    let named: BTreeSet<&str> = named.iter().map(String::as_str).collect();
-    let count_before = files.len();
-    files.retain(|file| !file.is_photo() || named.contains(file.path.as_str()));
-    let count = count_before - files.len();
-    (count > 0).then(|| {
-        format!(
-            "note: photos that no report refers to were left out: {count}. A running portal deletes erased photos \
-             within about a minute. If another backup is taken before that, it copies them again: then repeat this one"
-        )
-    })
+/// Which photos a backup copies. The portal keeps an erased photo until its next check, so its store alone cannot tell.
+pub(super) enum PhotoChoice<'a> {
+    /// Only the photos among these files. A backup that erases all earlier ones takes no more than its state needs.
+    Only(BTreeSet<&'a str>),
+    /// All photos, except those of these reports. A photo may be needed although no report shows it yet.
+    ExceptOf(BTreeSet<&'a str>),
+}
+
+impl PhotoChoice<'_> {
+    /// Removes the other photos from `files`. Returns a note if some of them may not have been erased.
+    fn apply(&self, files: &mut Vec<File>) -> Option<String> {
+        let count_before = files.len();
+        files.retain(|file| !file.is_photo() || self.allows(&file.path));
+        let count = count_before - files.len();
+        let needs_note = count > 0 && matches!(self, Self::Only(_));
+        needs_note.then(|| format!("note: photos that no report refers to were left out: {count}."))
+    }
+
+    fn allows(&self, photo: &str) -> bool {
+        match self {
+            Self::Only(files) => files.contains(photo),
+            Self::ExceptOf(reports) => photo.split_once('.').is_none_or(|(report, _)| !reports.contains(report)),
+        }
+    }
 }
 
 /// Returns the id of the installation (town) to which a portal's store belongs, or `None` if the store does not record
@@ -284,7 +290,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn an_erasing_backup_copies_only_the_photos_that_reports_refer_to() {
+    async fn no_backup_copies_an_erased_photo_and_an_erasing_one_copies_only_those_of_reports() {
         let (backups, photos) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
         let place = photos.path().to_str().unwrap();
         let all = ["erased/report-3.c.jpg", "report-1.a.jpg", "report-2.b.jpg", "votes/d.json"];
@@ -298,12 +304,17 @@ mod tests {
         let mut copier = Copier { objects, stored: BTreeMap::new(), added_bytes: 0, notes: Vec::new() };
         let paths = |files: Vec<File>| -> BTreeSet<String> { files.into_iter().map(|file| file.path).collect() };
 
-        let named = ["report-1.a.jpg".to_owned()];
-        let copied = Box::pin(copier.portal_store(place, Some(named.as_slice()))).await.unwrap();
+        let named = PhotoChoice::Only(BTreeSet::from(["report-1.a.jpg"]));
+        let copied = Box::pin(copier.portal_store(place, &named)).await.unwrap();
         assert_eq!(Vec::from_iter(paths(copied)), ["erased/report-3.c.jpg", "report-1.a.jpg", "votes/d.json"]);
         assert!(copier.notes[0].contains("left out: 1."), "{:?}", copier.notes);
 
-        let copied = Box::pin(copier.portal_store(place, None)).await.unwrap();
+        let not_erased = PhotoChoice::ExceptOf(BTreeSet::from(["report-2", "report-3"]));
+        let copied = Box::pin(copier.portal_store(place, &not_erased)).await.unwrap();
+        assert_eq!(Vec::from_iter(paths(copied)), ["erased/report-3.c.jpg", "report-1.a.jpg", "votes/d.json"]);
+
+        let any = PhotoChoice::ExceptOf(BTreeSet::new());
+        let copied = Box::pin(copier.portal_store(place, &any)).await.unwrap();
         assert_eq!(Vec::from_iter(paths(copied)), all);
     }
 

@@ -20,7 +20,7 @@ use super::inventory::BackupInventory;
 use super::manifest::Manifest;
 use super::replicas::Survey;
 use super::running::Marker;
-use super::sources::{Copier, Listing};
+use super::sources::{Copier, Listing, PhotoChoice};
 use super::{Retention, Vault, VerificationRecord, moves, retention, state, time};
 use crate::access::Uses;
 use crate::api::microseconds;
@@ -292,11 +292,14 @@ async fn copy_files(
             let earlier_files = |part| earlier.get(&part).map_or(&[][..], |list| &list.files);
             let files = copier.history(listings, &manifest.cluster).await;
             copied.insert(Part::History, files.map(|files| with_gaps_filled(files, earlier_files(Part::History))));
-            // The portal keeps an erased photo until its next check, so an erasing backup takes only the photos that its
-            // state needs. Other backups take all, since a photo may be needed although no report shows it now.
-            let only_photos = options.erases_at_once().then_some(named.as_slice());
+            let photos = if options.erases_at_once() {
+                PhotoChoice::Only(named.iter().map(String::as_str).collect())
+            } else {
+                let reports = listed().flat_map(|listed| &listed.reports_without_photos);
+                PhotoChoice::ExceptOf(reports.map(String::as_str).collect())
+            };
             let files = match &options.portal_store {
-                Some(place) => copier.portal_store(place, only_photos).await,
+                Some(place) => copier.portal_store(place, &photos).await,
                 None => Ok(Vec::new()),
             };
             copied.insert(Part::Portal, files.map(|files| with_vanished(files, earlier_files(Part::Portal), &named)));
