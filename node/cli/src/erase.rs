@@ -104,6 +104,7 @@ impl EraseArguments {
             "mentions": erasure.mentions.iter().map(to_json).collect::<Vec<_>>(),
             "files_clean_time": json::time(erasure.files_clean_time.as_ref()),
             "history_clean_time": json::time(erasure.history_clean_time.as_ref()),
+            "audit_clean_time": json::time(erasure.audit_clean_time.as_ref()),
             "receivers": remains::receivers_json(&erasure),
             "remains": remaining,
             "not_searched": not_searched,

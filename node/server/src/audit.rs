@@ -52,6 +52,11 @@ impl Audit {
         Self { log, cluster }
     }
 
+    /// For how many days entries are kept.
+    pub(crate) fn days(&self) -> u64 {
+        self.log.days()
+    }
+
     /// Adds `entry` with the current time and this node's id, without waiting for the disk. The entry must name people
     /// by pseudonym, and contain no secret.
     ///

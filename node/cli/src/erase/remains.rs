@@ -57,8 +57,8 @@ pub(crate) fn not_searched(erasure: &Erasure, zone: &TimeZone) -> Vec<String> {
              and the addresses of receivers that release 0.2.0 or earlier has stored{end}"
         ),
         "supports of ideas and ballots, which are stored without a name or an address, and what photos show".to_owned(),
-        "the audit log, commands, the titles of imports, the state of services, and the settings and logs of programs"
-            .to_owned(),
+        audit_log(erasure, zone),
+        "commands, the titles of imports, the state of services, and the settings and logs of programs".to_owned(),
     ];
     if !erasure.searched_all_texts {
         places.push(
@@ -68,6 +68,20 @@ pub(crate) fn not_searched(erasure: &Erasure, zone: &TimeZone) -> Vec<String> {
         );
     }
     places
+}
+
+/// What the audit log can have about a person, and until when.
+fn audit_log(erasure: &Erasure, zone: &TimeZone) -> String {
+    let end = match erasure.audit_clean_time {
+        Some(clean) => format!("until {} at the latest", time::show_message(clean, zone)),
+        None => "for `audit.days`".to_owned(),
+    };
+    format!(
+        "the audit log, which no erasure changes. An entry has the caller's pseudonym and network address, and any name \
+         that the call has put into a label. If release 0.2.0 or earlier has written it, it also has any mail address in \
+         such a label. These remain on the nodes {end}, in backups for their `--keep-days` and two days longer, and in \
+         exports of the log until you delete them"
+    )
 }
 
 pub(crate) fn receivers_json(erasure: &Erasure) -> Vec<Json> {
@@ -111,6 +125,13 @@ mod tests {
             let said = remains(Erasure { values: vec![value], ..Erasure::default() });
             assert_eq!(said.contains("the history of error of city/receiver-anna-1f, until"), in_history);
         }
+    }
+
+    #[test]
+    fn it_says_what_old_audit_entries_keep_and_until_when() {
+        let audit_clean_time = Some(prost_types::Timestamp { seconds: 1_800_000_000, nanos: 0 });
+        let said = not_searched(&Erasure { audit_clean_time, ..Erasure::default() }, &TimeZone::UTC).concat();
+        assert!(said.contains("any mail address in such a label") && said.contains("until 2027-01-15"), "{said}");
     }
 
     #[test]

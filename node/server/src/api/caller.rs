@@ -42,6 +42,7 @@ pub(super) struct Node {
     history: History,
     maps: Maps,
     access: Access,
+    audit_days: u64,
     languages: Languages,
     lifetime: Lifetime,
 }
@@ -50,7 +51,7 @@ impl Node {
     pub(super) fn new(parts: &Parts, lifetime: Lifetime) -> Self {
         let (city, history, access) = (parts.city.clone(), parts.history.clone(), parts.access.clone());
         let maps = Maps::new(city.clone(), lifetime.clone());
-        Self { city, history, maps, access, languages: parts.languages, lifetime }
+        Self { city, history, maps, access, audit_days: parts.audit.days(), languages: parts.languages, lifetime }
     }
 }
 
@@ -123,6 +124,11 @@ impl Caller {
     /// How many days of history this node keeps. With 0, it keeps none.
     pub(crate) fn history_days(&self) -> u64 {
         self.node.history.days()
+    }
+
+    /// How many days of the audit log this node keeps.
+    pub(crate) fn audit_days(&self) -> u64 {
+        self.node.audit_days
     }
 
     /// How long each request to a shard may take.

@@ -145,6 +145,10 @@ impl AuditLog {
         self.files.prune(&self.first_day(), &files::day_of(self.now_us()), self.config.bytes)
     }
 
+    pub(super) fn days(&self) -> u64 {
+        u64::from(self.config.days)
+    }
+
     /// The oldest day that is kept.
     pub(super) fn first_day(&self) -> String {
         let confirmed_us = self.calendar.get().map_or_else(|| self.now_us(), |calendar| calendar.confirmed().0);

@@ -51,13 +51,14 @@ pub(super) async fn carry_out(caller: &Caller, request: &message::EraseValues) -
     }
     let now_us = caller.access().now_us();
     erasure.files_clean_time = Some(timestamp(now_us.saturating_add(to_micros(caller.scrubbed_within()))));
-    erasure.history_clean_time = history_end_us(caller.history_days(), now_us).map(timestamp);
+    erasure.history_clean_time = expiry_us(caller.history_days(), now_us).map(timestamp);
+    erasure.audit_clean_time = expiry_us(caller.audit_days(), now_us).map(timestamp);
     Ok(erasure)
 }
 
-/// When the history up to `now_us` has expired, or `None` if none is kept. A file expires as a whole, which the extra day
-/// allows for.
-fn history_end_us(days: u64, now_us: i64) -> Option<i64> {
+/// When all that was written up to `now_us` and is kept for `days` has expired, or `None` if nothing is kept. A file
+/// expires as a whole, which the extra day allows for.
+fn expiry_us(days: u64, now_us: i64) -> Option<i64> {
     let days = i64::try_from(days).ok().filter(|days| *days > 0)?;
     Some(now_us.saturating_add((days + 1).saturating_mul(DAY_US)))
 }

@@ -9,6 +9,7 @@ use std::collections::BTreeSet;
 use kvarter_access::{Policy, Role, Subject};
 use kvarter_actors::Catalog;
 use kvarter_api::v1::{self, value};
+use kvarter_conventions::addresses::addresses_in;
 use kvarter_conventions::time::{DAY_S, HOUR_S};
 use kvarter_conventions::{CommandName, DeviceName, DistrictName, ServiceName};
 use prost_reflect::{DynamicMessage, FieldDescriptor, ReflectMessage as _, Value};
@@ -213,7 +214,7 @@ impl<'a> Summary<'a> {
                 }
                 _ => return self.message(message),
             },
-            Value::String(text) => is_shown(field.name(), text).then(|| cut(text, TEXT_CHARS)),
+            Value::String(text) => is_shown(field.name(), text).then(|| quoted(text)),
             Value::EnumNumber(number) => enum_word(field, *number),
             Value::Bytes(_) => None,
             Value::Bool(value) => Some(value.to_string()),
@@ -229,7 +230,7 @@ impl<'a> Summary<'a> {
             "action" => shown,
             "hold_time" if shown == "0s" => "for the kind's default time".to_owned(),
             "hold_time" => format!("for {shown}"),
-            _ => format!("{}={shown}", cut(key, TEXT_CHARS)),
+            _ => format!("{}={shown}", quoted(key)),
         });
     }
 
@@ -296,6 +297,12 @@ fn duration(duration: prost_types::Duration) -> String {
         Some((unit_s, unit)) => format!("{}{unit}", duration.seconds / unit_s),
         None => format!("{}s", duration.seconds),
     }
+}
+
+/// Returns what the log shows of a text that a user has chosen, such as a label. A text with a mail address is left out
+/// as a whole, since an erasure cannot reach the log, and the rest of the text may be that person's name.
+fn quoted(text: &str) -> String {
+    if addresses_in(text).next().is_some() { HIDDEN.to_owned() } else { cut(text, TEXT_CHARS) }
 }
 
 fn cut(text: &str, chars_max: usize) -> String {
@@ -382,6 +389,15 @@ mod tests {
         let add = json!({"subject": "client:lamps", "tokenSha256": "c2VjcmV0"});
         let (objects, text) = described("AddCredential", add, &Policy::default());
         assert_eq!((objects, &*text), (vec!["client:lamps".to_owned()], "token_sha256=…"));
+    }
+
+    #[test]
+    fn a_label_with_a_mail_address_is_left_out() {
+        let long = format!("{}@example.org", "a".repeat(TEXT_CHARS));
+        let labels = json!({"jens@example.org": "yes", "long": long, "owner": "Mette <m@example.org>", "pole": "7"});
+        let device = json!({"name": LAMP, "labels": labels});
+        let (_, text) = described("BatchRegisterDevices", json!({"devices": [device]}), &Policy::default());
+        assert_eq!(text, "…=yes long=… owner=… pole=7");
     }
 
     #[test]
