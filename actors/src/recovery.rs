@@ -15,9 +15,11 @@ pub const PENDING_REPAIRS: &str = "restore/repairs";
 pub const BACKUP_LACKS: &str = "backup/lacks";
 /// Key of the document that exists from a failed backup until the next successful one.
 pub const BACKUP_FAILED: &str = "backup/failed";
-/// Key of the document that exists once backups have twice failed to delete old backups, or have postponed that for
-/// hours, until one succeeds.
-pub const DELETION_KEEPS_FAILING: &str = "backup/deletion-keeps-failing";
+/// The beginning of the key of a document for each place in which backups have twice failed to delete old backups, or
+/// have postponed that for hours. It exists until a backup to that place succeeds in deleting.
+pub const DELETION_KEEPS_FAILING: &str = "backup/deletion-keeps-failing/";
+/// The beginning of the key of a document for each store in which a portal keeps failing to delete a photo or a key.
+pub const PORTAL_CANNOT_DELETE: &str = "portal/cannot-delete/";
 
 const PENDING_MOVES_PREFIX: &str = "restore/moves/";
 

@@ -165,8 +165,14 @@ impl BackupOptions {
             Deletion::Failed => Some(true),
         };
         let deletion_postponed = taken.deletion == Deletion::Postponed;
-        let outcome =
-            NoteBackupRequest { begin_time, missing_parts, deletion_failed, deletion_postponed, ..Default::default() };
+        let outcome = NoteBackupRequest {
+            begin_time,
+            missing_parts,
+            deletion_failed,
+            deletion_postponed,
+            place_id: taken.place_id.clone(),
+            ..Default::default()
+        };
         if let Err(error) = client.note_backup_outcome(outcome).await {
             show(&format!("warning: the cluster could not record the backup: {error:#}"));
         }

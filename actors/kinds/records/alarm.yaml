@@ -150,6 +150,7 @@ alarm_titles:
   backup: {en: Problem with backups}
   backup_damaged: {en: Backup is damaged}
   backup_unverified: {en: Backup is not verified}
+  portal_store: {en: Portal cannot delete}
   shard_unchecked: {en: Shard is not monitored}
   quarantined: {en: Device is quarantined}
   service_problem: {en: Service has a problem}
@@ -375,6 +376,8 @@ texts:
     en: 'the latest backup has not been verified in time: check that the backup part runs, or raise its `verify_bytes_per_second` or `verify_within` in edge.toml'
   backup_unreadable:
     en: 'the latest backup has not been verified in time, so check that the backup part can use its store: {cause:detail}'
+  portal_undeleted:
+    en: 'the portal cannot delete photos or keys, so its store keeps erased personal data: allow deleting in the store of `--photos`; the log of the portal has the file and the reason'
   restore_waits:
     en: 'the cluster was restored, and counts no vote and deletes no photo before `kvarter restore confirm`'
   restore_holds_orders:

@@ -7,7 +7,9 @@ use kvarter_control::first_of;
 use kvarter_control::kinds::alarm::text;
 
 use crate::message::Condition;
-use crate::recovery::{BACKUP_FAILED, BACKUP_LACKS, DELETION_KEEPS_FAILING, ORDERS_HELD, RESTORE_WAITS};
+use crate::recovery::{
+    BACKUP_FAILED, BACKUP_LACKS, DELETION_KEEPS_FAILING, ORDERS_HELD, PORTAL_CANNOT_DELETE, RESTORE_WAITS,
+};
 
 const GONE: &str = "node_gone";
 const LINK: &str = "link_broken";
@@ -15,7 +17,8 @@ const REPLICA: &str = "replica_lags";
 const COMPLAINT: &str = "cluster";
 const RESTORE: &str = "restore_waits";
 const BACKUP: &str = "backup";
-pub(super) const RULES: [&str; 6] = [GONE, LINK, REPLICA, COMPLAINT, RESTORE, BACKUP];
+const PORTAL_STORE: &str = "portal_store";
+pub(super) const RULES: [&str; 7] = [GONE, LINK, REPLICA, COMPLAINT, RESTORE, BACKUP, PORTAL_STORE];
 
 /// A node must be unreachable for this long before an alarm is raised, which gives it time to restart.
 const NODE_GONE_S: u32 = 15;
@@ -99,8 +102,11 @@ fn of_recovery(cluster: &Cluster) -> impl Iterator<Item = Condition> {
         (BACKUP_FAILED, BACKUP, "last attempt", text::BACKUP_FAILS),
         (BACKUP_LACKS, BACKUP, "latest backup", text::BACKUP_PARTIAL),
         (DELETION_KEEPS_FAILING, BACKUP, "old backups", text::BACKUP_UNDELETED),
+        (PORTAL_CANNOT_DELETE, PORTAL_STORE, "portal", text::PORTAL_UNDELETED),
     ];
-    let present = all.into_iter().filter(move |(document, ..)| meta.documents.contains_key(*document));
+    // The keys of the documents about deletions end with the id of a place.
+    let present =
+        all.into_iter().filter(move |(document, ..)| meta.documents.keys().any(|key| key.starts_with(*document)));
     present.map(|(_, rule, cause, text)| Condition::new(rule, "high", cause, text))
 }
 

@@ -10,7 +10,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::Timestamp;
-use kvarter_api::v1::{Caller, ClusterStatus, Device, ErrorReason, Kind, PatchDesiredRequest, Twin, Value};
+use kvarter_api::v1::{
+    Caller, ClusterStatus, Device, ErrorReason, Kind, NotePortalStoreRequest, PatchDesiredRequest, Twin, Value,
+};
 use kvarter_api::{ApiError, Client, DeviceName, TwinSelection, without_drills};
 use kvarter_kit::guard::RateLimit;
 use kvarter_kit::time;
@@ -154,6 +156,11 @@ impl City {
     /// Never from the copy, and without a budget.
     pub(crate) async fn status(&self) -> Result<ClusterStatus, Problem> {
         self.calls.observe(self.calls.client.cluster_status()).await
+    }
+
+    /// Tells the cluster whether deletions in the portal's store keep failing. It needs no budget.
+    pub(crate) async fn note_store(&self, report: NotePortalStoreRequest) -> Result<(), Problem> {
+        self.calls.observe(self.calls.client.note_portal_store(report)).await
     }
 
     /// The portal's own rights. Never from the copy, and without a budget.

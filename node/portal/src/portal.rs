@@ -101,7 +101,7 @@ pub(crate) async fn run(part: PortalPart, context: Context) -> anyhow::Result<()
         never = Box::pin(custody::run(&portal)) => match never {},
         never = Box::pin(closing::run(&portal)) => match never {},
         never = Box::pin(sweep::run(&portal)) => match never {},
-        never = Box::pin(undeleted::watch(&portal, &context.work)) => match never {},
+        never = Box::pin(undeleted::watch(&portal)) => match never {},
         never = context.connection.follow_certificate(&client) => match never {},
     }
 }

@@ -13,11 +13,12 @@
 //! carries over the revocations of `later` backups, including revoked `links` and ongoing `repairs`. It then writes the
 //! result to a node's directory for `staging`.
 //!
-//! `town` and `latest` hold what the cluster itself knows about its restores and backups.
+//! `town`, `latest` and `deletions` hold what the cluster itself knows about its restores and backups.
 
 mod choice;
 mod cleanup;
 mod contents;
+pub(crate) mod deletions;
 mod files;
 mod inventory;
 mod kinds;

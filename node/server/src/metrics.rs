@@ -65,7 +65,7 @@ fn observe_backups(show: &Instruments<'_>) {
         one(u64::from(!backup::latest::missing_parts(&city.cluster().meta()).is_empty()))
     });
     show.gauge("kvarter.backup.undeleted", "1 if the last attempt to delete old backups has failed", |city| {
-        one(u64::from(backup::latest::undeleted_us(&city.cluster().meta()).is_some()))
+        one(u64::from(backup::deletions::undeleted_us(&city.cluster().meta()).is_some()))
     });
 }
 

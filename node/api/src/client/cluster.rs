@@ -13,9 +13,9 @@ use crate::v1::{
     CreatePersonalLinkRequest, DeclareNodeLostRequest, DrainNodeRequest, FinishUpgradeRequest, FinishUpgradeResponse,
     GetClusterStatusRequest, GetNodeReportRequest, HoldUpgradeRequest, Kind, ListBackupFilesRequest,
     ListBackupFilesResponse, ListLocalActorsRequest, ListLocalActorsResponse, ListLocalReplicasRequest,
-    ListLocalReplicasResponse, LogOutRequest, MapUpdate, NodeReport, NodeStatus, NoteBackupRequest, OpenPageRequest,
-    PersonalLink, ReadBackupFileRequest, ReadBackupFileResponse, RebuildNodeRequest, RemoveNodeRequest, Restore,
-    WatchMapRequest,
+    ListLocalReplicasResponse, LogOutRequest, MapUpdate, NodeReport, NodeStatus, NoteBackupRequest,
+    NotePortalStoreRequest, OpenPageRequest, PersonalLink, ReadBackupFileRequest, ReadBackupFileResponse,
+    RebuildNodeRequest, RemoveNodeRequest, Restore, WatchMapRequest,
 };
 
 impl ClusterStatus {
@@ -105,6 +105,11 @@ impl Client {
     /// The same for one that may be partial, or have failed.
     pub async fn note_backup_outcome(&self, outcome: NoteBackupRequest) -> Result<(), ApiError> {
         self.call(None, outcome).await.map(|_noted| ())
+    }
+
+    /// Records whether a portal keeps failing to delete in its store, which raises or ends an alarm.
+    pub async fn note_portal_store(&self, report: NotePortalStoreRequest) -> Result<(), ApiError> {
+        self.call(None, report).await.map(|_noted| ())
     }
 
     /// The answering node's files of a shard's history, or without `shard` those of the audit log.

@@ -167,7 +167,7 @@ impl<'a> Wording<'a> {
     fn source(self, alarm: &Alarm) -> Option<String> {
         let source = &alarm.source;
         Some(match &*alarm.rule {
-            "cluster" | "backup" | "restore_waits" | "overflow" => return None,
+            "cluster" | "backup" | "portal_store" | "restore_waits" | "overflow" => return None,
             MESSAGE => self.cause(alarm),
             "gateway_gone" | "gateway_silent" => {
                 // Its client and the id of its stream, such as `client:harbour 3d7543a1`, or `connector harbour/lamps`.

@@ -15,8 +15,9 @@ use kvarter_api::v1::{
     FinishUpgradeRequest, FinishUpgradeResponse, GetClusterStatusRequest, GetNodeReportRequest, HoldUpgradeRequest,
     HoldUpgradeResponse, ListBackupFilesRequest, ListBackupFilesResponse, ListLocalActorsRequest,
     ListLocalActorsResponse, ListLocalReplicasRequest, ListLocalReplicasResponse, NodeReport, NoteBackupRequest,
-    NoteBackupResponse, ReadBackupFileRequest, ReadBackupFileResponse, RebuildNodeRequest, RebuildNodeResponse,
-    RemoveNodeRequest, RemoveNodeResponse, ReplicaStatus, Restore, actor_status,
+    NoteBackupResponse, NotePortalStoreRequest, NotePortalStoreResponse, ReadBackupFileRequest, ReadBackupFileResponse,
+    RebuildNodeRequest, RebuildNodeResponse, RemoveNodeRequest, RemoveNodeResponse, ReplicaStatus, Restore,
+    actor_status,
 };
 use kvarter_cluster::{Backup, Cluster, LogIndex, NodeId, ShardHandle, ShardId, Timestamp, VERSION_MAX};
 use kvarter_conventions::DeviceName;
@@ -36,6 +37,7 @@ const QUARANTINED_SHOWN_MAX: usize = 100;
 const BACKUP_MESSAGE_BYTES: usize = 256 << 10;
 const MISSING_PARTS_MAX: usize = 16;
 const PART_NAME_BYTES_MAX: usize = 64;
+const PLACE_ID_BYTES_MAX: usize = 64;
 
 type BackUpParts = BoxStream<'static, Result<BackUpShardResponse, Status>>;
 type FileParts = BoxStream<'static, Result<ReadBackupFileResponse, Status>>;
@@ -52,6 +54,13 @@ pub(crate) struct Admin {
 
 fn node_id(node: u64) -> Result<NodeId, Status> {
     if node == 0 { Err(status::invalid("node", "ids begin with 1")) } else { Ok(NodeId(node)) }
+}
+
+fn check_place_id(id: &str) -> Result<(), Status> {
+    if id.len() > PLACE_ID_BYTES_MAX {
+        return Err(status::invalid("place_id", format!("must have at most {PLACE_ID_BYTES_MAX} bytes")));
+    }
+    Ok(())
 }
 
 #[tonic::async_trait]
@@ -199,8 +208,19 @@ impl ClusterAdmin for Admin {
         if parts.len() > MISSING_PARTS_MAX || parts.iter().any(|part| part.len() > PART_NAME_BYTES_MAX) {
             return Err(status::invalid("missing_parts", "has too many names, or one that is too long"));
         }
+        check_place_id(&request.place_id)?;
         backup::latest::note(city.cluster(), &request).await.map_err(|error| status::of_meta_error(&error))?;
         Ok(Response::new(NoteBackupResponse {}))
+    }
+
+    async fn note_portal_store(
+        &self,
+        request: Request<NotePortalStoreRequest>,
+    ) -> Result<Response<NotePortalStoreResponse>, Status> {
+        let (caller, request) = Caller::of(request)?;
+        check_place_id(&request.place_id)?;
+        caller.note_portal_store(&request).await?;
+        Ok(Response::new(NotePortalStoreResponse {}))
     }
 
     async fn confirm_time(

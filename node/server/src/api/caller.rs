@@ -12,6 +12,7 @@ use kvarter_access::{Binding, Identity, Permission, Rights, Role, Scope};
 use kvarter_actors::message::{self, Failure};
 use kvarter_actors::town::TownChange;
 use kvarter_actors::{CITY, CallContext, Catalog, City, Criticality, Kind, TimeZone, Writes, check_may_register};
+use kvarter_api::v1::NotePortalStoreRequest;
 use kvarter_cluster::{Opaque, Ports, ShardId};
 use kvarter_conventions::DeviceName;
 use kvarter_conventions::time::SECOND_US;
@@ -27,6 +28,7 @@ use super::authentication::refused;
 use super::response_stream::ResponseStream;
 use super::{Lifetime, Parts, route, status};
 use crate::access::Access;
+use crate::backup::deletions;
 use crate::history::History;
 use crate::map::Maps;
 use crate::version_11;
@@ -213,6 +215,17 @@ impl Caller {
     /// Changes the town's settings or its calendar. This checks no rights, so the handler must do that first.
     pub(super) async fn change_town(&self, change: &TownChange) -> Result<(), Status> {
         self.node.city.change_town(change, self.writes()).await.map_err(|failure| status::of_failure(&failure))
+    }
+
+    /// Records whether deletions fail in the store that has the photos of reports.
+    pub(crate) async fn note_portal_store(&self, report: &NotePortalStoreRequest) -> Result<(), Status> {
+        if !self.rights().allows_for_kind(Permission::EditRecords, "report") {
+            return Err(status::forbidden(
+                "reporting on a portal's store needs the role portal for the whole city".to_owned(),
+            ));
+        }
+        let noted = deletions::note_portal_store(self.node.city.cluster(), report).await;
+        noted.map_err(|error| status::of_meta_error(&error))
     }
 
     fn check_may_edit(&self, kind: &str) -> Result<(), Status> {

@@ -47,6 +47,8 @@ pub struct Taken {
     /// Whether some requested part of the backup, such as the history or the portal's store, could not be read.
     pub has_failed_part: bool,
     pub deletion: Deletion,
+    /// Identifies the vault, since the cluster records the outcome of deletions for each one.
+    pub place_id: String,
     /// Messages about damaged and foreign files, and about what could not be deleted.
     pub notes: Vec<String>,
 }
@@ -125,7 +127,7 @@ pub fn take<'a>(
         }
         let contents = contents::of(vault, &inventory.manifests, &manifest, &lists);
         let has_failed_part = lists.values().any(|list| list.failure.is_some());
-        Ok(Taken { contents, added, has_failed_part, deletion: outcome.deletion, notes })
+        Ok(Taken { contents, added, has_failed_part, deletion: outcome.deletion, place_id: vault.id(), notes })
     })
 }
 

@@ -10,7 +10,7 @@ use kvarter_api::v1::Restore;
 use kvarter_cluster::{Cluster, MetaError, MetaView};
 use prost::Message;
 
-use super::latest::OF_DELETION;
+use super::deletions;
 use crate::api::timestamp;
 
 const DOCUMENT: &str = "town";
@@ -61,8 +61,8 @@ impl Town {
     /// Stores this record in the meta group's `documents`, and marks the cluster as waiting for an operator to confirm
     /// its last restore.
     pub(super) fn store_in(&self, documents: &mut BTreeMap<String, Bytes>) {
-        let of_backups = [BACKUP_FAILED, BACKUP_LACKS].into_iter().chain(OF_DELETION);
-        for of_earlier_cluster in of_backups.chain([ORDERS_HELD, KindChanges::DOCUMENT]) {
+        documents.retain(|key, _| !deletions::is_document(key));
+        for of_earlier_cluster in [ORDERS_HELD, BACKUP_FAILED, BACKUP_LACKS, KindChanges::DOCUMENT] {
             documents.remove(of_earlier_cluster);
         }
         let content = Bytes::from(self.encode_to_vec());

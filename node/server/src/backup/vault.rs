@@ -20,6 +20,8 @@ use ring::digest::{SHA256, digest};
 use ring::rand::{SecureRandom, SystemRandom};
 use url::Url;
 
+use super::files::short_digest;
+
 /// The environment variable that can hold the encryption key, as an alternative to a key file.
 const KEY_VARIABLE: &str = "KVARTER_BACKUP_KEY";
 /// Minimum length of the encryption key, since shorter keys can be guessed.
@@ -92,6 +94,14 @@ impl Vault {
         let store = if url.scheme() == "file" { Box::new(LocalFileSystem::new().with_fsync(true)) } else { store };
         let local = if url.scheme() == "file" { url.to_file_path().ok() } else { None };
         Ok(Self { place: place.to_owned(), store, directory, local, key: None, is_key_marked: false })
+    }
+
+    /// Identifies the place without revealing its address, however the path of a directory was written.
+    pub(super) fn id(&self) -> String {
+        match &self.local {
+            Some(directory) => short_digest(directory.as_os_str().as_encoded_bytes()),
+            None => short_digest(self.place.trim_end_matches('/')),
+        }
     }
 
     pub(super) fn is_encrypted(&self) -> bool {

@@ -1,9 +1,9 @@
 //! Tests of what a cluster stores for backups and restores.
 
 use kvarter_actors::kind_changes::KindChanges;
-use kvarter_actors::recovery::DELETION_KEEPS_FAILING;
+use kvarter_actors::recovery::{DELETION_KEEPS_FAILING, PORTAL_CANNOT_DELETE};
 use kvarter_actors::{Kind, Writes};
-use kvarter_api::v1::NoteBackupRequest;
+use kvarter_api::v1::{NoteBackupRequest, NotePortalStoreRequest};
 use kvarter_conventions::time::HOUR_US;
 use kvarter_testing::eventually;
 use prost::Message as _;
@@ -12,7 +12,7 @@ use tokio::time::Instant;
 use super::HOUR_END_US;
 use super::test_harness::SimulatedCluster;
 use crate::api::timestamp;
-use crate::backup::latest;
+use crate::backup::{deletions, latest};
 
 #[tokio::test(start_paused = true)]
 async fn a_backup_dated_in_the_future_does_not_hide_later_backup_results() {
@@ -45,7 +45,7 @@ async fn a_deletion_keeps_failing_from_its_second_failure_until_it_succeeds() {
             NoteBackupRequest { begin_time: Some(timestamp(began_us)), deletion_failed, ..Default::default() };
         latest::note(cluster, &outcome).await.unwrap();
         eventually("the backup", async || latest::latest_us(&cluster.meta()).filter(|it| *it == began_us)).await;
-        assert_eq!(latest::undeleted_us(&cluster.meta()), since_us);
+        assert_eq!(deletions::undeleted_us(&cluster.meta()), since_us);
         assert_eq!(cluster.meta().documents.contains_key(DELETION_KEEPS_FAILING), keeps_failing);
     }
 }
@@ -63,9 +63,52 @@ async fn a_deletion_that_is_postponed_for_six_hours_counts_as_one_that_keeps_fai
         let outcome = NoteBackupRequest { begin_time, deletion_failed, deletion_postponed, ..Default::default() };
         latest::note(cluster, &outcome).await.unwrap();
         eventually("the backup", async || latest::latest_us(&cluster.meta()).filter(|it| *it == began_us)).await;
-        assert_eq!(latest::postponed_us(&cluster.meta()).is_some(), deletion_postponed, "hour {hour}");
-        assert_eq!(latest::undeleted_us(&cluster.meta()), keeps_failing.then_some(first_us), "hour {hour}");
+        assert_eq!(deletions::postponed_us(&cluster.meta()).is_some(), deletion_postponed, "hour {hour}");
+        assert_eq!(deletions::undeleted_us(&cluster.meta()), keeps_failing.then_some(first_us), "hour {hour}");
         assert_eq!(cluster.meta().documents.contains_key(DELETION_KEEPS_FAILING), keeps_failing, "hour {hour}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_deletion_in_one_place_hides_no_failure_in_another_that_is_still_used() {
+    let town = SimulatedCluster::start(1, Instant::now(), &[]).await;
+    let cluster = town.nodes[0].city.cluster();
+    let first_us = cluster.ports().clock.now().0 - 1_000 * HOUR_US;
+    // The second backup to `a` ends after a backup to `b` that has begun later.
+    let steps = [(0, "a", false), (2, "b", false), (1, "a", true), (3, "b", true), (900, "b", false)];
+    for (hour, place, keeps_failing) in steps {
+        let began_us = first_us + hour * HOUR_US;
+        let outcome = NoteBackupRequest {
+            begin_time: Some(timestamp(began_us)),
+            deletion_failed: Some(place == "a"),
+            place_id: place.to_owned(),
+            ..Default::default()
+        };
+        latest::note(cluster, &outcome).await.unwrap();
+        eventually("the record of the deletion", async || {
+            let meta = cluster.meta();
+            let is_alarm = meta.documents.keys().any(|key| key.starts_with(DELETION_KEEPS_FAILING));
+            (latest::latest_us(&meta) >= Some(began_us) && is_alarm == keeps_failing).then_some(())
+        })
+        .await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_failed_deletions_of_a_portal_are_recorded_until_its_own_store_deletes_again() {
+    let town = SimulatedCluster::start(1, Instant::now(), &[]).await;
+    let cluster = town.nodes[0].city.cluster();
+    let steps = [("a", true, "a"), ("b", true, "ab"), ("b", false, "a"), ("a", false, "")];
+    for (place, deletions_fail, failing) in steps {
+        let report = NotePortalStoreRequest { place_id: place.to_owned(), deletions_fail };
+        deletions::note_portal_store(cluster, &report).await.unwrap();
+        eventually("the record of the stores", async || {
+            let meta = cluster.meta();
+            let noted: String =
+                meta.documents.keys().filter_map(|key| key.strip_prefix(PORTAL_CANNOT_DELETE)).collect();
+            (noted == failing).then_some(())
+        })
+        .await;
     }
 }
 

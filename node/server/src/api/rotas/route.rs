@@ -4,7 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use kvarter_actors::version::SELECTIONS_VERSION;
-use kvarter_actors::{CITY, split_receiver};
+use kvarter_actors::CITY;
+use kvarter_conventions::addresses::split_receiver;
 use kvarter_api::v1::{
     BatchGetTwinsRequest, ListRotasResponse, RouteAlarmRequest, RouteAlarmResponse, RoutedReceiver, Twin, Value,
 };
