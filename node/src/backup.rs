@@ -115,7 +115,7 @@ impl BackupArguments {
             summary(&self.options.place.place, &taken),
             taken.contents
         );
-        let Taken { contents, added, has_failed_part, deletion, notes } = taken;
+        let Taken { contents, added, has_failed_part, deletion, notes, .. } = taken;
         let mut json = contents_json(&contents);
         json["pieces"] = added.pieces.into();
         json["states"] = added.states.into();

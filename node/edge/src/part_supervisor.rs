@@ -193,11 +193,7 @@ impl PartSupervisor {
         }
         self.metrics.set_running(self.thread.is_some());
         let is_down = self.thread.is_none() && (self.restarts.has_failed(now) || self.slot.is_taken());
-        let shared_fault = self.thread.as_ref().and_then(PartThread::shared_fault);
-        if let Some(cause) = &shared_fault {
-            self.lease.on_failing_work(cause, self.client.now_s());
-        }
-        let is_failing = is_down || shared_fault.is_some() || self.failover.keeps_failing(now);
+        let is_failing = is_down || self.failover.keeps_failing(now);
         if let Some(call) = self.lease.next_call(self.intent(now), is_failing, now, self.client.now_s()) {
             let client = Arc::clone(&self.client);
             self.send_later(async move { PartMessage::Answered(client.call(call).await) });

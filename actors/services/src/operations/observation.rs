@@ -14,7 +14,7 @@ use super::area::is_within;
 use super::{City, Playbooks};
 
 /// Faults of the cluster and of its messages. A flood of alarms never hides them.
-const CLUSTER_RULES: [&str; 15] = [
+const CLUSTER_RULES: [&str; 16] = [
     "backup_damaged",
     "backup_unverified",
     "cluster",
@@ -23,6 +23,7 @@ const CLUSTER_RULES: [&str; 15] = [
     "part_certificate",
     "part_down",
     "part_failing",
+    "portal_store",
     "replica_lags",
     "service_failed",
     "service_problem",

@@ -113,10 +113,6 @@ impl PartThread {
         self.limits.work.failure()
     }
 
-    pub(super) fn shared_fault(&self) -> Option<String> {
-        self.limits.work.shared_fault()
-    }
-
     pub(super) fn set_term_end(&self, term_end: Option<Instant>) {
         self.limits.change(|deadlines| deadlines.term_end = term_end);
     }

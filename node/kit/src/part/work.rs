@@ -17,19 +17,16 @@ const ATTEMPT_GRACE: Duration = Duration::from_secs(5);
 
 /// Notifies a supervisor of failures that the part retries by itself. If they last, a standby may get the part.
 #[derive(Clone, Default)]
-pub struct WorkStatus {
-    failure: watch::Sender<Option<String>>,
-    shared_fault: watch::Sender<Option<String>>,
-}
+pub struct WorkStatus(watch::Sender<Option<String>>);
 
 impl WorkStatus {
     pub fn succeed(&self) {
-        self.failure.send_replace(None);
+        self.0.send_replace(None);
     }
 
     /// Holds until the next success, or a long [`attempt`](Self::attempt).
     pub fn fail(&self, cause: impl Display) {
-        self.failure.send_replace(Some(format!("{cause:#}")));
+        self.0.send_replace(Some(format!("{cause:#}")));
     }
 
     /// Runs `work`, and withdraws an earlier failure if it takes long, so that the supervisor lets it finish.
@@ -43,17 +40,7 @@ impl WorkStatus {
     }
 
     pub fn failure(&self) -> Option<String> {
-        self.failure.borrow().clone()
-    }
-
-    /// Reports a lasting fault that every server would have, such as a store that deletes nothing, or its end. The
-    /// supervisor shows the part as failing at once, which raises an alarm, but does not move it.
-    pub fn set_shared_fault(&self, cause: Option<String>) {
-        self.shared_fault.send_replace(cause);
-    }
-
-    pub fn shared_fault(&self) -> Option<String> {
-        self.shared_fault.borrow().clone()
+        self.0.borrow().clone()
     }
 }
 

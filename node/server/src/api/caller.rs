@@ -220,9 +220,7 @@ impl Caller {
     /// Records whether deletions fail in the store that has the photos of reports.
     pub(crate) async fn note_portal_store(&self, report: &NotePortalStoreRequest) -> Result<(), Status> {
         if !self.rights().allows_for_kind(Permission::EditRecords, "report") {
-            return Err(status::forbidden(
-                "reporting on a portal's store needs the role portal for the whole city".to_owned(),
-            ));
+            return Err(status::forbidden("reporting on a portal's store needs the role portal for the whole city"));
         }
         let noted = deletions::note_portal_store(self.node.city.cluster(), report).await;
         noted.map_err(|error| status::of_meta_error(&error))

@@ -12,11 +12,11 @@ use kvarter_api::v1::{
     Import, ImportReadingsRequest, ImportReadingsResponse, InputCheck, Kind, ListAuditEntriesRequest,
     ListAuditEntriesResponse, ListBackupFilesResponse, ListCredentialsResponse, ListGainsRequest, ListImportsRequest,
     ListImportsResponse, ListLocalActorsResponse, ListOrdersRequest, ListOrdersResponse, ListPublishedTwinsRequest,
-    ListTwinsResponse, ListWarningsResponse, NoteBackupRequest, Order, OrderPlan, OrderPreview, Person, PersonalLink,
-    Point, PrepareWarningRequest, PreparedWarning, PreviewScheduleRequest, Priority, PutScheduleResponse,
-    ReadBackupFileRequest, ReadBackupFileResponse, ReadingRejectionReason, ReleaseConfirmation, Restore,
-    RevokeRoleRequest, RoleBinding, Schedule, SchedulePreview, ServiceGains, StartOrderRequest, StartTrialRequest,
-    StartTrialResponse, StoredSchedule, Trial, Twin, TwinHistory, UndoImportRequest, Value,
+    ListTwinsResponse, ListWarningsResponse, NoteBackupRequest, NotePortalStoreRequest, Order, OrderPlan, OrderPreview,
+    Person, PersonalLink, Point, PrepareWarningRequest, PreparedWarning, PreviewScheduleRequest, Priority,
+    PutScheduleResponse, ReadBackupFileRequest, ReadBackupFileResponse, ReadingRejectionReason, ReleaseConfirmation,
+    Restore, RevokeRoleRequest, RoleBinding, Schedule, SchedulePreview, ServiceGains, StartOrderRequest,
+    StartTrialRequest, StartTrialResponse, StoredSchedule, Trial, Twin, TwinHistory, UndoImportRequest, Value,
 };
 use kvarter_api::{
     AddError, AddedDevice, ApiError, CLUSTER_KEY, Client, ClientConfig, Commit, CommittedReading, Confirmation,
@@ -55,6 +55,7 @@ async fn calls() {
     );
     is::<Result<String, ApiError>>(Client::local_language(any::<&Client>()).await);
     is::<Result<(), ApiError>>(Client::note_backup_outcome(any::<&Client>(), any::<NoteBackupRequest>()).await);
+    is::<Result<(), ApiError>>(Client::note_portal_store(any::<&Client>(), any::<NotePortalStoreRequest>()).await);
     is::<Result<ListBackupFilesResponse, ApiError>>(Client::backup_files(any::<&Client>(), any::<Option<u32>>()).await);
     is::<Result<Streaming<ReadBackupFileResponse>, ApiError>>(
         Client::read_backup_file(any::<&Client>(), any::<ReadBackupFileRequest>()).await,
