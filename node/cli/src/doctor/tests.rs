@@ -1,10 +1,12 @@
 //! Each check finds its fault in a town that is otherwise healthy.
 
+mod device_bindings;
+mod part_rights;
+
 use jiff::{SignedDuration, Timestamp};
-use kvarter_api::DeviceName;
 use kvarter_api::v1::{
-    AccessScope, BrokenLink, ClusterStatus, Connectivity, ConnectorBinding, Credential, CredentialState,
-    CredentialType, DesiredValue, Device, FormerName, NodeStatus, Restore, RoleBinding, ShardStatus, SlowLink, Twin,
+    AccessScope, BrokenLink, ClusterStatus, Credential, CredentialState, CredentialType, DesiredValue, NodeStatus,
+    Restore, RoleBinding, ShardStatus, SlowLink, Twin,
 };
 use kvarter_edge::plan::Right;
 use kvarter_edge::served::ServedDevices;
@@ -246,161 +248,10 @@ fn a_part_in_the_file_must_be_enrolled() {
     assert_eq!(found, ["critical parts"]);
 }
 
-#[test]
-fn excess_roles_and_scopes_wider_than_the_edge_file_are_found() {
-    let with = |added: RoleBinding| faults(|facts| facts.bindings.as_mut().unwrap().push(added));
-    assert_eq!(with(binding("admin", "edge-bins", "")), ["critical rights"]);
-    assert_eq!(with(binding("operator", "edge-bins", "")), ["warning rights"]);
-    assert_eq!(with(binding("part", "edge-bins", "")), ["warning rights"]);
-    assert_eq!(with(binding("backup", "anna", "")), ["warning rights"]);
-    assert_eq!(with(binding("operator", "anna", "")), [""; 0]);
-    assert_eq!(faults(|facts| facts.plan = Ok(Some(file_with_bins(false)))), ["warning rights"]);
-}
-
-fn gateway_in(district: &str, client: &str) -> RoleBinding {
-    let scope = AccessScope { districts: vec![format!("districts/{district}")], ..AccessScope::default() };
-    RoleBinding { scope: Some(scope), ..binding("gateway", client, "") }
-}
-
-/// Gives the connector `bins` the district `north` in the file, and these role `bindings` in the cluster.
-fn bins_in_north(facts: &mut Facts, bindings: Vec<RoleBinding>) {
-    let mut file = file_with_bins(false);
-    file[0].rights = vec![Right::of(&gateway_in("north", ""))];
-    facts.plan = Ok(Some(file));
-    facts.bindings = Ok(bindings);
-}
-
 fn served(twins: impl IntoIterator<Item = Twin>) -> ServedDevices {
     let mut served = ServedDevices::default();
     twins.into_iter().for_each(|twin| served.add(twin));
     served
-}
-
-fn bin_that_moved_to_quay() -> ServedDevices {
-    let name = "districts/quay/devices/bin".to_owned();
-    let device = Some(Device { name, kind: "waste_container".to_owned(), ..Device::default() });
-    let former = FormerName { name: "districts/north/devices/bin".to_owned(), ..FormerName::default() };
-    served([Twin { device, former_names: vec![former], ..Twin::default() }])
-}
-
-#[test]
-fn a_role_in_another_district_is_needless_only_if_no_unbound_device_has_moved_there() {
-    let with = |devices| {
-        faults(|facts| {
-            bins_in_north(facts, vec![gateway_in("north", "edge-bins"), gateway_in("quay", "edge-bins")]);
-            facts.served = devices;
-        })
-    };
-    assert_eq!(with(Ok(ServedDevices::default())), ["warning rights"]);
-    assert_eq!(with(Ok(bin_that_moved_to_quay())), [""; 0]);
-    assert_eq!(with(Err(Level::Unknown.of("forbidden"))), ["unknown rights", "unknown bindings"]);
-}
-
-#[test]
-fn the_remedy_for_an_admin_first_grants_the_role_that_its_moved_devices_need() {
-    let found = diagnosis(|facts| {
-        bins_in_north(facts, vec![binding("admin", "edge-bins", "")]);
-        facts.served = Ok(bin_that_moved_to_quay());
-    });
-    let remedy = "kvarter role grant gateway client:edge-bins --district quay --kind waste_container
-  kvarter edge enrol --prune";
-    assert!(found.0[0].1.text.ends_with(remedy), "{}", found.text());
-}
-
-#[test]
-fn the_remedy_for_a_part_with_a_profile_leaves_it_the_roles_of_the_file() {
-    let remedy = |bindings: Vec<RoleBinding>| {
-        let mut twin = Twin::clone(&sample("bins", NOW, vec![set(part::INSTANCES, "[]")]));
-        twin.desired.iter_mut().for_each(|value| "client:anna".clone_into(&mut value.holder));
-        let found = diagnosis(|facts| {
-            bins_in_north(facts, bindings);
-            facts.parts = Ok(vec![kvarter_records::Record::owning(twin)]);
-        });
-        found.0.into_iter().find(|(check, _)| *check == "rights").unwrap().1.text
-    };
-    let of_district = remedy(vec![gateway_in("north", "anna"), gateway_in("quay", "anna")]);
-    assert!(of_district.ends_with("kvarter role revoke gateway client:anna --district quay"), "{of_district}");
-    let of_city = remedy(vec![gateway_in("north", "anna"), binding("gateway", "anna", "")]);
-    assert!(of_city.ends_with("kvarter role revoke gateway client:anna --whole-city"), "{of_city}");
-    let with_two_wide_roles = remedy(vec![binding("admin", "anna", ""), binding("gateway", "anna", "")]);
-    assert!(with_two_wide_roles.contains("grant gateway client:anna --district north\n"), "{with_two_wide_roles}");
-}
-
-#[test]
-fn a_part_with_the_profile_of_an_admin_is_found_by_its_renewals_and_not_by_its_enrolment() {
-    let written_by_admin = |values: Vec<kvarter_records::Change>| {
-        let mut twin = Twin::clone(&sample("bins", NOW, values));
-        twin.desired.iter_mut().for_each(|value| "client:anna".clone_into(&mut value.holder));
-        faults(|facts| facts.parts = Ok(vec![kvarter_records::Record::owning(twin)]))
-    };
-    assert_eq!(written_by_admin(vec![set(part::INSTANCES, "[]")]), ["critical rights"]);
-    assert_eq!(written_by_admin(vec![set(part::STATUS, part::Status::Waiting)]), ["critical parts"]);
-}
-
-fn owned_by(connector: &str) -> ConnectorBinding {
-    let client = "client:edge-bins".to_owned();
-    ConnectorBinding { connector: DeviceName::in_full(connector), client, ..ConnectorBinding::default() }
-}
-
-/// A twin that is bound to the connector `quay/bins`, and is not connected.
-fn bound(name: &str, kind: &str) -> Twin {
-    let device = Device { name: DeviceName::in_full(name), kind: kind.to_owned(), ..Device::default() };
-    Twin { device: Some(device), binding: Some(Box::new(owned_by("quay/bins"))), ..Twin::default() }
-}
-
-/// The text of the check `bindings` in a town with these `twins`, in which `edge-bins` has a token in this `state`.
-fn of_bindings(twins: Vec<Twin>, state: Option<CredentialState>, change: fn(&mut Facts)) -> String {
-    let token = |state: CredentialState| Credential {
-        subject: "client:edge-bins".to_owned(),
-        state: state.into(),
-        ..Credential::default()
-    };
-    let mut facts = healthy();
-    facts.served = Ok(served(twins));
-    facts.credentials = Ok(Vec::from_iter(state.map(token)));
-    change(&mut facts);
-    bindings::check(&facts).unwrap().into_iter().map(|finding| finding.text).collect()
-}
-
-#[test]
-fn devices_are_reported_if_their_connector_has_no_twin_or_its_client_cannot_serve_them() {
-    let valid = Some(CredentialState::Valid);
-    let both = || vec![bound("quay/bins", "connector"), bound("quay/pump", "pump")];
-    assert_eq!(of_bindings(both(), valid, |_| {}), "");
-    let cases = [
-        (of_bindings(vec![bound("quay/pump", "pump")], valid, |_| {}), "has no twin"),
-        (of_bindings(both(), Some(CredentialState::Revoked), |_| {}), "is revoked"),
-        (of_bindings(both(), None, |_| {}), "is unknown"),
-        (of_bindings(both(), valid, |facts| facts.bindings = Ok(Vec::new())), "lacks the role"),
-    ];
-    for (text, cause) in cases {
-        let expected = [cause, "1 device (quay/pump)", "kvarter twin bind --from quay/bins"];
-        assert!(expected.iter().all(|part| text.contains(part)), "{text}");
-    }
-}
-
-#[test]
-fn a_handover_is_reported_while_the_old_connector_is_not_connected() {
-    let with = |connected: bool| {
-        let connectivity = Some(Connectivity { connected, ..Connectivity::default() });
-        let old = Twin { connectivity, ..bound("quay/bins", "connector") };
-        let mut pump = bound("quay/pump", "pump");
-        pump.binding.as_mut().unwrap().next = Some(Box::new(owned_by("quay/new")));
-        of_bindings(vec![old, pump, bound("quay/stays", "pump")], Some(CredentialState::Valid), |_| {})
-    };
-    assert_eq!(with(true), "");
-    let command = "kvarter twin bind quay/pump --connector quay/new --client client:edge-bins --old-is-stopped";
-    assert!(with(false).ends_with(command), "{}", with(false));
-}
-
-#[test]
-fn the_remedy_for_the_role_of_a_removed_connector_first_gives_its_devices_away() {
-    let mut facts = healthy();
-    facts.parts = Ok(Vec::new());
-    facts.plan = Ok(Some(Vec::new()));
-    facts.served = Ok(served([bound("quay/pump", "pump")]));
-    let text = rights::check(&facts).unwrap().remove(0).text;
-    assert!(text.contains("kvarter twin bind --from quay/bins") && text.ends_with("enrol --prune"), "{text}");
 }
 
 #[test]
