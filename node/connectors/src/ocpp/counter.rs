@@ -7,14 +7,14 @@
 //! A reading is assigned to the series that raises the counter least. The final reading of a transaction can add any
 //! energy that is missing, but an overcount can never be taken back. All constants are assumptions, not measurements.
 
+mod exchange;
+mod offsets;
+mod series;
+
 use jiff::{SignedDuration, Timestamp};
 use kvarter_conventions::time::as_f64::HOUR_S;
-use kvarter_records::rows;
-use kvarter_records::rows::ev_charger::MeterOffsets;
-use serde_json::{Value as Json, json};
 
 use crate::observation::Refusal;
-use crate::values;
 
 /// How far a meter reading may be below the previous one, because a station may round its different kinds of readings
 /// differently.
@@ -39,15 +39,6 @@ const CLOCK_JITTER: SignedDuration = SignedDuration::from_mins(1);
 const SERIES_KEPT: usize = 4;
 /// How long the old meter may go on reporting after a person has entered its exchange.
 const SWAP_DELAY_MAX: SignedDuration = SignedDuration::from_hours(7 * 24);
-
-/// The names of the rows in the twin's attribute `meterOffsets`, a table from which the energy counter is restored
-/// after a restart.
-const START: &str = "start";
-const ENDS: &str = "ends";
-/// The time of the exchange follows this prefix. The row has the offset of the old meter.
-const EXCHANGE: &str = "exchange ";
-const ORIGINS: [(Origin, &str); 3] =
-    [(Origin::Register, "register"), (Origin::Zero, "session"), (Origin::Assumed, "assumed")];
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Count {
@@ -156,59 +147,6 @@ impl RegisterStep {
 }
 
 impl Counter {
-    /// Restores the counter from the twin's `energyActiveImportRegister` and `meterOffsets`.
-    pub(super) fn restored(newest: Option<Count>, offsets: &str, is_running: bool) -> Self {
-        let mut counter = Self { newest, followed: newest, is_running, ..Self::default() };
-        let rows: Vec<MeterOffsets> = rows::of_list(&offsets.into(), None);
-        for row in &rows {
-            let offset_wh = row.offset * 1e3;
-            match row.readings.as_str() {
-                START => counter.start_wh = Some(offset_wh),
-                ENDS => counter.ends_offset_wh = Some(offset_wh),
-                name if name.starts_with(EXCHANGE) => {
-                    let exchanged = name[EXCHANGE.len()..].parse().ok();
-                    counter.swap = exchanged.map(|exchanged| Swap { exchanged, old_offset_wh: offset_wh });
-                }
-                name => {
-                    let known = ORIGINS.into_iter().find(|(_, known)| *known == name);
-                    counter.series.extend(known.map(|(origin, _)| Series { origin, offset_wh }));
-                }
-            }
-        }
-        if newest.is_some() && rows.is_empty() {
-            counter.series.push(Series { origin: Origin::Register, offset_wh: 0.0 });
-        }
-        counter
-    }
-
-    /// Returns the value for the attribute `meterOffsets`, which stores how to convert meter readings to the energy
-    /// counter. Returns `None` if there is nothing to store: no transaction has started, and all offsets are zero.
-    /// After an exchange, even zero offsets are stored, because they tell the shard not to add its own.
-    pub(super) fn offsets(&self) -> Option<Json> {
-        let is_needed = |series: &Series| series.offset_wh != 0.0 || self.exchanged.is_some();
-        if self.start_wh.is_none() && !self.series.iter().any(is_needed) {
-            return None;
-        }
-        let exchange = self.swap.map(|swap| (format!("{EXCHANGE}{}", swap.exchanged), swap.old_offset_wh));
-        let mut rows = vec![(START, self.start_wh), (ENDS, self.ends_offset_wh)];
-        rows.extend(exchange.as_ref().map(|(name, wh)| (name.as_str(), Some(*wh))));
-        for series in &self.series {
-            let named = ORIGINS.into_iter().find(|(origin, _)| *origin == series.origin);
-            rows.extend(named.map(|(_, name)| (name, Some(series.offset_wh))));
-        }
-        let rows = rows.into_iter().filter_map(|(name, wh)| Some([json!(name), values::rounded(wh? / 1e3)?]));
-        Some(rows.flatten().collect())
-    }
-
-    /// Notes when a person last entered an exchange of the meter. A time before that of the recognised exchange is no
-    /// further exchange: the cluster's time was turned back.
-    pub(super) fn note_exchange(&mut self, exchanged: Option<Timestamp>) {
-        self.exchanged = exchanged;
-        if let Some((swap, exchanged)) = self.swap.as_mut().zip(exchanged) {
-            swap.exchanged = swap.exchanged.min(exchanged);
-        }
-    }
-
     pub(super) fn begin(&mut self, time: Timestamp) {
         let counted_from_zero = self.start_wh.is_some() && self.ends_offset_wh == self.start_wh;
         self.followed = self.before(time, Occasion::Begin);
@@ -320,60 +258,6 @@ impl Counter {
         Counted { count: Some(count), refusal: None }
     }
 
-    /// Finds out which meter has sent an idle reading, or the first reading of a transaction.
-    fn follow_swap(&mut self, step: RegisterStep, occasion: Occasion) {
-        let lacks_start = self.is_running && occasion != Occasion::Begin;
-        let most_wh = match self.started {
-            Some(started) if occasion == Occasion::End => whole_transaction_wh(started, step.time),
-            Some(started) if lacks_start => first_step_wh(started, step.time),
-            _ => COARSE_ROUNDING_WH,
-        };
-        let continues = |series: Series| (-ROUNDING_WH..=most_wh).contains(&step.rise_wh(series.offset_wh));
-        let may_count_from_zero = self.series.is_empty() || self.unused_zero().is_some_and(continues);
-        if self.series.iter().copied().any(continues) || (lacks_start && may_count_from_zero) {
-            return;
-        }
-        let is_queued = self.is_running && self.newest.is_some_and(|newest| step.time < newest.time);
-        let old_register = self.swap.map(|swap| Series { origin: Origin::Register, offset_wh: swap.old_offset_wh });
-        if is_queued && old_register.is_some_and(continues) {
-            // An idle reading has overtaken this transaction of the old meter, and was mistaken for the new meter's.
-            self.swap = None;
-            self.series = Vec::from_iter(old_register);
-        } else if self.awaits_new_meter(step) {
-            self.begin_new_meter(step);
-        }
-    }
-
-    /// Whether an exchange was entered before this reading, and its new meter has not been recognised yet.
-    fn awaits_new_meter(&self, step: RegisterStep) -> bool {
-        let Some(exchanged) = self.exchanged else { return false };
-        let is_swapped = self.swap.is_some_and(|swap| swap.exchanged == exchanged);
-        let is_overdue = step.from.time.duration_since(exchanged) > SWAP_DELAY_MAX;
-        let is_late = step.time < step.from.time && !self.rises(step);
-        !is_swapped && !is_overdue && !is_late && exchanged <= step.time
-    }
-
-    /// Continues the counter from the first reading of a new meter, which is no use even if it is near the old count.
-    fn begin_new_meter(&mut self, step: RegisterStep) {
-        // A zero does not prove the swap, because stations send false zeros, and some begin each transaction with one.
-        // Neither does the step after such a transaction, in which the register's offset was only estimated.
-        let knows_register = self.series.iter().all(|it| it.origin == Origin::Register);
-        let register = step.nearest(self.series.iter().map(|series| (*series, f64::INFINITY)), f64::INFINITY);
-        if step.stated_wh > 0.0
-            && knows_register
-            && let Some(register) = register
-        {
-            self.swap = self.exchanged.map(|exchanged| Swap { exchanged, old_offset_wh: register.offset_wh });
-        }
-        if step.stated_wh > 0.0 || self.is_running {
-            self.series.clear();
-            self.ends_offset_wh = None;
-        }
-        if step.stated_wh > 0.0 || !self.is_running {
-            self.take(Series { origin: Origin::Register, offset_wh: step.from.wh - step.stated_wh });
-        }
-    }
-
     /// Handles a meter reading that is older than the last one. It adds nothing to the energy counter. It is stored
     /// only if it clearly belongs to the last transaction or to the meter's lifetime total.
     fn count_late(&self, step: RegisterStep, occasion: Occasion) -> Counted {
@@ -407,99 +291,6 @@ impl Counter {
         self.start_wh = Some(count.wh);
         self.followed = Some(count);
         Some(count)
-    }
-
-    fn offset_of_start(&mut self, step: RegisterStep) -> Option<f64> {
-        if step.stated_wh == 0.0 {
-            return Some(step.from.wh);
-        }
-        // Also try to interpret the reading as a lifetime total without an offset. A new meter starts at 0, so in its
-        // first transaction it was mistaken for a meter that restarts at 0 in every transaction.
-        let new_meter = Series { origin: Origin::Register, offset_wh: 0.0 };
-        let candidates = self.series.iter().copied().chain([new_meter]).map(|series| (series, step.possible_wh()));
-        step.nearest(candidates, COARSE_ROUNDING_WH).map(|series| self.take(series))
-    }
-
-    /// Handles a second reading that is marked as the transaction's start. If it is really a mislabelled periodic
-    /// reading, returns the offset that converts it to the counter's value. Otherwise returns `None`, and may record
-    /// the offset that the periodic readings will have.
-    fn offset_of_repeated_start(&mut self, step: RegisterStep) -> Option<f64> {
-        let offset_wh = self.start_wh? - step.stated_wh;
-        let is_known = |series: &Series| (series.offset_wh - offset_wh).abs() <= COARSE_ROUNDING_WH;
-        if step.stated_wh == 0.0 || !self.is_running || self.series.iter().any(is_known) {
-            return None;
-        }
-        let continued = self.series.first().map(|series| series.offset_wh);
-        if continued.is_some_and(|offset_wh| (0.0..=STEP_WH).contains(&step.rise_wh(offset_wh))) {
-            return continued;
-        }
-        self.take(Series { origin: Origin::Register, offset_wh });
-        None
-    }
-
-    /// Returns the offset that converts a transaction's final meter reading to the counter's value. Normally the start
-    /// reading's offset is used, so that the energy is the difference between the two readings. The exception is when
-    /// they clearly count from different starting points, such as a lifetime total and a count from zero.
-    fn offset_of_end(&mut self, step: RegisterStep) -> Option<f64> {
-        let most_wh = TRANSACTION_WH + step.possible_wh();
-        if let Some((start_wh, offset_wh)) = self.start_wh.zip(self.ends_offset_wh)
-            && step.stated_wh + offset_wh >= start_wh - COARSE_ROUNDING_WH
-        {
-            let rest_wh = step.rise_wh(offset_wh);
-            let continues = |series: &Series| match step.rise_wh(series.offset_wh) {
-                rise_wh if rise_wh < -ROUNDING_WH => false,
-                rise_wh if rest_wh < -COARSE_ROUNDING_WH => rise_wh <= STEP_WH,
-                rise_wh if rest_wh > STEP_WH && rise_wh < rest_wh => series.origin == Origin::Register,
-                _ => false,
-            };
-            if let Some(periodic) = self.series.first().filter(|series| continues(series)) {
-                return Some(periodic.offset_wh);
-            }
-            if rest_wh <= most_wh {
-                if offset_wh == start_wh {
-                    self.take(Series { origin: Origin::Zero, offset_wh });
-                }
-                return Some(offset_wh);
-            }
-        }
-        let candidates = self.series.iter().copied().chain(self.unused_zero()).map(|series| (series, most_wh));
-        let series = step.nearest(candidates, ROUNDING_WH)?;
-        self.ends_offset_wh = Some(series.offset_wh);
-        Some(self.take(series))
-    }
-
-    /// Returns the series of readings (such as the lifetime total) that a periodic reading continues, if any fits.
-    fn fitting(&self, step: RegisterStep) -> Option<Series> {
-        let known = self.series.iter().map(|series| match series.origin {
-            Origin::Zero if self.is_running => (*series, STEP_WH),
-            Origin::Zero => (*series, ROUNDING_WH),
-            Origin::Register | Origin::Assumed => (*series, step.possible_wh()),
-        });
-        let zero = self.unused_zero().map(|series| (series, first_step_wh(step.from.time, step.time)));
-        step.nearest(known.chain(zero), ROUNDING_WH)
-    }
-
-    fn may_count_from_zero(&self, step: RegisterStep) -> bool {
-        let plausible_wh = STEP_WH + energy_wh(PLAUSIBLE_POWER_W, step.from.time, step.time);
-        self.is_running && self.start_wh.is_some_and(|start_wh| step.rise_wh(start_wh) <= plausible_wh)
-    }
-
-    fn rises(&self, step: RegisterStep) -> bool {
-        self.fitting(step).is_some_and(|series| step.rise_wh(series.offset_wh) > 0.0)
-    }
-
-    fn unused_zero(&self) -> Option<Series> {
-        let is_unused = self.is_running && self.series.iter().all(|series| series.origin != Origin::Zero);
-        let offset_wh = self.start_wh?;
-        is_unused.then_some(Series { origin: Origin::Zero, offset_wh })
-    }
-
-    /// Marks `series` as the most recently used, and returns its offset.
-    fn take(&mut self, series: Series) -> f64 {
-        self.series.retain(|other| *other != series);
-        self.series.insert(0, series);
-        self.series.truncate(SERIES_KEPT);
-        series.offset_wh
     }
 
     /// Records a new count, adjusting its time so that a higher count is never older than a lower one. Otherwise the
