@@ -4,19 +4,20 @@
 //! stops reading while too many answers are pending or the client does not take them. So a stream's memory is bounded,
 //! whatever its client and shards do.
 
+mod checks;
+mod districts;
+mod end;
+
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::{BoxFuture, FutureExt, join_all, pending};
+use futures::future::{BoxFuture, FutureExt, pending};
 use futures::stream::{FuturesUnordered, StreamExt};
-use kvarter_access::{Permission, Rights};
-use kvarter_actors::message::{CloseStream, Failure, shard_reply::Reply, shard_request::Request};
-use kvarter_actors::version::BINDINGS_VERSION;
+use kvarter_actors::message::{Failure, shard_reply::Reply, shard_request::Request};
 use kvarter_actors::{CallContext, City, StreamMailbox};
 use kvarter_api::v1::{
-    AttachDevices, ConnectRequest, ConnectResponse, LeaderElsewhere, StreamMoving, StreamOpened, connect_request,
-    connect_response,
+    AttachDevices, ConnectRequest, ConnectResponse, StreamMoving, StreamOpened, connect_request, connect_response,
 };
 use kvarter_cluster::{MetaView, ShardId};
 use kvarter_conventions::{DeviceName, jittered};
@@ -24,7 +25,8 @@ use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, sleep_until};
 use tonic::{Status, Streaming};
 
-use super::attach::Attaching;
+use self::checks::{has_bindings, refresh_at};
+use self::end::{End, close};
 use super::backlog::Backlog;
 use super::batch_spans::BatchSpans;
 use super::registry::StreamClaim;
@@ -35,30 +37,17 @@ use super::ticket::StreamTicket;
 use crate::api::audit::AuditedCall;
 use crate::api::caller::Caller;
 use crate::api::partition_check::GatewayPartitionCheck;
-use crate::api::{Lifetime, ask, name, route, status};
+use crate::api::{Lifetime, ask, route};
 use crate::audit::Outcome;
 use crate::backup::town::Town;
 
 /// Deadline of one attempt to send a request to a shard. Attempts are repeated until the stream ends.
 const TRY_DEADLINE: Duration = Duration::from_secs(2);
-/// Deadline for notifying a shard that a stream has ended. If that fails, the shard's leader notices it later by
-/// itself.
-const CLOSE_DEADLINE: Duration = Duration::from_secs(2);
 /// After a client is asked to move to another node, its connection stays open at least this long, so that requests
 /// already on their way are still handled.
 const MOVE_MIN: Duration = Duration::from_millis(500);
 /// After a client is asked to move, its connection stays open at most this long to finish unanswered requests.
 const MOVE_MAX: Duration = Duration::from_secs(5);
-/// Maximum pause, before jitter, between two hints to the client that another node leads its shards. The pause is long
-/// because leaders keep changing for a while after a node joins or leaves.
-const HINT_PAUSE_MAX: Duration = Duration::from_secs(30);
-/// Maximum pause, before jitter, between two refreshes of a stream in its shards. Refreshing keeps a shard from
-/// forgetting a connected stream that sends it nothing.
-const REFRESH_PAUSE_MAX: Duration = Duration::from_hours(1);
-/// A stream is refreshed in its shards at least this many times within the period after which they would forget it.
-const REFRESH_PART: u32 = 8;
-/// Time within which the other nodes learn of a new cluster version.
-const UPGRADE_PAUSE: Duration = Duration::from_secs(10);
 /// Maximum pause between two rounds of periodic checks, such as whether this node is cut off from the others.
 const CHECK_INTERVAL_MAX: Duration = Duration::from_secs(1);
 
@@ -94,18 +83,6 @@ pub(crate) struct Connection {
     tick_at: Option<Instant>,
     /// When the client was asked to move to another node.
     moving_since: Option<Instant>,
-}
-
-enum End {
-    /// The client has sent everything and has all answers.
-    Finished,
-    /// The client or the connection to it is gone.
-    Lost,
-    Superseded,
-    Stopping,
-    RightsEnded(Status),
-    CutOff(ShardId),
-    Ended(Ended),
 }
 
 impl Connection {
@@ -264,45 +241,6 @@ impl Connection {
         }
     }
 
-    /// Does the periodic checks. Returns a shard that this node cannot serve, if the client should use another node.
-    /// The connection then ends.
-    fn run_checks(&mut self) -> Option<ShardId> {
-        let now = Instant::now();
-        if self.check_at > now {
-            return None;
-        }
-        self.check_at = about(CHECK_INTERVAL_MAX, &self.city);
-        // Shards store the gateway's name only from the version with bindings on, so they are given it again.
-        if !self.has_bindings && has_bindings(&self.city) {
-            self.has_bindings = true;
-            self.refresh_at = now + UPGRADE_PAUSE;
-            self.stream.refresh();
-        }
-        if self.refresh_at <= now {
-            self.stream.refresh();
-            self.refresh_at = refresh_at(&self.city);
-        }
-        self.hint();
-        self.partition_check.unserved_shard(&self.city, &Vec::from_iter(self.stream.shards()))
-    }
-
-    /// Advises the client to connect to another node if that node leads its shards, and if a hint is due.
-    fn hint(&mut self) {
-        let may_hint = self.backlog.has_capacity() && self.moving_since.is_none() && self.stream.has_attached();
-        if self.hint_at > Instant::now() || !may_hint {
-            return;
-        }
-        let leader = route::leader_elsewhere(&self.city, self.stream.shards());
-        // A leader with a broken link may be unable to serve the stream's other shards, and would send the client back.
-        if leader.is_some_and(|leader| self.city.cluster().has_broken_link(leader)) {
-            return;
-        }
-        self.hint_at = about(HINT_PAUSE_MAX, &self.city);
-        if let Some(endpoint) = leader.and_then(|leader| route::api_address(&self.city, leader)) {
-            self.respond(connect_response::Message::LeaderElsewhere(LeaderElsewhere { endpoint }));
-        }
-    }
-
     /// Passes a request to the stream.
     fn take(&mut self, request: ConnectRequest) -> Result<(), Ended> {
         let (field, problem) = match request.message {
@@ -322,57 +260,6 @@ impl Connection {
             None => ("message", "empty, or of a version that this node does not know"),
         };
         Err(Ended::Misuse { field, problem: problem.to_owned() })
-    }
-
-    /// Attaches the waiting devices once all their districts are known, or the wait has timed out.
-    fn retry_attach(&mut self) -> Result<(), Ended> {
-        let Some((attach, until)) = self.waiting.take() else { return Ok(()) };
-        let places: Vec<_> = attach
-            .devices
-            .iter()
-            .map(|device| {
-                let name = name::parse_device(&device.device, "attach.devices.device");
-                name.map(|name| (self.shard_of(name.district()), name))
-            })
-            .collect();
-        let is_complete = places.iter().all(|place| !matches!(place, Ok((None, _))));
-        if !is_complete && Instant::now() < until {
-            self.waiting = Some((attach, until));
-            return Ok(());
-        }
-        let denied = self.audit.items();
-        for (_, name) in places.iter().flatten().filter(|(_, name)| !self.is_visible(name.district())) {
-            denied.note(name.as_str(), Outcome::Denied);
-        }
-        let attaching = attach.devices.iter().zip(places).map(|(device, place)| Attaching {
-            alias: device.alias,
-            is_first: device.first,
-            place: match place {
-                Ok((Some(shard), name)) => Ok((shard, name.short())),
-                // The answer must not show whether a district outside of the gateway's role exists.
-                Ok((None, name)) if self.is_visible(name.district()) && !self.is_in_role(name.district()) => {
-                    Err(Failure::device_not_found(&name.short()).message)
-                }
-                Ok((None, name)) => Err(format!("there is no district {}", name.district())),
-                Err(status) => Err(status.message().to_owned()),
-            },
-        });
-        self.stream.attach(attaching.collect())
-    }
-
-    /// Returns the shard of `district`, or `None` if the district does not exist or the client may not see it.
-    fn shard_of(&self, district: &str) -> Option<ShardId> {
-        if self.is_visible(district) { self.city.shard_of(district) } else { None }
-    }
-
-    /// A device that is bound to the client can be in any district.
-    fn is_visible(&self, district: &str) -> bool {
-        let may_have_bound_devices = self.context.rights.as_ref().is_some_and(Rights::may_have_bound_devices);
-        self.is_in_role(district) || self.has_bindings && may_have_bound_devices
-    }
-
-    fn is_in_role(&self, district: &str) -> bool {
-        Rights::or_unrestricted(self.context.rights.as_ref()).allows_in(Permission::Read, district)
     }
 
     fn run_effects(&mut self) {
@@ -443,23 +330,6 @@ impl Connection {
     }
 }
 
-impl End {
-    fn status(self) -> Option<Status> {
-        match self {
-            Self::Finished | Self::Lost => None,
-            Self::Superseded => Some(status::superseded()),
-            Self::Stopping => Some(status::stopping()),
-            Self::RightsEnded(status) => Some(status),
-            Self::CutOff(shard) => Some(status::cut_off(shard)),
-            Self::Ended(Ended::Misuse { field, problem }) => Some(status::invalid(field, problem)),
-            Self::Ended(Ended::Refused(failure)) => Some(status::of_failure(&failure)),
-            Self::Ended(ended @ (Ended::OutcomesMismatch { .. } | Ended::UnexpectedReply { .. })) => {
-                Some(status::broken_contract(ended.to_string()))
-            }
-        }
-    }
-}
-
 /// Returns how many readings a request counts as for the caller's rate limit.
 fn cost(request: &ConnectRequest) -> usize {
     let count = match &request.message {
@@ -484,27 +354,6 @@ async fn send_first(responses: &mpsc::Sender<ConnectResponse>, backlog: &mut Bac
 
 async fn receive(mailbox: Option<&mut StreamMailbox>) -> Option<kvarter_actors::StreamDelivery> {
     mailbox?.deliveries.recv().await
-}
-
-/// Reports to the stream's shards that its connection is gone.
-async fn close(city: &City, ticket: StreamTicket, request: &CloseStream, shards: Vec<ShardId>) {
-    let closes = shards.into_iter().map(|shard| async move {
-        let context = CallContext { deadline: CLOSE_DEADLINE, ..CallContext::default() };
-        if let Err(failure) = ask::put(city, shard, Request::CloseStream(request.clone()), context).await {
-            let (stream, failure) = (ticket.id, failure.message);
-            tracing::debug!(%shard, %stream, failure, "a shard could not be notified that a stream ended");
-        }
-    });
-    join_all(closes).await;
-}
-
-fn has_bindings(city: &City) -> bool {
-    city.catalog().borrow().knows(BINDINGS_VERSION)
-}
-
-/// Returns when the shards should next be notified that the stream still exists.
-fn refresh_at(city: &City) -> Instant {
-    about(REFRESH_PAUSE_MAX.min(city.stream_age_max() / REFRESH_PART), city)
 }
 
 /// Returns a random time between half of `pause` and all of it from now, so that streams do not all retry at once.
