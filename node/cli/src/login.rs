@@ -18,8 +18,8 @@ use kvarter_api::{Client, Profile};
 use kvarter_kit::failure::explained;
 use kvarter_kit::output::Output;
 use kvarter_kit::tls;
-use kvarter_login::{TokenProof, TokenRequest, TokenResponse, challenge_of, is_safe_address};
-use kvarter_outbound::Proxies;
+use kvarter_login::{TokenProof, TokenRequest, TokenResponse, challenge_of};
+use kvarter_outbound::{Proxies, is_safe_address};
 use reqwest::{RequestBuilder, Response, Url, redirect};
 use serde_json::json;
 

@@ -24,12 +24,13 @@ use std::path::PathBuf;
 use anyhow::{Context as _, ensure};
 use jiff::Timestamp;
 use kvarter_kit::{log, random};
+use kvarter_outbound::is_loopback;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use url::Url;
 
 use self::cache::Cache;
-use self::fetch::{Answer, Failure, Fetcher, Request, is_loopback};
+use self::fetch::{Answer, Failure, Fetcher, Request};
 use self::poller::{Outside, Poller};
 pub(crate) use self::prices::PricesArguments;
 use self::series::timestamp;

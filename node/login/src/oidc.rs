@@ -20,7 +20,7 @@ use std::time::Duration;
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use http::header::{ACCEPT, CONTENT_TYPE};
-use kvarter_outbound::{Proxies, Trust, decoded};
+use kvarter_outbound::{BodyError, Proxies, Trust, decoded, is_safe_address, read_body};
 use reqwest::{RequestBuilder, redirect};
 use ring::digest::{SHA256, digest};
 use serde::de::DeserializeOwned;
@@ -28,7 +28,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use tokio::sync::Mutex;
 use tokio::task::spawn_blocking;
-use url::{Host, Url, form_urlencoded};
+use url::{Url, form_urlencoded};
 
 #[cfg(fuzzing)]
 pub use self::claims::fuzz;
@@ -64,20 +64,6 @@ pub struct OidcConfig {
     /// Empty: not read.
     pub roles_claim: String,
     pub session_hours: u64,
-}
-
-/// Whether secrets may be sent to `address`: by HTTPS, or within this machine.
-pub fn is_safe_address(address: &str) -> bool {
-    Url::parse(address).is_ok_and(|url| url.scheme() == "https" || url.scheme() == "http" && is_loopback(&url))
-}
-
-fn is_loopback(url: &Url) -> bool {
-    match url.host() {
-        Some(Host::Domain(name)) => name == "localhost",
-        Some(Host::Ipv4(address)) => address.is_loopback(),
-        Some(Host::Ipv6(address)) => address.is_loopback(),
-        None => false,
-    }
 }
 
 /// Whether secrets may be sent to an `endpoint` that the provider publishes. A provider with HTTPS must use it everywhere.
@@ -319,24 +305,18 @@ async fn fetch<T: DeserializeOwned>(request: RequestBuilder, address: &str) -> R
 
 async fn fetch_bytes(request: RequestBuilder, address: &str) -> Result<Vec<u8>, ProviderError> {
     let unusable = |reason: String| ProviderError::Answer { address: address.to_owned(), reason };
-    let unanswered = |error: reqwest::Error| ProviderError::Unanswered {
-        address: address.to_owned(),
-        reason: causes(&error.without_url()),
-    };
+    let unanswered = |reason: String| ProviderError::Unanswered { address: address.to_owned(), reason };
     let sent = Proxies::of_process().send(request.header(ACCEPT, "application/json")).await;
-    let mut response =
-        sent.map_err(|error| ProviderError::Unanswered { address: address.to_owned(), reason: error.to_string() })?;
-    let mut body = Vec::new();
-    while let Some(chunk) = response.chunk().await.map_err(unanswered)? {
-        body.extend(chunk);
-        if body.len() > ANSWER_BYTES_MAX {
-            return Err(unusable(format!("it has more than {ANSWER_BYTES_MAX} bytes")));
-        }
-    }
-    if !response.status().is_success() {
+    let response = sent.map_err(|error| unanswered(error.to_string()))?;
+    let status = response.status();
+    let body = read_body(response, ANSWER_BYTES_MAX).await.map_err(|error| match error {
+        BodyError::TooLong { bytes_max } => unusable(format!("it has more than {bytes_max} bytes")),
+        BodyError::Interrupted(cause) => unanswered(causes(&cause)),
+    })?;
+    if !status.is_success() {
         let error: Value = serde_json::from_slice(&body).unwrap_or_default();
         let details = ["error", "error_description"].into_iter().filter_map(|field| error[field].as_str());
-        let status = format!("HTTP {}", response.status());
+        let status = format!("HTTP {status}");
         return Err(unusable([status.as_str()].into_iter().chain(details).collect::<Vec<_>>().join(": ")));
     }
     Ok(body)

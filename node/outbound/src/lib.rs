@@ -7,20 +7,24 @@
 //! Deliberately not here: connections to nodes and to field devices. Those are always direct, and the cluster trusts
 //! only its own authority.
 
+mod body;
 mod error;
 mod exceptions;
 mod http_client;
 mod proxies;
 mod route;
+mod safe_address;
 mod store;
 #[cfg(test)]
 mod test_harness;
 mod text;
 mod trust;
 
+pub use body::{BodyError, read_body};
 pub use error::ConnectionError;
 pub use proxies::Proxies;
 pub use route::{Route, RouteConnector, Socket, handshake};
+pub use safe_address::{is_loopback, is_safe_address};
 pub use store::{StoreError, UnusableStore, delete_and_check, open_store};
 pub use text::{decoded, plain_pem};
 pub use trust::{Trust, UnusablePem, provider};

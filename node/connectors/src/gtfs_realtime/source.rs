@@ -9,11 +9,12 @@ use http::{HeaderMap, HeaderName, HeaderValue};
 use kvarter_kit::gtfs_realtime::FeedMessage;
 use kvarter_kit::log;
 use kvarter_kit::text_file::read_secret;
+use kvarter_outbound::is_loopback;
 use prost::Message as _;
 use url::Url;
 
 use crate::key_error::at_key;
-use crate::provider::fetch::{Failure, Fetcher, decompress, is_loopback};
+use crate::provider::fetch::{Failure, Fetcher, decompress};
 
 /// Maximum size of a feed, both before and after decompression.
 const FEED_BYTES_MAX: usize = 16 << 20;

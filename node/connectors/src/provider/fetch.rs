@@ -12,9 +12,9 @@ use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use jiff::Timestamp;
 use jiff::fmt::rfc2822::DateTimeParser;
 use kvarter_kit::{printable, tls};
-use kvarter_outbound::Proxies;
+use kvarter_outbound::{BodyError, Proxies, read_body};
 use reqwest::redirect::{Attempt, Policy};
-use url::{Host, Url};
+use url::Url;
 
 use crate::key_error::suspect;
 
@@ -142,7 +142,7 @@ impl Fetcher {
         let response = self.send(call).await.map_err(|reason| request.without_token(&reason))?;
         let status = response.status();
         let headers = response.headers().clone();
-        let body = read_body(response).await.map(|body| request.without_token(&body));
+        let body = read_text(response).await.map(|body| request.without_token(&body));
         let is_unchanged = status == StatusCode::NOT_MODIFIED && last_modified.is_some();
         if !status.is_success() && !is_unchanged {
             let failure = failure(explain(status, body.as_deref().unwrap_or("")), retry_at_s(&headers, now_s));
@@ -158,27 +158,15 @@ impl Fetcher {
     }
 }
 
-pub(crate) fn is_loopback(url: &Url) -> bool {
-    match url.host() {
-        Some(Host::Domain(name)) => name == "localhost",
-        Some(Host::Ipv4(address)) => address.is_loopback(),
-        Some(Host::Ipv6(address)) => address.is_loopback(),
-        None => false,
-    }
-}
-
-async fn read_body(response: reqwest::Response) -> Result<String, String> {
+async fn read_text(response: reqwest::Response) -> Result<String, String> {
     let bytes = read_bytes(response, ANSWER_BYTES_MAX).await?;
     Ok(String::from_utf8_lossy(&bytes).trim_start_matches('\u{feff}').to_owned())
 }
 
-async fn read_bytes(mut response: reqwest::Response, bytes_max: usize) -> Result<Vec<u8>, String> {
+/// Reads the body, and decompresses it if the server has compressed it.
+async fn read_bytes(response: reqwest::Response, bytes_max: usize) -> Result<Vec<u8>, String> {
     let is_compressed = header(response.headers(), &CONTENT_ENCODING) == Some("gzip");
-    let mut bytes = Vec::new();
-    while let Some(chunk) = response.chunk().await.map_err(cause)? {
-        bytes.extend_from_slice(&chunk);
-        check_size(&bytes, bytes_max)?;
-    }
+    let bytes = read_body(response, bytes_max).await.map_err(cause)?;
     if is_compressed { decompress(&bytes, bytes_max) } else { Ok(bytes) }
 }
 
@@ -186,19 +174,17 @@ pub(crate) fn decompress(gzip: &[u8], bytes_max: usize) -> Result<Vec<u8>, Strin
     let mut bytes = Vec::new();
     let mut decoder = GzDecoder::new(gzip).take(bytes_max as u64 + 1);
     decoder.read_to_end(&mut bytes).map_err(|error| format!("the answer cannot be decompressed: {error}"))?;
-    check_size(&bytes, bytes_max)?;
-    Ok(bytes)
+    if bytes.len() > bytes_max { Err(cause(BodyError::TooLong { bytes_max })) } else { Ok(bytes) }
 }
 
-fn check_size(bytes: &[u8], bytes_max: usize) -> Result<(), String> {
-    if bytes.len() > bytes_max { Err(format!("the answer has more than {bytes_max} bytes")) } else { Ok(()) }
-}
-
-fn cause(error: reqwest::Error) -> String {
-    if error.is_timeout() {
-        return format!("no complete answer within {} s", CALL_TIMEOUT.as_secs());
+fn cause(error: BodyError) -> String {
+    match error {
+        BodyError::TooLong { .. } => error.to_string(),
+        BodyError::Interrupted(error) if error.is_timeout() => {
+            format!("no complete answer within {} s", CALL_TIMEOUT.as_secs())
+        }
+        BodyError::Interrupted(error) => format!("the call failed: {}", anyhow::Error::new(error).root_cause()),
     }
-    format!("the call failed: {}", anyhow::Error::new(error.without_url()).root_cause())
 }
 
 fn suspected_keys(status: StatusCode) -> &'static [&'static str] {

@@ -8,12 +8,13 @@ use anyhow::{Context as _, bail, ensure};
 use jiff::ToSpan as _;
 use kvarter_conventions::time::{DAY_S, HOUR_S, MINUTE_S};
 use kvarter_kit::text_file::read_secret;
+use kvarter_outbound::is_loopback;
 use kvarter_records::kinds::electricity_price::{CO2_INTENSITY, COMING_PRICES, PRICE, QUARTER_PRICES};
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 use url::Url;
 
-use super::fetch::{Request, is_loopback};
+use super::fetch::Request;
 use super::series::{QUARTER_S, Series, field_at, floor, market_zone, mean, rounded, steps, timestamp};
 use super::tariff::{Tariff, TariffPeriod};
 use super::{Polling, PollingArguments, Provider, energinet, entsoe, tariff};

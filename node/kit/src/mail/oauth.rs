@@ -8,7 +8,7 @@ use std::time::Duration;
 use anyhow::{Context as _, bail, ensure};
 use http::StatusCode;
 use http::header::{ACCEPT, CONTENT_TYPE};
-use kvarter_outbound::Proxies;
+use kvarter_outbound::{Proxies, is_safe_address, read_body};
 use rustls::ClientConfig;
 use serde::Deserialize;
 use serde_json::Value as Json;
@@ -67,11 +67,8 @@ impl OauthSettings {
             (None, Some(url)) => url.clone(),
             _ => bail!("`oauth` needs either `tenant` for Microsoft 365, or `token_url` for another provider"),
         };
-        let is_safe = |url: &Url| {
-            let is_local = matches!(url.host_str(), Some("localhost" | "127.0.0.1" | "[::1]"));
-            url.scheme() == "https" || (url.scheme() == "http" && is_local)
-        };
-        Url::parse(&text).ok().filter(is_safe).context("`oauth.token_url` must begin with https://")
+        ensure!(is_safe_address(&text), "`oauth.token_url` must begin with https://");
+        Ok(Url::parse(&text)?)
     }
 }
 
@@ -142,13 +139,10 @@ impl OauthClient {
     async fn post(&self, form: String) -> anyhow::Result<(StatusCode, Json)> {
         let request = self.client.post(self.url.clone()).header(ACCEPT, "application/json");
         let request = request.header(CONTENT_TYPE, "application/x-www-form-urlencoded").body(form);
-        let mut response = self.proxies.send(request).await?;
-        let mut body = Vec::new();
-        while let Some(chunk) = response.chunk().await.map_err(reqwest::Error::without_url)? {
-            body.extend_from_slice(&chunk);
-            ensure!(body.len() <= ANSWER_BYTES_MAX, "its answer has more than {ANSWER_BYTES_MAX} bytes");
-        }
-        Ok((response.status(), serde_json::from_slice(&body).unwrap_or(Json::Null)))
+        let response = self.proxies.send(request).await?;
+        let status = response.status();
+        let body = read_body(response, ANSWER_BYTES_MAX).await?;
+        Ok((status, serde_json::from_slice(&body).unwrap_or(Json::Null)))
     }
 }
 

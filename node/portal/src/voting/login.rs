@@ -7,7 +7,8 @@ use axum::extract::Path;
 use axum::response::{IntoResponse as _, Redirect};
 use http::HeaderMap;
 use http::header::SET_COOKIE;
-use kvarter_login::{Attempt, OidcConfig, Provider, Refusal, cookies, is_safe_address};
+use kvarter_login::{Attempt, OidcConfig, Provider, Refusal, cookies};
+use kvarter_outbound::is_safe_address;
 use kvarter_voting::Roll;
 
 use super::ballot;

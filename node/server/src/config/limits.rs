@@ -67,7 +67,7 @@ const TEXTS: [TextRule; 28] = [
         text.is_empty() || kvarter_page::origin_of(text, "https").is_some()
     }),
     ("oidc.issuer", "empty, or an address with https://", |text| {
-        text.is_empty() || kvarter_page::is_safe_address(text)
+        text.is_empty() || kvarter_outbound::is_safe_address(text)
     }),
     ("oidc.scopes", "scopes with spaces between them, including openid", |text| {
         text.split(' ').any(|scope| scope == "openid")
