@@ -19,6 +19,7 @@ use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use http::StatusCode;
 use http::header::{ACCEPT, CONTENT_TYPE};
 use kvarter_outbound::{BodyError, Proxies, Trust, decoded, is_safe_address, read_body};
 use reqwest::{RequestBuilder, redirect};
@@ -80,6 +81,9 @@ pub enum ProviderError {
     Unanswered { address: String, reason: String },
     #[error("the identity provider's answer from {address} cannot be used: {reason}")]
     Answer { address: String, reason: String },
+    /// `code` is the field `error` of the answer, or empty. `reason` has the status, the code and its description.
+    #[error("the identity provider's answer from {address} cannot be used: {reason}")]
+    Status { address: String, status: StatusCode, code: String, reason: String },
     #[error(
         "the identity provider does not accept this client ({reason}): check `oidc.client_id`, and the secret in \
          `oidc.client_secret_file`"
@@ -88,13 +92,22 @@ pub enum ProviderError {
 }
 
 impl ProviderError {
+    /// Describes an answer whose `status` is not a success.
+    fn of_status(address: &str, status: StatusCode, body: &[u8]) -> Self {
+        let answer: Value = serde_json::from_slice(body).unwrap_or_default();
+        let code = answer["error"].as_str().unwrap_or_default().to_owned();
+        let details = ["error", "error_description"].into_iter().filter_map(|field| answer[field].as_str());
+        let details: String = details.flat_map(|detail| [": ", detail]).collect();
+        Self::Status { address: address.to_owned(), status, code, reason: format!("HTTP {status}{details}") }
+    }
+
     /// Recognises the answer with which the token endpoint refuses the client's id or secret (RFC 6749, section 5.2).
     fn at_token_endpoint(self) -> Self {
-        let is_about_client = |reason: &str| {
-            ["HTTP 401", "invalid_client", "unauthorized_client"].into_iter().any(|sign| reason.contains(sign))
+        let is_about_client = |status: StatusCode, code: &str| {
+            status == StatusCode::UNAUTHORIZED || matches!(code, "invalid_client" | "unauthorized_client")
         };
         match self {
-            Self::Answer { reason, .. } if is_about_client(&reason) => Self::Client { reason },
+            Self::Status { status, code, reason, .. } if is_about_client(status, &code) => Self::Client { reason },
             other => other,
         }
     }
@@ -291,7 +304,9 @@ impl From<ProviderError> for Refusal {
     fn from(error: ProviderError) -> Self {
         match error {
             ProviderError::Setting { .. } | ProviderError::Client { .. } => Self::Misconfigured(error.to_string()),
-            ProviderError::Unanswered { .. } | ProviderError::Answer { .. } => Self::Unavailable(error.to_string()),
+            ProviderError::Unanswered { .. } | ProviderError::Answer { .. } | ProviderError::Status { .. } => {
+                Self::Unavailable(error.to_string())
+            }
         }
     }
 }
@@ -314,10 +329,7 @@ async fn fetch_bytes(request: RequestBuilder, address: &str) -> Result<Vec<u8>, 
         BodyError::Interrupted(cause) => unanswered(causes(&cause)),
     })?;
     if !status.is_success() {
-        let error: Value = serde_json::from_slice(&body).unwrap_or_default();
-        let details = ["error", "error_description"].into_iter().filter_map(|field| error[field].as_str());
-        let status = format!("HTTP {status}");
-        return Err(unusable([status.as_str()].into_iter().chain(details).collect::<Vec<_>>().join(": ")));
+        return Err(ProviderError::of_status(address, status, &body));
     }
     Ok(body)
 }

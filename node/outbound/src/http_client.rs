@@ -8,7 +8,7 @@ use rustls::ClientConfig;
 use url::Url;
 
 use crate::exceptions::is_local;
-use crate::{ConnectionError, Proxies};
+use crate::{ConnectionError, Proxies, refused_tunnel};
 
 impl Proxies {
     /// Replaces [`Client::builder`]. `tls` comes from [`Trust`](crate::Trust). Send the client's requests with
@@ -35,11 +35,9 @@ impl Proxies {
         let route = self.route_to(request.url())?;
         match client.execute(request).await.map_err(reqwest::Error::without_url) {
             Ok(response) => route.check_status(response.status()).map(|()| response),
+            Err(error) if refused_tunnel::is_cause_of(&error) => Err(refused_tunnel::explain(&route).await),
             // A firewall that drops packets shows only as a timeout.
-            Err(error) if error.is_connect() || error.is_timeout() => {
-                let explained = route.explain(&error);
-                Err(route.with_status_of_proxy(explained).await)
-            }
+            Err(error) if error.is_connect() || error.is_timeout() => Err(route.explain(&error)),
             Err(error) => Err(ConnectionError::of(&error)),
         }
     }
@@ -99,6 +97,13 @@ mod tests {
         let error = get(&variables, Trust::system("ca_file"), "https://forbidden.invalid/hook").await.unwrap_err();
         assert!(error.starts_with("the proxy answered 403 Forbidden"), "{error}");
         assert!(error.contains("the spelling of forbidden.invalid:443"), "{error}");
+        assert_eq!(proxy.requests().len(), 2);
+
+        let again = get(&variables, Trust::system("ca_file"), "https://forbidden.invalid/hook").await.unwrap_err();
+        assert!(again.contains("answered 403 Forbidden within the last hour"), "{again}");
+        let other = get(&variables, Trust::system("ca_file"), "https://forbidden.invalid:8443/").await.unwrap_err();
+        assert!(other.starts_with("the proxy refused the tunnel; "), "{other}");
+        assert_eq!(proxy.requests().len(), 4, "the proxy is asked for its status only once");
     }
 
     #[tokio::test]

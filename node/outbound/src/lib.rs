@@ -12,6 +12,7 @@ mod error;
 mod exceptions;
 mod http_client;
 mod proxies;
+mod refused_tunnel;
 mod route;
 mod safe_address;
 mod store;

@@ -25,11 +25,11 @@ use crate::{ConnectionError, Trust};
 
 /// The head of a proxy's answer has a few lines. Anything longer than this comes from another kind of server.
 const PROXY_HEAD_BYTES_MAX: usize = 16 << 10;
-/// All that the HTTP library says if a proxy refuses a tunnel with another status than 407.
-const TUNNEL_REFUSED: &str = "tunnel error: unsuccessful";
-const PROXY_ANSWERED: &str = "the proxy answered";
-/// How long a proxy may take to repeat its refusal of a tunnel.
-const REPEATED_REFUSAL_WAIT: Duration = Duration::from_secs(2);
+
+/// A proxy has answered with this status, instead of passing a request on or opening a tunnel.
+#[derive(Debug, thiserror::Error)]
+#[error("the proxy answered {0}")]
+struct ProxyRefusal(StatusCode);
 
 /// A connection with or without TLS.
 pub trait Socket: AsyncRead + AsyncWrite + Send + Unpin {}
@@ -79,7 +79,7 @@ impl Route {
                 "check the spelling of {}; if it can be reached only through a proxy, {remedy}",
                 self.host
             )),
-            Way::Through(proxy) => Some(proxy.advice(&address(&self.host, self.port))),
+            Way::Through(proxy) => Some(proxy.advice(&self.target())),
         }
     }
 
@@ -92,20 +92,26 @@ impl Route {
         }
     }
 
-    /// Replaces the HTTP library's `error` about a refused tunnel with one that has the proxy's status. The library
-    /// discards that status, so this asks for the tunnel once more, and sends nothing through it.
-    pub(crate) async fn with_status_of_proxy(&self, error: ConnectionError) -> ConnectionError {
-        if self.is_direct() || !error.to_string().starts_with(TUNNEL_REFUSED) {
-            return error;
-        }
-        let repeated = Box::pin(self.connect(REPEATED_REFUSAL_WAIT)).await.err();
-        repeated.filter(|repeated| repeated.to_string().starts_with(PROXY_ANSWERED)).unwrap_or(error)
+    /// The host and port that the route leads to.
+    pub(crate) fn target(&self) -> String {
+        address(&self.host, self.port)
+    }
+
+    /// The host and port of the proxy, or those of the target if the route is direct.
+    pub(crate) fn first_hop(&self) -> String {
+        self.proxy().map_or_else(|| self.target(), |proxy| address(proxy.host(), proxy.port()))
+    }
+
+    /// Asks the proxy for a tunnel, and sends nothing through it. Returns the status if it refuses within `limit`.
+    pub(crate) async fn status_of_refusal(&self, limit: Duration) -> Option<StatusCode> {
+        let error = timeout(limit, Box::pin(self.open(limit, identity))).await.ok()?.err()?;
+        error.get_ref()?.downcast_ref::<ProxyRefusal>().map(|refusal| refusal.0)
     }
 
     /// Fails if the proxy has answered a plain HTTP request itself, to ask for a password.
     pub(crate) fn check_status(&self, status: StatusCode) -> Result<(), ConnectionError> {
         if status == StatusCode::PROXY_AUTHENTICATION_REQUIRED && !self.is_direct() {
-            return Err(self.explain(&refusal(status)));
+            return Err(self.explain(&ProxyRefusal(status)));
         }
         Ok(())
     }
@@ -133,18 +139,14 @@ impl Route {
         limit: Duration,
         wrap: fn(TcpStream) -> S,
     ) -> io::Result<Box<dyn Socket>> {
-        let (host, port) = match self.proxy() {
-            Some(proxy) => (proxy.host(), proxy.port()),
-            None => (self.host.as_str(), self.port),
-        };
-        let uri: Uri = format!("http://{}", address(host, port)).parse().map_err(io::Error::other)?;
+        let uri: Uri = format!("http://{}", self.first_hop()).parse().map_err(io::Error::other)?;
         let connecting = kvarter_resolver::tcp::to_external(limit).call(uri);
         let tcp = connecting.await.map_err(io::Error::other)?.into_inner();
         let mut socket: Box<dyn Socket> = Box::new(wrap(tcp));
         if let Some(proxy) = self.proxy() {
             if proxy.url.scheme() == "https" {
                 let tls = Arc::new(Trust::system("SSL_CERT_FILE").tls());
-                socket = secure(tls, host, socket).await?;
+                socket = secure(tls, proxy.host(), socket).await?;
             }
             self.request_tunnel(proxy, &mut socket).await?;
         }
@@ -152,14 +154,14 @@ impl Route {
     }
 
     async fn request_tunnel(&self, proxy: &Proxy, socket: &mut Box<dyn Socket>) -> io::Result<()> {
-        let target = address(&self.host, self.port);
+        let target = self.target();
         let authorization = proxy.authorization().map(|value| format!("Proxy-Authorization: {value}\r\n"));
         let request =
             format!("CONNECT {target} HTTP/1.1\r\nHost: {target}\r\n{}\r\n", authorization.unwrap_or_default());
         socket.write_all(request.as_bytes()).await?;
         socket.flush().await?;
         let status = read_final_status(socket).await?;
-        if status.is_success() { Ok(()) } else { Err(refusal(status)) }
+        if status.is_success() { Ok(()) } else { Err(io::Error::other(ProxyRefusal(status))) }
     }
 
     /// A connector for a gRPC channel, which takes this route whatever the channel's address is.
@@ -224,10 +226,6 @@ async fn read_final_status(answer: &mut (impl AsyncRead + Unpin)) -> io::Result<
             return Ok(status);
         }
     }
-}
-
-fn refusal(status: StatusCode) -> io::Error {
-    io::Error::other(format!("{PROXY_ANSWERED} {status}"))
 }
 
 #[cfg(test)]

@@ -227,14 +227,17 @@ async fn the_secret_is_read_as_windows_saves_it() {
 
 #[test]
 fn a_refused_client_names_its_settings() {
-    let refusal = |reason: &str| {
-        let error = ProviderError::Answer { address: KEYCLOAK.to_owned(), reason: reason.to_owned() };
+    let refusal = |status: StatusCode, answer: Value| {
+        let error = ProviderError::of_status(KEYCLOAK, status, answer.to_string().as_bytes());
         Refusal::from(error.at_token_endpoint())
     };
-    let refused = refusal("HTTP 401 Unauthorized: invalid_client");
+    let refused = refusal(StatusCode::UNAUTHORIZED, Value::Null);
     assert!(
         matches!(&refused, Refusal::Misconfigured(text) if text.contains("`oidc.client_secret_file`")),
         "{refused}"
     );
-    assert!(matches!(refusal("HTTP 400 Bad Request: invalid_grant"), Refusal::Unavailable(_)));
+    let by_code = json!({ "error": "invalid_client" });
+    assert!(matches!(refusal(StatusCode::BAD_REQUEST, by_code), Refusal::Misconfigured(_)));
+    let only_in_words = json!({ "error": "invalid_grant", "error_description": "not invalid_client or HTTP 401" });
+    assert!(matches!(refusal(StatusCode::BAD_REQUEST, only_in_words), Refusal::Unavailable(_)));
 }
