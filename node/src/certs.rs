@@ -10,6 +10,7 @@ use std::process::ExitCode;
 use anyhow::Context;
 use kvarter_api::Profile;
 use kvarter_kit::file::{replace_file, replace_private_file};
+use kvarter_kit::tls::read_pem_text;
 use kvarter_server::config::{address, settings_of_server};
 
 use crate::certificates::{self, AUTHORITY, Holder, Identity, Renewal, Store, normal_host};
@@ -185,9 +186,12 @@ impl Directory {
         if !files[1].exists() {
             return Ok(None);
         }
-        let read = |file: &Path| std::fs::read_to_string(file).with_context(|| file.display().to_string());
         let [trusted, certificate, key] = &files;
-        Ok(Some(Identity { trusted: read(trusted)?, certificate: read(certificate)?, key: read(key)? }))
+        Ok(Some(Identity {
+            trusted: read_pem_text(trusted)?,
+            certificate: read_pem_text(certificate)?,
+            key: read_pem_text(key)?,
+        }))
     }
 
     /// Writes missing `node.toml` and `client.toml` files. `further` are settings of nodes, by their dotted keys.
@@ -323,5 +327,17 @@ mod tests {
             assert!(call(&dir, options).unwrap_err().to_string().contains("--node"), "{options:?}");
         }
         assert!(!dir.exists());
+    }
+
+    #[test]
+    fn files_that_an_editor_has_marked_are_read_back() {
+        let dir = tempfile::tempdir().unwrap();
+        let directory = Directory::new(dir.path().to_owned());
+        std::fs::create_dir_all(dir.path().join("nodes/kv1")).unwrap();
+        for file in directory.files("nodes/kv1") {
+            std::fs::write(file, "\u{feff}PEM").unwrap();
+        }
+        let held = directory.identity("nodes/kv1").unwrap().unwrap();
+        assert_eq!([held.trusted, held.certificate, held.key], ["PEM"; 3]);
     }
 }

@@ -16,6 +16,7 @@ use std::process::ExitCode;
 
 use anyhow::{Context as _, ensure};
 use kvarter_edge::credential::create_key;
+use kvarter_kit::tls::read_pem_text;
 use kvarter_languages::Source;
 use kvarter_server::Config;
 
@@ -123,7 +124,7 @@ impl SetupArguments {
             Change::new(&Roster::read(&self.dir)?).adopt_edge()?;
         }
         let trusted = self.dir.join("clients").join(OPERATOR).join("ca.pem");
-        store.add(TRUSTED_BY_EDGE, || Ok(std::fs::read_to_string(&trusted)?))?;
+        store.add(TRUSTED_BY_EDGE, || read_pem_text(&trusted))?;
         store.add(EDGE_FILE, || Ok(texts::edge_file(&town)))?;
         store.add("README.txt", || Ok(texts::readme(&town, has_own_texts)))?;
         let mut remarks = Vec::new();

@@ -26,7 +26,7 @@ node/voting        | voting      | tokio prost tonic          |
 node/geo           | geo         | tokio prost tonic          |
 node/history       | history     | tokio prost tonic openraft | conventions
 node/languages     | languages   | tokio prost tonic          |
-node/outbound      | outbound    | prost tonic                | resolver
+node/outbound      | outbound    | prost tonic                | conventions resolver
 node/login         | login       | prost tonic                | outbound
 node/page          | page        | ractor RAFT                | api features languages login
 node/records       | records     | ractor RAFT                | api control conventions features languages model schedule

@@ -21,6 +21,7 @@ pub mod health;
 mod holder;
 mod holidays;
 mod name;
+mod pem;
 mod place;
 pub mod portal_store;
 mod sun;
@@ -48,6 +49,7 @@ pub use name::{
     CommandId, CommandName, DeviceName, DistrictName, FORMER_NAMES_MAX, HOPS_MAX, MalformedName, ServiceName,
     district_of, district_of_short, last_part, short,
 };
+pub use pem::plain_pem;
 pub use place::Point;
 pub use sun::Sun;
 pub use unit::{DKK_PER_EUR, unit_code, unit_symbol, unit_symbols};

@@ -4,6 +4,7 @@ use std::error::Error;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use kvarter_conventions::plain_pem;
 use serde::{Deserialize, Serialize};
 
 use crate::{Client, ClientConfig, ConnectError, TlsIdentity};
@@ -153,8 +154,10 @@ fn remedy_for_distrust(error: &ConnectError) -> &'static str {
     }
 }
 
+/// Reads a certificate, a key or a token, however an editor has saved it.
 fn read(file: &Path) -> Result<Vec<u8>, ProfileError> {
-    fs::read(file).map_err(|source| ProfileError::Unreadable { file: file.to_owned(), source })
+    let bytes = fs::read(file).map_err(|source| ProfileError::Unreadable { file: file.to_owned(), source })?;
+    Ok(plain_pem(&bytes))
 }
 
 #[cfg(test)]
@@ -184,7 +187,7 @@ mod tests {
         let profile = profile.unwrap();
         assert!(matches!(profile.client_config(), Err(ProfileError::Unreadable { .. })));
         for file in ["ca.pem", "dev.pem", "dev.key"] {
-            fs::write(dir.path().join(file), file).unwrap();
+            fs::write(dir.path().join(file), format!("\u{feff}{file}")).unwrap();
         }
         let config = profile.client_config().unwrap();
         assert_eq!(config.endpoints, ["localhost:1"]);
@@ -197,7 +200,7 @@ mod tests {
     fn a_profile_has_a_token_or_a_certificate() {
         let (dir, profile) = load("endpoints = ['localhost:1']\nca = 'ca.pem'\ntoken = 'lamps.token'\n");
         fs::write(dir.path().join("ca.pem"), "").unwrap();
-        fs::write(dir.path().join("lamps.token"), "kvt_secret\r\n").unwrap();
+        fs::write(dir.path().join("lamps.token"), "\u{feff}kvt_secret\r\n").unwrap();
         assert_eq!(profile.unwrap().client_config().unwrap().tls.key_pem, b"kvt_secret");
         let both = load(&format!("token = 'lamps.token'\n{TEXT}")).1.unwrap();
         assert!(matches!(both.client_config(), Err(ProfileError::Ambiguous)));

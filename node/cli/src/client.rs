@@ -13,6 +13,7 @@ use kvarter_api::v1::{AddCredentialRequest, Credential, CredentialState, Credent
 use kvarter_api::{ApiError, Client};
 use kvarter_kit::output::Output;
 use kvarter_kit::time;
+use kvarter_kit::tls::read_pem_text;
 use prost_types::Timestamp;
 use serde_json::{Value as Json, json};
 
@@ -211,7 +212,7 @@ impl NewCredential {
 fn read_certificate(file: &Path) -> anyhow::Result<String> {
     const BEGIN: &str = "-----BEGIN CERTIFICATE-----";
     const END: &str = "-----END CERTIFICATE-----";
-    let text = std::fs::read_to_string(file).with_context(|| file.display().to_string())?;
+    let text = read_pem_text(file)?;
     let content = text.split_once(BEGIN).and_then(|(_, rest)| rest.split_once(END));
     let (content, _) = content.with_context(|| format!("{} has no PEM certificate", file.display()))?;
     Ok(format!("{BEGIN}{content}{END}\n"))

@@ -106,7 +106,7 @@ impl ConnectionArguments {
     pub fn certificate_fault(&self) -> Option<String> {
         let file = Profile::load(self.profile_file()?).ok()?.certificate?;
         let now = crate::time::now();
-        let pem = std::fs::read(&file).ok()?;
+        let pem = crate::tls::read_pem(&file).ok()?;
         let (_, valid) = crate::tls::with_validity(&pem).find(|(_, valid)| !valid.contains(&now))?;
         let (fault, option) = if now < *valid.start() {
             (format!("is not valid before {}", valid.start()), " --renew")

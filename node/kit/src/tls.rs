@@ -85,6 +85,11 @@ pub fn read_pem(file: &Path) -> anyhow::Result<Vec<u8>> {
     Ok(plain_pem(&bytes))
 }
 
+/// Like [`read_pem`], for callers that need a text.
+pub fn read_pem_text(file: &Path) -> anyhow::Result<String> {
+    Ok(String::from_utf8(read_pem(file)?)?)
+}
+
 fn roots(file: &Path) -> anyhow::Result<RootCertStore> {
     let mut roots = RootCertStore::empty();
     for certificate in certificates(file)? {

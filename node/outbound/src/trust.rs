@@ -4,8 +4,10 @@
 //! The second case is for a server with a self-signed certificate: `openssl req -x509` marks that as an authority, and
 //! the usual check refuses an authority as a server. Its dates and its name are checked in both cases.
 
-use std::path::Path;
+use std::ffi::OsString;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
+use std::{env, fs};
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{WantsClientCert, verify_server_cert_signed_by_trust_anchor, verify_server_name};
@@ -104,9 +106,8 @@ impl Trust {
                 let system = rustls_native_certs::load_native_certs();
                 problem = system.errors.first().map(ToString::to_string);
                 certificates.extend(system.certs);
-                if let Some(file) = std::env::var_os("SSL_CERT_FILE") {
-                    certificates.extend(overlooked_certificates(Path::new(&file)));
-                }
+                let files = named_files(env::var_os("SSL_CERT_FILE"), env::var_os("SSL_CERT_DIR"));
+                certificates.extend(files.iter().flat_map(|file| overlooked_certificates(file)));
             }
             let mut roots = RootCertStore::empty();
             roots.add_parsable_certificates(certificates.iter().filter(|certificate| may_issue(certificate)).cloned());
@@ -155,10 +156,18 @@ impl Trust {
     }
 }
 
+/// The file of `SSL_CERT_FILE`, and the files in the directories that `SSL_CERT_DIR` lists.
+fn named_files(file: Option<OsString>, dirs: Option<OsString>) -> Vec<PathBuf> {
+    let dirs = dirs.unwrap_or_default();
+    let entries = env::split_paths(&dirs).filter_map(|dir| fs::read_dir(dir).ok()).flatten();
+    let in_dirs = entries.filter_map(Result::ok).map(|entry| entry.path()).filter(|path| path.is_file());
+    file.map(PathBuf::from).into_iter().chain(in_dirs).collect()
+}
+
 /// The certificates in `file` if it has a byte order mark or is in UTF-16, which hides them from the library that loads
 /// the system's authorities. That library reports a file that cannot be read.
 fn overlooked_certificates(file: &Path) -> Vec<CertificateDer<'static>> {
-    let bytes = std::fs::read(file).unwrap_or_default();
+    let bytes = fs::read(file).unwrap_or_default();
     let pem = plain_pem(&bytes);
     if pem == bytes {
         return Vec::new();
@@ -335,9 +344,20 @@ mod tests {
         let file = tempfile::NamedTempFile::new().unwrap();
         for (saved, count) in [(marked.repeat(2).into_bytes(), 2), (marked.into_bytes(), 1), (utf_16, 1)] {
             assert_eq!(check(&saved, &own, "relay.invalid", NOW_S), Ok(()));
-            std::fs::write(file.path(), saved).unwrap();
+            fs::write(file.path(), saved).unwrap();
             assert_eq!(overlooked_certificates(file.path()).len(), count);
         }
+    }
+
+    #[test]
+    fn the_files_of_all_named_directories_are_searched_for_marked_certificates() {
+        let dir = tempfile::tempdir().unwrap();
+        let in_dir = dir.path().join("town.pem");
+        fs::write(&in_dir, "").unwrap();
+        fs::create_dir(dir.path().join("old")).unwrap();
+        let dirs = env::join_paths([dir.path().join("missing"), dir.path().to_owned()]).unwrap();
+        assert_eq!(named_files(Some("ca.pem".into()), Some(dirs)), [PathBuf::from("ca.pem"), in_dir]);
+        assert!(named_files(None, None).is_empty());
     }
 
     #[test]

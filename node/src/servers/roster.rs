@@ -5,6 +5,7 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, ensure};
+use kvarter_kit::tls::read_pem_text;
 use kvarter_server::config::address;
 
 use super::document::Document;
@@ -37,7 +38,7 @@ impl Server {
     fn read(dir: PathBuf) -> anyhow::Result<Self> {
         // A name that was retired before has a number, as in `kv3.2`.
         let name = dir.file_stem().unwrap_or_default().to_string_lossy().into_owned();
-        let certificate = std::fs::read_to_string(dir.join("node.pem"))?;
+        let certificate = read_pem_text(&dir.join("node.pem"))?;
         let hosts = own_hosts(&Holder::of(&certificate, DAYS_DEFAULT)?.hosts);
         ensure!(!hosts.is_empty(), "its certificate has no host");
         Ok(Self { name, hosts, settings: Document::read(&dir.join("node.toml"))?, dir })

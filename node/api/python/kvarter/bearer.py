@@ -9,6 +9,8 @@ from pathlib import Path
 
 import grpc
 
+from kvarter.text_file import read_text
+
 log = logging.getLogger(__name__)
 
 ROTATION_S = 1.0
@@ -60,7 +62,7 @@ class Token(grpc.AuthMetadataPlugin):
 
 
 def _read(file: Path) -> str:
-    return _checked(file.read_text(errors="replace"), str(file))
+    return _checked(read_text(file), str(file))
 
 
 def _checked(text: str, place: str) -> str:

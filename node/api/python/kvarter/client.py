@@ -27,6 +27,7 @@ from kvarter.name import device_in_full, district_in_full
 from kvarter.nodes import CONNECT_TIMEOUT_S, Nodes
 from kvarter.resolver import Resolver, is_loopback
 from kvarter.state import AttributeState, twin_attributes
+from kvarter.text_file import read_text
 from kvarter.trace import trace_metadata
 from kvarter.v1 import (
     cluster_admin_pb2,
@@ -237,14 +238,14 @@ class Client:
     def from_profile(cls, file: str | Path = "") -> Self:
         """Reads a client profile: `file`, else `KVARTER_PROFILE`, else the one that `kvarter dev` writes."""
         file = Path(file or os.environ.get("KVARTER_PROFILE", ".kvarter/dev/client.toml"))
-        profile = tomllib.loads(file.read_text())
-        ca = (file.parent / profile["ca"]).read_bytes()
+        profile = tomllib.loads(read_text(file))
+        ca = read_text(file.parent / profile["ca"]).encode()
         name = profile.get("server_name") or profile.get("domain", "")
         if "token" in profile:
             return cls(profile["endpoints"], ca, server_name=name, token_file=file.parent / profile["token"])
         if "certificate" not in profile or "key" not in profile:
             raise ValueError(f"{file} needs `token`, or `certificate` and `key`: `kvarter client add` makes a profile")
-        certificate, key = ((file.parent / profile[part]).read_bytes() for part in ("certificate", "key"))
+        certificate, key = (read_text(file.parent / profile[part]).encode() for part in ("certificate", "key"))
         return cls(profile["endpoints"], ca, certificate, key, name)
 
     async def __aenter__(self) -> Self:

@@ -11,6 +11,7 @@ from pathlib import Path
 from cluster import ROOT, WAIT_MAX_S, OnCluster
 from kvarter import Client, Gateway, KvarterError, Service, Step
 from kvarter.blocking import wait, within
+from kvarter.text_file import read_text
 from kvarter.v1 import access_pb2, access_pb2_grpc, feed_pb2
 
 OWN, FOREIGN = "quay/lamp-1", "school/lamp-1"
@@ -165,6 +166,12 @@ class BadProfiles(unittest.TestCase):
             with self.assertRaisesRegex(ValueError, "has no token") as refused:
                 Client.from_profile(profile)
             self.assertNotIn("secret", str(refused.exception))
+
+    def test_files_are_read_as_windows_saves_them(self) -> None:
+        file = Path(self.enterContext(tempfile.TemporaryDirectory())) / "ca.pem"
+        for encoding in ("utf-8", "utf-16-le", "utf-16-be"):
+            file.write_bytes("\ufeffone\r\n\ufefftwo".encode(encoding))
+            self.assertEqual(read_text(file), "one\r\ntwo")
 
 
 if __name__ == "__main__":

@@ -68,7 +68,7 @@ impl TokenProfile {
 
 /// The id of the token in the profile `file`, if it has one.
 pub(crate) fn credential_in(file: &Path) -> Option<String> {
-    let token = std::fs::read(Profile::load(file).ok()?.token?).ok()?;
+    let token = kvarter_conventions::plain_pem(&std::fs::read(Profile::load(file).ok()?.token?).ok()?);
     Some(credential_id(digest(&SHA256, token.trim_ascii()).as_ref()))
 }
 

@@ -155,7 +155,8 @@ impl Admission for PolicyAdmission {
         let ca_pem = spawn_blocking(|| std::fs::read(file)).await.unwrap_or_else(|error| Err(error.into()));
         let ca_pem = ca_pem.map_err(|error| Refusal::Unavailable(format!("`tls.ca` cannot be read: {error}")))?;
         let endpoints = self.cluster.meta().nodes.values().map(|node| node.api_address.clone()).collect();
-        Ok(ApiAddress { endpoints, ca_pem: only_certificates(&kvarter_outbound::decoded(&ca_pem)) })
+        let ca_pem = kvarter_outbound::plain_pem(&ca_pem);
+        Ok(ApiAddress { endpoints, ca_pem: only_certificates(&String::from_utf8_lossy(&ca_pem)) })
     }
 }
 
