@@ -3,7 +3,8 @@
 use super::Client;
 use crate::error::ApiError;
 use crate::v1::{
-    ListRotasRequest, ListRotasResponse, PutRotaRequest, PutRotaResponse, RemoveRotaRequest, Rota, RouteAlarmRequest, RouteAlarmResponse,
+    ListRotasRequest, ListRotasResponse, PutRotaRequest, PutRotaResponse, RemoveRotaRequest, Rota, RouteAlarmRequest,
+    RouteAlarmResponse,
 };
 
 /// Has their records.

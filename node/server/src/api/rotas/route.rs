@@ -3,15 +3,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use kvarter_actors::version::SELECTIONS_VERSION;
 use kvarter_actors::CITY;
-use kvarter_conventions::addresses::split_receiver;
+use kvarter_actors::version::SELECTIONS_VERSION;
 use kvarter_api::v1::{
     BatchGetTwinsRequest, ListRotasResponse, RouteAlarmRequest, RouteAlarmResponse, RoutedReceiver, Twin, Value,
 };
 use kvarter_control::Kind as _;
 use kvarter_control::kinds::{self, alarm, incident, receiver, work_order};
 use kvarter_control::playbook::SERVICE;
+use kvarter_conventions::addresses::split_receiver;
 use kvarter_conventions::alarm::incident_escalation_s;
 use kvarter_conventions::{DeviceName, last_part};
 use kvarter_records::Record;
