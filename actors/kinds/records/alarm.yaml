@@ -396,6 +396,8 @@ texts:
     en: 'its summaries lack room, so hours end early: raise `history.summary_bytes`, or lower `history.hourly_days`'
   cannot_scrub:
     en: 'it cannot remove erased and expired data from its files: give its disk more room; its log has the reason'
+  oidc_unusable:
+    en: 'nobody can log in at the identity provider through it, so correct its settings or the files that they name: {cause:detail}'
   many_denials:
     en: 'it denies many calls, of {callers:word}: see `kvarter audit --denied`'
   client_clock_off:

@@ -9,7 +9,7 @@ mod oidc;
 pub use cookies::{BROWSER_HEAD_BYTES_MAX, cookies};
 #[cfg(fuzzing)]
 pub use oidc::fuzz as fuzz_tokens;
-pub use oidc::{Attempt, OidcConfig, Provider, ProviderError, test_harness};
+pub use oidc::{Attempt, OidcConfig, Provider, ProviderError, SettingsCheck, test_harness};
 use serde::{Deserialize, Serialize};
 
 /// Why somebody is not let in. A browser shows a sentence for each case, and the English text as a technical detail.

@@ -7,6 +7,7 @@
 mod claims;
 mod keys;
 mod person;
+mod settings_check;
 mod sources;
 pub mod test_harness;
 #[cfg(test)]
@@ -34,6 +35,8 @@ use url::{Url, form_urlencoded};
 #[cfg(fuzzing)]
 pub use self::claims::fuzz;
 use self::keys::Keys;
+use self::settings_check::KnownFault;
+pub use self::settings_check::SettingsCheck;
 use self::sources::Tokens;
 use crate::{Account, Refusal};
 
@@ -165,6 +168,7 @@ pub struct Provider {
     client: reqwest::Client,
     /// Locked during a fetch, so that logins share it.
     cache: Mutex<Cache>,
+    known_fault: KnownFault,
 }
 
 impl Provider {
@@ -179,7 +183,7 @@ impl Provider {
         let client = Proxies::of_process().client_builder(trust.tls()).timeout(REQUEST_TIMEOUT);
         // A redirect could take the client's secret elsewhere.
         let client = client.redirect(redirect::Policy::none()).build().map_err(|error| unusable(&error))?;
-        Ok(Self { config, client, cache: Mutex::default() })
+        Ok(Self { config, client, cache: Mutex::default(), known_fault: KnownFault::default() })
     }
 
     pub fn session_length(&self) -> Duration {
@@ -218,7 +222,7 @@ impl Provider {
 
     async fn redeem(&self, code: &str, attempt: &Attempt, metadata: &Metadata) -> Result<Tokens, ProviderError> {
         let client_id = self.config.client_id.as_str();
-        let secret = self.client_secret().await?;
+        let secret = read_client_secret(self.config.client_secret_file.clone()).await?;
         let mut request = self.client.post(&metadata.token_endpoint);
         let mut form = vec![
             ("grant_type", "authorization_code"),
@@ -240,17 +244,6 @@ impl Provider {
         fetch(request, &metadata.token_endpoint).await.map_err(ProviderError::at_token_endpoint)
     }
 
-    /// Read for each login, so that a new secret needs no restart.
-    async fn client_secret(&self) -> Result<Option<String>, ProviderError> {
-        let file = self.config.client_secret_file.clone();
-        if file.as_os_str().is_empty() {
-            return Ok(None);
-        }
-        let secret = spawn_blocking(|| std::fs::read(file)).await.unwrap_or_else(|error| Err(error.into()));
-        let unusable = |error| ProviderError::Setting { key: "client_secret_file", reason: causes(&error) };
-        Ok(Some(decoded(&secret.map_err(unusable)?).trim().to_owned()))
-    }
-
     /// What the provider publishes. It is fetched again when it is old, or lacks the key of `token`.
     async fn discovered(&self, token: Option<&str>, now_s: i64) -> Result<Arc<Discovered>, ProviderError> {
         let is_within = |time_s: i64, span_s: i64| (time_s - span_s..time_s + span_s).contains(&now_s);
@@ -269,11 +262,16 @@ impl Provider {
         match self.discover(now_s).await {
             Ok(discovered) => {
                 cache.failure = None;
+                *self.known_fault.lock() = None;
                 Ok(Arc::clone(cache.discovered.insert(Arc::new(discovered))))
             }
             Err(error) => {
                 tracing::warn!(%error, "the identity provider's addresses and keys cannot be fetched");
                 cache.failure = Some((error.clone(), now_s));
+                // With keys from an earlier discovery, people can still log in.
+                if known.is_none() && matches!(error, ProviderError::Setting { .. }) {
+                    *self.known_fault.lock() = Some(error.clone());
+                }
                 known.ok_or(error)
             }
         }
@@ -309,6 +307,16 @@ impl From<ProviderError> for Refusal {
             }
         }
     }
+}
+
+/// The secret is read for each login, so that a new one needs no restart. A public client has an empty `file`.
+async fn read_client_secret(file: PathBuf) -> Result<Option<String>, ProviderError> {
+    if file.as_os_str().is_empty() {
+        return Ok(None);
+    }
+    let secret = spawn_blocking(|| std::fs::read(file)).await.unwrap_or_else(|error| Err(error.into()));
+    let unusable = |error| ProviderError::Setting { key: "client_secret_file", reason: causes(&error) };
+    Ok(Some(decoded(&secret.map_err(unusable)?).trim().to_owned()))
 }
 
 async fn fetch<T: DeserializeOwned>(request: RequestBuilder, address: &str) -> Result<T, ProviderError> {

@@ -37,7 +37,7 @@ use http::request::Parts;
 use http::{HeaderMap, HeaderValue, Method, Request, StatusCode};
 use kvarter_languages::{Language, Languages};
 use kvarter_login::cookies;
-pub use kvarter_login::{Account, OidcConfig, Provider, ProviderError, Refusal};
+pub use kvarter_login::{Account, OidcConfig, Provider, ProviderError, Refusal, SettingsCheck};
 use prost_reflect::DescriptorPool;
 use serde_json::json;
 use tokio::io::{AsyncRead, AsyncWrite};

@@ -8,6 +8,7 @@ use kvarter_actors::alarm_text;
 use kvarter_cluster::{DiskState, Jump};
 use kvarter_conventions::health::{BACKUP_AGE_MAX_S, BACKUP_AHEAD_MAX_S};
 use kvarter_conventions::time::SECOND_US;
+use tokio::sync::watch::Receiver;
 
 use crate::access::ClientClocks;
 use crate::access::expiry::Expiry;
@@ -28,6 +29,7 @@ pub(crate) async fn watch(
     audit: Audit,
     client_clocks: ClientClocks,
     expiry: Expiry,
+    login_complaint: Receiver<Option<String>>,
     free_min_percent: u8,
 ) {
     let memory_limit = memory::limit_bytes();
@@ -61,6 +63,7 @@ pub(crate) async fn watch(
         let mut complaints = found.complaints(cluster.ports().clock.now().0 / SECOND_US);
         complaints.extend(audit.complaints());
         complaints.extend(expiry.complaints());
+        complaints.extend(login_complaint.borrow().clone());
         if found.jump.is_none() {
             complaints.extend(client_clocks.complaints(cluster.ports().clock.now().0));
         }

@@ -31,7 +31,7 @@ use crate::audit::{Audit, AuditLog};
 use crate::config::Config;
 use crate::history::History;
 use crate::liveness::Liveness;
-use crate::page::{PagePort, PageTls};
+use crate::page::{PagePort, PageTls, provider};
 use crate::peer_router::PeerRouter;
 use crate::telemetry::{Telemetry, TelemetryError};
 use crate::tls::TlsError;
@@ -151,12 +151,14 @@ impl Node {
         let leader_changes = metrics::LeaderChanges::default();
         background.spawn(metrics::count_leader_changes(meter, city.clone(), leader_changes.clone()));
         let expiry = Expiry::start(&identity, &cluster, &uses, &mut background);
+        let (provider, login_complaint) = provider::start(&config, &mut background);
         background.spawn(complaints::watch(
             city.clone(),
             history.clone(),
             audit.clone(),
             uses.clocks.clone(),
             expiry.clone(),
+            login_complaint,
             config.disk.free_min_percent,
         ));
 
@@ -186,7 +188,7 @@ impl Node {
         background.spawn(access.clone().repeat_erasures(city.clone()));
         background.spawn(backup::repairs::repeat(city.clone()));
         finishing.spawn(uses.keep(stop_finishing.clone()));
-        let page = PagePort::open(&config, &identity, &cluster, &access, &audit)?;
+        let page = PagePort::open(&config, &identity, &cluster, &access, &audit, provider)?;
         let links = page.as_ref().map(|page| Arc::clone(&page.links));
         let parts = Parts { city: city.clone(), history, access, audit, leader_changes, reporter, languages, links };
         let router = api::router(parts, calls, &api_lifetime).await;

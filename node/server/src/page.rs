@@ -2,6 +2,7 @@
 //! on all of them.
 
 mod admission;
+pub(crate) mod provider;
 
 use std::collections::BTreeMap;
 use std::io;
@@ -94,6 +95,7 @@ impl PagePort {
         cluster: &Arc<Cluster>,
         access: &Access,
         audit: &Audit,
+        provider: Option<Result<Provider, ProviderError>>,
     ) -> Result<Option<Self>, TlsError> {
         let used_links = config.data_dir.join(USED_LINKS_FILE);
         let admission = PolicyAdmission {
@@ -102,7 +104,6 @@ impl PagePort {
             cluster: Arc::clone(cluster),
             ca: config.tls.ca.clone(),
         };
-        let provider = provider(config);
         let (api_address, config) = (&config.api.address, config.page.clone());
         if config.listen.is_empty() {
             return Ok(None);
@@ -182,15 +183,6 @@ fn listen(address: &str) -> io::Result<(SocketAddr, TcpListener)> {
     let address: SocketAddr = address.parse().map_err(io::Error::other)?;
     let listener = kvarter_resolver::listener::listen(address)?;
     Ok((listener.local_addr()?, listener))
-}
-
-/// Sets up the OpenID Connect provider. Invalid settings do not stop the node, so that login links keep working.
-fn provider(config: &Config) -> Option<Result<Provider, ProviderError>> {
-    if config.oidc.issuer.is_empty() {
-        return None;
-    }
-    let provider = Provider::new(config.oidc.clone());
-    Some(provider.inspect_err(|error| tracing::error!(%error, "nobody can log in at the identity provider")))
 }
 
 /// The TLS certificate that browsers see: either a separate one for the page, or the node's own.

@@ -173,6 +173,7 @@ fn what_could_not_be_checked_is_never_healthy() {
 fn each_problem_in_the_status_is_reported_once() {
     let complaining = |complaint: &str| faults(|facts| facts.status.nodes[0].complaints = vec![complaint.to_owned()]);
     assert_eq!(complaining(text::DISK_FILLING), ["warning nodes"]);
+    assert_eq!(complaining(&text::oidc_unusable("`oidc.ca` cannot be used")), ["warning nodes"]);
     assert_eq!(complaining(text::HISTORY_LACKS_ROOM), ["warning history"]);
     assert_eq!(complaining(&text::certificate_ends(NOW)), ["warning certificates"]);
     for expired in [text::certificate_expired(NOW), text::page_certificate_expired(NOW), text::authority_expired(NOW)] {

@@ -216,13 +216,32 @@ async fn the_secret_is_sent_in_the_form_if_the_provider_offers_that() {
 
 #[tokio::test]
 async fn the_secret_is_read_as_windows_saves_it() {
-    let server = TestProvider::start().await;
     let secret = tempfile::NamedTempFile::new().unwrap();
     let utf_16: Vec<u8> = "\u{feff}s3cret\r\n".encode_utf16().flat_map(u16::to_le_bytes).collect();
     std::fs::write(secret.path(), utf_16).unwrap();
-    let config = OidcConfig { client_secret_file: secret.path().to_owned(), ..config(&server.issuer) };
-    let client = Provider { config, ..server.client() };
-    assert_eq!(client.client_secret().await.unwrap().as_deref(), Some("s3cret"));
+    assert_eq!(read_client_secret(secret.path().to_owned()).await.unwrap().as_deref(), Some("s3cret"));
+}
+
+#[tokio::test]
+async fn the_check_of_the_settings_names_the_key_that_lets_nobody_log_in() {
+    async fn faulty_key(check: &SettingsCheck) -> Option<&'static str> {
+        let ProviderError::Setting { key, .. } = check.fault().await? else { panic!("only settings are checked") };
+        Some(key)
+    }
+    let server = TestProvider::start().await;
+    let dir = tempfile::tempdir().unwrap();
+    let file = dir.path().join("missing");
+    let without_ca = Provider::new(OidcConfig { ca: file.clone(), ..config(&server.issuer) });
+    assert_eq!(faulty_key(&SettingsCheck::of(&without_ca)).await, Some("ca"));
+
+    let config = OidcConfig { client_secret_file: file.clone(), ..config(&format!("{}/", server.issuer)) };
+    let provider = Ok(Provider { config, ..server.client() });
+    let check = SettingsCheck::of(&provider);
+    assert_eq!(faulty_key(&check).await, Some("client_secret_file"));
+    std::fs::write(file, "s3cret").unwrap();
+    assert_eq!(faulty_key(&check).await, None);
+    assert!(provider.as_ref().unwrap().discovered(None, NOW_S).await.is_err());
+    assert_eq!(faulty_key(&check).await, Some("issuer"));
 }
 
 #[test]
