@@ -315,7 +315,7 @@ texts:
   link_broken:
     en: 'calls from {caller:word} to {target:word} at {address:word} fail although both run: check firewalls and routes in that direction; `kvarter cluster status` has the error'
   replica_lags:
-    en: 'the replicas of {shards:name} on {node:word} do not keep up: repair the links that `kvarter cluster status` names, or else check the log and the disk of that node'
+    en: 'the replicas of {shards:word} on {node:word} do not keep up: repair the links that `kvarter cluster status` names, or else check the log and the disk of that node'
   complaint:
     en: '{nodes:name}: {complaint:text}'
   certificate_ends:

@@ -319,6 +319,19 @@ describe("every view", () => {
     await show(danish, "/device/works/gauge-0", 'td:has-text("12,5 %")');
   });
 
+  test("cuts off no status in the header while the search field can give way", async () => {
+    const viewport = page.viewportSize();
+    assert.ok(viewport);
+    await page.setViewportSize({ width: 1300, height: viewport.height });
+    try {
+      await page.locator(".top .status span").first().waitFor();
+      const isWhole = await page.locator(".top .status span").evaluateAll((all) => all.every((one) => one.scrollWidth <= one.clientWidth));
+      assert.ok(isWhole);
+    } finally {
+      await page.setViewportSize(viewport);
+    }
+  });
+
   test("is accessible, dark and light, in both languages, and enlarged", async () => {
     const faults = [];
     for (const shown of [page, danish]) {
