@@ -24,7 +24,7 @@ const LABEL_PREFIX: &str = "of_";
 
 /// The rules of alarms about the cluster, its edge and its deliveries. A kind of device may have a rule of the same name,
 /// such as `overflow`, so the alarm's source counts too.
-const CLUSTER_RULES: [&str; 19] = [
+const CLUSTER_RULES: [&str; 20] = [
     "backup",
     "backup_damaged",
     "backup_unverified",
@@ -36,6 +36,7 @@ const CLUSTER_RULES: [&str; 19] = [
     "part_certificate",
     "part_down",
     "part_failing",
+    "portal_store",
     "records_nearly_full",
     "replica_lags",
     "restore_waits",

@@ -175,6 +175,19 @@ fn alarms_about_the_cluster_ignore_selections_but_a_rule_of_a_device_with_the_sa
 }
 
 #[test]
+fn each_built_in_rule_either_has_an_owner_or_ignores_selections() {
+    let owned = "broken_reference connector_conflict gateway_gone gateway_silent hold_ended_early hold_undelivered \
+        ideas_nearly_full missing_input moderation_nearly_full not_handed_back out_of_range quarantined repair_overdue \
+        reports_nearly_full service_failed service_problem service_refused silent uncertain";
+    let catalog = kvarter_model::Catalog::built_in();
+    for rule in catalog.kind("alarm").unwrap().alarm_titles.keys() {
+        let has_owner = owned.split_whitespace().any(|name| name == rule.as_str());
+        let concern = origin(rule, "somewhere", &[], Vec::new()).concern(&twins());
+        assert_eq!(concern.is_about_cluster, !has_owner, "{rule}");
+    }
+}
+
+#[test]
 fn a_work_order_goes_to_the_owners_of_its_device_without_shifts_and_without_a_fallback() {
     let mut town = town();
     town.receivers.iter_mut().for_each(|receiver| receiver.work_orders = true);
