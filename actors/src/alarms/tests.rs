@@ -92,6 +92,23 @@ fn a_cause_found_in_two_shards_raises_one_alarm_until_it_ends() {
     assert_eq!(city.names().len(), 1);
 }
 
+#[test]
+fn an_alarm_that_cannot_name_all_members_stores_their_kinds() {
+    let mut city = City::new();
+    let part = |kind: &str| {
+        let mut part = condition("gateway_gone", "client:harbour 5f");
+        (0..1_000).for_each(|number| part.add_member(&format!("{kind}-{number}")));
+        Condition { member_kinds: vec![kind.to_owned()], ..part }
+    };
+    let name = "city/gateway-gone-client-harbour-5f";
+    tick(&mut city, 0, vec![part("a/luminaire")]);
+    assert_eq!(text(&city, name, alarm::MEMBER_KINDS), "a/luminaire");
+    tick(&mut city, 5, vec![part("a/luminaire"), part("b/pump")]);
+    assert_eq!(text(&city, name, alarm::MEMBER_KINDS), "a/luminaire b/pump");
+    city.tick();
+    assert_eq!(city.changes(), 0, "the same kinds are not written again");
+}
+
 const YEAR_S: u64 = 365 * 24 * 3_600;
 
 #[test]

@@ -89,17 +89,19 @@ export function ruleTitle({ rule }, kind = "") {
 }
 
 /**
- * The kinds of an alarm's cause and members. Empty if it is about the cluster, or if some of its members are unknown.
+ * The kinds of an alarm's cause and members. Empty if it is about the cluster, or if the kinds of some members are unknown.
  * @param {Content<"alarm">} record
  */
-function aboutKindsOf(record) {
+export function aboutKindsOf(record) {
   const common = record.twin.device.labels?.about_kind;
   const members = record.rows("members").map(({ member }) => member);
+  const hasUnnamed = record.number("memberCount") > members.length;
+  const unnamed = hasUnnamed ? record.text("memberKinds").split(" ").filter(Boolean).map((entry) => entry.split("/")[1]) : [];
   // The cluster's alarm `overflow` has no kind, and stands for alarms of any system.
-  const isUnknown = record.text("rule") === "overflow" || record.number("memberCount") > members.length;
+  const isUnknown = record.text("rule") === "overflow" || (hasUnnamed && unnamed.length === 0);
   if (isUnknown && !common) return [];
   const named = [record.text("alertSource"), ...members].map((name) => city.value.kindOf(name));
-  const found = [...new Set([common ?? "", ...named])].filter(Boolean);
+  const found = [...new Set([common ?? "", ...named, ...unnamed])].filter(Boolean);
   // A connector belongs to the people whose devices it serves.
   return found.length > 1 ? found.filter((kind) => kind !== "connector") : found;
 }

@@ -116,6 +116,15 @@ test("a limit to one's own systems hides the other alarms, says so, and is remem
     return { admitted, ofColleague };
   });
   assert.deepEqual(seen, { admitted: [true, true, true, false], ofColleague: [] });
+  const kindsOfShared = await page.evaluate(async () => {
+    const [{ aboutKindsOf }, { Content }] = await Promise.all([import("/alarms.js"), import("/content.js")]);
+    return ["hill/pump quay/basin", ""].map((text) => {
+      const properties = { memberCount: { number: 900 }, memberKinds: { text } };
+      const shared = /** @type {any} */ ({ device: { name: "districts/city/devices/shared", kind: "alarm", properties } });
+      return aboutKindsOf(new Content("alarm", shared));
+    });
+  });
+  assert.deepEqual(kindsOfShared, [["pump", "basin"], []]);
   await page.goto(new URL("/alarms", page.url()).href);
   await press("Show all systems");
   await bin.waitFor();
