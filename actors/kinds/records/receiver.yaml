@@ -73,4 +73,4 @@ attributes:
     name: selectionProblem
     title: {en: Problem with the selection}
     type: text
-    description: Names a kind or a district of the selection that does not exist. Empty if there is none.
+    description: Names a kind, a district or a label of the selection that does not exist. Empty if there is none.

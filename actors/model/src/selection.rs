@@ -47,6 +47,12 @@ impl SelectionError {
         let message = format!("there is no district `{district}`: correct the name, or register its devices first");
         Self { field: "districts", message }
     }
+
+    pub fn unused_labels(labels: &BTreeMap<String, String>) -> Self {
+        let pairs: Vec<String> = labels.iter().map(|(key, value)| format!("`{key}={value}`")).collect();
+        let message = format!("no device has the label {}: correct it, or label a device first", pairs.join(" with "));
+        Self { field: "labels", message }
+    }
 }
 
 impl Selection {

@@ -48,8 +48,8 @@ pub(super) fn undelivered(kind: &Kind, record: TwinRef<'_>, now: Timestamp) -> O
     Some(Condition { lasting_s, ..Condition::with_numbers(rule, "high", record.name(), &text) })
 }
 
-/// Returns the alarm condition for a receiver whose notifier has found that its selection names an unknown kind or
-/// district. Such a receiver would otherwise miss its alarms unnoticed.
+/// Returns the alarm condition for a receiver whose notifier has found that its selection names an unknown kind,
+/// district or label. Such a receiver would otherwise miss its alarms unnoticed.
 pub(super) fn unknown_selection(kind: &Kind, record: TwinRef<'_>) -> Option<Condition> {
     if !is_receiver(kind) || setting::is_closed(kind, record) {
         return None;

@@ -26,7 +26,7 @@ pub use self::concern::{Concern, Origin};
 use self::concern::{Match, Subject};
 pub use self::forecast::Waiting;
 use self::roster::{Member, Team};
-pub use self::roster::{Roster, Wants, crew_digest, selection_from_public, selection_to_public};
+pub use self::roster::{Roster, Wants, crew_digest, label_search, selection_from_public, selection_to_public};
 
 /// An alarm or a work order, as far as it matters for routing.
 #[derive(Clone, Copy)]

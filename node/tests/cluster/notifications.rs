@@ -177,9 +177,13 @@ async fn a_receiver_gets_no_alarm_until_a_swap_puts_it_on_duty() {
 async fn check_who_is_told(cluster: &ProcessCluster) {
     let client = cluster.client();
     let stored = async || client.rotas(1).await.unwrap().rotas.remove(0).rota.unwrap();
-    let selection = Some(AlarmSelection { districts: vec!["prak".to_owned()], ..AlarmSelection::default() });
-    let refused = client.put_rota(Rota { selection, ..stored().await }).await.unwrap_err();
-    assert_eq!(refused.reason(), Some(ErrorReason::Invalid));
+    for mistyped in [
+        AlarmSelection { districts: vec!["prak".to_owned()], ..AlarmSelection::default() },
+        AlarmSelection { labels: [("owner".to_owned(), "prot".to_owned())].into(), ..AlarmSelection::default() },
+    ] {
+        let refused = client.put_rota(Rota { selection: Some(mistyped), ..stored().await }).await.unwrap_err();
+        assert_eq!(refused.reason(), Some(ErrorReason::Invalid));
+    }
     cluster.command(&["rota", "put", "water", "room", "moved", "--system", "waste"]).await;
     client.put_rota(Rota { selection: None, ..stored().await }).await.unwrap();
     assert_eq!(stored().await.selection.unwrap().systems, ["waste"], "a released client must not remove it");

@@ -41,7 +41,7 @@ impl Client {
         self.call(DISTRICT, request).await
     }
 
-    /// Removes a rota, so that its receivers get all alarms again.
+    /// Removes a rota, so that its shifts and its selection no longer limit its receivers.
     pub async fn remove_rota(&self, name: &str) -> Result<(), ApiError> {
         self.call(DISTRICT, RemoveRotaRequest { name: name.to_owned() }).await.map(drop)
     }

@@ -1,4 +1,4 @@
-//! Checks that the kinds and districts in the selections of receivers exist.
+//! Checks that the kinds, districts and labels in the selections of receivers exist.
 //!
 //! A notifier has to start without a cluster, and a district may be added later, so such a name cannot be refused with the
 //! configuration. The notifier logs it instead, and writes it to the receiver's record, where it raises an alarm.
@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use kvarter_api::v1::ListTwinsRequest;
 use kvarter_api::{ApiError, Client, DistrictName};
-use kvarter_records::routing::{Selection, SelectionError};
+use kvarter_records::routing::{Selection, SelectionError, label_search};
 use tokio::sync::watch;
 use tokio::time::sleep;
 
@@ -21,7 +21,7 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(30);
 /// By the names of the receivers that have been checked. Empty: there is no problem.
 pub(super) type Problems = BTreeMap<String, String>;
 
-/// The first problem of each receiver's selection. It calls the cluster only for selections with kinds or districts.
+/// The first problem of each receiver's selection. It calls the cluster only for selections with kinds, districts or labels.
 pub(super) async fn problems(client: &Client, receivers: &[&Receiver]) -> Result<Problems, ApiError> {
     let needs_kinds = receivers.iter().any(|receiver| !receiver.selection.kinds.is_empty());
     let kinds = if needs_kinds { client.stored_kinds().await? } else { Vec::new() };
@@ -29,7 +29,7 @@ pub(super) async fn problems(client: &Client, receivers: &[&Receiver]) -> Result
     let mut problems = Problems::new();
     for receiver in receivers {
         let problem = match receiver.selection.check_kinds(&declared) {
-            Ok(()) => unknown_district(client, &receiver.selection).await?,
+            Ok(()) => unknown_district_or_label(client, &receiver.selection).await?,
             Err(error) => Some(error),
         };
         problems.insert(receiver.name.clone(), problem.map(|error| error.message).unwrap_or_default());
@@ -37,7 +37,7 @@ pub(super) async fn problems(client: &Client, receivers: &[&Receiver]) -> Result
     Ok(problems)
 }
 
-async fn unknown_district(client: &Client, selection: &Selection) -> Result<Option<SelectionError>, ApiError> {
+async fn unknown_district_or_label(client: &Client, selection: &Selection) -> Result<Option<SelectionError>, ApiError> {
     for district in &selection.districts {
         let request =
             ListTwinsRequest { parent: DistrictName::in_full(district), page_size: 1, ..ListTwinsRequest::default() };
@@ -47,7 +47,12 @@ async fn unknown_district(client: &Client, selection: &Selection) -> Result<Opti
             Err(error) => return Err(error),
         }
     }
-    Ok(None)
+    if selection.labels.is_empty() {
+        return Ok(None);
+    }
+    let page = client.twin_page(label_search(&selection.labels)).await?;
+    let is_unused = page.twins.is_empty() && page.next_page_token.is_empty();
+    Ok(is_unused.then(|| SelectionError::unused_labels(&selection.labels)))
 }
 
 /// Keeps `known` up to date. Ends only if the output cannot be written.

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use kvarter_api::v1::{AlarmReceiver, AlarmSelection, ListRotasResponse, StoredRota};
+use kvarter_api::v1::{AlarmReceiver, AlarmSelection, ListRotasResponse, ListTwinsRequest, StoredRota, TwinFilter};
 use ring::digest::{SHA256, digest};
 use serde::{Deserialize, Serialize};
 
@@ -133,6 +133,12 @@ pub fn crew_digest(crew: &str) -> String {
     let hash = digest(&SHA256, crew.trim().to_lowercase().as_bytes());
     let bytes = hash.as_ref();
     format!("{:02x}{:02x}{:02x}", bytes[0], bytes[1], bytes[2])
+}
+
+/// Asks for one twin that has all of a selection's `labels`. There is none if the answer has neither a twin nor a next page.
+pub fn label_search(labels: &BTreeMap<String, String>) -> ListTwinsRequest {
+    let filter = Some(TwinFilter { labels: labels.clone(), ..TwinFilter::default() });
+    ListTwinsRequest { parent: "districts/-".to_owned(), page_size: 1, filter, ..ListTwinsRequest::default() }
 }
 
 pub fn selection_from_public(public: Option<AlarmSelection>) -> Selection {

@@ -1,4 +1,4 @@
-//! Checks the selection of a rota against the cluster's kinds and districts, so that a mistyped name is refused.
+//! Checks the selection of a rota against the cluster's kinds, districts and labels, so that a mistyped name is refused.
 
 use std::collections::BTreeMap;
 
@@ -6,12 +6,13 @@ use kvarter_actors::version::SELECTIONS_VERSION;
 use kvarter_api::v1::Rota;
 use kvarter_control::Kind as _;
 use kvarter_control::kinds::{self, receiver};
-use kvarter_records::routing::{SelectionError, selection_from_public, selection_to_public};
+use kvarter_records::routing::{SelectionError, label_search, selection_from_public, selection_to_public};
 use tonic::Status;
 
 use super::stored;
 use crate::api::caller::Caller;
 use crate::api::status;
+use crate::api::twins::list;
 
 /// Returns `rota` with the selection to store. A request without one keeps the stored selection, because clients of
 /// release 0.2.0 drop the field when they change a rota. An unchanged selection is not checked again, so that a kind that
@@ -41,6 +42,12 @@ pub(super) async fn settle(caller: &Caller, mut rota: Rota) -> Result<Rota, Stat
     for district in &new.districts {
         if caller.shard_of(district).await.is_err() {
             return Err(refusal(SelectionError::no_district(district)));
+        }
+    }
+    if !new.labels.is_empty() {
+        let page = Box::pin(list::list(caller, label_search(&new.labels))).await?;
+        if page.twins.is_empty() && page.next_page_token.is_empty() {
+            return Err(refusal(SelectionError::unused_labels(&new.labels)));
         }
     }
     Ok(rota)
