@@ -111,10 +111,7 @@ fn warning(receiver: &AlarmReceiver) -> Option<String> {
     } else if !receiver.error.is_empty() {
         Some(format!("delivery fails: {}", receiver.error))
     } else if receiver.severity.is_empty() {
-        Some(
-            "its notifier has not stored what it selects, so this answer may be wrong: upgrade that notifier"
-                .to_owned(),
-        )
+        Some("its notifier is of an earlier release or cannot read all alarms, so this answer may be wrong".to_owned())
     } else if !receiver.selection_problem.is_empty() {
         Some(receiver.selection_problem.clone())
     } else {

@@ -57,6 +57,8 @@ pub(super) struct Lease {
 pub(super) struct Announcement<'a> {
     /// Empty if the selection is sound. `None` until it has been checked.
     pub(super) selection_problem: Option<&'a str>,
+    /// The notifier's role hides some alarms from it, so other notifiers must not rely on its receivers.
+    pub(super) has_scope: bool,
 }
 
 /// The leases by the last part of their records' names.
@@ -162,7 +164,7 @@ impl Lease {
     /// The values of `announcement` that the record does not have yet.
     fn changes(&self, receiver: &Receiver, announcement: Announcement<'_>) -> Vec<Change> {
         let mut changes = Vec::new();
-        let wants = receiver.wants().encode();
+        let wants = if announcement.has_scope { String::new() } else { receiver.wants().encode() };
         if wants != self.wants {
             changes.push(set(receiver::WANTS, &wants));
         }
@@ -212,6 +214,17 @@ mod tests {
 
     fn held_by_a() -> Lease {
         Lease::default().next("a", &Outcome::Unknown, 1_000).unwrap()
+    }
+
+    #[test]
+    fn a_notifier_with_a_scope_withdraws_the_selections_of_its_receivers() {
+        let table = "[[receiver]]\nname = 'a'\nwebhook = 'http://127.0.0.1:1/a'\nsystems = ['water']";
+        let config = super::super::test_harness::config(table);
+        let receiver = &config.receivers[0];
+        let lease = Lease { wants: receiver.wants().encode(), ..held_by_a() };
+        let changes = |has_scope| lease.changes(receiver, Announcement { selection_problem: None, has_scope });
+        assert!(changes(false).is_empty());
+        assert_eq!(changes(true), [set(receiver::WANTS, "")]);
     }
 
     #[test]

@@ -77,6 +77,8 @@ pub(super) struct Watcher<'a> {
     answered: Instant,
     /// Whether the notifier's roles covered all alarms after the last poll.
     read_all: bool,
+    /// Whether the cluster has said that they do not. Unlike `read_all`, it stays as it is when that question fails.
+    has_scope: bool,
     /// The error that was logged last, so that each poll does not repeat it.
     logged: Option<String>,
 }
@@ -167,6 +169,7 @@ impl<'a> Watcher<'a> {
             waiting: WaitingSince::new(),
             answered: Instant::now(),
             read_all: false,
+            has_scope: false,
             logged: None,
         }
     }
@@ -248,7 +251,11 @@ impl<'a> Watcher<'a> {
             timeout(POLL_INTERVAL, client.caller())
         );
         // Roles can change, so the list is only known to be complete between two answers that say so.
-        let reads_all = matches!(caller, Ok(Ok(caller)) if reads_all_alarms(&caller));
+        let mut reads_all = false;
+        if let Ok(Ok(caller)) = caller {
+            reads_all = reads_all_alarms(&caller);
+            self.has_scope = !reads_all;
+        }
         snapshot.is_partial = !(self.read_all && reads_all);
         self.read_all = reads_all;
         match maintained {
@@ -312,7 +319,8 @@ impl<'a> Watcher<'a> {
         let maintained = own.iter().map(async |((receiver, outcome), lease)| {
             let outcome = outcome.borrow().clone();
             let selection_problem = self.problems.get(&receiver.name).map(String::as_str);
-            let announcement = self.rotas.listed.stores_selections.then_some(Announcement { selection_problem });
+            let announcement = Announcement { selection_problem, has_scope: self.has_scope };
+            let announcement = self.rotas.listed.stores_selections.then_some(announcement);
             (receiver.record.clone(), lease.maintain(client, receiver, self.notifier, &outcome, announcement).await)
         });
         let mut failure = Ok(());
