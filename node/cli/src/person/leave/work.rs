@@ -100,7 +100,7 @@ fn schedules(colleague: &Colleague, holdings: &Holdings, inventory: &mut Invento
 }
 
 /// Lists receivers before rotas, in the order in which they must be changed. A rota skips a receiver that has left
-/// `edge.toml`, while a receiver that has only left its rotas gets every alarm.
+/// `edge.toml`, while a receiver that has only left its rotas is no longer limited by their shifts and selections.
 fn on_call(colleague: &Colleague, holdings: &Holdings, today: Date, inventory: &mut Inventory) {
     let receivers: Vec<OnCall> = holdings.receivers.iter().map(OnCall::of).collect();
     // Removed receivers count too, since rotas may still have their names.
@@ -129,8 +129,8 @@ fn on_call(colleague: &Colleague, holdings: &Holdings, today: Date, inventory: &
 /// How to stop the alarms of the receiver `name`, so that somebody else gets those of its weeks.
 fn removal_advice(name: &str, rotas: &[Rota], is_theirs: &impl Fn(&str) -> bool) -> String {
     const REMOVAL: &str = "remove it from edge.toml, and reload that";
-    const ORDER: &str = "do so before you take it out of a rota, because a receiver in no rota gets every alarm, while \
-        a rota passes the alarms of a removed receiver to the next one";
+    const ORDER: &str = "do so before you take it out of a rota, because a receiver in no rota gets alarms at all \
+        times, while a rota passes the alarms of a removed receiver to the next one";
     if !is_theirs(name) {
         return "remove their address from edge.toml, and reload that".to_owned();
     }
