@@ -218,7 +218,7 @@ mod tests {
 
     #[test]
     fn a_notifier_with_a_scope_withdraws_the_selections_of_its_receivers() {
-        let table = "[[receiver]]\nname = 'a'\nwebhook = 'http://127.0.0.1:1/a'\nsystems = ['water']";
+        let table = "[[receiver]]\nname = 'a'\nwebhook = 'https://a.example'\nsystems = ['water']";
         let config = super::super::test_harness::config(table);
         let receiver = &config.receivers[0];
         let lease = Lease { wants: receiver.wants().encode(), ..held_by_a() };
