@@ -5,7 +5,9 @@
 //! A condition that is not found may still exist, for example behind a lost gateway. So a request lists the active
 //! alarms, and the response says which of them cannot be checked.
 
+mod absences;
 mod capacity;
+mod condition;
 mod connectors;
 mod gateways;
 mod health;
@@ -56,9 +58,6 @@ pub(crate) use notes::Notes;
 pub(crate) use rules::KindRules;
 pub(crate) use sources::{CONNECTOR_RULES, SHARED_RULE, devices_of, share};
 pub(crate) use survey::{Findings, begin_survey, members, survey, survey_alone};
-
-/// Maximum total size of the device names that one alarm condition lists. Further devices are only counted.
-const MEMBERS_BYTES_MAX: usize = 9_900;
 
 /// Maximum size of the alarm conditions in one response: half of the largest message between nodes.
 const ANSWER_BYTES_MAX: usize = 8 << 20;
@@ -340,56 +339,6 @@ impl<'a> Scan<'a> {
         }
         Some(Silent { twin, kind: of_kind.kind, expectation, rules, last_us })
     }
-
-    /// The device that an alarm is about. For an alarm about a gateway or a group, this is the first device that it
-    /// covers.
-    fn twin_of(&self, alarm: &ActiveAlarm) -> Option<TwinRef<'a>> {
-        let twin = self.state.device_named(&alarm.cause).or_else(|| self.state.device_named(&alarm.member));
-        twin.filter(|twin| twin.counts_for_town() && !twin.is_out_of_service())
-    }
-
-    fn rule_of(&self, alarm: &ActiveAlarm) -> Option<&AlarmRule> {
-        self.kinds.get(self.twin_of(alarm)?.kind())?.named(&alarm.rule)
-    }
-
-    /// Whether `alarm` is that of a silent source, and its first device is found silent by itself. Unless the source still
-    /// explains that, the device gets its own alarm, and must not keep the shared one active.
-    fn is_left_to_device(&self, alarm: &ActiveAlarm, silent: &[Silent<'_>]) -> bool {
-        alarm.rule == gateways::SILENT && silent.iter().any(|device| device.twin.name() == alarm.member)
-    }
-
-    /// Whether an active alarm must stay although the scan no longer finds its problem. That is the case if the
-    /// device's twin cannot show that the problem has ended, for example because the device has stopped reporting.
-    fn lacks_evidence(&self, alarm: &ActiveAlarm) -> bool {
-        let Some(twin) = self.twin_of(alarm) else { return false };
-        // A node that has just started may not have the catalog yet.
-        let Some(rules) = self.kinds.get(twin.kind()) else { return true };
-        let is_overdue = |after_us: i64| {
-            let last_us = silence::since_us(twin, rules.kind);
-            !rules.lacks_gateway(twin) && self.gateways.strict_clock_us(twin).saturating_sub(last_us) > after_us
-        };
-        match rules.named(&alarm.rule) {
-            Some(_) if self.is_switched_off(&alarm.rule, &alarm.cause) => false,
-            Some(rule) if rule.trigger == Trigger::Silent => {
-                rules.expectation(twin).is_some_and(|expectation| is_overdue(expectation.met_after_us(rule)))
-            }
-            Some(rule) if silent_hours::is_about_contact(&rule.name) => {
-                !matches!(rules::evaluate(rule, rules.kind, twin), Verdict::NotMet)
-                    || moves::awaits_derived_value(rule, rules.kind, twin, self.now)
-            }
-            Some(rule) if moves::awaits_derived_value(rule, rules.kind, twin, self.now) => true,
-            Some(rule) => matches!(rules::evaluate(rule, rules.kind, twin), Verdict::Unknown),
-            None if alarm.rule == releases::RULE => twin.awaits_gateway() && !twin.releases().is_empty(),
-            // A restarted gateway opens a new stream, but only a new reading shows that its silence has ended.
-            None if alarm.rule == gateways::SILENT => rules.silent_after_us(twin).is_some_and(is_overdue),
-            // The stream of a lost gateway eventually expires. That does not end the alarm while its devices have no
-            // other stream.
-            None if alarm.rule == gateways::GONE => {
-                twin.session().is_none() && rules.silent_after_us(twin).is_some_and(is_overdue)
-            }
-            None => false,
-        }
-    }
 }
 
 /// Whether every scan must check this twin: it has an alarm condition now, or may get one without changing, for example
@@ -441,118 +390,9 @@ fn keys(conditions: &[Condition]) -> Keys<'_> {
     conditions.iter().filter(|it| !it.is_suspended).map(|it| (&*it.rule, &*it.cause)).collect()
 }
 
-impl Condition {
-    /// Creates an alarm condition whose text is fixed and contains no measured value.
-    pub(crate) fn new(rule: &str, severity: &str, cause: &str, text: &str) -> Self {
-        Self {
-            rule: rule.to_owned(),
-            severity: severity.to_owned(),
-            cause: cause.to_owned(),
-            text: text.to_owned(),
-            text_pattern: text.to_owned(),
-            ..Self::default()
-        }
-    }
-
-    /// Creates an alarm condition whose text may contain numbers that change. The numbers are ignored when the text is
-    /// compared with an alarm's description.
-    pub(crate) fn with_numbers(rule: &str, severity: &str, cause: &str, text: &str) -> Self {
-        let masked =
-            |word: &'_ str| if word.contains(|sign: char| sign.is_ascii_digit()) { "*".into() } else { word.into() };
-        let words: Vec<String> = text.split_whitespace().map(masked).collect();
-        Self { text_pattern: words.join(" "), ..Self::new(rule, severity, cause, text) }
-    }
-
-    fn of_twin(rule: &str, severity: &str, twin: TwinRef<'_>, text: &str) -> Self {
-        Self { location: twin.location().map(Into::into), ..Self::new(rule, severity, twin.name(), text) }
-    }
-
-    fn add_twin(&mut self, twin: TwinRef<'_>) {
-        self.share_labels(twin);
-        self.add_member(twin.name());
-    }
-
-    /// Keeps only the labels that `twin` has in common with the devices already added. The first device provides the
-    /// initial labels.
-    fn share_labels(&mut self, twin: TwinRef<'_>) {
-        self.note_kind(&format!("{}/{}", kvarter_conventions::district_of_short(twin.name()), twin.kind()));
-        let target = twin.access_target();
-        if self.member_count == 0 {
-            self.labels = target.alarm_labels();
-        } else {
-            self.labels.retain(|key, value| target.has_alarm_label(key, value));
-        }
-    }
-
-    fn keep_labels_of(&mut self, other: &Self) {
-        self.labels.retain(|key, value| other.labels.get(key) == Some(value));
-        other.member_kinds.iter().for_each(|kind| self.note_kind(kind));
-    }
-
-    /// Notes that one of its devices has this `{district}/{kind}`.
-    fn note_kind(&mut self, kind: &str) {
-        if let Err(index) = self.member_kinds.binary_search_by(|known| known.as_str().cmp(kind)) {
-            self.member_kinds.insert(index, kind.to_owned());
-        }
-    }
-
-    /// Counts another device that this alarm condition covers, and lists its name unless the list of names is full.
-    pub(crate) fn add_member(&mut self, name: &str) {
-        let has_named_all = self.members.len() == self.member_count as usize;
-        self.member_count += 1;
-        if has_named_all && self.has_capacity_for(name) {
-            self.members.push(name.to_owned());
-        }
-    }
-
-    /// Merges `other`, which has the same rule and cause, into this alarm condition: adds its devices, and keeps the
-    /// higher severity.
-    pub(crate) fn merge(&mut self, other: Self) {
-        self.member_count += other.member_count;
-        self.keep_labels_of(&other);
-        for name in other.members {
-            if !self.has_capacity_for(&name) {
-                break;
-            }
-            self.members.push(name);
-        }
-        self.since_us = self.since_us.min(other.since_us);
-        self.subjects.extend(other.subjects);
-        self.is_easing &= other.is_easing;
-        self.raise_severity(&other.severity);
-    }
-
-    fn raise_severity(&mut self, severity: &str) {
-        if severity_rank(severity) > severity_rank(&self.severity) {
-            severity.clone_into(&mut self.severity);
-        }
-    }
-
-    fn has_capacity_for(&self, member: &str) -> bool {
-        // In JSON, each name has two quotes and a comma.
-        let bytes: usize = self.members.iter().map(|name| name.len() + 3).sum();
-        bytes + member.len() < MEMBERS_BYTES_MAX
-    }
-
-    /// Whether an alarm's description still describes this condition, although perhaps with earlier readings.
-    pub(crate) fn is_described_by(&self, description: &str) -> bool {
-        let mut words = description.split_whitespace();
-        let mut pattern = self.text_pattern.split_whitespace();
-        pattern.all(|expected| words.next().is_some_and(|word| expected == "*" || word == expected))
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_merged_condition_has_each_district_and_kind_of_its_parts_once() {
-        let of = |kinds: [&str; 2]| Condition { member_kinds: kinds.map(str::to_owned).into(), ..Condition::default() };
-        let mut merged = of(["a/luminaire", "b/pump"]);
-        merged.merge(of(["a/cabinet", "a/luminaire"]));
-        assert_eq!(merged.member_kinds, ["a/cabinet", "a/luminaire", "b/pump"]);
-    }
 
     #[test]
     fn a_full_answer_leaves_out_the_least_severe_conditions() {
