@@ -35,6 +35,8 @@ const NEVER_LEARNT: [&str; 6] = [
     kinds::Weather::NAME,
 ];
 
+const LEVEL_GAUGES: [&str; 2] = [kinds::FloodLevel::NAME, kinds::WaterTank::NAME];
+
 /// A town may have these plants without the service that steers them, which starts only with a transformer.
 const OPTIONALLY_STEERED: [&str; 3] = [kinds::Battery::NAME, kinds::Solar::NAME, kinds::WindTurbine::NAME];
 
@@ -77,20 +79,21 @@ pub struct Evidence<'a> {
 enum Plants {
     All,
     /// Those in a district with one of the `setters`, which are kinds of services. If the kind can be steered, also
-    /// those that a steering service reads.
+    /// those that a steering service reads. A plant that has a desired value counts in any district, since a service
+    /// of the whole city may have set it.
     BesideService {
         setters: Vec<String>,
         is_steerable: bool,
     },
-    /// Those that report one of these attributes. For example, a `building` that reports a set point is a plant, and
-    /// one that reports only its temperature is a room sensor.
+    /// Those that have a desired value, or report one of these attributes. For example, a `building` that gets or
+    /// reports a set point is a plant, and one that only reports its temperature is a room sensor.
     Reporting(Vec<AttributeNumber>),
 }
 
 impl Plants {
     /// Classifies a kind before the services' inputs are considered.
     fn of(kind: &Kind, shortest_s: Option<u32>, catalog: &Catalog) -> Self {
-        if kind.name == kinds::FloodLevel::NAME {
+        if LEVEL_GAUGES.contains(&kind.name.as_str()) {
             return Self::All;
         }
         if kind.name == kinds::Building::NAME && catalog.knows(SILENT_HOURS_VERSION) {
@@ -229,15 +232,19 @@ impl SilenceRules {
         let is_plant = self.is_plant(twin);
         let usual_s = if is_plant { self.shortest_s } else { self.shortest_reported_s(twin) };
         let is_steering_input = || is_plant || self.is_always_steering_input || self.is_read(twin);
-        match twin.observed {
-            _ if !self.may_learn => (usual_s, IntervalSource::Kind),
-            ObservedInterval::Seconds(seconds) if seconds == usual_s && !is_steering_input() => {
-                (usual_s, IntervalSource::Learnt)
-            }
-            ObservedInterval::Seconds(seconds) if seconds <= usual_s => (usual_s, IntervalSource::Kind),
-            _ if is_steering_input() => (usual_s, IntervalSource::Steering),
-            ObservedInterval::Seconds(seconds) => (seconds, IntervalSource::Learnt),
-            ObservedInterval::Pending => (usual_s, IntervalSource::Learning),
+        let observed_s = match twin.observed {
+            _ if !self.may_learn => return (usual_s, IntervalSource::Kind),
+            ObservedInterval::Pending if is_steering_input() => return (usual_s, IntervalSource::Steering),
+            ObservedInterval::Pending => return (usual_s, IntervalSource::Learning),
+            ObservedInterval::Seconds(seconds) => seconds,
+        };
+        if observed_s >= self.shortest_s && !is_steering_input() {
+            (observed_s, IntervalSource::Learnt)
+        } else if observed_s <= self.shortest_s {
+            (self.shortest_s, IntervalSource::Kind)
+        } else {
+            // An input of a steering service can learn to be expected sooner than usual, but never later.
+            (observed_s.min(usual_s), IntervalSource::Steering)
         }
     }
 
@@ -253,10 +260,12 @@ impl SilenceRules {
         match &self.plants {
             Plants::All => true,
             Plants::BesideService { setters, is_steerable } => {
-                setters.iter().any(|service| (twin.has_service)(service)) || *is_steerable && self.is_read(twin)
+                let is_steered_now = twin.has_desired_value && (self.is_always_steering_input || !setters.is_empty());
+                let has_setter = || setters.iter().any(|service| (twin.has_service)(service));
+                is_steered_now || has_setter() || (*is_steerable && self.is_read(twin))
             }
             Plants::Reporting(attributes) => {
-                twin.is_new && twin.has_desired_value || attributes.iter().any(|number| (twin.has_reported)(*number))
+                twin.has_desired_value || attributes.iter().any(|number| (twin.has_reported)(*number))
             }
         }
     }

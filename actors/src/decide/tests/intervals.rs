@@ -162,6 +162,29 @@ fn only_plants_and_level_gauges_keep_the_interval_of_attributes_that_they_do_not
 }
 
 #[test]
+fn a_plant_with_a_desired_value_is_expected_as_often_as_its_kind_whatever_it_reports() {
+    for (kind, reported, steered, interval_s) in
+        [("building", 1, "temperatureSetpoint", 60), ("solar", 2, "powerLimit", 300)]
+    {
+        let mut shard = attached(kind, &["a/plant"]);
+        shard.now.0 += 11 * HOUR_US;
+        (0..3).for_each(|_| report(&mut shard, &[(0, reported)], HOUR_US));
+        assert_expected(&shard, "a/plant", 3_600, IntervalSource::Learnt);
+        shard.ask(patch("a/plant", steered, ValueRef::Number(21.0), 0));
+        assert_expected(&shard, "a/plant", interval_s, IntervalSource::Steering);
+    }
+}
+
+#[test]
+fn a_meter_that_reports_faster_than_its_attribute_is_expected_at_its_own_pace() {
+    let mut shard = attached("electricity_meter", &["a/meter"]);
+    (0..6).for_each(|_| report(&mut shard, &[(0, 1)], HOUR_US / 4));
+    assert_eq!(twin(&shard, "a/meter").reporting.unwrap().interval_s, 900);
+    shard.now.0 += HOUR_US;
+    assert_eq!(silent(&shard, &mut Notes::default()).len(), 1);
+}
+
+#[test]
 fn a_solar_plant_learns_its_interval_only_while_no_service_steers_it() {
     let mut shard = attached("solar", &["a/roof"]);
     shard.now.0 += 11 * HOUR_US;
