@@ -299,7 +299,9 @@ impl<'a> Scan<'a> {
             }
         }
         let leaving = moves::leaving(self.state, self.now);
-        message::ConditionsRead { conditions, absences, omitted: omitted_keys.len() as u64, outdated, leaving, sources }
+        let omitted = omitted_keys.len() as u64;
+        let place = self.state.typical_place().map(Into::into);
+        message::ConditionsRead { conditions, absences, omitted, outdated, leaving, sources, place }
     }
 
     /// Removes the labels of an alarm condition that the twin which caused it does not have, or that exceed the limits

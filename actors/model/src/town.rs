@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use kvarter_control::{Class, Mode, Value};
-use kvarter_conventions::{Calendar, CalendarDate, Country, InDistrict as _, OwnDays};
+use kvarter_conventions::{Calendar, CalendarDate, Country, InDistrict as _, OwnDays, Point};
 use prost::Message as _;
 
 use crate::kind::{DocumentError, Kind};
@@ -18,6 +18,12 @@ use crate::message;
 pub const DOCUMENT_PREFIX: &str = "town-settings/";
 pub const CALENDAR_KEY: &str = "town-settings/calendar";
 const SERVICE_PREFIX: &str = "town-settings/services/";
+
+/// The key of the town's place. Nobody sets it, so it lies outside of the settings and has no list of changes.
+pub const PLACE_KEY: &str = "town-place";
+/// The stored place follows the devices only if they are further away than this, metres. That shifts the sun by a minute
+/// or two.
+const PLACE_TOLERANCE_M: f64 = 20_000.0;
 
 /// Maximum number of the town's own days and periods in its calendar.
 pub const OWN_DAYS_MAX: usize = 200;
@@ -33,6 +39,8 @@ pub struct TownSettings {
     pub calendar: Calendar,
     /// By the name of the service's kind. A service whose values were all removed keeps an empty entry.
     pub services: BTreeMap<String, ServiceValues>,
+    /// Where the town lies, for the sunrise and sunset of devices without a place. It is found from the other devices.
+    pub place: Option<Point>,
 }
 
 /// A change that a person makes to the town's settings.
@@ -59,11 +67,25 @@ impl TownSettings {
             let damaged = |reason: String| DocumentError::Damaged { key: key.clone(), reason };
             if key == CALENDAR_KEY {
                 town.calendar = decode_calendar(document).map_err(damaged)?;
+            } else if key == PLACE_KEY {
+                // A damaged place is found and stored again.
+                town.place = message::Point::decode(&document[..]).ok().map(Point::from);
             } else if let Some(kind) = key.strip_prefix(SERVICE_PREFIX) {
                 town.services.insert(kind.to_owned(), decode_service(document).map_err(damaged)?);
             }
         }
         Ok(town)
+    }
+
+    /// Returns the document that stores `found` as the town's place, or `None` if the stored place is close enough.
+    pub fn changed_place(&self, found: Point) -> Option<Bytes> {
+        if self.place.is_some_and(|stored| stored.distance_m(found) <= PLACE_TOLERANCE_M) {
+            return None;
+        }
+        // A tenth of a degree is exact enough, and does not reveal the address of a device.
+        let rounded = |degrees: f64| (degrees * 10.0).round() / 10.0;
+        let place = Point::from_degrees(rounded(found.latitude()), rounded(found.longitude()))?;
+        Some(message::Point::from(place).encode_to_vec().into())
     }
 
     /// The town's value of a setting of the services of `kind`.
@@ -226,6 +248,16 @@ mod tests {
 
         let second = TownChange::Calendar { country: None, add: Vec::new(), remove: vec![christmas] };
         assert_eq!(after(&town, &second).unwrap().calendar, Calendar { country: sweden, own_days: vec![jubilee] });
+    }
+
+    #[test]
+    fn the_place_is_stored_roughly_and_only_when_it_has_moved() {
+        let place = |latitude, longitude| Point::from_degrees(latitude, longitude).unwrap();
+        let document = TownSettings::default().changed_place(place(56.162, 10.211)).unwrap();
+        let town = TownSettings::read(&BTreeMap::from([(PLACE_KEY.to_owned(), document)])).unwrap();
+        assert_eq!(town.place, Some(place(56.2, 10.2)));
+        assert_eq!(town.changed_place(place(56.13, 10.15)), None);
+        assert!(town.changed_place(place(55.68, 12.57)).is_some());
     }
 
     #[test]

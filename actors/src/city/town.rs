@@ -1,14 +1,17 @@
 //! Changes the town's settings, which the meta group stores beside the kinds.
 
+use std::sync::Arc;
+
 use futures::future::BoxFuture;
 use kvarter_cluster::MetaError;
+use kvarter_conventions::Point;
 use tokio::time::timeout;
 
 use super::kinds::{CHANGE_TRIES_MAX, COUNT_MAX, SEEN_MAX, failure_of};
 use super::{CallContext, City, Inner, Writes};
 use crate::kind_changes::KindChanges;
 use crate::message::{Failure, FailureReason};
-use crate::town::{TownChange, TownSettings};
+use crate::town::{PLACE_KEY, TownChange, TownSettings};
 use crate::version::TOWN_SETTINGS_VERSION;
 
 impl City {
@@ -35,6 +38,22 @@ impl City {
 }
 
 impl Inner {
+    /// Stores the place that a survey of the shards has found, unless the stored one is close to it. This runs in the
+    /// background, so that alarms never wait for the meta group. If it fails, the next survey tries again.
+    pub(crate) fn store_town_place(&self, found: Point) {
+        let catalog = self.catalog.borrow().clone();
+        if !catalog.knows(TOWN_SETTINGS_VERSION) {
+            return;
+        }
+        let Some(document) = catalog.town().changed_place(found) else { return };
+        let cluster = Arc::clone(&self.cluster);
+        let stop = self.stop.clone();
+        self.tasks.spawn(async move {
+            let put = cluster.put_documents(vec![(PLACE_KEY.to_owned(), Some(document))], None);
+            drop(stop.run_until_cancelled(timeout(SEEN_MAX, put)).await);
+        });
+    }
+
     /// Returns the version of the meta group's documents that includes the change.
     async fn store_town_change(&self, change: &TownChange) -> Result<u64, Failure> {
         let catalog = self.catalog.borrow().clone();

@@ -8,7 +8,7 @@ use futures::future::join_all;
 use kvarter_cluster::{Cluster, ShardId, Timestamp};
 use kvarter_control::Twins as _;
 use kvarter_control::kinds::alarm::text;
-use kvarter_conventions::{DeviceId, InDistrict as _};
+use kvarter_conventions::{DeviceId, InDistrict as _, Point};
 
 use super::names::{KnownAs, Names};
 use super::{Scan, nodes};
@@ -42,6 +42,8 @@ pub(crate) struct Findings {
     pub(crate) moving: BTreeSet<u64>,
     /// What the shards have heard through each connector and gateway.
     pub(crate) sources: Vec<SourceContact>,
+    /// The typical place of each shard that has one.
+    pub(crate) places: Vec<Point>,
 }
 
 impl Findings {
@@ -56,11 +58,22 @@ impl Findings {
         district_of(cause).map_or(!self.unchecked.is_empty(), |district| self.unchecked.contains(district))
     }
 
+    /// The median of the shards' places, or `None` if no shard has one or a shard did not answer.
+    pub(crate) fn town_place(&self) -> Option<Point> {
+        if !self.unchecked.is_empty() {
+            return None;
+        }
+        let mut places = self.places.clone();
+        places.sort_by_key(|place| place.latitude_e7);
+        places.get(places.len() / 2).copied()
+    }
+
     fn add(&mut self, shard: ShardId, read: message::ConditionsRead) {
         self.conditions.extend(read.conditions);
         self.absences.extend(read.absences);
         self.moving.extend(read.leaving);
         self.sources.extend(read.sources);
+        self.places.extend(read.place.map(Point::from));
         if read.omitted > 0 {
             let count = read.omitted;
             let text = text::too_many_conditions(count);

@@ -277,6 +277,9 @@ impl Running {
             let owner = &self.ctx.city;
             let found =
                 Box::pin(survey(&meta.districts, &shards, begun, &off, ask, |names| bearers(owner, names))).await;
+            if let Some(place) = found.town_place() {
+                city.store_town_place(place);
+            }
             is_needed |= !found.conditions.is_empty();
             // An on-call rota also starts the alarm service, since the rota needs the service's setting `escalateAfter`
             // before the first alarm. If the check fails, the service's next run repeats it.

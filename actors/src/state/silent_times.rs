@@ -9,7 +9,7 @@ use crate::state::{ShardState, TwinRef};
 use crate::version::SILENT_HOURS_VERSION;
 use crate::{Catalog, Class, DeviceNumber};
 
-/// The town's place is taken from this many devices, so that a few wrong places do not matter.
+/// A shard's typical place is taken from this many devices, so that a few wrong places do not matter.
 const PLACE_SAMPLES: usize = 15;
 /// The search for devices with a place ends after this many twins.
 const PLACE_SEARCHED_TWINS: usize = 1_000;
@@ -24,7 +24,8 @@ impl TwinRef<'_> {
 
     /// The times at which the device may send nothing, or `None` if it is expected at all hours.
     pub(crate) fn silent_times(self, catalog: &Catalog) -> Option<SilentTimes> {
-        let place = || self.location().or_else(|| self.state.town_place());
+        // A replay has no stored place, and a cluster has none until its shards have been surveyed.
+        let place = || self.location().or(catalog.town().place).or_else(|| self.state.typical_place());
         if self.sleeps_at_night(catalog) {
             let place = place();
             return Some(SilentHours::of_inverter(place.is_some()).at(catalog.time_zone(), place));
@@ -41,7 +42,7 @@ impl TwinRef<'_> {
 
 impl ShardState {
     /// A place in the town, which is exact enough for sunrise and sunset: the median of the shard's first devices.
-    fn town_place(&self) -> Option<Point> {
+    pub(crate) fn typical_place(&self) -> Option<Point> {
         let twins = self.devices(DeviceNumber(0)).take(PLACE_SEARCHED_TWINS);
         let devices = twins.filter(|twin| twin.twin.identity.class == Class::Device && twin.counts_for_town());
         let mut places: Vec<Point> = devices.filter_map(TwinRef::location).take(PLACE_SAMPLES).collect();

@@ -46,6 +46,17 @@ fn survey_both(shards: [Option<&Shard>; 2], active: &message::ActiveAlarm) -> Fi
 }
 
 #[test]
+fn the_survey_finds_the_place_of_the_town_in_any_shard_if_all_answer() {
+    let place = message::Point { latitude_e7: 561_500_000, longitude_e7: 102_000_000 };
+    let unplaced = Shard::with("solar", &["a/inverter"]);
+    let mut placed = Shard::new();
+    placed.register([message::DeviceRegistration { location: Some(place), ..device("b/lamp", "luminaire") }]);
+    let active = alarm("silent", "a/inverter", "");
+    assert_eq!(survey_both([Some(&unplaced), Some(&placed)], &active).town_place(), Some(place.into()));
+    assert_eq!(survey_both([None, Some(&placed)], &active).town_place(), None);
+}
+
+#[test]
 fn an_alarm_is_not_checked_until_its_device_is_found_in_the_new_shard() {
     let mut source = with_ids(attached("flood_level", &[OLD]));
     let mut destination = with_ids(Shard::new());

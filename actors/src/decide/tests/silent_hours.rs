@@ -5,6 +5,7 @@ use kvarter_conventions::time::{DAY_US, HOUR_US, MINUTE_US};
 use super::conditions::{alarm, attached, is_over};
 use super::*;
 use crate::conditions::{Notes, Scan};
+use crate::town::TownSettings;
 use crate::version::SILENT_HOURS_VERSION;
 
 const NORMAL: u32 = 1;
@@ -118,6 +119,16 @@ fn an_inverter_sleeps_by_the_sun_at_its_own_place_or_else_that_of_the_town() {
         assert_eq!(set(&mut shard, "a/inverter", "solar", "never"), "");
         assert!(!is_asleep(&mut shard, 1));
     }
+}
+
+#[test]
+fn an_inverter_in_a_shard_without_places_sleeps_by_the_stored_place_of_the_town() {
+    let mut shard = attached("solar", &["a/inverter"]);
+    shard.now.0 = NOW_US + 10 * HOUR_US + 30 * MINUTE_US;
+    assert!(twin(&shard, "a/inverter").reporting.unwrap().is_in_silent_hours);
+    let town = TownSettings { place: Some(AARHUS.into()), ..TownSettings::default() };
+    shard.catalog = shard.catalog.clone().with_town(town);
+    assert!(!twin(&shard, "a/inverter").reporting.unwrap().is_in_silent_hours);
 }
 
 #[test]
