@@ -57,7 +57,7 @@ fn of_stream(id: StreamId, stream: &Stream) -> String {
 }
 
 /// Names the source of a twin: that of its stream, or else the connector that it is bound to.
-fn of_twin(twin: TwinRef<'_>) -> Option<String> {
+pub(super) fn of_twin(twin: TwinRef<'_>) -> Option<String> {
     match twin.session() {
         Some(id) => Some(of_stream(id, twin.state.stream(id)?)),
         None => twin.binding().filter(|binding| !binding.connector.is_empty()).map(|it| of_connector(&it.connector)),

@@ -13,7 +13,7 @@ use kvarter_conventions::time::SECOND_US;
 use kvarter_model::modbus;
 use kvarter_model::part::RECORD_PREFIX;
 
-use super::{Scan, gateways, silence};
+use super::{Scan, gateways, silence, sources};
 use crate::kind::{Class, Kind};
 use crate::message::{Condition, ConditionSubject};
 use crate::state::TwinRef;
@@ -149,6 +149,8 @@ impl<'a> Scan<'a> {
             && !address.is_empty()
         {
             links.push(format!("{} {address}", district_of_short(twin.name())));
+            // The units behind one Modbus gateway may lie in several districts.
+            links.extend(sources::of_twin(twin).map(|source| format!("{source} {address}")));
         }
         let upstream = |(twin, kind): &(TwinRef<'a>, &'a Kind)| self.twin_named(&twin.target(kind, "upstream")?);
         let chain = std::iter::successors(Some((twin, kind)), upstream).skip(1).take(UPSTREAM_DEPTH_MAX);

@@ -24,6 +24,20 @@ fn a_pump_is_linked_to_its_station_and_needs_its_gateway() {
 }
 
 #[test]
+fn the_units_of_one_modbus_gateway_are_linked_also_across_districts() {
+    let units = [("a/one", "10.0.0.5:502"), ("b/two", "10.0.0.5:502"), ("b/other", "10.0.0.6:502")];
+    let mut shard = attached("flood_level", &units.map(|(name, _)| name));
+    for (name, address) in units {
+        shard.ask(patch(name, "modbusAddress", ValueRef::Text(address), 0));
+    }
+    let mut conditions = units.map(|(name, _)| Condition::new("modbus_unreachable", "high", name, "does not answer"));
+    Scan::new(&shard.state, &shard.catalog, shard.now).add_subjects(&mut conditions);
+    let [one, two, other] = conditions.map(|condition| condition.subjects[0].links.clone());
+    assert!(one.iter().any(|link| two.contains(link)));
+    assert!(!one.iter().chain(&two).any(|link| other.contains(link)));
+}
+
+#[test]
 fn a_problem_has_subjects_only_if_each_part_names_devices() {
     let shard = Shard::with("water_tank", &["a/owner", "a/one", "a/two"]);
     let subjects = |problem: &str| -> Vec<String> {
