@@ -352,3 +352,14 @@ fn a_retired_meter_keeps_its_offsets() {
     let sensor = shard.state.retired_lives().next().unwrap().sensor.as_ref().unwrap();
     assert_eq!(sensor.counters["waterConsumption"].offset(), Some(100.0));
 }
+
+#[test]
+fn silent_hours_outlast_an_exchange() {
+    let mut shard = meter();
+    let silent_hours = Some("17..8".to_owned());
+    shard.register([message::DeviceRegistration { silent_hours, ..labelled(METER, "water_meter", "dev_eui", "old") }]);
+    shard.ask(exchange("new", None, None));
+    let description = shard.state.device_named(METER).unwrap().description();
+    assert!(description.sensor.is_some());
+    assert_eq!(description.silent_hours.as_deref(), Some("17:00..08:00"));
+}

@@ -3,6 +3,7 @@
 use kvarter_conventions::time::{DAY_US, HOUR_US, MINUTE_US};
 
 use super::conditions::{alarm, attached, is_over};
+use super::moves::relocate;
 use super::*;
 use crate::conditions::{Notes, Scan};
 use crate::town::TownSettings;
@@ -162,4 +163,16 @@ fn silent_hours_stay_until_they_are_removed() {
     assert_eq!(twin(&shard, "a/one").silent_hours.as_deref(), Some("17:00..08:00"));
     assert_eq!(set(&mut shard, "a/one", "transformer", ""), "");
     assert_eq!(twin(&shard, "a/one").silent_hours, None);
+}
+
+#[test]
+fn silent_hours_follow_a_device_to_another_shard() {
+    let mut source = closed_at_night();
+    report(&mut source, &[0, 1], 17 * HOUR_US);
+    let mut destination = Shard::new();
+    destination.now = source.now;
+    relocate(&mut source, "a/one", &mut destination, "b/one");
+    assert_eq!(twin(&destination, "b/one").silent_hours.as_deref(), Some("17:00..08:00"));
+    assert_eq!(rules_at(&mut destination, DAY_US), [""; 0]);
+    assert_eq!(rules_at(&mut destination, DAY_US + 9 * HOUR_US).len(), 1);
 }

@@ -187,9 +187,8 @@ impl<'a> Stations<'a> {
     fn serve(&mut self, assignment: Assignment, twin: &ListedTwin, listed_at: Instant) {
         let station = self.station(&assignment.endpoint);
         let member = self.members.entry(assignment.name.clone()).or_default();
-        // A device that had failed before its silent hours began is still expected, so that they clear no alarm.
-        let has_failed = member.is_expected && member.with_served(|served| served.device.is_dead()) == Some(true);
-        member.is_expected = !twin.is_out_of_service && (has_failed || !twin.is_in_silent_hours);
+        let is_dead = member.with_served(|served| served.device.is_dead()) == Some(true);
+        member.is_expected = !twin.is_out_of_service && member.should_answer(is_dead, twin.is_in_silent_hours);
         // End the desired values that the twin no longer has. After a restore from a backup, or after the name was
         // registered anew, the cluster does not announce that they have ended.
         let is_gone =
@@ -301,6 +300,12 @@ impl Member {
         }
     }
 
+    /// Whether a device that is in service should answer now. One that had failed before its silent hours began still
+    /// should, so that they clear no alarm.
+    fn should_answer(&self, is_dead: bool, is_in_silent_hours: bool) -> bool {
+        !is_in_silent_hours || (self.is_expected && is_dead)
+    }
+
     fn is_gone(&self) -> bool {
         self.assignment.is_none() && self.holds.is_empty() && self.with_served(|served| served.is_gone()) != Some(false)
     }
@@ -309,6 +314,27 @@ impl Member {
     fn leave(&mut self) {
         if self.assignment.take().is_some() {
             self.change(|served| served.steering().leave(Instant::now()));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_device_may_fall_asleep_in_its_silent_hours_but_they_excuse_no_earlier_failure() {
+        let mut member = Member::default();
+        for (moment, is_dead, is_in_silent_hours, is_expected) in [
+            ("it works by day", false, false, true),
+            ("its silent hours begin", false, true, false),
+            ("it falls asleep", true, true, false),
+            ("it does not wake up", true, false, true),
+            ("the next night comes", true, true, true),
+            ("it answers again", false, true, false),
+        ] {
+            member.is_expected = member.should_answer(is_dead, is_in_silent_hours);
+            assert_eq!(member.is_expected, is_expected, "{moment}");
         }
     }
 }
