@@ -3,6 +3,7 @@
 //!
 //! The hours of a measure count only while its sensor reports it and is not frozen.
 
+mod affected;
 mod checks;
 mod day;
 mod episodes;
@@ -71,7 +72,12 @@ struct Failed<'a> {
 #[derive(Default)]
 struct Survey<'a> {
     had_widespread_episode: bool,
+    /// There is one, or sensors that took part in one have failed.
     has_widespread_episode: bool,
+    /// Trusted sensors show it.
+    is_episode_confirmed: bool,
+    /// The sensors that are not suspect and have a working measure.
+    trusted: usize,
     hot_spots: usize,
     suspects: usize,
     worst: &'a str,
@@ -102,12 +108,21 @@ impl Service for HotSpots {
         let stations = sensors(scope, &[air_quality::NO2, air_quality::PM10, air_quality::PM25], &OF_STATIONS);
         survey.add_kind(scope, &stations, &OF_STATIONS, &limits);
         for (measure, means) in MEASURES.iter().zip(&survey.means) {
-            if let Some((metric, mean)) = measure.mean.zip(mean(means.iter().copied())) {
-                scope.report(metric, mean);
+            let Some(metric) = measure.mean else { continue };
+            match mean(means.iter().copied()) {
+                Some(mean) => scope.report(metric, mean),
+                None => scope.doubt_metric(metric),
             }
         }
         self.has_widespread_episode = survey.has_widespread_episode;
         scope.report(hot_spots::WIDESPREAD_EPISODE, survey.has_widespread_episode);
+        if survey.has_widespread_episode && !survey.is_episode_confirmed {
+            scope.doubt_metric(hot_spots::WIDESPREAD_EPISODE);
+        }
+        if survey.suspects > 0 && survey.trusted == 0 {
+            scope.doubt_metric(hot_spots::HOT_SPOTS);
+            scope.doubt_metric(hot_spots::WORST_HOT_SPOT);
+        }
         scope.report_count(hot_spots::HOT_SPOTS, survey.hot_spots);
         scope.report(hot_spots::WORST_HOT_SPOT, survey.worst);
         scope.report_count(hot_spots::SUSPECT_SENSORS, survey.suspects);
@@ -165,12 +180,24 @@ impl<'a> Survey<'a> {
         let trusted = sensors.iter().filter(|sensor| !sensor.was_suspect);
         let series: Vec<&Series<'_>> = trusted.flat_map(|sensor| &sensor.series).collect();
         let district = District::new(&series, limits, self.had_widespread_episode);
-        self.has_widespread_episode |= district.has_episode();
+        let widespread = affected::widespread_measures(sensors, &district);
+        self.has_widespread_episode |= !widespread.is_empty();
+        self.is_episode_confirmed |= district.has_episode();
         for sensor in sensors {
             let suspicion = suspects::suspicion(sensor, sensors);
             let mut changed_day = checks::checked_day(sensor, &district);
             if suspicion.is_some() && !sensor.was_suspect {
                 changed_day.get_or_insert_with(|| sensor.day.clone()).distrust();
+            }
+            let had_episode = sensor.twin.last_result(outputs.unusually_high) == Some(true);
+            let local = affected::local_episodes(sensor, &district, had_episode);
+            let is_affected = !local.is_empty();
+            if local != sensor.day.local_episodes {
+                changed_day.get_or_insert_with(|| sensor.day.clone()).local_episodes = local;
+            }
+            let shared = affected::widespread_episodes(sensor, &widespread, &district);
+            if shared != sensor.day.widespread_episodes {
+                changed_day.get_or_insert_with(|| sensor.day.clone()).widespread_episodes = shared;
             }
             if let Some(day) = changed_day {
                 scope.store(sensor.twin, day);
@@ -184,15 +211,15 @@ impl<'a> Survey<'a> {
                 self.suspects += 1;
                 scope.doubt(sensor.twin, outputs.hours_above_limit);
                 scope.derive(sensor.twin, outputs.unusually_high, false);
+                scope.doubt(sensor.twin, outputs.unusually_high);
                 scope.explain(sensor.twin, why);
                 order_work(scope, &order, sensor.twin, text::DISAGREES);
                 continue;
             }
             withdraw_work(scope, &order);
-            let had_episode = sensor.twin.last_result(outputs.unusually_high) == Some(true);
             let episode = sensor.series.iter().find_map(|series| district.local_episode(series, had_episode));
             // A measure that has failed does not show that its episode is over.
-            if !had_episode || episode.is_some() || sensor.failed.is_empty() {
+            if episode.is_some() || !is_affected {
                 scope.derive(sensor.twin, outputs.unusually_high, episode.is_some());
             }
             let verdict = self.add_healthy(scope, sensor, limits);
@@ -215,6 +242,7 @@ impl<'a> Survey<'a> {
         let Some(most_often_above) = sensor.series.iter().max_by_key(|series| series.hours_above(limits)) else {
             return reason::unknown();
         };
+        self.trusted += 1;
         let hours_min = scope.setting(hot_spots::HOURS_AT_LEAST).unwrap_or_default();
         if i64::from(hours) < hours_min {
             return reason::no_hot_spot(hours.into(), hours_min as f64);

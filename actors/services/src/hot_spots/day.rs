@@ -29,6 +29,12 @@ pub(crate) struct Day {
     /// By [`Measure::number`].
     #[prost(double, repeated, tag = "3")]
     spreads: Vec<f64>,
+    /// The numbers of the measures that have an episode at this sensor alone.
+    #[prost(uint32, repeated, tag = "4")]
+    pub(super) local_episodes: Vec<u32>,
+    /// The numbers of the measures in which this sensor takes part in an episode of the district.
+    #[prost(uint32, repeated, tag = "5")]
+    pub(super) widespread_episodes: Vec<u32>,
 }
 
 #[derive(Clone, Copy, PartialEq, Message)]

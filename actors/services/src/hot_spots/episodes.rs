@@ -19,7 +19,7 @@ const SENSORS_MIN: usize = 3;
 /// The sensors of one kind.
 pub(super) struct District<'a> {
     limits: &'a Limits,
-    had_episode: bool,
+    pub(super) had_episode: bool,
     /// By measure and age.
     hours: [[Option<CommonHour>; RECENT_H]; 4],
 }
@@ -61,10 +61,19 @@ impl<'a> District<'a> {
     }
 
     pub(super) fn has_episode(&self) -> bool {
-        self.hours.iter().any(|hours| {
-            let high = hours.iter().flatten().take(EPISODE_H).filter(|common| common.is_high);
-            is_episode(high.count(), self.had_episode)
-        })
+        MEASURES.iter().any(|measure| self.has_episode_of(measure))
+    }
+
+    pub(super) fn has_episode_of(&self, measure: &Measure) -> bool {
+        let high = self.hours[measure.index()].iter().flatten().take(EPISODE_H).filter(|common| common.is_high);
+        is_episode(high.count(), self.had_episode)
+    }
+
+    /// Whether the newest hour of a sensor is high enough to continue the district's episode. `None` without a recent
+    /// hour.
+    pub(super) fn is_still_high(&self, series: &Series<'_>) -> Option<bool> {
+        let level = (0..RECENT_H).find_map(|age| Level::of(series, age, self.limits))?;
+        Some(level.is_high(series.measure.outlier_factor, true))
     }
 
     /// The factor by which most sensors differ from their baseline; known only for recent hours.

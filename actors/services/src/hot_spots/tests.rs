@@ -121,6 +121,46 @@ fn smog_is_one_episode_of_the_district() {
 }
 
 #[test]
+fn smog_does_not_end_because_the_affected_stations_fail() {
+    let smog = |hour: i64| if (30..34).contains(&hour) { 70.0 } else { 20.0 };
+    let sensors: [Levels; 4] = [("one", smog), ("two", smog), ("three", |_| 20.0), ("four", |_| 20.0)];
+    let episode = |street: &Harness| {
+        (street.metric(hot_spots::WIDESPREAD_EPISODE), street.doubts_metric(hot_spots::WIDESPREAD_EPISODE))
+    };
+    let mut street = street(NO2, &sensors);
+    play(&mut street, NO2, &sensors, 25..34);
+    assert_eq!(episode(&street), (Some(true), false));
+    street.restart();
+    play(&mut street, NO2, &sensors[2..], 34..42);
+    assert_eq!(episode(&street), (Some(true), true));
+    play(&mut street, NO2, &sensors, 42..46);
+    assert_eq!(episode(&street), (Some(false), false));
+}
+
+#[test]
+fn an_episode_outlasts_the_failure_of_its_own_measure_but_not_that_of_another() {
+    for (no2_until, pm10_until, is_unresolved) in [(34, 42, true), (42, 10, false)] {
+        let mut street = row::<AirQuality>(&[("road", |_| 0.0)]);
+        for hour in 0..42 {
+            street.advance(HOUR);
+            let usual = if hour % 2 == 0 { 20.0 } else { 21.0 };
+            if hour < no2_until {
+                street.report("road", NO2, if (30..34).contains(&hour) { usual + 50.0 } else { usual });
+            }
+            if hour < pm10_until {
+                street.report("road", air_quality::PM10, usual);
+            }
+            street.run();
+            if hour == 33 {
+                assert_eq!(street.reported("road", air_quality::UNUSUALLY_HIGH), Some(true));
+            }
+        }
+        assert_eq!(street.reported("road", air_quality::UNUSUALLY_HIGH), Some(is_unresolved));
+        assert_eq!(street.is_uncertain("road", air_quality::UNUSUALLY_HIGH), is_unresolved);
+    }
+}
+
+#[test]
 fn a_sensor_that_disagrees_with_its_neighbours_for_hours_is_suspect_and_no_hot_spot() {
     let sensors: [Levels; 4] = [
         ("one", |hour| 30.0 * rhythm(hour)),
@@ -133,6 +173,8 @@ fn a_sensor_that_disagrees_with_its_neighbours_for_hours_is_suspect_and_no_hot_s
     play(&mut street, NO2, &sensors, 0..DAY_H + 1);
     assert_eq!(street.metric(hot_spots::SUSPECT_SENSORS), Some(1));
     assert_eq!(street.names::<WorkOrder>(), [""; 0], "it only advises");
+    assert!(street.is_uncertain("broken", air_quality::HOURS_ABOVE_LIMIT));
+    assert!(street.is_uncertain("broken", air_quality::UNUSUALLY_HIGH));
     assert_eq!(street.metric(hot_spots::HOT_SPOTS), Some(3));
     assert_eq!(street.metric(hot_spots::WORST_HOT_SPOT), Some("two"));
     assert!(
@@ -216,6 +258,7 @@ fn a_meter_that_reads_too_little_for_days_is_suspect_once_and_recovers_without_a
     let mut street = street(LAEQ, &sensors);
     play(&mut street, LAEQ, &sensors, 25..264);
     assert_eq!(street.in_force("check-damp", STATUS), Some(Status::Open));
+    assert!(street.doubts_metric(hot_spots::HOT_SPOTS), "its only meter is suspect");
     street.restart();
     play(&mut street, LAEQ, &sensors, 264..288);
     assert_eq!(street.in_force("check-damp", STATUS), Some(Status::Withdrawn));
