@@ -100,7 +100,7 @@ const DERIVATIONS: &[Derivation] = derivations! {
     ParkingGuidance: [parking_guidance::AVAILABLE_BAYS] from [parking_bay::STATUS],
     PublicTransport: [public_transport::DELAY] from [bus::CURRENT_STOP_SEQUENCE],
     Sharing: [sharing::EMPTY_STATIONS, sharing::VEHICLES_TO_MOVE] from [sharing_station::NUM_VEHICLES_AVAILABLE],
-    Signals: [signals::CARS_WAITING]
+    Signals: [signals::CARS_WAITING, signals::WAITING_TIME]
         from [traffic_signal::LANE_ARRIVALS, traffic_signal::LOOP_STATES, traffic_signal::LANE_COUNTS],
     Waste: [waste_container::PLANNED_EMPTYINGS] from [],
     Waste: [fleet_vehicle::PLANNED_TOURS] from [],

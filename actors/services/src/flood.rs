@@ -66,6 +66,7 @@ impl Service for Flood {
     fn decide(&mut self, scope: &mut Scope<'_, Self>) {
         let may_exceed = scope.setting(flood::WHEN_FULL) != Some(WhenFull::Overflow);
         let mut held_m3 = 0.0;
+        let mut has_trusted_basin = false;
         let mut storages = Vec::new();
         for basin in scope.all::<Basin>() {
             let Some(capacity_m3) = basin.capacity() else {
@@ -83,6 +84,7 @@ impl Service for Flood {
                 continue;
             }
             held_m3 += trend.value;
+            has_trusted_basin = true;
             let minutes_left = trend.minutes_until(capacity_m3);
             scope.derive(basin, basin::MINUTES_LEFT, minutes_left);
             scope.explain(basin, outlook(scope, minutes_left));
@@ -112,6 +114,10 @@ impl Service for Flood {
         scope.twins::<FloodLevel>().into_iter().for_each(|station| warn(scope, station));
         scope.twins::<Pump>().into_iter().for_each(|pump| run_pump(scope, pump));
         scope.report(flood::WATER_HELD, held_m3.round());
+        // A sensor may be erratic although each of its readings is good.
+        if !has_trusted_basin && scope.all::<Basin>().iter().any(|it| it.volume().or(it.level()).is_some()) {
+            scope.doubt_metric(flood::WATER_HELD);
+        }
     }
 
     fn correct_item_times(item: &mut Self::Item, correction: &mut Correction) {

@@ -133,6 +133,7 @@ impl Service for ParkingGuidance {
         let free_min = scope.setting(parking_guidance::ROOM_AT_LEAST).unwrap_or_default();
         let mut free = 0;
         let mut open = Vec::new();
+        let (mut is_any_counted, mut is_any_left_out) = (false, false);
         for garage in scope.twins::<Garage>() {
             // An import gives a garage its weekly profile, but no cars.
             let Some(counter) = scope.item(garage).filter(|counter| counter.observed_us > 0) else { continue };
@@ -140,11 +141,13 @@ impl Service for ParkingGuidance {
             let is_shut = [garage.status(), garage.overridden(STATUS)].iter().flatten().any(|it| SHUT.contains(it));
             if !is_shut && let Some(fault) = counter.fault(places) {
                 scope.leave_out(garage, &text::left_out(fault));
+                is_any_left_out = true;
                 continue;
             }
             let free_now = free_of(places, counter.cars);
             let free_on_arrival = forecast(scope, garage, counter, places).unwrap_or(free_now);
             free += free_now;
+            is_any_counted = true;
             let reason = if is_shut {
                 reason::shut()
             } else if free_on_arrival < free_min {
@@ -162,6 +165,9 @@ impl Service for ParkingGuidance {
         let bays = scope.twins::<ParkingBay>();
         let free_bays: i64 = bays.iter().map(|bay| i64::from(bay.status() == Some(parking_bay::Status::Free))).sum();
         scope.report(parking_guidance::AVAILABLE_SPOT_NUMBER, free + free_bays);
+        if is_any_left_out && !is_any_counted && bays.iter().all(|bay| bay.status().is_none()) {
+            scope.doubt_metric(parking_guidance::AVAILABLE_SPOT_NUMBER);
+        }
         scope.report(parking_guidance::AVAILABLE_BAYS, free_bays);
         for ((horizon, sum), count) in AHEAD.iter().zip(&self.errors).zip(&self.evaluated) {
             if *count > 0 {

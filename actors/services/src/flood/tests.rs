@@ -349,3 +349,14 @@ fn the_time_to_overflow_stays_good_while_the_level_replaces_the_volume() {
     assert_eq!(["east", "west"].map(|name| town.is_uncertain(name, MINUTES_LEFT)), [false, true]);
     assert!(!town.doubts_metric(flood::WATER_HELD));
 }
+
+#[test]
+fn the_water_held_is_uncertain_while_no_basin_has_a_usable_volume() {
+    let mut town = town();
+    pass(&mut town, MINUTE, &[("east", 200.0), ("west", 200.0)]);
+    town.advance(10 * MINUTE);
+    // The level is trusted, but gives no volume without a curve.
+    town.report("east", basin::LEVEL, 0.4);
+    town.run();
+    assert!(town.doubts_metric(flood::WATER_HELD));
+}

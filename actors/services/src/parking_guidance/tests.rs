@@ -78,6 +78,16 @@ fn a_count_that_drops_to_0_is_left_out_until_it_changes() {
 }
 
 #[test]
+fn the_free_spaces_are_uncertain_while_all_garages_are_left_out() {
+    let mut centre = centre();
+    count(&mut centre, 1, &[("near", 99), ("far", 99)]);
+    count(&mut centre, 2, &[("near", 0), ("far", 0)]);
+    assert!(centre.doubts_metric(AVAILABLE_SPOT_NUMBER));
+    count(&mut centre, 3, &[("near", 0), ("far", 1)]);
+    assert!(!centre.doubts_metric(AVAILABLE_SPOT_NUMBER));
+}
+
+#[test]
 fn a_count_that_stays_the_same_for_three_days_is_left_out() {
     let mut centre = centre();
     (0..3 * 48).for_each(|number| count(&mut centre, number, &[("near", 10), ("far", commuters(number))]));
