@@ -13,6 +13,18 @@ use crate::service::DistrictTwins;
 use crate::state::ServiceRecord;
 use crate::{Catalog, ReportedValue, ShardState, Summary, TwinRef, setting};
 
+/// How far a service can trust the inputs of its results on one twin.
+#[derive(Clone, Copy)]
+pub(crate) enum Trust {
+    Full,
+    /// An optional input has failed at this time. A result is good only if the service has computed it since then, from
+    /// the other inputs.
+    Partial {
+        since: Time,
+    },
+    Lost,
+}
+
 /// Whether a service computes the attribute. The Modbus connector's attributes are also marked as derived, and are
 /// excluded.
 pub(crate) fn is_result(kind: &Kind, attribute: &Attribute) -> bool {
@@ -68,9 +80,13 @@ impl<'a> Doubts<'a> {
             return value.is_withdrawn().then_some((Doubt::NoData, ""));
         }
         let built_in = derivation.map(|it| service_name(district_of_short(twin.name()), it.service));
+        // A service may go on deriving a value for an exempt device, as `flood` does to warn of an overflow. Its next
+        // decision marks the value if it does not.
+        let has_sources = derivation.is_some_and(|it| !it.sources.is_empty());
         if let Some(service) = &built_in
             && !value.is_withdrawn()
-            && self.neglect(twin, service).is_none()
+            && !self.is_inactive(service)
+            && twin.exclusion(service).is_none_or(|exclusion| exclusion == Exclusion::Exempt && has_sources)
         {
             // A faulty reading counts at once, before the service's next decision. Ages are left to the service, whose
             // time may be that of a replay.
@@ -117,11 +133,14 @@ impl<'a> Doubts<'a> {
         let Self { state, catalog, now } = self;
         let members = std::collections::BTreeMap::new();
         let twins = DistrictTwins { state, catalog, service, members: &members };
-        let sources = match derivation {
-            Some(derivation) => ResultSources::of(derivation, &catalog.kind(derivation.service)?.inputs),
-            None => ResultSources::declared(&twins, &catalog.kind(state.device_named(service)?.kind())?.inputs),
+        let id = TwinId(twin.number().0);
+        let (input, fault) = if let Some(derivation) = derivation {
+            ResultSources::of(derivation, &catalog.kind(derivation.service)?.inputs).failure_on(&twins, id, now)?
+        } else {
+            let inputs = &catalog.kind(state.device_named(service)?.kind())?.inputs;
+            let (input, fault, _) = ResultSources::declared(&twins, inputs).last_loss_on(&twins, id, now)?;
+            (input, fault)
         };
-        let (input, fault) = sources.failure_on(&twins, TwinId(twin.number().0), now)?;
         let doubt = match fault {
             Fault::Stale => Doubt::InputStale,
             Fault::Uncertain => Doubt::InputUncertain,

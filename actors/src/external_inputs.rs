@@ -12,6 +12,7 @@ use kvarter_control::{Inspection, Kind as _, ResultSources, Time, TwinId, Twins,
 use kvarter_conventions::DeviceId;
 use prost::Message as _;
 
+use crate::doubts::Trust;
 use crate::kind::{Attribute, Class, Kind, Mode};
 use crate::message::{self, Failure};
 use crate::service::{DistrictTwins, shortened};
@@ -45,6 +46,10 @@ struct Distrust {
     measured_kinds: BTreeSet<String>,
     /// A required input has failed on all devices, or all measurements have.
     is_total: bool,
+    /// The devices that have lost a measured input, with the time of the last loss.
+    losses: BTreeMap<TwinId, Time>,
+    /// When an input was last lost on all devices, if it still is.
+    loss_everywhere: Option<Time>,
 }
 
 impl Distrust {
@@ -58,9 +63,16 @@ impl Distrust {
         let sources = ResultSources::declared(twins, &service.inputs);
         let measured_kinds: BTreeSet<String> =
             twins.members.keys().filter(|kind| sources.include_kind(kind)).cloned().collect();
-        let measuring = measured_kinds.iter().flat_map(|kind| twins.of_kind(kind));
-        devices.extend(measuring.filter(|id| sources.failure_on(twins, *id, now).is_some()));
-        Self { devices, measured_kinds, is_total: lacks_required || sources.have_all_failed(twins, now) }
+        let mut losses = BTreeMap::new();
+        for id in measured_kinds.iter().flat_map(|kind| twins.of_kind(kind)) {
+            if sources.failure_on(twins, id, now).is_some() {
+                devices.insert(id);
+            } else if let Some((_, _, time)) = sources.last_loss_on(twins, id, now) {
+                losses.insert(id, time);
+            }
+        }
+        let is_total = lacks_required || sources.have_all_failed(twins, now);
+        Self { devices, measured_kinds, is_total, losses, loss_everywhere: sources.last_loss_everywhere(twins, now) }
     }
 }
 
@@ -105,12 +117,16 @@ impl Guard {
         Self { released: inspection.released.iter().map(with_attributes).collect(), items, texts, distrust }
     }
 
-    /// Whether the results that `service` has on a device, or on its own twin, come from inputs that it cannot trust.
-    pub(crate) fn doubts(&self, twin: TwinRef<'_>, service: &str) -> bool {
-        let Distrust { devices, measured_kinds, is_total } = &self.distrust;
-        devices.contains(&TwinId(twin.number().0))
-            || twin.exclusion(service).is_some()
-            || *is_total && !measured_kinds.contains(twin.kind())
+    /// How far `service` can trust the inputs of the results that it has on a device, or on its own twin.
+    pub(crate) fn trust(&self, twin: TwinRef<'_>, service: &str) -> Trust {
+        let Distrust { devices, measured_kinds, is_total, losses, loss_everywhere } = &self.distrust;
+        let id = TwinId(twin.number().0);
+        let is_measured = measured_kinds.contains(twin.kind());
+        if devices.contains(&id) || twin.exclusion(service).is_some() || *is_total && !is_measured {
+            return Trust::Lost;
+        }
+        let loss = if is_measured { losses.get(&id).copied() } else { *loss_everywhere };
+        loss.map_or(Trust::Full, |since| Trust::Partial { since })
     }
 
     /// Refuses a desired value or a command for a device that the input checks have released to its local control.

@@ -7,6 +7,8 @@
 //!
 //! A source that has never reported has not failed: a forecast from imported readings is good.
 
+use kvarter_conventions::time::SECOND_US;
+
 use crate::completeness::age_max_s;
 use crate::guard::trusted_value;
 use crate::twin::View;
@@ -36,6 +38,15 @@ impl Source<'_> {
     /// `None` if the twin has a trusted value.
     fn fault(&self, twins: &dyn Twins, id: TwinId, now: Time) -> Option<Fault> {
         trusted_value(twins, id, self.attribute, Role::Measured, self.age_max_s, now).err()
+    }
+
+    /// The fault, and the time up to which a service may have used the source. `None` if the source is trusted or has
+    /// never reported.
+    fn loss(&self, twins: &dyn Twins, id: TwinId, now: Time) -> Option<(Fault, Time)> {
+        let fault = self.fault(twins, id, now)?;
+        let observed = twins.reported(id, self.attribute)?.observed;
+        let trusted_us = if fault == Fault::Stale { i64::from(self.age_max_s) * SECOND_US } else { 0 };
+        Some((fault, Time(observed.0 + trusted_us)))
     }
 }
 
@@ -73,6 +84,28 @@ impl<'a> ResultSources<'a> {
             }
         }
         failure
+    }
+
+    /// The source that has failed last on a twin, with its fault and the time, even if other sources are trusted.
+    pub fn last_loss_on(&self, twins: &dyn Twins, id: TwinId, now: Time) -> Option<(&'a str, Fault, Time)> {
+        let kind = twins.identity(id).kind;
+        let losses = self.0.iter().filter(|source| source.kind == kind).filter_map(|source| {
+            let (fault, time) = source.loss(twins, id, now)?;
+            Some((source.attribute, fault, time))
+        });
+        losses.max_by_key(|(_, _, time)| *time)
+    }
+
+    /// The last time at which one of the sources was lost on all twins, if it still is.
+    pub fn last_loss_everywhere(&self, twins: &dyn Twins, now: Time) -> Option<Time> {
+        let lost_at = |source: &Source<'_>| {
+            let ids = twins.of_kind(source.kind);
+            if ids.iter().any(|id| source.fault(twins, *id, now).is_none()) {
+                return None;
+            }
+            ids.iter().filter_map(|id| source.loss(twins, *id, now)).map(|(_, time)| time).max()
+        };
+        self.0.iter().filter_map(lost_at).max()
     }
 
     /// Whether no twin has a trusted value, and at least one has failed or is out of service.

@@ -9,7 +9,7 @@ use kvarter_control::{Derivation, Value};
 
 use crate::decide::Decider;
 use crate::decide::services::{Metrics, StepValue, values_of};
-use crate::doubts::{external_author, takes_quality};
+use crate::doubts::{Trust, external_author, takes_quality};
 use crate::kind::{Attribute, Class, Kind};
 use crate::message::{self, Failure, ServiceProgram};
 use crate::version::DOUBTS_VERSION;
@@ -62,12 +62,12 @@ impl Decider<'_> {
     }
 
     /// Determines the quality of each result of the service `{district}/{service}` in its district. `reported` has the
-    /// new values of its step, and `is_doubted` tells whether the results on a twin are uncertain.
+    /// new values of its step, and `trust` judges the inputs of the results on a twin.
     pub(super) fn verdicts(
         &self,
         service: &str,
         reported: &[StepValue],
-        is_doubted: impl Fn(TwinRef<'_>) -> bool,
+        trust: impl Fn(TwinRef<'_>) -> Trust,
     ) -> Verdicts {
         let mut verdicts = Verdicts::default();
         let new: BTreeMap<_, &Value> = reported.iter().map(|(twin, number, value)| ((*twin, *number), value)).collect();
@@ -76,12 +76,17 @@ impl Decider<'_> {
             for twin in twins.filter(|twin| kind.class == Class::Device || twin.name() == service) {
                 let with = |value: Value| (twin.number(), attribute.number, value);
                 let stored = twin.reported_attribute(attribute.number);
-                match (new.get(&(twin.number(), attribute.number)).copied(), stored, is_doubted(twin)) {
-                    (Some(value), _, true) => verdicts.doubted.push(with(value.clone())),
-                    (None, Some(stored), true) if !stored.is_uncertain() => {
+                let is_outdated = |stored: ReportedValue<'_>| match trust(twin) {
+                    Trust::Full => false,
+                    Trust::Partial { since } => stored.observed_us < since.0,
+                    Trust::Lost => true,
+                };
+                match (new.get(&(twin.number(), attribute.number)).copied(), stored, trust(twin)) {
+                    (Some(value), _, Trust::Lost) => verdicts.doubted.push(with(value.clone())),
+                    (None, Some(stored), _) if !stored.is_uncertain() && is_outdated(stored) => {
                         verdicts.doubted.push(with(stored.value.to_value()));
                     }
-                    (None, Some(stored), false) if stored.is_withdrawn() => {
+                    (None, Some(stored), Trust::Full) if stored.is_withdrawn() => {
                         verdicts.restored.push(with(stored.value.to_value()));
                     }
                     _ => {}
@@ -138,7 +143,7 @@ impl Decider<'_> {
 
     /// Marks the results of a service that has failed as uncertain.
     pub(super) fn doubt_results(&mut self, service: &str) {
-        let Verdicts { doubted, .. } = self.verdicts(service, &[], |_| true);
+        let Verdicts { doubted, .. } = self.verdicts(service, &[], |_| Trust::Lost);
         self.record_doubted(&doubted, self.now.0);
     }
 

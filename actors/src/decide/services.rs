@@ -12,6 +12,7 @@ use crate::decide::commands::Issuer;
 use crate::decide::desired::accept_desired;
 use crate::decide::doubts::Verdicts;
 use crate::decide::{Decider, links, programs, trials};
+use crate::doubts::Trust;
 use crate::external_inputs::{Guard, check_withdrawal};
 use crate::kind::{ADVICE_NUMBER, Attribute, Class, Kind, Mode};
 use crate::message::{self, Failure, FailureReason, fact, shard_reply::Reply};
@@ -119,9 +120,9 @@ impl Decider<'_> {
             self.begin_gains(number, &kind, &reported, step.observed_us);
         }
         let verdicts = match mode {
-            Mode::Off if !step.only_stores => self.verdicts(&step.name, &reported, |_| true),
+            Mode::Off if !step.only_stores => self.verdicts(&step.name, &reported, |_| Trust::Lost),
             Mode::Advise | Mode::Automatic if has_program => {
-                self.verdicts(&step.name, &reported, |twin| guard.doubts(twin, &step.name))
+                self.verdicts(&step.name, &reported, |twin| guard.trust(twin, &step.name))
             }
             _ => Verdicts::default(),
         };

@@ -6,7 +6,7 @@ use kvarter_conventions::time::MINUTE_US;
 
 use super::test_harness::TestShard;
 use crate::doubts::Doubts;
-use crate::message::{Doubt, shard_request::Request};
+use crate::message::{Doubt, SetExemption, shard_request::Request};
 use crate::request::samples;
 
 /// Whether a value is stored as uncertain, and the doubt that readers get, with the input that has failed.
@@ -69,4 +69,12 @@ fn results_are_uncertain_while_their_service_hangs_has_failed_or_is_off() {
     shard.ask(samples::patch("a/flood", "mode", ValueRef::Text("off"), 0));
     report_after(&mut shard, 1, "volume", 302.0);
     assert_eq!(minutes_left(&shard), (true, inactive));
+}
+
+#[test]
+fn a_result_that_is_still_derived_for_an_exempt_device_stays_good() {
+    let mut shard = shard_with_basin();
+    shard.ask(Request::SetExemption(SetExemption { name: "a/basin".into(), service: "flood".into(), exempt: true }));
+    report_after(&mut shard, 1, "volume", 301.0);
+    assert_eq!(minutes_left(&shard), GOOD);
 }

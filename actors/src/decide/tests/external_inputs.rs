@@ -122,6 +122,43 @@ fn a_result_of_an_external_service_follows_its_inputs_although_it_is_sent_only_o
 }
 
 #[test]
+fn after_the_loss_of_an_optional_input_a_result_is_good_only_if_it_is_computed_again() {
+    let yaml = "
+name: draining
+class: service
+description: d
+source: s
+attributes: []
+inputs:
+  - {kind: basin, attribute: volume, age_max_s: 600, without: The level is used.}
+  - {kind: basin, attribute: level, age_max_s: 3600, without: The volume is used.}
+";
+    let mut shard = Shard::new();
+    let basin = Kind::clone(shard.catalog.kind("basin").unwrap());
+    let number = |name: &str| basin.attribute_named(name).unwrap().number.0;
+    shard.catalog = [basin.clone(), Kind::from_yaml(yaml).unwrap()].into_iter().collect();
+    shard.ask(register([device("a/basin", "basin")]));
+    shard.ask(open(1, "gateway", 1));
+    shard.submit(&[(0, number("volume"), 0, ValueRef::Number(300.0)), (0, number("level"), 0, ValueRef::Number(1.0))]);
+    let doubt_after_step = |shard: &mut Shard, derives: bool| {
+        let figures = vec![named_value("minutesLeft", ValueRef::Number(999.0))];
+        let derived = Vec::from_iter(derives.then(|| message::DeviceFigures { name: "a/basin".into(), figures }));
+        let (name, kind) = ("a/draining".to_owned(), "draining".to_owned());
+        let step = message::StepService { name, kind, derived, observed_us: shard.now.0, ..Default::default() };
+        taken(shard, step);
+        let twin = shard.reader().twin_message(shard.state.device_named("a/basin").unwrap());
+        twin.reported.iter().find(|it| it.attribute == u32::from(number("minutesLeft"))).unwrap().doubt()
+    };
+    assert_eq!(doubt_after_step(&mut shard, true), message::Doubt::Unspecified);
+
+    shard.now.0 += 601 * SECOND_US;
+    assert_eq!(doubt_after_step(&mut shard, false), message::Doubt::InputStale);
+    assert_eq!(doubt_after_step(&mut shard, false), message::Doubt::InputStale);
+    assert_eq!(doubt_after_step(&mut shard, true), message::Doubt::Unspecified);
+    assert_eq!(doubt_after_step(&mut shard, false), message::Doubt::Unspecified);
+}
+
+#[test]
 fn a_service_that_only_advises_has_a_fallback_but_no_problem() {
     let mut shard = shard_in("advise");
     shard.now.0 += SECOND_US;
