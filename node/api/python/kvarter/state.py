@@ -8,6 +8,7 @@ from kvarter.attribute import decode
 from kvarter.v1 import kind_pb2, twin_pb2, value_pb2
 
 _QUALITIES = {number: name.removeprefix("QUALITY_").lower() for name, number in value_pb2.Quality.items()}
+_DOUBTS = {number: name.removeprefix("DOUBT_").lower() for name, number in twin_pb2.Doubt.items()}
 
 
 @dataclass(frozen=True)
@@ -24,6 +25,10 @@ class AttributeState:
     """The desired value that is in force. The device may not have reached it."""
     setting: Any = None
     """The value that a person has set for a property."""
+    doubt: str | None = None
+    """Why a value that a service has computed is uncertain, such as `input_stale`. Later releases may add reasons."""
+    doubted_input: str | None = None
+    """The attribute of this twin that has failed, if `doubt` is about an input."""
 
     @property
     def measured(self) -> Any:  # noqa: ANN401
@@ -44,6 +49,9 @@ def _state(twin: twin_pb2.Twin, attribute: kind_pb2.Attribute) -> AttributeState
             fields["reported"] = decode(attribute, reported.value)
             fields["quality"] = _QUALITIES.get(reported.quality, "unknown")
             fields["observed"] = reported.observe_time.ToDatetime(UTC)
+            if reported.doubt != twin_pb2.DOUBT_UNSPECIFIED:
+                fields["doubt"] = _DOUBTS.get(reported.doubt, "unknown")
+                fields["doubted_input"] = reported.doubted_input or None
     for desired in twin.desired:
         if desired.attribute == name and not desired.bound:
             fields["desired"] = decode(attribute, desired.value)

@@ -25,6 +25,18 @@ class States(unittest.TestCase):
         self.assertEqual(states["capacity"], AttributeState(setting=660))
         self.assertEqual(states["voltage"], AttributeState())
 
+    def test_an_uncertain_result_of_a_service_has_its_reason(self) -> None:
+        kind = kind_pb2.Kind(attributes=[kind_pb2.Attribute(name=name) for name in ["volume", "minutesLeft"]])
+        twin = twin_pb2.Twin()
+        twin.reported.add(attribute="volume", value=to_value(300), quality=value_pb2.QUALITY_STALE)
+        result = twin.reported.add(attribute="minutesLeft", value=to_value(45), quality=value_pb2.QUALITY_UNCERTAIN)
+        result.doubt = twin_pb2.DOUBT_INPUT_STALE
+        result.doubted_input = "volume"
+
+        states = twin_attributes(twin, kind)
+        self.assertEqual((states["minutesLeft"].doubt, states["minutesLeft"].doubted_input), ("input_stale", "volume"))
+        self.assertIsNone(states["volume"].doubt)
+
 
 if __name__ == "__main__":
     unittest.main()

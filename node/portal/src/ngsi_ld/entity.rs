@@ -78,6 +78,11 @@ impl Entity<'_> {
         }
     }
 
+    /// Why a published value that a service has computed is uncertain, such as `input_stale`.
+    pub(super) fn doubt(&self, name: &str) -> Option<String> {
+        self.twins.iter().find_map(|twin| doubt_code(twin, name))
+    }
+
     pub(super) fn json(&self, request: &Request<'_>) -> Json {
         let mut entity = json!({ "id": self.id(), "type": self.model.name });
         let is_wanted = |name: &&str| request.attributes.is_empty() || request.attributes.contains(name);
@@ -86,7 +91,7 @@ impl Entity<'_> {
         for name in self.model.attribute_names().filter(is_wanted) {
             if let Some(value) = self.value(name) {
                 entity[name] = member(name, value);
-            } else if let Some(doubt) = self.twins.iter().find_map(|twin| doubt_code(twin, name)) {
+            } else if let Some(doubt) = self.doubt(name) {
                 // A property must have a value, so the quality and its reason are properties of their own.
                 for (suffix, text) in [("quality", "uncertain"), ("doubt", doubt.as_str())] {
                     let name = format!("{name}_{suffix}");
@@ -151,4 +156,35 @@ fn date_time(time: Timestamp) -> Json {
 
 fn geojson(point: Point) -> Json {
     json!({ "type": "Point", "coordinates": [point.longitude, point.latitude] })
+}
+
+#[cfg(test)]
+mod tests {
+    use kvarter_api::v1::{Doubt, Quality};
+
+    use super::*;
+
+    #[test]
+    fn a_doubted_value_is_replaced_by_its_quality_and_reason_also_if_only_it_is_asked_for() {
+        let attribute = Attribute { name: "minutesLeft".to_owned(), derived: true, ..Attribute::default() };
+        let model = Model::of(&Kind { name: "basin".to_owned(), attributes: vec![attribute], ..Kind::default() });
+        let reported = ReportedAttribute {
+            attribute: "minutesLeft".to_owned(),
+            quality: Quality::Uncertain.into(),
+            doubt: Doubt::InputStale.into(),
+            ..ReportedAttribute::default()
+        };
+        let twin = Twin { reported: vec![reported], ..Twin::default() };
+        let device = Device::default();
+        let entity = Entity { model: &model, device: &device, twins: vec![&twin] };
+        let headers = http::HeaderMap::new();
+        let attributes = ["minutesLeft"].into();
+        let request = Request { headers: &headers, media_type: "application/json", attributes, is_simplified: true };
+
+        assert!(request.wants(&entity));
+        let json = entity.json(&request);
+        assert_eq!(json.get("minutesLeft"), None);
+        assert_eq!(json["minutesLeft_quality"], "uncertain");
+        assert_eq!(json["minutesLeft_doubt"], "input_stale");
+    }
 }

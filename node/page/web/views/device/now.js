@@ -1,7 +1,7 @@
 // What a twin does now: its main values, why, who controls it, and the buttons that take it over and give it back.
 import { isCharted } from "../../chart.js";
 import { isModbus, modbusFault } from "../../modbus.js";
-import { Act, Badge, Quality, isDoubted, isService, patch } from "../../parts.js";
+import { Act, Badge, Quality, isService, patch } from "../../parts.js";
 import { Figure } from "../../parts/figures.js";
 import { Icon } from "../../parts/icon.js";
 import { Reason } from "../../reason.js";
@@ -20,9 +20,7 @@ const FIGURES_MAX = 3;
 function mainAttributes({ twin, kind }) {
   const readings = (kind.attributes ?? []).filter((one) => isCharted(one) && !isModbus(one) && !one.property && one.summary !== "direction" && valuesOf(twin, one).reported);
   const own = isService(kind.name) ? readings.filter((one) => (one.number ?? 0) >= OWN_FROM && !one.writable) : readings;
-  // A service no longer updates what it derives from a failed main sensor.
-  const hasFailed = own.length > 0 && isDoubted(valuesOf(twin, own[0]).reported);
-  return own.filter((one) => !(one.derived && hasFailed)).slice(0, FIGURES_MAX);
+  return own.slice(0, FIGURES_MAX);
 }
 
 /** @param {Props} props */
