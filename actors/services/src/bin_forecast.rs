@@ -12,7 +12,7 @@ use prost::Message;
 
 use self::pace::WeeklyGrowth;
 pub(crate) use self::pace::{EVEN, Pace};
-use crate::calendar::Calendar;
+use crate::clock::LocalClock;
 use crate::rate::Rate;
 
 /// Share of the volume a day, until a bin has a history: the median of 323 litter bins in Edinburgh, 2016 (City of
@@ -102,13 +102,13 @@ impl Service for BinForecast {
         bin.earlier = None;
         bin.corrected = None;
         if let Some(level) = Level::of(reading) {
-            bin.observe(level, Calendar::of_reading(reading));
+            bin.observe(level, LocalClock::of_reading(reading));
         }
     }
 
     fn on_import(&mut self, reading: &Reading<'_>, bin: &mut Bin) {
         let Some(level) = Level::of(reading) else { return };
-        let calendar = Calendar::of_reading(reading);
+        let calendar = LocalClock::of_reading(reading);
         if bin.is_before(level) {
             bin.observe(level, calendar);
         } else {
@@ -134,7 +134,8 @@ impl Service for BinForecast {
             } else {
                 trend.level
             };
-            let pace = Pace { calendar: Calendar::of(scope), day_off_factor: derive_day_off_factor(scope, twin, bin) };
+            let pace =
+                Pace { calendar: LocalClock::of(scope), day_off_factor: derive_day_off_factor(scope, twin, bin) };
             let full_s = pace.time_after_s(start.at_s, (1.0 - start.share) / rate);
             // A bin without recent levels may have been emptied since.
             let is_recent = twin.filling_level().is_some() || now_s - trend.level.at_s < DAY_S;
@@ -202,7 +203,7 @@ impl Bin {
         self.readings.last().is_none_or(|last| last.at_s < reading.at_s)
     }
 
-    fn observe(&mut self, reading: Level, calendar: Calendar<'_>) {
+    fn observe(&mut self, reading: Level, calendar: LocalClock<'_>) {
         let smoothed = self.smooth(reading);
         self.learn(smoothed, calendar);
         if self.last_change.is_none_or(|change| change.level.share != reading.share) {
@@ -210,7 +211,7 @@ impl Bin {
         }
     }
 
-    fn learn(&mut self, now: Level, calendar: Calendar<'_>) {
+    fn learn(&mut self, now: Level, calendar: LocalClock<'_>) {
         let Some(before) = self.smoothed.replace(now) else {
             self.rate = Rate::assumed(DEFAULT_RATE, DEFAULT_DEVIATION, 0.5);
             self.emptied_s = now.at_s;
@@ -237,7 +238,7 @@ impl Bin {
     }
 
     /// Learns the rate from a level that is older than the bin's own, which stays.
-    fn observe_earlier(&mut self, reading: Level, calendar: Calendar<'_>) {
+    fn observe_earlier(&mut self, reading: Level, calendar: LocalClock<'_>) {
         if let Some(earlier) = self.earlier.as_mut().filter(|earlier| earlier.is_before(reading)) {
             earlier.rate = self.rate;
             earlier.week = self.week;
@@ -251,7 +252,7 @@ impl Bin {
     }
 
     /// An import that has another level for the time of the bin's last one replaces all that was learnt.
-    fn observe_correction(&mut self, reading: Level, calendar: Calendar<'_>) {
+    fn observe_correction(&mut self, reading: Level, calendar: LocalClock<'_>) {
         let mut corrected = self.corrected.take().filter(|corrected| corrected.is_before(reading)).unwrap_or_default();
         corrected.observe(reading, calendar);
         match self.readings.last() {

@@ -1,13 +1,13 @@
 //! Buildings: heats each one for the hours in which it is used, and ventilates it by its CO2.
 //!
-//! `occupancy` and `calendar` say when a building is used. `heating` learns how fast it warms and cools, so it starts as
+//! `occupancy` and `closed_days` say when a building is used. `heating` learns how fast it warms and cools, so it starts as
 //! late and stops as early as comfort allows; `plan` looks a day ahead with that. `thermometer` notices a temperature
 //! that has jumped. `savings` estimates the gain against the `baseline`, with a heat `balance` that `fit` learns from metered
 //! energy. `size` bounds meters and ratings.
 
 mod balance;
 mod baseline;
-mod calendar;
+mod closed_days;
 mod comfort;
 mod fit;
 mod heating;
@@ -29,7 +29,7 @@ use kvarter_control::{
 use prost::Message;
 
 use crate::prices::{PRICES, coming_prices};
-use calendar::Calendar;
+use closed_days::ClosedDays;
 use comfort::Comfort;
 use heating::{Conditions, TOLERANCE_K, ThermalModel};
 use occupancy::{Occupancy, Schedule};
@@ -50,7 +50,7 @@ pub(crate) struct Buildings {
 
 /// What all buildings of a district share in one decision.
 struct District {
-    calendar: Calendar,
+    closed_days: ClosedDays,
     outdoor_c: Option<f64>,
     sun_w_m2: Option<f64>,
     swing: Option<PriceSwing>,
@@ -97,7 +97,7 @@ impl Service for Buildings {
         let measured_c = mean(stations.iter().filter_map(|station| station.temperature()));
         let measured_w_m2 = mean(stations.iter().filter_map(|station| station.solar_radiation()));
         let district = District {
-            calendar: Calendar::read(scope),
+            closed_days: ClosedDays::read(scope),
             outdoor_c: measured_c.or_else(|| forecast.temperatures.at(now_s)),
             sun_w_m2: measured_w_m2.or_else(|| forecast.solar_radiation.at(now_s)),
             swing: PriceSwing::of(&prices),
@@ -142,7 +142,7 @@ impl District {
         building: Twin<'_, Building>,
         model: &mut ThermalModel,
     ) -> Heating {
-        let schedule = Schedule::of(scope, building, &self.calendar);
+        let schedule = Schedule::of(scope, building, &self.closed_days);
         let occupancy = schedule.now();
         let conditions = Conditions::of(scope, building, self.outdoor_c);
         let indoor_c = trusted_indoor_c(scope, building, model.thermometer.get_or_insert_default());
@@ -182,7 +182,9 @@ impl District {
             (true, false) => reason::preheats(setpoint_c, opens, model.warming_h(conditions.outdoor_c)),
             (false, true) => reason::stops_early(setpoint_c, scope.in_hours(occupancy.closes_in_h)),
             (false, false) if occupancy.opens_in_h.is_finite() => reason::opens_later(setpoint_c, opens),
-            (false, false) if self.calendar.is_holiday(building, self.calendar.today) => reason::holiday(setpoint_c),
+            (false, false) if self.closed_days.is_holiday(building, self.closed_days.today) => {
+                reason::holiday(setpoint_c)
+            }
             (false, false) => reason::closed(setpoint_c),
         }
     }

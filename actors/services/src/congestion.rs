@@ -20,7 +20,7 @@ use kvarter_control::{
 use kvarter_conventions::time::as_f64::HOUR_S;
 use prost::Message;
 
-use crate::calendar::Calendar;
+use crate::clock::LocalClock;
 use crate::names::key;
 use detector::Detector;
 use history::History;
@@ -177,7 +177,7 @@ fn classify(
         return None;
     };
     let free_kmh = (f64::from(road.free_kmh) / REASON_STEP_KMH).round() * REASON_STEP_KMH;
-    let days = history.days_with_jam(jam.detected, Calendar::of(scope));
+    let days = history.days_with_jam(jam.detected, LocalClock::of(scope));
     if days >= RECURRING_DAYS_MIN {
         scope.explain(sensor, reason::usual_jam(jam.detected, jam.lowest_kmh, free_kmh, days.into()));
         return Some(Jam::Usual);

@@ -18,7 +18,7 @@ use kvarter_conventions::time::as_f64::HOUR_S;
 use kvarter_routing::{Action, Stop, StopId};
 use prost::Message;
 
-use crate::calendar::time;
+use crate::clock::time;
 use crate::dispatch::{Crew, Dispatcher, Errands, Roster, driving_saved, is_connected};
 use crate::rate::Rate;
 use job::Job;

@@ -12,7 +12,7 @@ use kvarter_control::{Attribute, Kind as _, Mode, Reach, Scope, Service, Twin, U
 use prost::Message;
 
 use self::rounds::Votes;
-use crate::calendar::Calendar;
+use crate::clock::LocalClock;
 
 /// Each run lists all ideas, so the period grows by this much for each one.
 const PERIOD_PER_IDEA: Duration = Duration::from_millis(5);
@@ -157,7 +157,7 @@ fn stage_before_vote(scope: &mut Scope<'_, Ideas>, idea: Twin<'_, Idea>, was_ahe
 
 /// The last second of a local day.
 fn deadline_s(scope: &Scope<'_, Ideas>, days: Attribute<kinds::Ideas, i64>) -> f64 {
-    let calendar = Calendar::of(scope);
+    let calendar = LocalClock::of(scope);
     let last_day = calendar.day(scope.now.seconds()) + scope.setting(days).unwrap_or(0);
     calendar.time_s(last_day + 1, 0.0) - 1.0
 }

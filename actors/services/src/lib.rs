@@ -5,11 +5,11 @@
 
 mod bin_forecast;
 mod buildings;
-mod calendar;
 mod change;
 mod charging;
 mod charging_budget;
 mod city_figures;
+mod clock;
 mod congestion;
 mod dispatch;
 mod district_heating;

@@ -24,7 +24,7 @@ use self::case::{Case, is_closed, is_new, reported_s};
 use self::channel::Channels;
 use self::history::{Entry, History, Origin};
 use self::work::{Survey, Work};
-use crate::calendar::Calendar;
+use crate::clock::LocalClock;
 use crate::names::first_few;
 
 /// Each run lists all reports, so the period grows by this much for each one.
@@ -85,7 +85,7 @@ impl Service for Reports {
             is_awaited |= has_changed || is_new(*report);
         }
         self.next_run.0.survey = work.finish(scope);
-        if self.history.trim(Calendar::of(scope).day(scope.confirmed_time().seconds())) {
+        if self.history.trim(LocalClock::of(scope).day(scope.confirmed_time().seconds())) {
             scope.report_loss(text::TOO_MANY_CATEGORIES);
         }
         category::keep_all(scope, &self.history);

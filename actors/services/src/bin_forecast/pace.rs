@@ -6,7 +6,7 @@
 use kvarter_conventions::time::as_f64::DAY_S;
 use prost::Message;
 
-use crate::calendar::Calendar;
+use crate::clock::LocalClock;
 
 /// The factor of a bin that fills alike on all days.
 pub(crate) const EVEN: f64 = 1.0;
@@ -37,7 +37,7 @@ const DIFFERENCE_SHARE_MIN: f64 = 0.2;
 
 #[derive(Clone, Copy)]
 pub(crate) struct Pace<'a> {
-    pub(crate) calendar: Calendar<'a>,
+    pub(crate) calendar: LocalClock<'a>,
     /// The growth on a day off, relative to a mean day.
     pub(crate) day_off_factor: f64,
 }

@@ -10,7 +10,7 @@ use kvarter_control::{Scope, Time, Twin};
 use kvarter_conventions::time::as_f64::{DAY_S, HOUR_S};
 
 use super::Buildings;
-use super::calendar::{self, Calendar};
+use super::closed_days::{self, ClosedDays};
 
 /// Use is forecast for a day; without opening hours, in steps of ten minutes.
 const AHEAD_H: f64 = 24.0;
@@ -77,14 +77,14 @@ impl Occupancy {
 }
 
 impl Schedule {
-    pub(super) fn of(scope: &mut Scope<'_, Buildings>, building: Twin<'_, Building>, calendar: &Calendar) -> Self {
+    pub(super) fn of(scope: &mut Scope<'_, Buildings>, building: Twin<'_, Building>, closed_days: &ClosedDays) -> Self {
         let openings = openings(building);
         let people = building.people_occupancy();
         let is_learnt = openings.is_empty() && is_typically_used(scope, building, scope.now).is_some();
         if openings.is_empty() && people.is_none() && !is_learnt {
             scope.fall_back(building, text::NO_HOURS);
         }
-        let days = days(scope, building, calendar);
+        let days = days(scope, building, closed_days);
         let parts =
             if openings.is_empty() { typical_hours(scope, building, &days) } else { entered(scope, &openings, &days) };
         Self { periods: join(parts), people, margin_h: if is_learnt { LEARNT_MARGIN_H } else { 0.0 } }
@@ -102,15 +102,15 @@ impl Schedule {
     }
 }
 
-fn days(scope: &Scope<'_, Buildings>, building: Twin<'_, Building>, calendar: &Calendar) -> Vec<Day> {
+fn days(scope: &Scope<'_, Buildings>, building: Twin<'_, Building>, closed_days: &ClosedDays) -> Vec<Day> {
     let hour = scope.hour_of_week(scope.now) % 24.0;
     let day = |ahead: i64| {
-        let day = calendar.today + ahead;
-        let weekday = calendar.hours_of(building, day)?;
-        let shift_s = (weekday - calendar::weekday(day)) as f64 * DAY_S;
+        let day = closed_days.today + ahead;
+        let weekday = closed_days.hours_of(building, day)?;
+        let shift_s = (weekday - closed_days::weekday(day)) as f64 * DAY_S;
         Some(Day { begin_h: 24.0 * ahead as f64 - hour, weekday, shift_s })
     };
-    calendar::KNOWN_DAYS.filter_map(day).collect()
+    closed_days::KNOWN_DAYS.filter_map(day).collect()
 }
 
 /// The opening hours of these days, in hours from now.

@@ -6,7 +6,7 @@ use kvarter_control::{READING_LEAD_MAX_S, Time};
 use kvarter_conventions::time::as_f64::DAY_S;
 
 use super::detector::JAM_END;
-use crate::calendar::Calendar;
+use crate::clock::LocalClock;
 
 /// Enough for both rush hours of the working days that are compared.
 const JAMS_KEPT: usize = 24;
@@ -71,7 +71,7 @@ impl History {
 
     /// On how many of the days before `at` there was a jam at that time of day. A working day is compared with
     /// working days, and a weekend or a holiday with other days off.
-    pub(super) fn days_with_jam(&self, at: Time, calendar: Calendar<'_>) -> u32 {
+    pub(super) fn days_with_jam(&self, at: Time, calendar: LocalClock<'_>) -> u32 {
         let is_day_off = calendar.is_day_off(at.seconds());
         let had_jam = |days: u32| {
             let then = at.plus_seconds(-DAY_S * f64::from(days));

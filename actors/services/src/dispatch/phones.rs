@@ -7,7 +7,7 @@ use kvarter_control::{Scope, Service, Twin, record_name};
 use kvarter_conventions::{Point, district_of_short};
 use kvarter_routing::{Logbook, StopId, UNDO_S, vehicle_record};
 
-use crate::calendar::Calendar;
+use crate::clock::LocalClock;
 
 /// A service sees records some seconds late, and so an undo at the last moment.
 const UNDO_DELAY_S: i64 = 5;
@@ -27,7 +27,7 @@ impl<'a> Phones<'a> {
     /// Marks have the cluster's time, also in a playback.
     pub(super) fn read<S: Service>(scope: &Scope<'a, S>, vehicles: &[Twin<'a, FleetVehicle>]) -> Self {
         let now_s = scope.now.seconds();
-        let calendar = Calendar::of(scope);
+        let calendar = LocalClock::of(scope);
         let is_today = |at_s: i64| calendar.day(at_s as f64) == calendar.day(now_s);
         let mut links = scope.twins::<Link>();
         links.retain(|it| it.status() == Some(link::Status::Active) && district_of_short(it.full_name()) == "city");

@@ -13,13 +13,13 @@ use serde_json::json;
 
 use super::Errands;
 use super::phones::Phones;
-use crate::calendar::Calendar;
+use crate::clock::LocalClock;
 
 pub(crate) struct Roster<'a> {
     /// The vehicles' time, seconds since 1970: the cluster's clock, unless their reports are played back.
     pub(crate) now_s: f64,
     pub(crate) is_playback: bool,
-    pub(crate) calendar: Calendar<'a>,
+    pub(crate) calendar: LocalClock<'a>,
     /// All with the service's purpose.
     pub(crate) vehicles: Vec<Twin<'a, FleetVehicle>>,
     /// Of those that have reported a location, or are driven by phone.
@@ -80,7 +80,7 @@ impl<'a> Roster<'a> {
         let mut roster = Self {
             now_s: playback.unwrap_or(scope.now).seconds(),
             is_playback: playback.is_some(),
-            calendar: Calendar::of(scope),
+            calendar: LocalClock::of(scope),
             vehicles: vehicles.clone(),
             crews: Vec::new(),
             phones: Phones::read(scope, &vehicles),

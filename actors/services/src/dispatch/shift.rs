@@ -4,7 +4,7 @@ use kvarter_control::Twin;
 use kvarter_control::kinds::{FleetVehicle, fleet_vehicle};
 use kvarter_conventions::time::as_f64::HOUR_S;
 
-use crate::calendar::Calendar;
+use crate::clock::LocalClock;
 
 /// For vehicles that do not say when their shift ends.
 pub(crate) const SHIFT_S: f64 = 8.0 * HOUR_S;
@@ -18,7 +18,7 @@ pub(crate) struct Shift {
     pub(crate) end_s: f64,
 }
 
-impl Calendar<'_> {
+impl LocalClock<'_> {
     /// The shift that the properties of a vehicle give it on `day`. One that is off on Sundays is also off on holidays.
     pub(crate) fn fixed_shift(self, vehicle: Twin<'_, FleetVehicle>, day: i64) -> Option<Shift> {
         let begin = vehicle.shift_start()?;

@@ -5,7 +5,7 @@ use kvarter_control::kinds::{self, lighting};
 use kvarter_control::{Reason, Scope, Time};
 
 use super::Lighting;
-use crate::calendar::{Calendar, time};
+use crate::clock::{LocalClock, time};
 
 pub(super) struct Timer {
     is_dimming: bool,
@@ -62,7 +62,7 @@ fn clock(hour: f64) -> String {
 
 /// When the clocks next show this hour, also if they are changed before.
 fn next_time_at(scope: &Scope<'_, Lighting>, hour: f64) -> Time {
-    let calendar = Calendar::of(scope);
+    let calendar = LocalClock::of(scope);
     let now_s = scope.now.seconds();
     let today = calendar.day(now_s);
     let today_s = calendar.time_s(today, hour);

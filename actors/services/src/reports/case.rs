@@ -14,7 +14,7 @@ use super::category::Category;
 use super::history::{Entry, Origin, PROMISE_DAYS_MAX};
 use super::updates::{Event, Updates};
 use super::work::{self, Work};
-use crate::calendar::Calendar;
+use crate::clock::LocalClock;
 
 /// A crew can undo its tap for this long before the citizen is notified.
 const UNDO_S: u64 = 60;
@@ -311,8 +311,8 @@ impl<'a> Case<'_, 'a> {
         self.calendar().day(at_s as f64)
     }
 
-    fn calendar(&self) -> Calendar<'a> {
-        Calendar::of(self.scope)
+    fn calendar(&self) -> LocalClock<'a> {
+        LocalClock::of(self.scope)
     }
 }
 

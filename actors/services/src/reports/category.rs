@@ -8,7 +8,7 @@ use kvarter_conventions::name_part;
 
 use super::Reports;
 use super::history::History;
-use crate::calendar::Calendar;
+use crate::clock::LocalClock;
 use crate::names::first_few;
 
 const PREFIX: &str = "category-";
@@ -75,7 +75,7 @@ pub(super) fn keep_all(scope: &mut Scope<'_, Reports>, history: &History) {
             [report_category::TITLE_EN.with(english), report_category::DEVICE_KINDS.with(built_in_kind(code))];
         scope.keep_record::<ReportCategory>(&format!("{PREFIX}{code}"), None, &content);
     }
-    let today = Calendar::of(scope).day(scope.now.seconds());
+    let today = LocalClock::of(scope).day(scope.now.seconds());
     let mut undated = Vec::new();
     for record in scope.twins::<ReportCategory>() {
         let Some(code) = record.name().strip_prefix(PREFIX) else { continue };

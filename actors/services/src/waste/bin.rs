@@ -10,7 +10,7 @@ use kvarter_routing::{Task, Visit};
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::bin_forecast::{DEFAULT_DEVIATION, DEFAULT_RATE, EVEN, Pace, is_doubted};
-use crate::calendar::Calendar;
+use crate::clock::LocalClock;
 
 /// A truck reaches a bin this long after its shift has begun. Assumed.
 const REACHED_S: f64 = 3.0 * HOUR_S;
@@ -90,7 +90,7 @@ struct Known {
 }
 
 impl<'a> Bin<'a> {
-    pub(super) fn read(twin: Twin<'a, WasteContainer>, now_s: f64, calendar: Calendar<'a>) -> Self {
+    pub(super) fn read(twin: Twin<'a, WasteContainer>, now_s: f64, calendar: LocalClock<'a>) -> Self {
         let pace = Pace { calendar, day_off_factor: twin.day_off_factor().unwrap_or(EVEN) };
         let rate = twin.filling_rate().unwrap_or(DEFAULT_RATE);
         let known = Known::from_forecast(twin, rate, pace, now_s).or_else(|| Known::from_sensor(twin));

@@ -10,7 +10,7 @@ use super::bin::{Bin, Horizon};
 use super::schedule::{DayPlan, Schedule};
 use super::town::Town;
 use super::truck::Truck;
-use crate::calendar::time;
+use crate::clock::time;
 use crate::dispatch::{Dispatcher, Roster, has_depot_and_shift};
 
 pub(super) struct Explanation<'a> {

@@ -19,7 +19,7 @@ use super::Waste;
 use super::bin::{Bin, Horizon};
 use super::town::{DaySearch, Town};
 use super::truck::Truck;
-use crate::calendar::time;
+use crate::clock::time;
 use crate::dispatch::{Roster, Shift};
 use crate::whole::whole;
 

@@ -8,7 +8,7 @@ use kvarter_routing::{Task, Vehicle};
 use super::BREAK_DAYS_MAX;
 use super::bin::{Bin, Horizon, Rules};
 use super::truck::Truck;
-use crate::calendar::Calendar;
+use crate::clock::LocalClock;
 use crate::dispatch::{Conditions, STOPS_MAX, Search};
 
 /// One tour to many bins is shorter than several tours to few. So rounds are as many days apart as a mean bin needs to
@@ -19,7 +19,7 @@ const ROUND_DAYS_MAX: f64 = 7.0;
 pub(super) struct Town<'a> {
     /// Seconds since 1970.
     pub(super) now_s: f64,
-    pub(super) calendar: Calendar<'a>,
+    pub(super) calendar: LocalClock<'a>,
     pub(super) is_automatic: bool,
     pub(super) rules: Rules,
     /// For the searches that no truck waits for.

@@ -10,7 +10,7 @@ use kvarter_conventions::time::as_f64::DAY_S;
 use kvarter_routing::{Area, Body, Vehicle, Visit};
 
 use super::bin::bit;
-use crate::calendar::Calendar;
+use crate::clock::LocalClock;
 use crate::dispatch::{Roster, SHIFT_S, Shift, is_connected};
 
 pub(super) struct Truck<'a> {
@@ -25,7 +25,7 @@ pub(super) struct Truck<'a> {
     /// When it has reported that its next shift begins, unless that is long past.
     next_shift_s: Option<f64>,
     barred: Vec<Area>,
-    calendar: Calendar<'a>,
+    calendar: LocalClock<'a>,
 }
 
 impl<'a> Truck<'a> {

@@ -6,14 +6,14 @@ use kvarter_control::{LocalDays, Reading, Scope, Service, Time};
 use kvarter_conventions::time::SECOND_US;
 use kvarter_conventions::time::as_f64::{DAY_S, HOUR_S};
 
-/// Its days are local days since 1970.
+/// Converts between times and what the town's clocks show. Its days are local days since 1970.
 #[derive(Clone, Copy)]
-pub(crate) struct Calendar<'a> {
+pub(crate) struct LocalClock<'a> {
     time_zone: &'a TimeZone,
     pub(crate) days: LocalDays<'a>,
 }
 
-impl<'a> Calendar<'a> {
+impl<'a> LocalClock<'a> {
     pub(crate) fn of<S: Service>(scope: &Scope<'a, S>) -> Self {
         Self { time_zone: scope.time_zone(), days: scope.days() }
     }

@@ -25,7 +25,7 @@ const THURSDAY: i64 = 3;
 /// Days from today on which a decision depends: yesterday's hours may last past midnight, and a day may have 23 hours.
 pub(super) const KNOWN_DAYS: RangeInclusive<i64> = -1..=2;
 
-pub(super) struct Calendar {
+pub(super) struct ClosedDays {
     pub(super) today: i64,
     closings: Vec<Closing>,
 }
@@ -43,7 +43,7 @@ pub(super) fn weekday(day: i64) -> i64 {
     (day + THURSDAY).rem_euclid(7)
 }
 
-impl Calendar {
+impl ClosedDays {
     /// A row of `closingDays` that makes no sense is a problem.
     pub(super) fn read(scope: &mut Scope<'_, Buildings>) -> Self {
         let list = scope.setting(CLOSING_DAYS).and_then(|list| serde_json::from_str(list).ok());
