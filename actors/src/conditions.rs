@@ -17,6 +17,7 @@ mod names;
 mod nodes;
 mod notes;
 mod parts;
+mod prices;
 mod promises;
 mod receivers;
 mod references;
@@ -172,6 +173,7 @@ impl<'a> Scan<'a> {
             self.conditions.extend(parts::certificate(rules.kind, twin, self.now));
             self.conditions.extend(parts::verification(rules.kind, twin, self.now));
             self.conditions.extend(schedules::problem(rules.kind, twin));
+            self.conditions.extend(prices::not_chosen(rules, twin));
             return;
         }
         let now_us = self.now.0;
@@ -356,7 +358,10 @@ fn is_suspect(twin: TwinRef<'_>, rules: &KindRules<'_>) -> bool {
     };
     match kind.class {
         Class::Record => {
-            receivers::is_receiver(kind) || parts::is_part(kind, twin) || schedules::problem(kind, twin).is_some()
+            receivers::is_receiver(kind)
+                || parts::is_part(kind, twin)
+                || prices::is_district(kind)
+                || schedules::problem(kind, twin).is_some()
         }
         // A service's twin is checked in every scan. A service shows that it is alive by committing decisions, which
         // does not change its twin.

@@ -1,14 +1,12 @@
 //! Which twin of the kind `electricity_price` gives a district its price, and whether that price includes tariffs. Pure.
 //!
-//! Services, trials and shards all ask [`DistrictPrice::of`], so they cannot disagree. The first of these rules applies:
-//!
-//! 1. The setting `electricityPrice` of the district's record names the twin.
-//! 2. The district has only one.
-//! 3. All twins but one are tariffs of pumps.
-//! 4. The district keeps the price that it was using when another one was added. The shard notes that in `keptPrice`.
+//! Services, trials and shards all ask [`DistrictPrice::of`], so they cannot disagree. The setting
+//! `electricityPrice` of the district's record names the twin. Without the setting, the district's only price applies.
+//! If there are several, the tariffs of pumps are not counted.
 
 use crate::guard::property;
-use crate::kinds::district::{ELECTRICITY_PRICE, KEPT_PRICE};
+use crate::kinds::alarm::text;
+use crate::kinds::district::ELECTRICITY_PRICE;
 use crate::kinds::electricity_price::{INCLUDES_TARIFFS, PRICE, QUARTER_PRICES};
 use crate::kinds::{District, ElectricityPrice, WaterPump, water_pump};
 use crate::{Kind as _, Quality, Role, Time, TwinId, Twins, ValueRef, resolve};
@@ -21,8 +19,6 @@ pub enum DistrictPrice {
     /// The district has no price of its own, so the town's applies.
     Absent,
     Settled(TwinId),
-    /// The twin applies, but a person should choose between it and the others.
-    Unconfirmed(TwinId),
     /// There are several twins and nothing to choose by, so the town's price applies.
     Ambiguous,
     /// The setting names no price twin, so the town's price applies.
@@ -41,31 +37,35 @@ impl DistrictPrice {
         }
         let mut prices = twins.of_kind(ElectricityPrice::NAME);
         let record = twins.find(&Self::record_name(beside)).filter(|id| twins.identity(*id).kind == District::NAME);
-        let named = |attribute| record.and_then(|record| target(twins, record, attribute));
-        if let Some(name) = named(ELECTRICITY_PRICE.key.name) {
+        if let Some(name) = record.and_then(|record| target(twins, record, ELECTRICITY_PRICE.key.name)) {
             return twins.find(&name).filter(|id| prices.contains(id)).map_or(Self::Broken, Self::Settled);
         }
-        if prices.len() <= 1 {
-            return prices.pop().map_or(Self::Absent, Self::Settled);
+        if prices.len() > 1 {
+            for pump in twins.of_kind(WaterPump::NAME) {
+                let tariff = target(twins, pump, water_pump::TARIFF.key.name).and_then(|name| twins.find(&name));
+                prices.retain(|id| Some(*id) != tariff);
+            }
         }
-        let kept = named(KEPT_PRICE.key.name).and_then(|name| twins.find(&name)).filter(|id| prices.contains(id));
-        for pump in twins.of_kind(WaterPump::NAME) {
-            let tariff = target(twins, pump, water_pump::TARIFF.key.name).and_then(|name| twins.find(&name));
-            prices.retain(|id| Some(*id) != tariff);
-        }
-        match (prices.as_slice(), kept) {
-            ([], None) => Self::Absent,
-            ([only], Some(kept)) if *only != kept => Self::Unconfirmed(*only),
-            ([only], _) => Self::Settled(*only),
-            (_, Some(kept)) => Self::Unconfirmed(kept),
-            (_, None) => Self::Ambiguous,
+        match prices.as_slice() {
+            [] => Self::Absent,
+            [only] => Self::Settled(*only),
+            _ => Self::Ambiguous,
         }
     }
 
     pub fn twin(self) -> Option<TwinId> {
         match self {
-            Self::Settled(id) | Self::Unconfirmed(id) => Some(id),
+            Self::Settled(id) => Some(id),
             Self::Absent | Self::Ambiguous | Self::Broken => None,
+        }
+    }
+
+    /// The text that asks a person to choose the price in the district of the twin `beside`, if that is needed.
+    pub fn request_for_choice(self, beside: &str) -> Option<String> {
+        match self {
+            Self::Absent | Self::Settled(_) => None,
+            Self::Ambiguous => Some(text::price_ambiguous(Self::record_name(beside))),
+            Self::Broken => Some(text::price_broken(Self::record_name(beside))),
         }
     }
 

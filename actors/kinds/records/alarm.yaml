@@ -160,6 +160,7 @@ alarm_titles:
   undelivered: {en: Alarms are not delivered}
   unserved: {en: No notifier is running}
   unknown_selection: {en: Selection of a receiver is wrong}
+  price_not_chosen: {en: Price of electricity is not chosen}
   part_down: {en: Part runs nowhere}
   part_failing: {en: Part keeps failing}
   part_certificate: {en: Part needs a new certificate}
@@ -192,8 +193,6 @@ texts:
     en: '{fault:text} and is left to its local control'
   gain_lost:
     en: a gain could not be computed, and is not counted
-  price_unconfirmed:
-    en: 'the district has several prices and uses {price:name} until you choose one with `kvarter twin set {record:word} electricityPrice=NAME`'
   price_ambiguous:
     en: 'none of the prices of the district is used until you choose one with `kvarter twin set {record:word} electricityPrice=NAME`'
   price_broken:

@@ -27,9 +27,3 @@ attributes:
     property: true
     refers_to: [electricity_price]
     description: The price that all services of the district use. A district's only price needs no setting.
-  - number: 132
-    name: keptPrice
-    title: {en: Price kept without a choice}
-    type: text
-    property: true
-    description: Written by the cluster. The price that was in use when another was added, which applies until electricityPrice is set.

@@ -143,7 +143,7 @@ impl<'a> Decider<'a> {
             self.restore_safe_states(device, &self.safe_states_of_kind(device));
         }
         self.set_new_properties(device, departure, kind);
-        self.keep_price(device);
+        self.prepare_price_choice(device);
         self.attach_returned(device, streams);
         // A connector that has just listed its devices may have missed this one, which was between two shards.
         if record.binding.is_some() {

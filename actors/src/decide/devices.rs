@@ -192,7 +192,7 @@ impl Decider<'_> {
             self.follow_address_label(DeviceNumber(number), &earlier_labels);
         }
         if is_new {
-            self.keep_price(DeviceNumber(number));
+            self.prepare_price_choice(DeviceNumber(number));
             self.inherit_releases(DeviceNumber(number), &device.name, kind);
         }
         if !changes.is_empty() {

@@ -2,7 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use kvarter_control::{Desired, Exclusion, Identity, Reported, Role, Time, TwinId, Twins, Value, ValueRef};
+use kvarter_control::{
+    Desired, DistrictPrice, Exclusion, Identity, Reported, Role, Time, TwinId, Twins, Value, ValueRef,
+};
 use kvarter_conventions::{HolderKind, district_of_short};
 
 use crate::service::{quality, role};
@@ -11,6 +13,12 @@ use crate::{Attribute, Catalog, DeviceNumber, Priority, ShardState, TwinRef, set
 
 /// The devices of a district by kind. Some may be retired by now.
 pub(crate) type Members = BTreeMap<String, BTreeSet<DeviceNumber>>;
+
+/// The twins that decide the price of electricity in the district of the twin `beside`.
+pub(crate) fn price_members(state: &ShardState, beside: &str) -> Members {
+    let numbers = |kind| state.of_kind_beside(kind, beside).map(TwinRef::number).collect();
+    DistrictPrice::KINDS.into_iter().map(|kind| (kind.to_owned(), numbers(kind))).collect()
+}
 
 /// The twins of one district, as a service sees them. A twin's id is its device number in the shard.
 pub(crate) struct DistrictTwins<'a> {

@@ -28,7 +28,6 @@ const LATER_ATTRIBUTES: &[(&str, &str, u32)] = &[
     ("alarm", "firstSource", DEVICE_IDS_VERSION),
     ("receiver", "address", ADDRESSES_VERSION),
     ("district", "electricityPrice", PRICE_SETTING_VERSION),
-    ("district", "keptPrice", PRICE_SETTING_VERSION),
     ("waste_container", "dayOffFactor", DAYS_OFF_VERSION),
 ];
 

@@ -1,23 +1,24 @@
-//! Tests of what keeps a district's price of electricity: at an upgrade, and when price twins come, move and go.
+//! Tests of the choice of a district's price of electricity: at an upgrade, and when price twins come, move and go.
 
 use kvarter_control::{DistrictPrice, Twins as _};
 
 use super::conditions::attached;
 use super::moves::relocate;
 use super::*;
-use crate::service::{DistrictTwins, Members};
+use crate::conditions::{Notes, Scan};
+use crate::service::{DistrictTwins, price_members};
 
 const KIND: &str = "electricity_price";
 
-/// The price of the district `a`, and whether it needs no choice.
+/// The price of the district `a`, and whether it is free of an alarm that asks for a choice.
 fn price(shard: &Shard) -> (Option<String>, bool) {
-    let mut members = Members::new();
-    for kind in DistrictPrice::KINDS {
-        members.insert(kind.to_owned(), shard.state.of_kind_beside(kind, "a/grid").map(TwinRef::number).collect());
-    }
+    let members = price_members(&shard.state, "a/grid");
     let twins = DistrictTwins { state: &shard.state, catalog: &shard.catalog, service: "a/grid", members: &members };
     let price = DistrictPrice::of(&twins, "a/grid");
-    (price.twin().map(|id| twins.identity(id).name.to_owned()), matches!(price, DistrictPrice::Settled(_)))
+    let scan = Scan::with_notes(&shard.state, &shard.catalog, shard.now, &mut Notes::default());
+    let alarms = scan.finish(&[]).conditions.iter().filter(|it| it.rule == "price_not_chosen").count();
+    assert!(alarms <= 1, "a district has one alarm about its price");
+    (price.twin().map(|id| twins.identity(id).name.to_owned()), alarms == 0)
 }
 
 #[test]
@@ -37,7 +38,7 @@ fn an_upgrade_keeps_the_price_in_use_through_a_rename() {
 }
 
 #[test]
-fn a_price_in_use_stays_when_another_is_registered_or_moves_in() {
+fn a_second_price_needs_a_choice_even_if_the_first_was_in_use() {
     for moves_in in [false, true] {
         let mut shard = attached(KIND, &["a/spot"]).with_ids();
         shard.submit(&[(0, 1, 0, ValueRef::Number(90.0))]);
@@ -47,7 +48,7 @@ fn a_price_in_use_stays_when_another_is_registered_or_moves_in() {
         } else {
             shard.register([device("a/other", KIND)]);
         }
-        assert_eq!(price(&shard), (Some("a/spot".into()), false));
+        assert_eq!(price(&shard), (None, false));
         shard.register([labelled("a/pump", "water_pump", "tariff", "other")]);
         assert_eq!(price(&shard), (Some("a/spot".into()), true));
     }

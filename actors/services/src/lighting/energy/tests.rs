@@ -301,12 +301,14 @@ fn the_gain_has_the_price_that_the_district_has_chosen() {
         street.report(name, electricity_price::PRICE, price);
     }
     assert_eq!(paid_eur_mwh(&mut street), 10.0);
-    assert!(street.problem().contains("`kvarter twin set a/district electricityPrice=NAME`"), "{}", street.problem());
+    assert!(street.fallback().contains("`kvarter twin set a/district electricityPrice=NAME`"), "{}", street.fallback());
+    assert_eq!(street.problem(), "", "the district has the alarm, and not each service");
     street.set("district", district::ELECTRICITY_PRICE, "second");
-    assert_eq!((paid_eur_mwh(&mut street), street.problem()), (200.0, String::new()));
+    assert_eq!(paid_eur_mwh(&mut street), 200.0);
+    assert!(!street.fallback().contains("electricityPrice"), "{}", street.fallback());
     street.retire("second");
     assert_eq!(paid_eur_mwh(&mut street), 10.0);
-    assert!(street.problem().contains("is not registered"), "{}", street.problem());
+    assert!(street.fallback().contains("is not registered"), "{}", street.fallback());
 }
 
 #[test]
