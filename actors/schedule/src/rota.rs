@@ -100,13 +100,8 @@ impl DutyPlan {
 }
 
 impl Rota {
-    /// Reads a plan for a town that has entered no holidays.
-    pub fn read(plan: &DutyPlan) -> Result<Self, ScheduleError> {
-        Self::read_in(plan, Calendar::NONE)
-    }
-
     /// Reads a plan whose `holidays` are those of the town's calendar.
-    pub fn read_in(plan: &DutyPlan, town: &Calendar) -> Result<Self, ScheduleError> {
+    pub fn read(plan: &DutyPlan, town: &Calendar) -> Result<Self, ScheduleError> {
         check_receivers(&plan.receivers)?;
         if plan.swaps.len() > SWAPS_MAX {
             return Err(Mistake::TooLong.of("swaps", "", format!("at most {SWAPS_MAX} are allowed: remove past ones")));

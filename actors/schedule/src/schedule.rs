@@ -50,12 +50,11 @@ impl Schedule {
         document.check_selection(district_of_short(&name))?;
         check_count("when", document.when.len(), CONDITIONS_MAX)?;
         let kind = kind(&document.kind, catalog)?;
+        let times = Times::read(&document, catalog.calendar())?;
         // Earlier releases cannot read a schedule that leaves its country to the town's calendar.
-        let times = if catalog.knows(TOWN_SETTINGS_VERSION) {
-            Times::read_in(&document, catalog.calendar())?
-        } else {
-            Times::read(&document)?
-        };
+        if !catalog.knows(TOWN_SETTINGS_VERSION) {
+            Times::require_country(&document)?;
+        }
         for (index, text) in document.when.iter().enumerate() {
             Condition::split(text).map_err(|form| Mistake::Malformed.of(format!("when[{index}]"), text, form))?;
         }

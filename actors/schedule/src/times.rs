@@ -29,8 +29,9 @@ pub struct Times {
     days: Vec<Days>,
     weekdays: Vec<Weekdays>,
     except: Vec<Days>,
-    /// The town's calendar, with the schedule's own country if it names one.
-    calendar: Calendar,
+    /// The country that the document names.
+    country: Option<&'static Country>,
+    town: Calendar,
     hours: Vec<Hours>,
     /// Of no meaning if no window uses the sun.
     place: Point,
@@ -44,31 +45,41 @@ pub struct Switching {
 }
 
 impl Times {
-    /// Reads a document that must name its country if it uses `holidays`.
-    pub fn read(document: &Document) -> Result<Self, ScheduleError> {
-        let times = Self::read_in(document, Calendar::NONE)?;
-        if document.uses_holidays() && times.calendar.is_empty() {
-            return Err(unknown_country(""));
-        }
-        Ok(times)
-    }
-
     /// Reads a document whose `holidays` are those of the town's calendar.
-    pub fn read_in(document: &Document, town: &Calendar) -> Result<Self, ScheduleError> {
+    pub fn read(document: &Document, town: &Calendar) -> Result<Self, ScheduleError> {
         let hours = entries("hours", &document.hours, HOURS_MAX)?;
         Ok(Self {
             days: entries("days", &document.days, DAY_ENTRIES_MAX)?,
             weekdays: entries("weekdays", &document.weekdays, DAY_ENTRIES_MAX)?,
             except: entries("except", &document.except, DAY_ENTRIES_MAX)?,
-            calendar: Calendar { country: country(document)?.or(town.country), own_days: town.own_days.clone() },
+            country: country(document)?,
+            town: town.clone(),
             hours: if hours.is_empty() { vec![Hours::ALL_DAY] } else { hours },
             place: place(document)?,
         })
     }
 
-    /// The days for which `holidays` stands.
+    /// Refuses a document that uses `holidays` and names no country. That is needed where the town's holidays are not
+    /// known.
+    pub fn require_country(document: &Document) -> Result<(), ScheduleError> {
+        if document.uses_holidays() && document.country.is_empty() { Err(unknown_country("")) } else { Ok(()) }
+    }
+
+    /// The days for which `holidays` stands: those of the town's calendar, with the country that the document names.
+    ///
+    /// The country of the town's time zone does not override the calendar, since releases up to 0.2.0 wrote it into
+    /// every schedule that named none.
     pub fn holidays(&self, zone: &TimeZone) -> Calendar {
-        self.calendar.or_of_time_zone(zone.iana_name())
+        let mut holidays = self.town.or_of_time_zone(zone.iana_name());
+        if self.country.is_some() && self.country != zone.iana_name().and_then(Country::with_time_zone) {
+            holidays.country = self.country;
+        }
+        holidays
+    }
+
+    /// Whether the town's calendar replaces the country that the document names, which should then not be shown.
+    pub fn is_country_replaced(&self, zone: &TimeZone) -> bool {
+        self.country.is_some() && self.holidays(zone).country != self.country
     }
 
     /// Whether a window is open, and when that next changes, if it does within two days.

@@ -21,7 +21,7 @@ pub(super) fn check(write: &RecordWrite<'_>, catalog: &Catalog) -> Result<(), St
         }
     }
     if write.value(DUTY_PLAN.key.name).is_some() {
-        Rota::read_in(&DutyPlan::parse(write.text(DUTY_PLAN.key.name))?, catalog.calendar())?;
+        Rota::read(&DutyPlan::parse(write.text(DUTY_PLAN.key.name))?, catalog.calendar())?;
     }
     Ok(())
 }

@@ -26,7 +26,7 @@ fn time(date: &str) -> Time {
 }
 
 fn shifts(plan: &DutyPlan, from: &str, until: &str) -> Vec<String> {
-    described(&Rota::read(plan).unwrap().shifts(time(from)..time(until), &zone()))
+    described(&Rota::read(plan, Calendar::NONE).unwrap().shifts(time(from)..time(until), &zone()))
 }
 
 /// The begin and the call order of each.
@@ -58,7 +58,7 @@ fn one_swap_lasts_from_friday_afternoon_to_monday_morning() {
     let plan = with_swap("a", "2027-01-15T15:00..2027-01-18T08:00", "");
     assert_eq!(shifts(&plan, "2027-01-15", "2027-01-19"), ["01-15 00:00 bca", "01-15 15:00 acb", "01-18 08:00 cab"]);
     assert_eq!(shifts(&plan, "2027-01-18", "2027-01-19"), ["01-18 00:00 acb", "01-18 08:00 cab"]);
-    assert_eq!(Rota::read(&plan).unwrap().to_plan(), plan);
+    assert_eq!(Rota::read(&plan, Calendar::NONE).unwrap().to_plan(), plan);
 }
 
 #[test]
@@ -71,7 +71,7 @@ fn a_handover_happens_once_when_the_clocks_change() {
 #[test]
 fn a_plan_is_stored_in_its_canonical_form() {
     let typed = DutyPlan { first_day: "2027-1-4".to_owned(), handover: "8".to_owned(), ..plan() };
-    assert_eq!(Rota::read(&typed).unwrap().to_plan().encode(), STORED);
+    assert_eq!(Rota::read(&typed, Calendar::NONE).unwrap().to_plan().encode(), STORED);
 }
 
 #[test]
@@ -89,7 +89,7 @@ fn a_mistake_names_its_field() {
         (with_swap("a", "2027-02-01T15:00..2027-02-03T08:00", "8..16"), "swaps[1]"),
         (DutyPlan { country: String::new(), ..with_swap("a", "holidays", "") }, "swaps[1]"),
     ] {
-        assert_eq!(Rota::read(&plan).unwrap_err().field, field, "{plan:?}");
+        assert_eq!(Rota::read(&plan, Calendar::NONE).unwrap_err().field, field, "{plan:?}");
     }
 }
 
@@ -108,7 +108,7 @@ fn a_swap_for_holidays_follows_the_towns_calendar() {
     // Noon on Wednesday, 6 January 2027, which is a holiday in Sweden but not in Denmark.
     let noon = Time(1_799_236_800 * kvarter_conventions::time::SECOND_US);
     let on_duty = |town: &Calendar| {
-        let shifts = Rota::read_in(&plan, town).unwrap().shifts(noon..noon.plus_seconds(1.0), &TimeZone::UTC);
+        let shifts = Rota::read(&plan, town).unwrap().shifts(noon..noon.plus_seconds(1.0), &TimeZone::UTC);
         shifts[0].call_order[0].clone()
     };
     assert_eq!(on_duty(Calendar::NONE), "a");
@@ -119,7 +119,7 @@ fn a_swap_for_holidays_follows_the_towns_calendar() {
 #[test]
 fn a_swap_passes_at_the_handover_after_its_last_day_unless_it_returns_every_year() {
     let passed = |days: &str, now: &str| {
-        Rota::read(&with_swap("a", days, "")).unwrap().swap_states(time(now), &zone())[1].passed
+        Rota::read(&with_swap("a", days, ""), Calendar::NONE).unwrap().swap_states(time(now), &zone())[1].passed
     };
     let days = "2027-02-01..2027-02-02";
     assert_eq!(passed(days, "2027-02-01T08:00"), Extent::Nothing);
@@ -134,7 +134,7 @@ fn a_swap_is_overridden_where_later_ones_name_another_receiver() {
     let overridden = |swaps: &[(&str, &str)]| {
         let swap = |&(receiver, days): &(&str, &str)| with_swap(receiver, days, "").swaps.remove(1);
         let plan = DutyPlan { swaps: swaps.iter().map(swap).collect(), ..plan() };
-        Rota::read(&plan).unwrap().swap_states(time("2027-01-05"), &zone())[0].overridden
+        Rota::read(&plan, Calendar::NONE).unwrap().swap_states(time("2027-01-05"), &zone())[0].overridden
     };
     let weekend = ("c", "2027-01-09..2027-01-10");
     assert_eq!(overridden(&[weekend, ("b", "2027-01-11")]), Extent::Nothing);
@@ -149,7 +149,7 @@ fn a_swap_is_overridden_where_later_ones_name_another_receiver() {
 fn the_past_follows_the_plan_that_was_in_force_at_each_time() {
     let revision = |since: &str, plan: Option<DutyPlan>| Revision {
         since: time(since),
-        rota: plan.map(|plan| Rota::read(&plan).unwrap()),
+        rota: plan.map(|plan| Rota::read(&plan, Calendar::NONE).unwrap()),
     };
     let revisions = [
         revision("2027-01-05", Some(plan())),
@@ -177,8 +177,8 @@ fn a_selection_is_checked_and_is_stored_only_if_there_is_one() {
     assert!(!plan().encode().contains("selection"), "release 0.2.0 would refuse the plan");
     let mut selecting = plan();
     selecting.selection.systems.push("water".to_owned());
-    let stored = Rota::read(&selecting).unwrap().to_plan().encode();
+    let stored = Rota::read(&selecting, Calendar::NONE).unwrap().to_plan().encode();
     assert_eq!(DutyPlan::parse(&stored).unwrap().selection, selecting.selection);
     selecting.selection.systems.push("watter".to_owned());
-    assert_eq!(Rota::read(&selecting).unwrap_err().field, "selection.systems");
+    assert_eq!(Rota::read(&selecting, Calendar::NONE).unwrap_err().field, "selection.systems");
 }

@@ -9,7 +9,7 @@ use super::*;
 use crate::test_harness::{ExpectedYear, YEAR};
 
 fn times(document: serde_json::Value) -> Times {
-    Times::read(&serde_json::from_value(document).unwrap()).unwrap()
+    Times::read(&serde_json::from_value(document).unwrap(), Calendar::NONE).unwrap()
 }
 
 fn time(text: &str) -> Time {
@@ -31,7 +31,7 @@ fn a_year_has_the_switchings_of_an_independent_calculation() {
     let years = ExpectedYear::all();
     assert_eq!(years.len(), 9);
     for year in years {
-        let times = Times::read(&year.document).unwrap();
+        let times = Times::read(&year.document, Calendar::NONE).unwrap();
         year.assert_matches(&times.switchings(YEAR, &year.zone));
         assert_eq!(times.at(Time(YEAR.start.0 - 1), &year.zone).0, year.is_on_before, "{}", year.name);
     }
@@ -134,16 +134,19 @@ fn the_holidays_of_each_country_match_the_python_package() {
 #[test]
 fn holidays_are_those_of_the_towns_calendar_or_else_of_its_time_zone() {
     let zone = TimeZone::get("Europe/Copenhagen").unwrap();
-    // Maundy Thursday is a holiday in Denmark, and Epiphany in Sweden. The third day is the town's own.
+    // Maundy Thursday is a holiday in Denmark and Norway, and Epiphany in Sweden. The third day is the town's own.
     let days = ["2027-03-25T12:00Z", "2027-01-06T12:00Z", "2027-06-07T12:00Z"];
     let are_on = |country: &str, town: &Calendar| {
         let document =
             Document { days: vec!["holidays".to_owned()], country: country.to_owned(), ..Document::default() };
-        let times = Times::read_in(&document, town).unwrap();
+        let times = Times::read(&document, town).unwrap();
         days.map(|day| times.at(time(day), &zone).0)
     };
     let town = Calendar::of_country("SE").with_day(2027, 6, 7);
     assert_eq!(are_on("", Calendar::NONE), [true, false, false]);
     assert_eq!(are_on("", &town), [false, true, true]);
-    assert_eq!(are_on("DK", &town), [true, false, true]);
+    assert_eq!(are_on("NO", &town), [true, false, true]);
+    // Earlier releases stored the country of the time zone without being asked.
+    assert_eq!(are_on("DK", Calendar::NONE), [true, false, false]);
+    assert_eq!(are_on("DK", &town), [false, true, true]);
 }

@@ -59,7 +59,7 @@ impl RotaService for Rotas {
         for record in stored(&caller).await? {
             let mut listed = StoredRota::default();
             // A rota whose plan is invalid is listed without shifts. All of its receivers are then notified.
-            if let Ok(rota) = Rota::read_in(&record.plan, caller.catalog().calendar()) {
+            if let Ok(rota) = Rota::read(&record.plan, caller.catalog().calendar()) {
                 listed.shifts = rota.shifts(now..end, caller.time_zone()).into_iter().map(shift_to_public).collect();
                 listed.swap_states = rota.swap_states(now, caller.time_zone()).iter().map(state_to_public).collect();
             }
@@ -84,7 +84,7 @@ impl RotaService for Rotas {
         let new = RotaRecord::from_public(public, &caller);
         let record = record_of(&new.name)?;
         require_kind(&caller)?;
-        let checked = Rota::read_in(&new.plan, caller.catalog().calendar())
+        let checked = Rota::read(&new.plan, caller.catalog().calendar())
             .map_err(|error| status::invalid(error.field, error.message))?;
         let canonical = checked.to_plan();
         let plan = canonical.encode();

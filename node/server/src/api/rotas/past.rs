@@ -74,8 +74,7 @@ fn revisions(
     for since in times {
         let Some(plan) = in_force(&plan_edits, since) else { continue };
         let is_active = in_force(&status_edits, since).map_or(was_active_at_first, |status| status == ACTIVE);
-        let rota =
-            if is_active { DutyPlan::parse(plan).and_then(|plan| Rota::read_in(&plan, town)).ok() } else { None };
+        let rota = if is_active { DutyPlan::parse(plan).and_then(|plan| Rota::read(&plan, town)).ok() } else { None };
         revisions.push(Revision { since, rota });
     }
     revisions

@@ -138,15 +138,14 @@ impl Check {
         if self.document.uses_holidays() && self.document.country.is_empty() && !catalog.knows(TOWN_SETTINGS_VERSION) {
             holidays.country.map_or("", |country| country.code).clone_into(&mut self.document.country);
         }
-        let read = if holidays.is_empty() {
-            Times::read(&self.document)
-        } else {
-            Times::read_in(&self.document, catalog.calendar())
-        };
-        let times = match read {
+        let checked = if holidays.is_empty() { Times::require_country(&self.document) } else { Ok(()) };
+        let times = match checked.and_then(|()| Times::read(&self.document, catalog.calendar())) {
             Ok(times) => times,
             Err(error) => return self.refuse(&error),
         };
+        if times.is_country_replaced(zone) {
+            self.document.country.clear();
+        }
         if !times.at(now, zone).0 && times.next_switching(now, zone).is_none() {
             let is_of_days = !self.document.days.is_empty() || !self.document.uses_sun();
             let message =

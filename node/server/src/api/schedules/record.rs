@@ -65,8 +65,12 @@ impl ScheduleRecord {
         schedule::to_public(self.name.clone(), self.is_paused, self.document.clone())
     }
 
-    pub(super) fn with_state(self, now: Time, zone: &TimeZone, calendar: &Calendar) -> StoredSchedule {
-        let times = if self.is_paused { None } else { Times::read_in(&self.document, calendar).ok() };
+    pub(super) fn with_state(mut self, now: Time, zone: &TimeZone, calendar: &Calendar) -> StoredSchedule {
+        let times = Times::read(&self.document, calendar).ok();
+        if times.as_ref().is_some_and(|times| times.is_country_replaced(zone)) {
+            self.document.country.clear();
+        }
+        let times = times.filter(|_| !self.is_paused);
         let next_switching = times.and_then(|times| times.next_switching(now, zone)).map(timeline::switching);
         StoredSchedule { schedule: Some(self.to_public()), next_switching, ..self.reported }
     }

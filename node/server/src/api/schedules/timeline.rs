@@ -9,7 +9,7 @@ use kvarter_actors::TimeZone;
 use kvarter_api::v1::{ScheduleDay, SchedulePreview, ScheduleSpan, ScheduleSwitching};
 use kvarter_control::Time;
 use kvarter_conventions::time::as_u32::DAY_MINUTES;
-use kvarter_conventions::{Crossing, Horizon, SolarDay};
+use kvarter_conventions::{Calendar, Crossing, Horizon, SolarDay};
 use kvarter_schedule::{Document, Place, Switching, Times};
 use tonic::Status;
 
@@ -40,7 +40,7 @@ pub(super) fn of(check: &Check, dates: &[Date], zone: &TimeZone) -> SchedulePrev
     let holidays = times.holidays(zone);
     let point = check.place.and_then(Place::point);
     let daylight = Document { hours: vec!["sunrise..sunset".to_owned()], at: check.place, ..Document::default() };
-    let daylight = Times::read(&daylight).ok();
+    let daylight = Times::read(&daylight, Calendar::NONE).ok();
     let day = |date: &Date| {
         let whole = whole_day(*date, zone);
         let sun = point.map(|point| SolarDay::at(whole.start.0.midpoint(whole.end.0), point));
@@ -100,7 +100,7 @@ mod tests {
         let zone = TimeZone::get("Europe/Oslo").unwrap();
         let document = Document::parse(r#"{"days": ["05-17", "06-21"], "hours": ["22:00..06:00"]}"#).unwrap();
         let place = Some(Place { latitude: 69.65, longitude: 18.96 });
-        let check = Check { times: Times::read(&document).ok(), document, place, ..Check::default() };
+        let check = Check { times: Times::read(&document, Calendar::NONE).ok(), document, place, ..Check::default() };
         let preview = |first_day| of(&check, &dates(first_day, 2, Time(0), &zone).unwrap(), &zone);
         let minutes =
             |spans: &[ScheduleSpan]| spans.iter().map(|it| (it.begin_minute, it.end_minute)).collect::<Vec<_>>();
