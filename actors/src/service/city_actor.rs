@@ -13,7 +13,7 @@ use futures::FutureExt as _;
 use kvarter_cluster::{LogIndex, ShardId, Timestamp};
 use kvarter_control::kinds::alarm::text;
 use kvarter_control::kinds::{Rota, WorkOrder};
-use kvarter_control::{Context, Definition, Kind as _, Mode, Time, UNOBSERVED_MAX, ValueRef};
+use kvarter_control::{Context, Definition, Kind as _, Mode, Time, UNOBSERVED_MAX, Value, ValueRef};
 use kvarter_trace::Span;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use tokio::sync::{oneshot, watch};
@@ -197,7 +197,7 @@ impl Running {
         is_listed && self.hash_settings(&own) != self.settings_hash
     }
 
-    /// Returns the hash of the service's settings. `twins` must include the service's own twin.
+    /// Returns the hash of the service's settings. `twins` must include the service's own twin, unless it has not been created yet.
     fn hash_settings(&self, twins: &[message::Twin]) -> u64 {
         let own = twins.iter().rfind(|twin| twin.name == self.name);
         let desired_values: Vec<DesiredValue> =
@@ -361,9 +361,12 @@ impl Running {
         Ok(())
     }
 
-    /// Returns the service's mode. `twins` must include the service's own twin.
+    /// Returns the service's mode. `twins` must include the service's own twin, unless it has not been created yet.
     fn mode(&self, twins: &[message::Twin], catalog: &Catalog) -> Mode {
-        let Some(own) = twins.iter().rfind(|twin| twin.name == self.name) else { return Mode::Advise };
+        let Some(own) = twins.iter().rfind(|twin| twin.name == self.name) else {
+            let inherited = catalog.town().inherited(self.service.kind, &self.name, Mode::ATTRIBUTE);
+            return Mode::named(inherited.map(Value::as_ref));
+        };
         let own = ListedTwins::new(std::slice::from_ref(own), catalog, &self.name);
         Mode::named(Some(ValueRef::Text(own.content(kvarter_control::TwinId(0), Mode::ATTRIBUTE))))
     }

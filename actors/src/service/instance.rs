@@ -371,7 +371,12 @@ impl Instance {
 
     fn mode(&self, ctx: ServiceContext<'_>) -> Mode {
         let twin = ctx.state.device_named(&self.name);
-        ctx.catalog.kind(self.definition.kind).map_or(Mode::Off, |kind| setting::mode(kind, twin))
+        let Some(kind) = ctx.catalog.kind(self.definition.kind) else { return Mode::Off };
+        // Before its first step, the service has no twin that could inherit the town's mode.
+        match ctx.catalog.town().inherited(&kind.name, &self.name, Mode::ATTRIBUTE) {
+            Some(inherited) if twin.is_none() => Mode::named(Some(inherited.as_ref())),
+            _ => setting::mode(kind, twin),
+        }
     }
 
     fn latest_time(&self) -> Option<Time> {

@@ -250,6 +250,25 @@ impl Twins for ListedTwins<'_> {
     }
 
     fn default_value(&self, kind: &str, attribute: &str) -> Option<ValueRef<'_>> {
-        self.catalog.kind(kind)?.safe_state.get(attribute).map(Value::as_ref)
+        let default = self.catalog.kind(kind)?.safe_state.get(attribute);
+        // A service decides once before its first step creates the twin that inherits the town's values.
+        self.catalog.town().inherited(kind, self.service, attribute).or(default).map(Value::as_ref)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use kvarter_control::Mode;
+    use kvarter_model::town::TownSettings;
+
+    use super::*;
+
+    #[test]
+    fn a_city_wide_service_has_the_towns_settings_before_its_twin_exists() {
+        let values = BTreeMap::from([(Mode::ATTRIBUTE.to_owned(), Value::from("off"))]);
+        let services = BTreeMap::from([("reports".to_owned(), values)]);
+        let catalog = Catalog::built_in().with_town(TownSettings { services, ..TownSettings::default() });
+        let twins = ListedTwins::new(&[], &catalog, "city/reports");
+        assert_eq!(Mode::named(twins.default_value("reports", Mode::ATTRIBUTE)), Mode::Off);
     }
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use kvarter_control::Reach;
 use kvarter_model::town::TownSettings;
 
 use super::commands::{step, taken};
@@ -39,6 +40,15 @@ fn a_new_service_has_the_towns_settings_from_its_first_step_but_is_not_automatic
     set_for_town(&mut shard, &[("mode", "automatic"), ("switching", "photocell")]);
     assert!(!taken(&mut shard, step(0, 1, 0)).steered);
     assert_eq!([in_force(&shard, "mode"), in_force(&shard, "switching")], ["", "photocell by town"]);
+}
+
+#[test]
+fn no_built_in_service_of_a_district_is_automatic_by_default() {
+    let catalog = Catalog::built_in();
+    for service in kvarter_services::all().iter().filter(|service| service.reach != Reach::City) {
+        let kind = catalog.kind(service.kind).unwrap();
+        assert_ne!(crate::setting::mode(kind, None), kvarter_control::Mode::Automatic, "{}", service.kind);
+    }
 }
 
 #[test]
