@@ -50,7 +50,7 @@ use crate::{Attribute, Catalog, Priority, ShardState};
 
 pub(crate) use city_actor::CityActor;
 pub(crate) use city_reader::{CityReader, SendBatch};
-pub(crate) use district_twins::{DistrictTwins, Members, price_members};
+pub(crate) use district_twins::{DistrictTwins, price_members};
 pub(crate) use instance::has_new_settings;
 pub(crate) use listed_twins::ListedTwins;
 pub(crate) use placement::{FIRST_SHARD, shard_of_service};
