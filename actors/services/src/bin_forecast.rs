@@ -108,12 +108,12 @@ impl Service for BinForecast {
 
     fn on_import(&mut self, reading: &Reading<'_>, bin: &mut Bin) {
         let Some(level) = Level::of(reading) else { return };
-        let calendar = LocalClock::of_reading(reading);
+        let local_clock = LocalClock::of_reading(reading);
         if bin.is_before(level) {
-            bin.observe(level, calendar);
+            bin.observe(level, local_clock);
         } else {
-            bin.observe_earlier(level, calendar);
-            bin.observe_correction(level, calendar);
+            bin.observe_earlier(level, local_clock);
+            bin.observe_correction(level, local_clock);
         }
     }
 
@@ -135,7 +135,7 @@ impl Service for BinForecast {
                 trend.level
             };
             let pace =
-                Pace { calendar: LocalClock::of(scope), day_off_factor: derive_day_off_factor(scope, twin, bin) };
+                Pace { local_clock: LocalClock::of(scope), day_off_factor: derive_day_off_factor(scope, twin, bin) };
             let full_s = pace.time_after_s(start.at_s, (1.0 - start.share) / rate);
             // A bin without recent levels may have been emptied since.
             let is_recent = twin.filling_level().is_some() || now_s - trend.level.at_s < DAY_S;
@@ -203,15 +203,15 @@ impl Bin {
         self.readings.last().is_none_or(|last| last.at_s < reading.at_s)
     }
 
-    fn observe(&mut self, reading: Level, calendar: LocalClock<'_>) {
+    fn observe(&mut self, reading: Level, local_clock: LocalClock<'_>) {
         let smoothed = self.smooth(reading);
-        self.learn(smoothed, calendar);
+        self.learn(smoothed, local_clock);
         if self.last_change.is_none_or(|change| change.level.share != reading.share) {
             self.last_change = Some(Trend { level: reading, rate: self.rate });
         }
     }
 
-    fn learn(&mut self, now: Level, calendar: LocalClock<'_>) {
+    fn learn(&mut self, now: Level, local_clock: LocalClock<'_>) {
         let Some(before) = self.smoothed.replace(now) else {
             self.rate = Rate::assumed(DEFAULT_RATE, DEFAULT_DEVIATION, 0.5);
             self.emptied_s = now.at_s;
@@ -219,7 +219,7 @@ impl Bin {
         };
         let growth = now.share - before.share;
         let days = (now.at_s - before.at_s) / DAY_S;
-        let mean_days = Pace { calendar, day_off_factor: self.day_off_factor() }.mean_days(before.at_s, now.at_s);
+        let mean_days = Pace { local_clock, day_off_factor: self.day_off_factor() }.mean_days(before.at_s, now.at_s);
         let may_hide_emptying = days > 0.5 && mean_days * self.rate.mean > 0.5;
         let is_low = now.share < EMPTIED + mean_days * self.rate.mean || self.growth + growth < -EMPTIED;
         if is_low && growth < -(0.4 * before.share).max(0.1) {
@@ -227,7 +227,7 @@ impl Bin {
         } else if before.share < FULL && !may_hide_emptying {
             self.growth += growth;
             self.days += mean_days;
-            let is_day_off = calendar.is_day_off(before.at_s.midpoint(now.at_s));
+            let is_day_off = local_clock.is_day_off(before.at_s.midpoint(now.at_s));
             self.week.get_or_insert_default().observe(growth, days, is_day_off);
         }
         if self.days >= 1.0 {
@@ -238,23 +238,23 @@ impl Bin {
     }
 
     /// Learns the rate from a level that is older than the bin's own, which stays.
-    fn observe_earlier(&mut self, reading: Level, calendar: LocalClock<'_>) {
+    fn observe_earlier(&mut self, reading: Level, local_clock: LocalClock<'_>) {
         if let Some(earlier) = self.earlier.as_mut().filter(|earlier| earlier.is_before(reading)) {
             earlier.rate = self.rate;
             earlier.week = self.week;
-            earlier.observe(reading, calendar);
+            earlier.observe(reading, local_clock);
             self.rate = earlier.rate;
             self.week = earlier.week;
         } else if !self.rate.is_settled() {
             // An import begins. A rate that is settled by newer levels would only get worse.
-            self.earlier.insert(Box::default()).observe(reading, calendar);
+            self.earlier.insert(Box::default()).observe(reading, local_clock);
         }
     }
 
     /// An import that has another level for the time of the bin's last one replaces all that was learnt.
-    fn observe_correction(&mut self, reading: Level, calendar: LocalClock<'_>) {
+    fn observe_correction(&mut self, reading: Level, local_clock: LocalClock<'_>) {
         let mut corrected = self.corrected.take().filter(|corrected| corrected.is_before(reading)).unwrap_or_default();
-        corrected.observe(reading, calendar);
+        corrected.observe(reading, local_clock);
         match self.readings.last() {
             Some(last) if last.at_s > reading.at_s => self.corrected = Some(corrected),
             Some(last) if last.share != reading.share => *self = *corrected,

@@ -157,9 +157,9 @@ fn stage_before_vote(scope: &mut Scope<'_, Ideas>, idea: Twin<'_, Idea>, was_ahe
 
 /// The last second of a local day.
 fn deadline_s(scope: &Scope<'_, Ideas>, days: Attribute<kinds::Ideas, i64>) -> f64 {
-    let calendar = LocalClock::of(scope);
-    let last_day = calendar.day(scope.now.seconds()) + scope.setting(days).unwrap_or(0);
-    calendar.time_s(last_day + 1, 0.0) - 1.0
+    let local_clock = LocalClock::of(scope);
+    let last_day = local_clock.day(scope.now.seconds()) + scope.setting(days).unwrap_or(0);
+    local_clock.time_s(last_day + 1, 0.0) - 1.0
 }
 
 #[cfg(test)]

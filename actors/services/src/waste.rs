@@ -113,7 +113,7 @@ impl Service for Waste {
             return;
         };
         self.schedule.update_names(scope);
-        self.schedule.begin_day(roster.calendar.day(roster.now_s));
+        self.schedule.begin_day(roster.local_clock.day(roster.now_s));
         let town = self.read_town(scope, &roster);
         let horizon = self.schedule_round(&town, &roster);
         self.count_gain(scope, &town, &roster, horizon);
@@ -166,7 +166,7 @@ impl Waste {
         let is_automatic = scope.mode() == Mode::Automatic;
         let twins = scope.twins::<WasteContainer>();
         let mut bins: Vec<Bin<'a>> =
-            twins.into_iter().map(|twin| Bin::read(twin, roster.now_s, roster.calendar)).collect();
+            twins.into_iter().map(|twin| Bin::read(twin, roster.now_s, roster.local_clock)).collect();
         self.note_emptyings(scope, &bins, roster);
         if self.emptied_s.len() == EMPTIED_MAX {
             scope.report_problem(text::too_many_emptyings(EMPTIED_MAX));
@@ -192,7 +192,7 @@ impl Waste {
         let with_shifts = roster.vehicles.iter().filter(|vehicle| has_depot_and_shift(**vehicle)).count();
         conditions.shares_work = with_shifts > 1 && scope.setting(waste::SHARE_WORK) == Some(true);
         let trucks = roster.vehicles.iter().map(|vehicle| Truck::read(*vehicle, roster)).collect();
-        Town { now_s: roster.now_s, calendar: roster.calendar, is_automatic, rules, conditions, bins, trucks }
+        Town { now_s: roster.now_s, local_clock: roster.local_clock, is_automatic, rules, conditions, bins, trucks }
     }
 
     /// For connected trucks. Makes today the day of a round if one is due and a crew can drive it.
@@ -204,13 +204,13 @@ impl Waste {
         }
         let next_shift_s = |crew: &Crew<'_>| {
             let mut fixed =
-                (1..=BREAK_DAYS_MAX).filter_map(|days| town.calendar.fixed_shift(crew.vehicle, town.today() + days));
+                (1..=BREAK_DAYS_MAX).filter_map(|days| town.local_clock.fixed_shift(crew.vehicle, town.today() + days));
             crew.vehicle.number(NEXT_SHIFT).or_else(|| Some(fixed.next()?.begin_s))
         };
         let shifts_s = roster.crews.iter().filter_map(next_shift_s);
         let next_shift_s = shifts_s.filter(|at_s| *at_s > town.now_s + HOUR_S).reduce(f64::min);
         let next_shift_s = next_shift_s.unwrap_or(town.now_s + DAY_S);
-        let days_after_shift = self.round_day + days_apart - town.calendar.day(next_shift_s) as f64;
+        let days_after_shift = self.round_day + days_apart - town.local_clock.day(next_shift_s) as f64;
         let next_round_s = next_shift_s + days_after_shift.max(0.0) * DAY_S;
         Horizon { begin_s: town.now_s, is_round: day == self.round_day, next_round_s }
     }
@@ -292,7 +292,7 @@ impl Waste {
         #[expect(clippy::cast_possible_truncation, reason = "to two minutes")]
         let rounded = |at_s: f64| at_s as f32;
         let sheets = self.schedule.sheets_of_today();
-        let midnight_s = roster.calendar.time_s(roster.calendar.day(roster.now_s), 0.0);
+        let midnight_s = roster.local_clock.time_s(roster.local_clock.day(roster.now_s), 0.0);
         let mut emptyings = Vec::new();
         for bin in bins {
             let key = key(bin.twin.stable_full_name());

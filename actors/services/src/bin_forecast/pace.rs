@@ -37,7 +37,7 @@ const DIFFERENCE_SHARE_MIN: f64 = 0.2;
 
 #[derive(Clone, Copy)]
 pub(crate) struct Pace<'a> {
-    pub(crate) calendar: LocalClock<'a>,
+    pub(crate) local_clock: LocalClock<'a>,
     /// The growth on a day off, relative to a mean day.
     pub(crate) day_off_factor: f64,
 }
@@ -76,8 +76,8 @@ impl Pace<'_> {
         let count = if self.day_off_factor == EVEN { 0 } else { COUNTED_DAYS };
         let working_factor = (WORKING_DAYS + DAYS_OFF * (1.0 - self.day_off_factor)) / WORKING_DAYS;
         (0..count).map(move |ahead| {
-            let length_days = if ahead == 0 { 1.0 - self.calendar.hour(from_s) / 24.0 } else { 1.0 };
-            let is_day_off = self.calendar.days.is_day_off(self.calendar.day(from_s) + ahead);
+            let length_days = if ahead == 0 { 1.0 - self.local_clock.hour(from_s) / 24.0 } else { 1.0 };
+            let is_day_off = self.local_clock.days.is_day_off(self.local_clock.day(from_s) + ahead);
             (length_days, if is_day_off { self.day_off_factor } else { working_factor })
         })
     }

@@ -71,13 +71,13 @@ impl History {
 
     /// On how many of the days before `at` there was a jam at that time of day. A working day is compared with
     /// working days, and a weekend or a holiday with other days off.
-    pub(super) fn days_with_jam(&self, at: Time, calendar: LocalClock<'_>) -> u32 {
-        let is_day_off = calendar.is_day_off(at.seconds());
+    pub(super) fn days_with_jam(&self, at: Time, local_clock: LocalClock<'_>) -> u32 {
+        let is_day_off = local_clock.is_day_off(at.seconds());
         let had_jam = |days: u32| {
             let then = at.plus_seconds(-DAY_S * f64::from(days));
             let is_then =
                 |jam: &JamSpan| jam.detected.since(then) <= SAME_TIME && then.since(jam.last_slow) <= SAME_TIME;
-            self.0.iter().any(is_then) && calendar.is_day_off(then.seconds()) == is_day_off
+            self.0.iter().any(is_then) && local_clock.is_day_off(then.seconds()) == is_day_off
         };
         (1..=DAYS_COMPARED).map(|days| u32::from(had_jam(days))).sum()
     }

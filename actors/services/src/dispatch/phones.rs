@@ -27,8 +27,8 @@ impl<'a> Phones<'a> {
     /// Marks have the cluster's time, also in a playback.
     pub(super) fn read<S: Service>(scope: &Scope<'a, S>, vehicles: &[Twin<'a, FleetVehicle>]) -> Self {
         let now_s = scope.now.seconds();
-        let calendar = LocalClock::of(scope);
-        let is_today = |at_s: i64| calendar.day(at_s as f64) == calendar.day(now_s);
+        let local_clock = LocalClock::of(scope);
+        let is_today = |at_s: i64| local_clock.day(at_s as f64) == local_clock.day(now_s);
         let mut links = scope.twins::<Link>();
         links.retain(|it| it.status() == Some(link::Status::Active) && district_of_short(it.full_name()) == "city");
         let linked = links.iter().filter_map(|link| Some(scope.present_name(link.vehicle()?))).collect();

@@ -19,7 +19,7 @@ pub(crate) struct Roster<'a> {
     /// The vehicles' time, seconds since 1970: the cluster's clock, unless their reports are played back.
     pub(crate) now_s: f64,
     pub(crate) is_playback: bool,
-    pub(crate) calendar: LocalClock<'a>,
+    pub(crate) local_clock: LocalClock<'a>,
     /// All with the service's purpose.
     pub(crate) vehicles: Vec<Twin<'a, FleetVehicle>>,
     /// Of those that have reported a location, or are driven by phone.
@@ -80,7 +80,7 @@ impl<'a> Roster<'a> {
         let mut roster = Self {
             now_s: playback.unwrap_or(scope.now).seconds(),
             is_playback: playback.is_some(),
-            calendar: LocalClock::of(scope),
+            local_clock: LocalClock::of(scope),
             vehicles: vehicles.clone(),
             crews: Vec::new(),
             phones: Phones::read(scope, &vehicles),
@@ -117,7 +117,7 @@ impl<'a> Roster<'a> {
 
     /// Whether it has a binding tour for today, which was planned ahead.
     fn has_sheet(&self, vehicle: Twin<'_, FleetVehicle>) -> bool {
-        let is_today = |at_s| self.calendar.day(at_s) == self.calendar.day(self.now_s);
+        let is_today = |at_s| self.local_clock.day(at_s) == self.local_clock.day(self.now_s);
         let cells = vehicle.cells(fleet_vehicle::PLANNED_TOURS);
         let (tours, _) = cells.as_chunks();
         tours.iter().any(|[begin, _, _, _, status, _]| status == "binding" && begin.as_f64().is_some_and(is_today))
@@ -179,7 +179,7 @@ impl<'a> Roster<'a> {
     /// `None` if the vehicle has no such shift on any day. Outside of it, a time that has passed.
     fn end_of_fixed_shift(&self, vehicle: Twin<'_, FleetVehicle>) -> Option<f64> {
         vehicle.shift_start()?;
-        let shift = self.calendar.fixed_shift(vehicle, self.calendar.day(self.now_s));
+        let shift = self.local_clock.fixed_shift(vehicle, self.local_clock.day(self.now_s));
         Some(shift.filter(|shift| shift.begin_s <= self.now_s).map_or(0.0, |shift| shift.end_s))
     }
 

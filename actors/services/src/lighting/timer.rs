@@ -62,9 +62,9 @@ fn clock(hour: f64) -> String {
 
 /// When the clocks next show this hour, also if they are changed before.
 fn next_time_at(scope: &Scope<'_, Lighting>, hour: f64) -> Time {
-    let calendar = LocalClock::of(scope);
+    let local_clock = LocalClock::of(scope);
     let now_s = scope.now.seconds();
-    let today = calendar.day(now_s);
-    let today_s = calendar.time_s(today, hour);
-    time(if today_s > now_s { today_s } else { calendar.time_s(today + 1, hour) })
+    let today = local_clock.day(now_s);
+    let today_s = local_clock.time_s(today, hour);
+    time(if today_s > now_s { today_s } else { local_clock.time_s(today + 1, hour) })
 }

@@ -244,7 +244,7 @@ impl<'a> Case<'_, 'a> {
         }
         let today = self.day(at_s);
         let days = Category::of(self.report, self.scope).promise(&self.service.history, today)?.max(days_min);
-        Some(whole(self.calendar().time_s(today + days + 1, 0.0)) - 1)
+        Some(whole(self.local_clock().time_s(today + days + 1, 0.0)) - 1)
     }
 
     fn status_event(&self, status: Status, is_new_duplicate: bool) -> Option<Event> {
@@ -261,7 +261,7 @@ impl<'a> Case<'_, 'a> {
     }
 
     fn entry(&self, opened_s: i64, closed_s: Option<i64>) -> Entry {
-        let minute = self.day(opened_s) * DAY_MINUTES + whole(self.calendar().hour(opened_s as f64) * 60.0);
+        let minute = self.day(opened_s) * DAY_MINUTES + whole(self.local_clock().hour(opened_s as f64) * 60.0);
         let days = closed_s.map(|closed_s| self.day(closed_s) - self.day(opened_s));
         Entry::new(minute, xxh3_64(self.report.name().as_bytes()), days)
     }
@@ -308,10 +308,10 @@ impl<'a> Case<'_, 'a> {
     }
 
     fn day(&self, at_s: i64) -> i64 {
-        self.calendar().day(at_s as f64)
+        self.local_clock().day(at_s as f64)
     }
 
-    fn calendar(&self) -> LocalClock<'a> {
+    fn local_clock(&self) -> LocalClock<'a> {
         LocalClock::of(self.scope)
     }
 }

@@ -90,8 +90,8 @@ struct Known {
 }
 
 impl<'a> Bin<'a> {
-    pub(super) fn read(twin: Twin<'a, WasteContainer>, now_s: f64, calendar: LocalClock<'a>) -> Self {
-        let pace = Pace { calendar, day_off_factor: twin.day_off_factor().unwrap_or(EVEN) };
+    pub(super) fn read(twin: Twin<'a, WasteContainer>, now_s: f64, local_clock: LocalClock<'a>) -> Self {
+        let pace = Pace { local_clock, day_off_factor: twin.day_off_factor().unwrap_or(EVEN) };
         let rate = twin.filling_rate().unwrap_or(DEFAULT_RATE);
         let known = Known::from_forecast(twin, rate, pace, now_s).or_else(|| Known::from_sensor(twin));
         let has_recent_status = twin.observed(STATUS).is_some_and(|observed| now_s - observed.seconds() < FIRE_MAX_S);

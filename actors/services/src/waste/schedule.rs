@@ -185,7 +185,7 @@ impl Schedule {
             self.end_search();
             return true;
         };
-        let plans_left = ((town.calendar.time_s(day - 1, plan_hour) - town.now_s) / REPLAN_S).ceil();
+        let plans_left = ((town.local_clock.time_s(day - 1, plan_hour) - town.now_s) / REPLAN_S).ceil();
         (day, whole(plans_left)).hash(&mut surroundings);
         if let Some(plan) = self.today.as_ref().filter(|plan| plan.is_late(town) && !plan.is_advice && plan.has_stops())
         {
@@ -315,7 +315,7 @@ impl DayPlan {
 
     /// Whether it was planned on its own day.
     fn is_late(&self, town: &Town<'_>) -> bool {
-        town.calendar.day(self.planned_s) == self.day
+        town.local_clock.day(self.planned_s) == self.day
     }
 
     fn has_stops(&self) -> bool {

@@ -19,7 +19,7 @@ const ROUND_DAYS_MAX: f64 = 7.0;
 pub(super) struct Town<'a> {
     /// Seconds since 1970.
     pub(super) now_s: f64,
-    pub(super) calendar: LocalClock<'a>,
+    pub(super) local_clock: LocalClock<'a>,
     pub(super) is_automatic: bool,
     pub(super) rules: Rules,
     /// For the searches that no truck waits for.
@@ -39,7 +39,7 @@ pub(super) struct DaySearch {
 
 impl Town<'_> {
     pub(super) fn today(&self) -> i64 {
-        self.calendar.day(self.now_s)
+        self.local_clock.day(self.now_s)
     }
 
     /// Rounded, since new tours are planned when it changes.
@@ -76,7 +76,7 @@ impl Town<'_> {
         let is_round = !(0.0..days_apart).contains(&days_since_round);
         let days_ahead = if is_round { days_apart } else { days_apart - days_since_round };
         let due_s = begin_s + days_ahead * DAY_S;
-        let next_round = self.working_day_from(self.calendar.day(due_s).max(day + 1));
+        let next_round = self.working_day_from(self.local_clock.day(due_s).max(day + 1));
         Horizon { begin_s, is_round, next_round_s: next_round.map_or(due_s, |(_, at_s)| at_s) }
     }
 }

@@ -25,7 +25,7 @@ pub(super) struct Truck<'a> {
     /// When it has reported that its next shift begins, unless that is long past.
     next_shift_s: Option<f64>,
     barred: Vec<Area>,
-    calendar: LocalClock<'a>,
+    local_clock: LocalClock<'a>,
 }
 
 impl<'a> Truck<'a> {
@@ -43,7 +43,7 @@ impl<'a> Truck<'a> {
             is_withdrawn: crew.is_some_and(|crew| crew.is_held || crew.is_broken()),
             next_shift_s: twin.number(NEXT_SHIFT).filter(|at_s| *at_s > roster.now_s - DAY_S),
             barred: roster.barred(twin),
-            calendar: roster.calendar,
+            local_clock: roster.local_clock,
         }
     }
 
@@ -53,10 +53,10 @@ impl<'a> Truck<'a> {
             return None;
         }
         if self.twin.shift_start().is_some() {
-            return self.calendar.fixed_shift(self.twin, day);
+            return self.local_clock.fixed_shift(self.twin, day);
         }
-        let next_s = self.next_shift_s.filter(|at_s| self.is_connected && self.calendar.day(*at_s) <= day)?;
-        let begin_s = self.calendar.time_s(day, self.calendar.hour(next_s)).round();
+        let next_s = self.next_shift_s.filter(|at_s| self.is_connected && self.local_clock.day(*at_s) <= day)?;
+        let begin_s = self.local_clock.time_s(day, self.local_clock.hour(next_s)).round();
         Some(Shift { begin_s, end_s: begin_s + SHIFT_S })
     }
 
