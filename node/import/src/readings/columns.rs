@@ -198,7 +198,7 @@ impl Columns {
         let mut values: Vec<usize> =
             (0..headings.len()).filter(|column| is_free(&fields, *column) && !unit_columns.contains(column)).collect();
         let device_id = headings.iter().position(|heading| plain(&heading.name) == "deviceid");
-        let qualities = QualityColumns::of(&headings);
+        let qualities = QualityColumns::of(&headings, &map);
         values.retain(|column| Some(*column) != device_id && !qualities.contains(*column));
         if is_single {
             values.retain(|column| contents[*column] == Content::Numbers && !headings[*column].text.is_empty());

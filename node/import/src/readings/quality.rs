@@ -7,8 +7,8 @@ use csv::StringRecord;
 
 use crate::devices::{Heading, plain};
 
-/// Begins the heading of a column that has the qualities of another one.
-const PREFIX: &str = "quality:";
+/// What stands before the colon in the heading of a column that has the qualities of another one.
+const PREFIX: &str = "quality";
 /// The headings of a column that applies to all values of its row, as [`plain`] gives them.
 const ROW_HEADINGS: [&str; 4] = ["quality", "kvalitet", "remark", "bemaerkning"];
 /// The words for a value that is uncertain or out of range, as [`plain`] gives them.
@@ -22,11 +22,17 @@ pub(super) struct QualityColumns {
 }
 
 impl QualityColumns {
-    pub(super) fn of(headings: &[Heading]) -> Self {
+    /// `map` has the pairs of `--map`, so that a renamed column of values keeps its marks.
+    pub(super) fn of(headings: &[Heading], map: &[(String, String)]) -> Self {
         let mut pairs = Vec::new();
         for (quality, heading) in headings.iter().enumerate() {
-            let Some(name) = heading.text.strip_prefix(PREFIX) else { continue };
-            let named = (0..headings.len()).filter(|column| headings[*column].is_named(name));
+            let Some((prefix, name)) = heading.text.split_once(':') else { continue };
+            if plain(prefix) != PREFIX {
+                continue;
+            }
+            let mapped = map.iter().find(|(attribute, _)| plain(attribute) == plain(name));
+            let name = mapped.map_or(name, |(_, column)| column.as_str());
+            let named = (0..headings.len()).filter(|column| *column != quality && headings[*column].is_named(name));
             pairs.extend(named.map(|column| (column, quality)));
         }
         let is_for_rows = |heading: &Heading| ROW_HEADINGS.contains(&plain(&heading.text).as_str());
@@ -39,15 +45,14 @@ impl QualityColumns {
         self.pairs.iter().any(|(_, quality)| *quality == column)
     }
 
-    /// Whether `cell` of `column` is the mark of its row. Other cells of that column may be values.
-    pub(super) fn is_mark_of_row(&self, column: usize, cell: &str) -> bool {
-        self.of_row == Some(column) && is_mark(cell)
+    /// The column in which `row` is marked as a whole. Other cells of that column may be values.
+    pub(super) fn mark_of_row(&self, row: &StringRecord) -> Option<usize> {
+        self.of_row.filter(|column| row.get(*column).is_some_and(is_mark))
     }
 
-    /// Whether the value in `column` of `row` is marked as uncertain or out of range.
+    /// Whether the value in `column` of `row` is marked as uncertain or out of range in its own column of qualities.
     pub(super) fn is_marked(&self, row: &StringRecord, column: usize) -> bool {
-        let own = self.pairs.iter().filter(|(values, _)| *values == column).map(|(_, quality)| *quality);
-        own.chain(self.of_row).any(|quality| row.get(quality).is_some_and(is_mark))
+        self.pairs.iter().any(|(values, quality)| *values == column && row.get(*quality).is_some_and(is_mark))
     }
 }
 

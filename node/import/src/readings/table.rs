@@ -244,15 +244,19 @@ impl<'a> Reader<'a> {
         if row_device.is_none() && !self.columns.has_one_for_each_device {
             return Ok(());
         }
+        // A column `quality` has values, and no marks, if the device has an attribute of that name.
+        let attributes = row_device.map_or(&[][..], |device| self.devices.kinds[device.kind].attributes.as_slice());
+        let is_attribute = |column: &usize| attributes.iter().any(|it| it.name.eq_ignore_ascii_case(&header[*column]));
+        let row_mark = self.columns.qualities.mark_of_row(row).filter(|column| !is_attribute(column));
         let mut read = Vec::new();
         let mut outcome = Ok(());
         for index in 0..self.columns.values.len() {
             let column = self.columns.values[index];
             let Some(text) = row.get(column).filter(|text| !text.is_empty()) else { continue };
-            if self.columns.qualities.is_mark_of_row(column, text) {
+            if row_mark == Some(column) {
                 continue;
             }
-            let is_marked = self.columns.qualities.is_marked(row, column);
+            let is_marked = row_mark.is_some() || self.columns.qualities.is_marked(row, column);
             let Some(device) = row_device.or(self.column_devices.get(&column).copied()) else {
                 *self.omitted.entry(format!("`{}` is not a registered device", header[column])).or_default() += 1;
                 continue;

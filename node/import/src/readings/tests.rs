@@ -64,6 +64,10 @@ fn retired_bin() -> Twin {
 }
 
 fn table(content: &str, options: &[&str]) -> Result<Table, String> {
+    table_of(&devices(), content, options)
+}
+
+fn table_of(devices: &Devices, content: &str, options: &[&str]) -> Result<Table, String> {
     #[derive(clap::Parser)]
     struct Command {
         #[command(flatten)]
@@ -74,7 +78,7 @@ fn table(content: &str, options: &[&str]) -> Result<Table, String> {
     let words = [&["readings"], options].concat();
     let arguments = <Command as clap::Parser>::parse_from(words).arguments;
     let now = "2026-12-23T12:00:00+01:00[Europe/Copenhagen]".parse().unwrap();
-    let table = arguments.open(file.path()).and_then(|sheet| Table::read(&sheet, &arguments, &devices(), &now));
+    let table = arguments.open(file.path()).and_then(|sheet| Table::read(&sheet, &arguments, devices, &now));
     table.map_err(|error| error.to_string())
 }
 
@@ -110,6 +114,37 @@ fn the_marks_of_an_export_are_kept_even_if_most_values_are_out_of_range() {
         assert!(table(&content, &[]).unwrap().left_out.is_empty());
     }
     assert!(table(&export.replace("out_of_range", "good"), &[]).is_err());
+}
+
+#[test]
+fn marks_survive_changed_headings() {
+    for (headings, options) in [
+        ("FILLINGLEVEL,QUALITY:FILLINGLEVEL", &[][..]),
+        ("Fillinglevel,Quality: Fillinglevel", &[][..]),
+        ("Fyld,quality:fillingLevel", &["--map", "fillingLevel=Fyld"][..]),
+    ] {
+        let content = format!(
+            "device,time,{headings}\ntown/bin-1,2026-12-01 08:00,0.5,Good\ntown/bin-1,2026-12-01 09:00,0.25,UNCERTAIN"
+        );
+        assert_eq!(doubts(&content, options), [false, true], "{headings}");
+    }
+}
+
+#[test]
+fn a_column_is_no_mark_if_the_device_has_an_attribute_of_its_name() {
+    let mut devices = devices();
+    let bin = devices.kinds.iter_mut().find(|kind| kind.name == "waste_container").unwrap();
+    let number = bin.attributes.iter().map(|attribute| attribute.number).max().unwrap() + 1;
+    let r#type = kvarter_api::v1::ValueType::Text.into();
+    bin.attributes.push(kvarter_api::v1::Attribute {
+        name: "quality".to_owned(),
+        number,
+        r#type,
+        ..Default::default()
+    });
+    let content = "device,time,fillingLevel,quality\ntown/bin-1,2026-12-01 08:00,0.5,uncertain";
+    let table = table_of(&devices, content, &[]).unwrap();
+    assert_eq!(Vec::from_iter(table.series.iter().map(|series| series.readings[0].is_uncertain)), [false, false]);
 }
 
 #[test]

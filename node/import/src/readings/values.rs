@@ -258,7 +258,7 @@ impl Values {
             self.statistics;
         let (heading, name) = (&self.heading, &self.attribute.name);
         if let Some((line, number)) = first_out_of_range
-            && 2 * (out_of_range - marked_out_of_range) > count - zeros
+            && 2 * (out_of_range - marked_out_of_range) > count - zeros - marked_out_of_range
         {
             let advice = if self.is_fraction() {
                 format!("it is a fraction from 0 to 1; if the file has percent, set --unit {name}=%")

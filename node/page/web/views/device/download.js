@@ -22,8 +22,8 @@ function valueCell({ value, sentences }, attribute) {
 function remark({ value, uncertain, afterGap }, { minimum = -Infinity, maximum = Infinity }) {
   const plain = plainValue(value);
   if (typeof plain === "number" && (plain < minimum || plain > maximum)) return t("out-of-range");
-  if (afterGap) return t("device-count-begins");
-  return uncertain ? t("uncertain") : "";
+  if (uncertain) return t("uncertain");
+  return afterGap ? t("device-count-begins") : "";
 }
 
 /** Up to when a history has only summaries. @param {{sumsUntilTime?: string, hoursUntilTime?: string}} history */
