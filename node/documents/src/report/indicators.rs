@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 
 use anyhow::Context as _;
+use jiff::Timestamp;
 use kvarter_api::v1::{
-    Attribute, HistoryPeriod, HistoryPoint, Kind, ReadHistoryRequest, Title, Twin, Value, ValueType,
+    Attribute, HistoryPeriod, HistoryPoint, Kind, Quality, ReadHistoryRequest, Title, Twin, Value, ValueType,
 };
 use kvarter_api::{ApiError, Client, DeviceName};
 use kvarter_control::completeness_of;
@@ -47,7 +48,7 @@ pub(super) async fn read(client: &Client, kind: &Kind, twin: &Twin, period: &Per
     };
     let mut days = read_days(client, request).await.map_err(explained)?;
     for (attribute, points) in days.iter_mut().filter(|(_, points)| points.is_empty()) {
-        *points = unchanged_days(twin, attribute, period);
+        *points = unchanged_days(twin, attribute, &period.borders()[..period.day_count()]);
     }
     let days_of = |name: &str| days.get(name).map_or(&[][..], Vec::as_slice);
     let indicator = |attribute: &Attribute| {
@@ -58,10 +59,11 @@ pub(super) async fn read(client: &Client, kind: &Kind, twin: &Twin, period: &Per
 }
 
 /// Services store only changes, so history may have no row of a value that has held since before the period.
-fn unchanged_days(twin: &Twin, attribute: &str, period: &Period) -> Vec<HistoryPoint> {
-    let begins = &period.borders()[..period.day_count()];
+/// `begins` has the start of each day. An uncertain value holds on none of them.
+fn unchanged_days(twin: &Twin, attribute: &str, begins: &[Timestamp]) -> Vec<HistoryPoint> {
+    let is_uncertain = twin.reported.iter().any(|it| it.attribute == attribute && it.quality() == Quality::Uncertain);
     match twin.value(attribute).and_then(Value::number) {
-        Some(mean) if !may_have_changed(twin, attribute, begins[0].as_microsecond()) => {
+        Some(mean) if !is_uncertain && !may_have_changed(twin, attribute, begins[0].as_microsecond()) => {
             let day = |begin| HistoryPoint { begin_time: Some(time::to_message(begin)), mean, ..Default::default() };
             begins.iter().copied().map(day).collect()
         }
@@ -128,7 +130,7 @@ impl Indicator {
 
 #[cfg(test)]
 mod tests {
-    use jiff::Timestamp;
+    use kvarter_api::v1::ReportedAttribute;
 
     use super::*;
 
@@ -139,6 +141,22 @@ mod tests {
             HistoryPoint { begin_time, mean: *mean, ..Default::default() }
         };
         (first..).zip(means).map(point).collect()
+    }
+
+    #[test]
+    fn an_unchanged_value_fills_the_days_unless_it_is_uncertain() {
+        let day_count = |quality: Quality| {
+            let value = Some(Value::from(5.0));
+            let share = ReportedAttribute {
+                attribute: "share".to_owned(),
+                value,
+                quality: quality.into(),
+                ..Default::default()
+            };
+            let twin = Twin { reported: vec![share], ..Twin::default() };
+            unchanged_days(&twin, "share", &[Timestamp::UNIX_EPOCH]).len()
+        };
+        assert_eq!([Quality::Good, Quality::Uncertain].map(day_count), [1, 0]);
     }
 
     #[test]
