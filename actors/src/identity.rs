@@ -10,7 +10,7 @@
 
 mod references;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
 
@@ -114,6 +114,7 @@ impl DeviceLife {
             labels: twin.labels.clone(),
             names: twin.former_names.iter().cloned().chain([present]).collect(),
             is_retired: false,
+            stale_after_s: BTreeMap::new(),
         }
     }
 
@@ -196,6 +197,7 @@ impl TwinRef<'_> {
             names: self.names_until(0),
             sensor: self.sensor().cloned().map(Box::new),
             is_retired: false,
+            stale_after_s: BTreeMap::new(),
         }
     }
 }
@@ -213,6 +215,7 @@ impl NameRecord {
                 labels: departure.labels.clone(),
                 names: copy.former_names.clone(),
                 is_retired: false,
+                stale_after_s: BTreeMap::new(),
             })
         });
         self.retired.iter().cloned().chain(moving)

@@ -33,6 +33,7 @@ mod restore;
 mod safe_state;
 pub(crate) mod services;
 mod silent_times;
+mod staleness;
 pub(crate) mod streams;
 mod twin_ref;
 pub(crate) mod twins;

@@ -68,7 +68,8 @@ impl ShardState {
         let number = DeviceNumber(fact.device);
         let Some(twin) = self.device(number).map(|device| device.twin.clone()) else { return };
         let Identity { name, kind, class, .. } = &twin.identity;
-        self.keep_life(number, moment);
+        self.keep_life(fact, moment);
+        self.keep_ages_of_moved(fact, moment);
         for session in twin.sessions() {
             self.set_attached(session, number, false, moment.index);
             if fact.keeps_streams {
@@ -116,16 +117,38 @@ impl ShardState {
     /// Stores the life of a device that is being retired, so that its history can still be found. A device that is moving
     /// takes its life along. Devices of drills are kept only if they had other names, since each drill may register many
     /// thousands.
-    fn keep_life(&mut self, number: DeviceNumber, moment: Moment) {
-        let Some(twin) = self.device(number) else { return };
+    fn keep_life(&mut self, fact: &message::DeviceRetired, moment: Moment) {
+        let Some(twin) = self.device(DeviceNumber(fact.device)) else { return };
         let is_moving = self.departure(twin.name()).is_some();
         let is_kept = twin.counts_for_town() || !twin.former_names().is_empty();
         if twin.id().is_none() || is_moving || !is_kept {
             return;
         }
         let name = twin.name().to_owned();
-        let life = message::DeviceLife { names: twin.names_until(moment.time_us), is_retired: true, ..twin.life() };
+        let life = message::DeviceLife {
+            names: twin.names_until(moment.time_us),
+            is_retired: true,
+            stale_after_s: fact.stale_after_s.clone(),
+            ..twin.life()
+        };
         self.change_name_record(&name, moment.index, |record| record.retired.push(life));
+    }
+
+    /// Notes when the values of a moving device were stale, under each name that it has had in this shard. The shard
+    /// needs that to summarise the readings that stay behind.
+    fn keep_ages_of_moved(&mut self, fact: &message::DeviceRetired, moment: Moment) {
+        let twin = self.device(DeviceNumber(fact.device));
+        let Some(twin) = twin.filter(|twin| twin.id().is_some() && self.departure(twin.name()).is_some()) else {
+            return;
+        };
+        let periods = twin.names_until(moment.time_us);
+        for message::FormerName { name, .. } in periods {
+            if self.name_record(&name).is_some() {
+                self.change_name_record(&name, moment.index, |record| {
+                    record.moved_stale_after_s.clone_from(&fact.stale_after_s);
+                });
+            }
+        }
     }
 
     pub(super) fn apply_label_erased(&mut self, moment: Moment, fact: &message::LabelErased) {

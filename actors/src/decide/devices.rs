@@ -260,8 +260,17 @@ impl Decider<'_> {
         let keeps_streams = self.catalog.knows(SESSIONS_VERSION) && !has_moved;
         let keeps_labels = self.catalog.knows(ACCESS_VERSION);
         let LastOrders { releases, safe_values } = last_orders;
-        let retired =
-            message::DeviceRetired { device: number.0, until_us, keeps_streams, keeps_labels, releases, safe_values };
+        let twin = self.scratch.device(number).filter(|twin| twin.id().is_some());
+        let stale_after_s = twin.map(|twin| twin.own_stale_after_s(self.catalog)).unwrap_or_default();
+        let retired = message::DeviceRetired {
+            device: number.0,
+            until_us,
+            keeps_streams,
+            keeps_labels,
+            releases,
+            safe_values,
+            stale_after_s,
+        };
         let position = self.push(fact::Fact::DeviceRetired(retired));
         self.touched.remove(&number);
         self.effects.push(Effect::Retired(number));

@@ -50,16 +50,6 @@ impl TwinRef<'_> {
         Some(expectation)
     }
 
-    /// The age at which the twin's value of `attribute` is stale, or `None` if it never is.
-    pub fn stale_after_us(self, attribute: &crate::Attribute, catalog: &Catalog) -> Option<i64> {
-        let kind = catalog.kind(self.kind()).filter(|kind| kind.class == crate::Class::Device);
-        let rules = catalog.silence_rules(self.kind());
-        match kind.zip(rules).and_then(|(kind, rules)| self.expectation(kind, rules)) {
-            Some(expectation) => expectation.stale_after_us(attribute),
-            None => attribute.stale_after_us(),
-        }
-    }
-
     /// When the shard received the latest reading that shows the device to be working, or zero if that is not known.
     pub(crate) fn last_arrival_us(self) -> i64 {
         let (number, slot) = page::place(self.number.0, recent::PER_PAGE);

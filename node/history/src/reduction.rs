@@ -9,6 +9,7 @@ use crate::neighbours::Neighbours;
 use crate::retention::{Owner, Retention};
 use crate::row::{Event, Row, Series};
 use crate::summaries::Thinning;
+use crate::summary::Validity;
 use crate::sums::Sums;
 
 pub(crate) struct Reduction<'a> {
@@ -52,9 +53,10 @@ impl<'a> Reduction<'a> {
         }
         let mut kept = Vec::new();
         if let Some(lasting) = (self.sums.lasting)(series) {
+            let validity = Validity::of(lasting.aggregation, None);
             let counts = |detail, row: &Row| {
                 let is_good = lasting.trusts(row) && row.who.is_empty();
-                detail != Detail::Readings || is_good || lasting.validity().is_ended_by(row)
+                detail != Detail::Readings || is_good || validity.is_ended_by(row)
             };
             for (_, rows) in self.by_twin(series, &select(sources, counts)) {
                 for run in rows.chunk_by(have_same_quality) {
@@ -123,9 +125,10 @@ impl<'a> Reduction<'a> {
         let period_of =
             |time_us| if has_hours(time_us) { (summaries.hour_of)(time_us) } else { (self.sums.day_of)(time_us) };
         let has_left = retirement.is_some() || (summaries.registration)(series.device).is_none();
+        let validity = Validity::of(lasting.aggregation, (summaries.stale_after_us)(&kind, owner, series.attribute));
         let thinning = Thinning {
             aggregation: lasting.aggregation,
-            validity: lasting.validity(),
+            validity,
             has_left,
             source,
             period_of: &period_of,
@@ -138,7 +141,7 @@ impl<'a> Reduction<'a> {
         others.retain(|row| row.may_be_of(rows[0].device_id));
         // An uncertain reading that ends a value has to stay, and no summary may reach across it.
         let firsts = rows.chunk_by(have_same_quality).map(|run| &run[0]);
-        let ends: Vec<Row> = firsts.filter(|row| lasting.validity().is_ended_by(row)).cloned().collect();
+        let ends: Vec<Row> = firsts.filter(|row| validity.is_ended_by(row)).cloned().collect();
         others.extend_from_slice(&ends);
         let mut kept = thinning.thin(&trusted, &others);
         kept.extend(ends);

@@ -51,6 +51,8 @@ pub struct Summaries<'a> {
     /// attribute, the result tells whether to keep the rows that record the device's removal from the city (its
     /// retirement).
     pub measured: &'a dyn Fn(&str, Series<'_>) -> Measured,
+    /// Returns the age at which a value is stale, given the device's kind, the device and the attribute. `None`: never.
+    pub stale_after_us: &'a dyn Fn(&str, Owner<'_>, &str) -> Option<i64>,
     /// Whether summaries may state the time that they cover, which nodes before cluster version 12 do not understand.
     pub have_spans: bool,
     /// Returns when the device with the given name moved to its district, if it has come from another one.
@@ -74,6 +76,7 @@ impl Summaries<'_> {
         kind_of: &|_| None,
         retention: &|_, _| Retention::Kept,
         measured: &|_, _| None,
+        stale_after_us: &|_, _, _| None,
         have_spans: false,
         moved_us: &|_| None,
         unwritten: &|_| NamedReadings::new(),

@@ -8,7 +8,7 @@ use std::ops::RangeInclusive;
 
 use crate::row::{Event, Row, Series, UndoneImports, Value};
 use crate::summaries::Summaries;
-use crate::summary::{Aggregation, Validity};
+use crate::summary::Aggregation;
 
 /// Number of days for which sums (what remains of a service's expired readings) are kept: ten years.
 pub const SUMS_DAYS: u64 = 3_660;
@@ -23,8 +23,6 @@ pub struct Lasting {
     pub aggregation: Aggregation,
     /// The valid range of the attribute. Numbers outside of it count in no summary.
     pub range: RangeInclusive<f64>,
-    /// As in [`Query::stale_after_us`](crate::Query::stale_after_us).
-    pub stale_after_us: Option<i64>,
 }
 
 /// The settings for what remains after readings expire: daily sums for services, and summaries for devices.
@@ -40,10 +38,6 @@ pub struct Sums<'a> {
 }
 
 impl Lasting {
-    pub(crate) fn validity(&self) -> Validity {
-        Validity::of(self.aggregation, self.stale_after_us)
-    }
-
     /// Whether a row counts in summaries: it is a reading, its quality is not uncertain, and it is in the valid range.
     pub(crate) fn trusts(&self, row: &Row) -> bool {
         let is_in_range = row.value.number().is_none_or(|number| self.range.contains(&number));

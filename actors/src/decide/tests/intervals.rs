@@ -203,3 +203,23 @@ fn nothing_is_learnt_while_older_programs_apply_the_log() {
     shard.catalog = Catalog::built_in();
     assert_expected(&shard, "a/meter", 300, IntervalSource::Kind);
 }
+
+#[test]
+fn a_device_keeps_the_age_at_which_its_values_are_stale_after_it_has_left() {
+    let mut shard = Shard::new().with_ids();
+    for name in ["a/retired", "a/moved"] {
+        assert_eq!(set(&mut shard, name, "water_gauge", Some(86_400)), "");
+    }
+    let id = |shard: &Shard, name: &str| Some(shard.state.device_named(name).unwrap().id().unwrap());
+    let (retired, moved) = (id(&shard, "a/retired"), id(&shard, "a/moved"));
+    shard.ask(retire("a/retired"));
+    super::moves::relocate(&mut shard, "a/moved", &mut Shard::new().with_ids(), "b/moved");
+    assert_eq!(set(&mut shard, "a/retired", "water_gauge", None), "");
+
+    let kind = shard.catalog.kind("water_gauge").unwrap();
+    let inflow = kind.attribute_named("inflow").unwrap();
+    let age_us = |name: &str, id| shard.state.stale_after_us(name, id, kind, inflow, &shard.catalog);
+    assert_eq!(age_us("a/retired", retired), Some(84 * HOUR_US));
+    assert_eq!(age_us("a/moved", moved), Some(84 * HOUR_US));
+    assert_eq!(age_us("a/retired", id(&shard, "a/retired")), inflow.stale_after_us(), "its successor has its own");
+}

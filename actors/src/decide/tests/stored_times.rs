@@ -32,11 +32,13 @@ const PAGES: [&str; 9] = [
 /// The fields that look like times, but are not moved back, each with the reason.
 const EXEMPT: &[(&str, &str)] = &[
     ("CommandRecord.hold_ms", "It is a duration."),
+    ("DeviceLife.stale_after_s", "It has durations."),
     ("ExpiredHold.set_us", "An expired hold is kept only if it was set while the clocks were right."),
     ("ExpiredHold.until_us", "It is the true end of a hold that was set while the clocks were right."),
     ("Grant.hold_max_s", "It is a duration."),
     ("Import.first_us", "It describes readings in history, which keep their times."),
     ("Import.last_us", "It describes readings in history, which keep their times."),
+    ("NameRecord.moved_stale_after_s", "It has durations."),
     ("Readings.offset_us", "It is relative to `base_us`, the latest time of the page."),
     ("RecentPage.ring_us", "The ring of a device is emptied when its readings are corrected."),
     ("RecentPage.unchanged_s", "It is a duration."),

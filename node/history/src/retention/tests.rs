@@ -15,9 +15,7 @@ const NO_CAPACITY: Bounds = Bounds { confirmed_us: i64::MAX, age: Duration::MAX,
 const KEPT: Summaries<'static> = Summaries {
     are_kept: true,
     registration: &|_| Some(("second".to_owned(), 2 * DAY_US)),
-    measured: &|_, _| {
-        Some((Lasting { aggregation: Aggregation::Mean, range: 0.0..=9.0, stale_after_us: None }, Source::Program))
-    },
+    measured: &|_, _| Some((Lasting { aggregation: Aggregation::Mean, range: 0.0..=9.0 }, Source::Program)),
     hour_of: &|time_us| time_us.div_euclid(HOUR_US),
     ..Summaries::NONE
 };

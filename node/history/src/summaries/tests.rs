@@ -38,8 +38,7 @@ const KEPT: Sums<'static> = Sums {
         have_spans: true,
         registration: &|device| (device == METER.device).then(|| ("meter".to_owned(), 0)),
         measured: &|kind, series| {
-            let lasting =
-                Lasting { aggregation: aggregation(series.attribute), range: 0.0..=1e9, stale_after_us: None };
+            let lasting = Lasting { aggregation: aggregation(series.attribute), range: 0.0..=1e9 };
             (kind == "meter").then(|| (lasting, Source::meter("KWH")))
         },
         hour_of: &|time_us| time_us.div_euclid(HOUR_US),
@@ -245,10 +244,8 @@ fn assert_days_stay(mut draft: Draft, stale_after_us: Option<i64>) {
     let before = days(&store);
     assert_eq!(before.len(), 1, "no value holds on the second day");
     let rows = row_count(&store);
-    let lasting = Lasting { aggregation, range: 0.0..=1e9, stale_after_us };
     for hours_age in [Duration::MAX, Duration::ZERO] {
-        let summaries =
-            Summaries { measured: &|_, _| Some((lasting.clone(), Source::Program)), hours_age, ..KEPT.summaries };
+        let summaries = Summaries { stale_after_us: &|_, _, _| stale_after_us, hours_age, ..KEPT.summaries };
         store.prune(NO_CAPACITY, with(summaries)).unwrap();
         assert_eq!(days(&store), before);
         assert!(row_count(&store) < rows / 2);

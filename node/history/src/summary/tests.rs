@@ -230,6 +230,12 @@ fn a_slow_sensor_and_a_value_without_an_interval_keep_their_values() {
 }
 
 #[test]
+fn a_sensor_that_is_slower_than_expected_has_a_mean_in_each_period_with_a_reading() {
+    let imported = numbers([(-30, 2.0), (30, 4.0), (90, 6.0), (150, 8.0)]);
+    assert_eq!(hours(&imported, Some(3)), [[4.0; 3], [6.0; 3], [8.0; 3]]);
+}
+
+#[test]
 fn an_uncertain_reading_ends_a_value_that_never_becomes_stale() {
     let mut forecast = numbers([(-10, 999.0), (10, 999.0), (40, 0.0), (60, 0.0), (150, 7.0)]);
     for index in [1, 3] {

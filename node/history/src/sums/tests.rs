@@ -23,7 +23,7 @@ const NO_CAPACITY: Bounds = Bounds { confirmed_us: i64::MAX, age: Duration::MAX,
 fn lasting(series: Series<'_>) -> Option<Lasting> {
     let known = ATTRIBUTES.into_iter().find(|(name, _)| *name == series.attribute);
     let aggregation = known.map_or(Aggregation::State, |(_, aggregation)| aggregation);
-    (series.device == SERVICE).then_some(Lasting { aggregation, range: 0.0..=100.0, stale_after_us: None })
+    (series.device == SERVICE).then_some(Lasting { aggregation, range: 0.0..=100.0 })
 }
 
 fn prune(store: &mut SegmentStore, bounds: Bounds) {

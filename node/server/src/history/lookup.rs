@@ -115,8 +115,8 @@ impl<'a> Lookup<'a> {
             subjects.push(self.subject(series, registered, &retired));
             claims.push(None);
         }
-        for subject in &mut subjects {
-            subject.stale_after_us = self.stale_after_us(subject);
+        for (index, subject) in subjects.iter_mut().enumerate() {
+            subject.stale_after_us = self.stale_after_us(index, subject);
         }
         let all = ManySeries {
             store: &self.store,
@@ -159,12 +159,13 @@ impl<'a> Lookup<'a> {
         LookupOutcome::Found(answers)
     }
 
-    fn stale_after_us(&self, subject: &Subject<'_>) -> Option<i64> {
+    fn stale_after_us(&self, index: usize, subject: &Subject<'_>) -> Option<i64> {
         let is_total = matches!(answer::aggregation(subject.attribute), Aggregation::Counter | Aggregation::Balance);
         if is_total || subject.is_lasting {
             return None;
         }
-        self.replica.stale_after_us(subject.series.device, subject.kind?, subject.attribute?, &self.catalog)
+        let id = self.query.many.get(index).and_then(|wanted| wanted.owner?.device_id());
+        self.replica.stale_after_us(subject.series.device, id, subject.kind?, subject.attribute?, &self.catalog)
     }
 
     fn registered_kind(&self, device: &str) -> Option<&Kind> {

@@ -217,7 +217,7 @@ fn join(
     // The bearers of a name may be of different kinds. The last one that has the attribute defines it.
     let known = past.names.iter().map(|series| Subject::of(series, &catalog)).rfind(Subject::is_known);
     let mut subject = known.unwrap_or_else(|| Subject::of(past.last(), &catalog));
-    // The shard of the last name has the twin, and so knows how often the device reports.
+    // The shard of the last name has the twin or its life, and so knows how often the device has reported.
     let stale_after_s = excerpts.iter().rev().find_map(|excerpt| excerpt.remarks.stale_after_s);
     subject.stale_after_us = stale_after_s.map(|seconds| i64::from(seconds) * SECOND_US);
     let now_us = city.cluster().ports().clock.now().0;

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use kvarter_actors::{Attribute, Catalog, City, Kind};
 use kvarter_cluster::ShardId;
+use kvarter_conventions::DeviceId;
 use kvarter_history::{Bearer, Draft, Gap, NamedReadings, Owner, Row, SegmentStore, Series, UndoneImports};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
@@ -69,24 +70,19 @@ impl Replica {
         Some((twin.kind().to_owned(), twin.named_us()))
     }
 
-    /// The age at which a value of the device of `kind` that has or had the name `device` is stale. `None`: never. The
-    /// kind decides alone if this shard no longer has the device's twin.
+    /// The age at which a value of the device of `kind` that has or had `name` is stale. `None`: never.
     pub(super) fn stale_after_us(
         &self,
-        device: &str,
+        name: &str,
+        id: Option<DeviceId>,
         kind: &Kind,
         attribute: &Attribute,
         catalog: &Catalog,
     ) -> Option<i64> {
-        let of_kind_us = attribute.stale_after_us()?;
-        let Some(view) = self.city.view(self.shard) else { return Some(of_kind_us) };
-        let renamed = || {
-            let bearers = view.state.bearers(device);
-            let life = bearers.lives().last().filter(|life| !life.is_retired)?;
-            view.state.device_named(life.last_name())
-        };
-        let twin = view.state.device_named(device).or_else(renamed).filter(|twin| twin.kind() == kind.name);
-        twin.map_or(Some(of_kind_us), |twin| twin.stale_after_us(attribute, catalog))
+        match self.city.view(self.shard) {
+            Some(view) => view.state.stale_after_us(name, id, kind, attribute, catalog),
+            None => attribute.stale_after_us(),
+        }
     }
 
     /// The kind of a registered or retired device with an id, if its life is stored in this shard.

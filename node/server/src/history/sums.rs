@@ -11,8 +11,7 @@ use kvarter_history::{Aggregation, Lasting, Measured, Series};
 use super::answer::aggregation;
 use super::policy::is_measured;
 
-const RETIREMENTS: Lasting =
-    Lasting { aggregation: Aggregation::State, range: f64::MIN..=f64::MAX, stale_after_us: None };
+const RETIREMENTS: Lasting = Lasting { aggregation: Aggregation::State, range: f64::MIN..=f64::MAX };
 
 /// Returns how a series of a service is reduced to one value per day when its readings expire, or `None` if it is just
 /// deleted. The service is recognised by its twin's name, so that retired services are included.
@@ -33,8 +32,7 @@ pub(super) fn lasting(catalog: &Catalog, series: Series<'_>) -> Option<Lasting> 
 }
 
 /// Returns how a device's series is reduced to hourly and daily summaries when its readings expire, or `None` if it
-/// gets none. This assumes that the summary policy keeps the device's summaries. The caller adds when the device's values
-/// are stale.
+/// gets none. This assumes that the summary policy keeps the device's summaries.
 pub(super) fn measured(kind: &Kind, series: Series<'_>) -> Measured {
     if kind.class != Class::Device {
         return None;
@@ -48,7 +46,7 @@ pub(super) fn measured(kind: &Kind, series: Series<'_>) -> Measured {
 
 fn of_attribute(attribute: &Attribute) -> Lasting {
     let range = attribute.minimum.unwrap_or(f64::MIN)..=attribute.maximum.unwrap_or(f64::MAX);
-    Lasting { aggregation: aggregation(Some(attribute)), range, stale_after_us: None }
+    Lasting { aggregation: aggregation(Some(attribute)), range }
 }
 
 /// Returns the number of the local day of `time_us`, counted from 1970.

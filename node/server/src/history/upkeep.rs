@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use kvarter_actors::version::{MERGING_VERSION, SUMMARY_SPANS_VERSION, SUMS_VERSION};
 use kvarter_conventions::time::DAY;
-use kvarter_history::{Bounds, Lasting, MergeLimits, SegmentStore, Series, Summaries, Sums};
+use kvarter_history::{Bounds, MergeLimits, SegmentStore, Series, Summaries, Sums};
 use tokio::time::{sleep, timeout};
 
 use super::policy::SummaryPolicy;
@@ -121,12 +121,10 @@ impl History {
             retention: &|kind, owner| {
                 policy.retention(kind.and_then(|kind| catalog.kind(kind)).map(AsRef::as_ref), owner)
             },
-            measured: &|kind, series| {
+            measured: &|kind, series| sums::measured(catalog.kind(kind)?, series),
+            stale_after_us: &|kind, owner, attribute| {
                 let kind = catalog.kind(kind)?;
-                let (lasting, source) = sums::measured(kind, series)?;
-                let attribute = kind.attribute_named(series.attribute);
-                let stale_after_us = attribute.and_then(|it| replica.stale_after_us(series.device, kind, it, &catalog));
-                Some((Lasting { stale_after_us, ..lasting }, source))
+                replica.stale_after_us(owner.name, owner.id, kind, kind.attribute_named(attribute)?, &catalog)
             },
             have_spans: city.cluster().meta().version() >= SUMMARY_SPANS_VERSION,
             moved_us: &|device| replica.moved_us(device),

@@ -47,6 +47,10 @@ impl Owner {
         })
     }
 
+    pub(crate) fn device_id(self) -> Option<DeviceId> {
+        DeviceId::from_message(self.id)
+    }
+
     /// Whether no earlier bearer of the name has a life.
     pub(crate) fn is_first(self) -> bool {
         self.from_us == i64::MIN
