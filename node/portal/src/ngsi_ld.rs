@@ -162,7 +162,7 @@ fn link(response: &mut Response, url: &str, relation: &str, media_type: &str) {
 
 #[cfg(test)]
 mod tests {
-    use kvarter_api::v1::{Device, Kind, Point, ReportedAttribute};
+    use kvarter_api::v1::{Attribute, Device, Doubt, Kind, Point, ReportedAttribute};
 
     use super::*;
 
@@ -176,5 +176,22 @@ mod tests {
         };
         assert!(has_location(Vec::new()));
         assert!(!has_location(vec![ReportedAttribute { attribute: "location".into(), ..Default::default() }]));
+    }
+
+    #[test]
+    fn the_quality_and_the_doubt_of_a_result_can_be_asked_for_like_any_attribute() {
+        let attribute = Attribute { name: "minutesLeft".to_owned(), derived: true, ..Attribute::default() };
+        let reported = ReportedAttribute {
+            attribute: attribute.name.clone(),
+            doubt: Doubt::InputStale.into(),
+            ..ReportedAttribute::default()
+        };
+        let twin = Twin { device: Some(Device::default()), reported: vec![reported], ..Twin::default() };
+        let model = Model::of(&Kind { attributes: vec![attribute], ..Kind::default() });
+        let published = [Published { model, twins: Arc::new(vec![twin]) }];
+        let entity = entities(&published).next().unwrap();
+        let members = entity.model.attribute_names().filter_map(|name| Some((name, entity.value(name)?)));
+        let expected = [("minutesLeft_quality", json!("uncertain")), ("minutesLeft_doubt", json!("input_stale"))];
+        assert_eq!(Vec::from_iter(members), expected);
     }
 }

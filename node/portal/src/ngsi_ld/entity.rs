@@ -1,7 +1,7 @@
 //! A published twin as an entity of its kind's Smart Data Model. Pure.
 
 use jiff::Timestamp;
-use kvarter_api::v1::{Attribute, Device, Kind, Point, ReportedAttribute, Twin, Value, ValueType, value};
+use kvarter_api::v1::{Attribute, Device, Kind, KindClass, Point, ReportedAttribute, Twin, Value, ValueType, value};
 use kvarter_kit::data_model::{is_fraction_in_model, model_of};
 use kvarter_kit::value_to_json;
 use serde_json::{Value as Json, json};
@@ -11,35 +11,46 @@ use crate::data::doubt_code;
 
 pub(super) const CORE_CONTEXT: &str = "https://uri.etsi.org/ngsi-ld/v1/ngsi-ld-core-context-v1.8.jsonld";
 
+/// A property must have a value. So an uncertain result is replaced by two properties, whose names have these endings.
+const QUALITY_SUFFIX: &str = "_quality";
+const DOUBT_SUFFIX: &str = "_doubt";
+
 /// A type of entities.
 pub(super) struct Model {
     pub(super) name: String,
     pub(super) iri: String,
     pub(super) context: String,
     attributes: Vec<Attribute>,
+    /// The names of the properties that replace uncertain results.
+    doubt_names: Vec<String>,
 }
 
 impl Model {
     /// A kind without a Smart Data Model is a type of its own: `water_tank` is `WaterTank`.
     pub(super) fn of(kind: &Kind) -> Self {
         let attributes = kind.attributes.clone();
+        let computed = kind.attributes.iter().filter(|it| it.derived || kind.class() == KindClass::Service);
+        let doubt_names: Vec<String> = computed
+            .flat_map(|it| [QUALITY_SUFFIX, DOUBT_SUFFIX].map(|suffix| format!("{}{suffix}", it.name)))
+            .collect();
         if let Some((subject, name)) = model_of(kind).and_then(|model| model.split_once('/')) {
             let iri = format!("https://smartdatamodels.org/dataModel.{subject}/{name}");
             let context = format!(
                 "https://raw.githubusercontent.com/smart-data-models/dataModel.{subject}/master/context.jsonld"
             );
-            return Self { name: name.to_owned(), iri, context, attributes };
+            return Self { name: name.to_owned(), iri, context, attributes, doubt_names };
         }
         let words = kind.name.split('_').filter_map(|word| word.split_at_checked(1));
         let name: String = words.map(|(first, rest)| first.to_uppercase() + rest).collect();
         let iri = format!("https://uri.etsi.org/ngsi-ld/default-context/{name}");
-        Self { name, iri, context: CORE_CONTEXT.to_owned(), attributes }
+        Self { name, iri, context: CORE_CONTEXT.to_owned(), attributes, doubt_names }
     }
 
     /// Those that an entity can have. An attribute named `id` or `type` would replace the entity's own.
     pub(super) fn attribute_names(&self) -> impl Iterator<Item = &str> {
         let own = self.attributes.iter().map(|attribute| attribute.name.as_str());
-        ["name", "location", "dateObserved"].into_iter().chain(own.filter(|name| !matches!(*name, "id" | "type")))
+        let own = own.filter(|name| !matches!(*name, "id" | "type"));
+        ["name", "location", "dateObserved"].into_iter().chain(own).chain(self.doubt_names.iter().map(String::as_str))
     }
 
     fn attribute(&self, name: &str) -> Option<&Attribute> {
@@ -74,30 +85,26 @@ impl Entity<'_> {
             "dateObserved" if self.model.name.ends_with("Observed") => {
                 self.readings().filter_map(observed).max().map(date_time)
             }
-            _ => None,
+            _ => self.doubt_property(name),
         }
     }
 
-    /// Why a published value that a service has computed is uncertain, such as `input_stale`.
-    pub(super) fn doubt(&self, name: &str) -> Option<String> {
-        self.twins.iter().find_map(|twin| doubt_code(twin, name))
+    /// The value of `NAME_quality` or `NAME_doubt`, if the result `NAME` is uncertain.
+    fn doubt_property(&self, name: &str) -> Option<Json> {
+        let result = name.strip_suffix(QUALITY_SUFFIX).or_else(|| name.strip_suffix(DOUBT_SUFFIX))?;
+        if self.reading(result).is_some() {
+            return None;
+        }
+        let doubt = self.twins.iter().find_map(|twin| doubt_code(twin, result))?;
+        Some(if name.ends_with(DOUBT_SUFFIX) { Json::from(doubt) } else { Json::from("uncertain") })
     }
 
     pub(super) fn json(&self, request: &Request<'_>) -> Json {
         let mut entity = json!({ "id": self.id(), "type": self.model.name });
         let is_wanted = |name: &&str| request.attributes.is_empty() || request.attributes.contains(name);
-        let member =
-            |name: &str, value: Json| if request.is_simplified { value } else { self.normalized(name, &value) };
         for name in self.model.attribute_names().filter(is_wanted) {
-            if let Some(value) = self.value(name) {
-                entity[name] = member(name, value);
-            } else if let Some(doubt) = self.doubt(name) {
-                // A property must have a value, so the quality and its reason are properties of their own.
-                for (suffix, text) in [("quality", "uncertain"), ("doubt", doubt.as_str())] {
-                    let name = format!("{name}_{suffix}");
-                    entity[name.as_str()] = member(&name, json!(text));
-                }
-            }
+            let Some(value) = self.value(name) else { continue };
+            entity[name] = if request.is_simplified { value } else { self.normalized(name, &value) };
         }
         request.in_context(entity, &self.model.context)
     }
@@ -156,35 +163,4 @@ fn date_time(time: Timestamp) -> Json {
 
 fn geojson(point: Point) -> Json {
     json!({ "type": "Point", "coordinates": [point.longitude, point.latitude] })
-}
-
-#[cfg(test)]
-mod tests {
-    use kvarter_api::v1::{Doubt, Quality};
-
-    use super::*;
-
-    #[test]
-    fn a_doubted_value_is_replaced_by_its_quality_and_reason_also_if_only_it_is_asked_for() {
-        let attribute = Attribute { name: "minutesLeft".to_owned(), derived: true, ..Attribute::default() };
-        let model = Model::of(&Kind { name: "basin".to_owned(), attributes: vec![attribute], ..Kind::default() });
-        let reported = ReportedAttribute {
-            attribute: "minutesLeft".to_owned(),
-            quality: Quality::Uncertain.into(),
-            doubt: Doubt::InputStale.into(),
-            ..ReportedAttribute::default()
-        };
-        let twin = Twin { reported: vec![reported], ..Twin::default() };
-        let device = Device::default();
-        let entity = Entity { model: &model, device: &device, twins: vec![&twin] };
-        let headers = http::HeaderMap::new();
-        let attributes = ["minutesLeft"].into();
-        let request = Request { headers: &headers, media_type: "application/json", attributes, is_simplified: true };
-
-        assert!(request.wants(&entity));
-        let json = entity.json(&request);
-        assert_eq!(json.get("minutesLeft"), None);
-        assert_eq!(json["minutesLeft_quality"], "uncertain");
-        assert_eq!(json["minutesLeft_doubt"], "input_stale");
-    }
 }

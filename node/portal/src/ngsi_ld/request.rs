@@ -60,11 +60,9 @@ impl<'a> Request<'a> {
         Ok(Self { headers, media_type: media_type(headers)?, attributes, is_simplified })
     }
 
-    /// Whether it has one of the attributes that are asked for, with a value or with the reason why it is uncertain.
+    /// Whether it has one of the attributes that are asked for.
     pub(super) fn wants(&self, entity: &Entity<'_>) -> bool {
-        let is_there = |name: &str| {
-            self.attributes.contains(name) && (entity.value(name).is_some() || entity.doubt(name).is_some())
-        };
+        let is_there = |name: &str| self.attributes.contains(name) && entity.value(name).is_some();
         self.attributes.is_empty() || entity.model.attribute_names().any(is_there)
     }
 
