@@ -254,6 +254,7 @@ fn a_cancellation_names_one_departure_on_one_day() {
     assert_eq!(read(-40_000, update("t", DELETED, "20260106", "")), "bus-line-2a t deleted");
     assert_eq!(read(0, update("f", CANCELED, "20260106", "08:05:00")), "bus-line-2a f 08:05:00 cancelled");
     assert_eq!(read(59_000, update("", CANCELED, "20260106", "24:30:00")), "bus-line-2a night cancelled");
+    assert_eq!(read(0, update("", CANCELED, "20260106", "00:30:00")), "unknown cancellations", "the night before");
     assert_eq!(read(0, update("t", CANCELED, "20260107", "")), "unknown cancellations");
     assert_eq!(read(0, update("f", CANCELED, "", "")), "unknown cancellations");
     assert_eq!(read(0, update("", CANCELED, "", "08:00:00")), "unknown cancellations");

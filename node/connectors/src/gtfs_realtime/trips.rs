@@ -175,7 +175,12 @@ impl Trips {
                 let is_repeated = trip.name != id;
                 // The id alone names a trip that leaves once a day.
                 let is_named = !stated_id.is_empty() && !is_repeated;
-                let distance_s = if is_named { 0 } else { clock_distance_s(trip.start_s, stated_s?) };
+                let distance_s = match day {
+                    _ if is_named => 0,
+                    // On a stated service day, `00:30:00` and `24:30:00` are departures in different nights.
+                    Some(_) => (trip.start_s - stated_s?).abs(),
+                    None => clock_distance_s(trip.start_s, stated_s?),
+                };
                 let tolerance_s = if is_repeated { REPEATED_START_TOLERANCE_S } else { START_TOLERANCE_S };
                 let has_direction = stated.direction_id.zip(trip.route.direction).is_none_or(|(one, own)| one == own);
                 if distance_s <= tolerance_s && (has_direction || !stated_id.is_empty()) {
