@@ -58,7 +58,7 @@ pub use kvarter_conventions::time::as_f64::{DAY_S, HOUR_S};
 pub use lookups::Lookups;
 pub use moving::{MOVING_ITEMS, MovingItems};
 pub use plausibility::{Plausibility, Previous, SensorPace};
-pub use price::{DistrictPrice, PRICE_AGE_MAX_S, includes_tariffs};
+pub use price::{DistrictPrice, PRICE_AGE_MAX_S, includes_tariffs, tariffs_in_price};
 pub use reason::{Currency, Explained, PLAN, REASON, Reason, StoredReason, reason_as_advice, stored_reason};
 pub use scope::Scope;
 pub use service::{Mode, Reach, Reading, STATE_BYTES_MAX, Service};

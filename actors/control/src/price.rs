@@ -9,7 +9,7 @@ use crate::kinds::alarm::text;
 use crate::kinds::district::ELECTRICITY_PRICE;
 use crate::kinds::electricity_price::{INCLUDES_TARIFFS, PRICE, QUARTER_PRICES};
 use crate::kinds::{District, ElectricityPrice, WaterPump, water_pump};
-use crate::{Kind as _, Quality, Role, Time, TwinId, Twins, ValueRef, resolve};
+use crate::{Kind as _, Quality, Role, Series, Time, TwinId, Twins, ValueRef, resolve};
 
 /// Prices come each hour, and one may be lost. The inputs of services have the same limit.
 pub const PRICE_AGE_MAX_S: f64 = 7_500.0;
@@ -94,10 +94,20 @@ pub fn includes_tariffs(twins: &dyn Twins, id: TwinId) -> bool {
     if let Some(ValueRef::Boolean(is_stated)) = property(twins, id, INCLUDES_TARIFFS.key.name, Role::Property) {
         return is_stated;
     }
+    listed_tariffs(twins, id).iter().any(|[_, tariff]| *tariff != 0.0)
+}
+
+/// The part of a twin's price at a time that is tariffs, EUR/MWh. Exported power does not earn that part.
+pub fn tariffs_in_price(twins: &dyn Twins, id: TwinId, at: Time) -> f64 {
+    Series::new(listed_tariffs(twins, id)).at(at.seconds()).unwrap_or(0.0)
+}
+
+/// The time and the tariffs of each row of `quarterPrices`.
+fn listed_tariffs(twins: &dyn Twins, id: TwinId) -> Vec<[f64; 2]> {
     let list = twins.reported(id, QUARTER_PRICES.key.name).map(|reported| reported.value);
-    let Some(ValueRef::Text(list)) = list else { return false };
+    let Some(ValueRef::Text(list)) = list else { return Vec::new() };
     let cells: Vec<f64> = serde_json::from_str(list).unwrap_or_default();
-    cells.as_chunks::<3>().0.iter().any(|[_, _, tariff]| *tariff != 0.0)
+    cells.as_chunks::<3>().0.iter().map(|[time_s, _, tariff]| [*time_s, *tariff]).collect()
 }
 
 /// The full name that an attribute of a twin refers to.

@@ -87,6 +87,22 @@ impl Harness {
         harness
     }
 
+    /// What a run of the service could read now.
+    pub fn context(&self) -> Context<'_> {
+        Context {
+            service: &self.name,
+            twins: &self.world,
+            now: self.now,
+            elapsed: Duration::ZERO,
+            clock: self.now,
+            confirmed: self.confirmed.unwrap_or(self.now),
+            time_zone: &self.time_zone,
+            calendar: &self.calendar,
+            forecast: &self.forecast,
+            runs_baseline: self.runs_baseline,
+        }
+    }
+
     /// The full name of the service's own twin.
     pub fn name(&self) -> String {
         self.name.clone()

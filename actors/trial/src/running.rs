@@ -8,7 +8,7 @@ use kvarter_control::kinds::trial::{BEGIN, BLOCKS, RESULT};
 use kvarter_control::kinds::{buildings, electricity_price, weather};
 use kvarter_control::{
     AttributeKey, BASELINE, Context, Decisions, DistrictPrice, GAIN_METRICS, PRICE_AGE_MAX_S, Quality, Time, TwinId,
-    Twins, Value, first_of, includes_tariffs, mean,
+    Twins, Value, first_of, includes_tariffs, mean, tariffs_in_price,
 };
 use kvarter_conventions::last_part;
 use kvarter_conventions::time::SECOND_US;
@@ -188,7 +188,9 @@ fn rates(ctx: &Context<'_>) -> Rates {
     let market = DistrictPrice::of(ctx.twins, ctx.service).twin();
     let of_market = |key| current(ctx, market?, key, PRICE_AGE_MAX_S);
     let own_price = of_market(electricity_price::PRICE.key);
-    let is_included = own_price.is_some() && market.is_some_and(|id| includes_tariffs(ctx.twins, id));
+    let source = market.filter(|_| own_price.is_some());
+    let is_included = source.is_some_and(|id| includes_tariffs(ctx.twins, id));
+    let unearned = source.map_or(0.0, |id| tariffs_in_price(ctx.twins, id, ctx.now));
     let price = forecast.price_at(now_s, own_price);
     let co2_key = electricity_price::CO2_INTENSITY.key;
     let own_co2 = of_market(co2_key).or_else(|| current_mean(ctx, co2_key, PRICE_AGE_MAX_S));
@@ -197,7 +199,7 @@ fn rates(ctx: &Context<'_>) -> Rates {
     Rates {
         electricity: price.map(|price| if is_included { price } else { price + tariff }),
         heat: heat_price(ctx),
-        export: price.map(|price| forecast.export_pay(price)),
+        export: price.map(|price| forecast.export_pay(price - unearned)),
         co2: forecast.co2_at(now_s, own_co2),
     }
 }
@@ -208,4 +210,37 @@ fn heat_price(ctx: &Context<'_>) -> Option<f64> {
     let service = ctx.twins.find(ctx.service)?;
     let default = || ctx.twins.default_value(ctx.twins.identity(service).kind, name);
     ctx.twins.desired(service, name).in_force.or_else(default)?.number()
+}
+
+#[cfg(test)]
+mod tests {
+    use kvarter_control::kinds::{Buildings, ElectricityPrice};
+    use kvarter_control::test_harness::Harness;
+    use kvarter_control::{Scope, Service, Tariffs};
+
+    use super::{electricity_price, rates};
+
+    #[derive(Clone, PartialEq, prost::Message)]
+    struct Idle {}
+
+    impl Service for Idle {
+        type Kind = Buildings;
+        type Item = ();
+        const RUNS_WITH: &[&str] = &[];
+
+        fn decide(&mut self, _scope: &mut Scope<'_, Self>) {}
+    }
+
+    #[test]
+    fn a_tariff_in_the_price_is_paid_once_and_is_not_earned_by_exports() {
+        let mut district = Harness::new::<Idle>();
+        district.forecast.tariffs = Tariffs::decode("[0,50]");
+        district.forecast.export_share = 1.0;
+        district.register::<ElectricityPrice>("market", None);
+        district.report("market", electricity_price::PRICE, 200.0);
+        let quarters = format!("[{},200,50]", district.now.seconds());
+        district.report("market", electricity_price::QUARTER_PRICES, &quarters);
+        let rates = rates(&district.context());
+        assert_eq!((rates.electricity, rates.export), (Some(200.0), Some(150.0)));
+    }
 }
