@@ -26,15 +26,15 @@ pub(crate) struct RunResults {
 }
 
 /// The measurements from which a result comes, with their maximum ages.
-pub struct ResultSources<'a>(Vec<Source<'a>>);
+pub struct ResultSources<'a>(Vec<ResultSource<'a>>);
 
-struct Source<'a> {
+struct ResultSource<'a> {
     kind: &'a str,
     attribute: &'a str,
     age_max_s: u32,
 }
 
-impl Source<'_> {
+impl ResultSource<'_> {
     /// `None` if the twin has a trusted value.
     fn fault(&self, twins: &dyn Twins, id: TwinId, now: Time) -> Option<Fault> {
         trusted_value(twins, id, self.attribute, Role::Measured, self.age_max_s, now).err()
@@ -53,8 +53,11 @@ impl Source<'_> {
 impl<'a> ResultSources<'a> {
     /// Those of a built-in service, whose `inputs` give their maximum ages.
     pub fn of(derivation: &Derivation, inputs: &[Input]) -> Self {
-        let source =
-            |key: &AttributeKey| Source { kind: key.kind, attribute: key.name, age_max_s: age_max_s(key, inputs) };
+        let source = |key: &AttributeKey| ResultSource {
+            kind: key.kind,
+            attribute: key.name,
+            age_max_s: age_max_s(key, inputs),
+        };
         Self(derivation.sources.iter().map(source).collect())
     }
 
@@ -63,7 +66,7 @@ impl<'a> ResultSources<'a> {
         let mut sources = Vec::new();
         for Input { kind, attribute, age_max_s, follows_within_s, .. } in inputs {
             if *follows_within_s == 0 && matches!(twins.role(kind, attribute), Some(Role::Measured | Role::Derived)) {
-                sources.push(Source { kind, attribute, age_max_s: *age_max_s });
+                sources.push(ResultSource { kind, attribute, age_max_s: *age_max_s });
             }
         }
         Self(sources)
@@ -98,7 +101,7 @@ impl<'a> ResultSources<'a> {
 
     /// The last time at which one of the sources was lost on all twins, if it still is.
     pub fn last_loss_everywhere(&self, twins: &dyn Twins, now: Time) -> Option<Time> {
-        let lost_at = |source: &Source<'_>| {
+        let lost_at = |source: &ResultSource<'_>| {
             let ids = twins.of_kind(source.kind);
             if ids.iter().any(|id| source.fault(twins, *id, now).is_none()) {
                 return None;

@@ -62,7 +62,7 @@ pub enum ObservedInterval {
 }
 
 /// What a shard knows about one twin, as far as it decides the twin's interval.
-pub struct Evidence<'a> {
+pub struct IntervalEvidence<'a> {
     /// The interval that a person has set, seconds.
     pub set_s: Option<u32>,
     pub observed: ObservedInterval,
@@ -76,7 +76,7 @@ pub struct Evidence<'a> {
 
 /// Which twins of a kind are steered plants or level gauges.
 #[derive(Debug)]
-enum Plants {
+enum PlantRule {
     All,
     /// Those in a district with one of the `setters`, which are kinds of services. If the kind can be steered, also
     /// those that a steering service reads. A plant that has a desired value counts in any district, since a service
@@ -90,7 +90,7 @@ enum Plants {
     Reporting(Vec<AttributeNumber>),
 }
 
-impl Plants {
+impl PlantRule {
     /// Classifies a kind before the services' inputs are considered.
     fn of(kind: &Kind, shortest_s: Option<u32>, catalog: &Catalog) -> Self {
         if LEVEL_GAUGES.contains(&kind.name.as_str()) {
@@ -117,7 +117,7 @@ pub struct SilenceRules {
     /// The signs of life that have an interval, each with its seconds, the shortest first.
     intervals: Vec<(u32, AttributeNumber)>,
     may_learn: bool,
-    plants: Plants,
+    plants: PlantRule,
     is_always_steering_input: bool,
     /// The kinds of steering services, each with an attribute that it reads in its district.
     readers: Vec<(String, AttributeNumber)>,
@@ -177,7 +177,7 @@ impl SilenceRules {
             is_watched,
             shortest_s: shortest_s.unwrap_or(0),
             intervals,
-            plants: Plants::of(kind, shortest_s, catalog),
+            plants: PlantRule::of(kind, shortest_s, catalog),
             may_learn: is_regular && !has_own_time && catalog.knows(INTERVALS_VERSION),
             is_always_steering_input: NEVER_LEARNT.contains(&kind.name.as_str()),
             readers: Vec::new(),
@@ -189,7 +189,7 @@ impl SilenceRules {
     fn add_reader(&mut self, service: &Kind, kind: &Kind, catalog: &Catalog) {
         for input in service.inputs.iter().filter(|input| input.kind == kind.name) {
             let is_built_in = catalog.runs_inside(&service.name);
-            if is_built_in && matches!(self.plants, Plants::Reporting(_)) {
+            if is_built_in && matches!(self.plants, PlantRule::Reporting(_)) {
                 // The built-in services have a fallback for each value of a room sensor.
                 continue;
             }
@@ -198,8 +198,8 @@ impl SilenceRules {
                 let is_optional =
                     OPTIONALLY_STEERED.contains(&kind.name.as_str()) && catalog.knows(SILENT_HOURS_VERSION);
                 if is_built_in && !is_optional {
-                    self.plants = Plants::All;
-                } else if let Plants::BesideService { setters, .. } = &mut self.plants {
+                    self.plants = PlantRule::All;
+                } else if let PlantRule::BesideService { setters, .. } = &mut self.plants {
                     setters.push(service.name.clone());
                 }
             }
@@ -219,7 +219,7 @@ impl SilenceRules {
     }
 
     /// What is expected of a twin, or `None` if it need not report regularly.
-    pub fn expectation(&self, twin: &Evidence<'_>) -> Option<Expectation<'_>> {
+    pub fn expectation(&self, twin: &IntervalEvidence<'_>) -> Option<Expectation<'_>> {
         let (interval_s, source) = match twin.set_s {
             Some(set_s) => (set_s, IntervalSource::Set),
             None if self.is_watched => self.automatic_interval(twin),
@@ -228,7 +228,7 @@ impl SilenceRules {
         Some(Expectation { interval_s, source, learning_us: LEARNING_SILENT_US, of_kind: self })
     }
 
-    fn automatic_interval(&self, twin: &Evidence<'_>) -> (u32, IntervalSource) {
+    fn automatic_interval(&self, twin: &IntervalEvidence<'_>) -> (u32, IntervalSource) {
         let is_plant = self.is_plant(twin);
         let usual_s = if is_plant { self.shortest_s } else { self.shortest_reported_s(twin) };
         let is_steering_input = || is_plant || self.is_always_steering_input || self.is_read(twin);
@@ -249,29 +249,29 @@ impl SilenceRules {
     }
 
     /// The shortest interval among the attributes that the twin has reported, or else the kind's shortest.
-    fn shortest_reported_s(&self, twin: &Evidence<'_>) -> u32 {
+    fn shortest_reported_s(&self, twin: &IntervalEvidence<'_>) -> u32 {
         let reported = self.intervals.iter().find(|(_, number)| (twin.has_reported)(*number));
         reported.map_or(self.shortest_s, |(interval_s, _)| *interval_s)
     }
 
     /// Whether the twin is a steered plant or a level gauge. It then keeps its kind's shortest interval, whatever it
     /// reports.
-    fn is_plant(&self, twin: &Evidence<'_>) -> bool {
+    fn is_plant(&self, twin: &IntervalEvidence<'_>) -> bool {
         match &self.plants {
-            Plants::All => true,
-            Plants::BesideService { setters, is_steerable } => {
+            PlantRule::All => true,
+            PlantRule::BesideService { setters, is_steerable } => {
                 let is_steered_now = twin.has_desired_value && (self.is_always_steering_input || !setters.is_empty());
                 let has_setter = || setters.iter().any(|service| (twin.has_service)(service));
                 is_steered_now || has_setter() || (*is_steerable && self.is_read(twin))
             }
-            Plants::Reporting(attributes) => {
+            PlantRule::Reporting(attributes) => {
                 twin.has_desired_value || attributes.iter().any(|number| (twin.has_reported)(*number))
             }
         }
     }
 
     /// Whether a steering service of the twin's district reads one of its values.
-    fn is_read(&self, twin: &Evidence<'_>) -> bool {
+    fn is_read(&self, twin: &IntervalEvidence<'_>) -> bool {
         let may_report = |number: AttributeNumber| twin.is_new || (twin.has_reported)(number);
         self.readers.iter().any(|(service, number)| may_report(*number) && (twin.has_service)(service))
     }

@@ -39,11 +39,11 @@ const FORM: &str = "write hours such as 17:00..08:00 or sunset..sunrise, weekday
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SilentHours {
-    entries: Vec<Entry>,
+    entries: Vec<SilentWindow>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Entry {
+struct SilentWindow {
     /// The days on which the window begins. `None` stands for every day.
     weekdays: Option<Weekdays>,
     hours: Hours,
@@ -52,7 +52,7 @@ struct Entry {
 /// Silent hours at a place. All times are microseconds since 1970.
 #[derive(Clone, Debug)]
 pub struct SilentTimes {
-    entries: Vec<Entry>,
+    entries: Vec<SilentWindow>,
     zone: TimeZone,
     place: Point,
 }
@@ -156,7 +156,7 @@ impl SilentTimes {
     }
 }
 
-impl Entry {
+impl SilentWindow {
     fn parse(text: &str) -> Option<Self> {
         let weekdays = |text: &str| text.parse::<Weekdays>().ok().filter(|days| matches!(days, Weekdays::Range(..)));
         if let Some(days) = weekdays(text) {
@@ -183,7 +183,8 @@ impl FromStr for SilentHours {
                 return Err(format!("silent hours may have at most {ENTRIES_MAX} entries"));
             }
             entries.push(
-                Entry::parse(typed).ok_or_else(|| format!("`{typed:.60}` is not valid as silent hours: {FORM}"))?,
+                SilentWindow::parse(typed)
+                    .ok_or_else(|| format!("`{typed:.60}` is not valid as silent hours: {FORM}"))?,
             );
         }
         Ok(Self { entries })
@@ -195,12 +196,12 @@ impl fmt::Display for SilentHours {
         if self.is_never() {
             return f.write_str(NEVER);
         }
-        let entries: Vec<String> = self.entries.iter().map(Entry::to_string).collect();
+        let entries: Vec<String> = self.entries.iter().map(SilentWindow::to_string).collect();
         f.write_str(&entries.join(", "))
     }
 }
 
-impl fmt::Display for Entry {
+impl fmt::Display for SilentWindow {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.weekdays {
             Some(days) if self.hours == Hours::ALL_DAY => write!(f, "{days}"),

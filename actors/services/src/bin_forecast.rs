@@ -11,7 +11,7 @@ use kvarter_conventions::time::as_f64::{DAY_S, HOUR_S};
 use prost::Message;
 
 use self::pace::WeeklyGrowth;
-pub(crate) use self::pace::{EVEN, Pace};
+pub(crate) use self::pace::{EVEN, FillingPace};
 use crate::clock::LocalClock;
 use crate::rate::Rate;
 
@@ -134,8 +134,10 @@ impl Service for BinForecast {
             } else {
                 trend.level
             };
-            let pace =
-                Pace { local_clock: LocalClock::of(scope), day_off_factor: derive_day_off_factor(scope, twin, bin) };
+            let pace = FillingPace {
+                local_clock: LocalClock::of(scope),
+                day_off_factor: derive_day_off_factor(scope, twin, bin),
+            };
             let full_s = pace.time_after_s(start.at_s, (1.0 - start.share) / rate);
             // A bin without recent levels may have been emptied since.
             let is_recent = twin.filling_level().is_some() || now_s - trend.level.at_s < DAY_S;
@@ -219,7 +221,8 @@ impl Bin {
         };
         let growth = now.share - before.share;
         let days = (now.at_s - before.at_s) / DAY_S;
-        let mean_days = Pace { local_clock, day_off_factor: self.day_off_factor() }.mean_days(before.at_s, now.at_s);
+        let mean_days =
+            FillingPace { local_clock, day_off_factor: self.day_off_factor() }.mean_days(before.at_s, now.at_s);
         let may_hide_emptying = days > 0.5 && mean_days * self.rate.mean > 0.5;
         let is_low = now.share < EMPTIED + mean_days * self.rate.mean || self.growth + growth < -EMPTIED;
         if is_low && growth < -(0.4 * before.share).max(0.1) {

@@ -1,7 +1,7 @@
 //! Gives the devices of a silent source one alarm. Pure. Start at [`Outages::share_conditions`].
 //!
 //! A source is a connector or a gateway. The shards report each silent device by itself, and say when they last heard
-//! each source. Only here do the answers of all shards meet. [`Pauses`] decides whether a source explains the silence
+//! each source. Only here do the answers of all shards meet. [`SourcePauses`] decides whether a source explains the silence
 //! of a device.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use kvarter_control::kinds::alarm::text;
 use kvarter_conventions::time::HOUR_US;
 
-use super::pauses::{Pauses, Silence};
+use super::pauses::{SilenceCause, SourcePauses};
 use super::sources::Source;
 use crate::conditions::{CONNECTOR_RULES, SHARED_RULE, devices_of, share};
 use crate::message::{Condition, SourceContact};
@@ -22,7 +22,7 @@ const MEMORY_US: i64 = HOUR_US;
 
 /// The pauses of each source, by its name. They are not stored, so a new leader has to watch the sources again.
 #[derive(Default)]
-pub(super) struct Outages(BTreeMap<String, Pauses>);
+pub(super) struct Outages(BTreeMap<String, SourcePauses>);
 
 impl Outages {
     /// Returns the `found` conditions, with one in place of those that a silent source explains. `active` has the keys
@@ -48,7 +48,7 @@ impl Outages {
         self.0.retain(|_, pauses| (0..MEMORY_US).contains(&now_us.saturating_sub(pauses.checked_us)));
         for contact in contacts.values() {
             let has_alarm = active.contains(&Source { name: &contact.cause, id: None }.key(SHARED_RULE));
-            let new = || Pauses::new(contact.heard_us, has_alarm, now_us);
+            let new = || SourcePauses::new(contact.heard_us, has_alarm, now_us);
             let pauses = self.0.entry(contact.source.clone()).or_insert_with(new);
             pauses.note(contact.heard_us, has_alarm, now_us);
             if let Some(lost) = by_source.remove(&contact.source) {
@@ -75,7 +75,7 @@ fn totals(contacts: &[SourceContact]) -> BTreeMap<&str, SourceContact> {
 
 struct WatchedSource<'a> {
     contact: &'a SourceContact,
-    pauses: &'a Pauses,
+    pauses: &'a SourcePauses,
     /// Whether the alarm that the source's devices share is active.
     has_alarm: bool,
     active: &'a BTreeSet<String>,
@@ -92,8 +92,8 @@ impl WatchedSource<'_> {
         let mut has_returned = true;
         for condition in of_devices {
             let silence = self.explain(&condition, reaches_none);
-            has_returned &= silence != Silence::WithSource;
-            if silence == Silence::Own {
+            has_returned &= silence != SilenceCause::WithSource;
+            if silence == SilenceCause::Own {
                 conditions.push(condition);
             } else {
                 parts.push(condition);
@@ -116,18 +116,18 @@ impl WatchedSource<'_> {
         conditions
     }
 
-    fn explain(&self, condition: &Condition, reaches_none: bool) -> Silence {
+    fn explain(&self, condition: &Condition, reaches_none: bool) -> SilenceCause {
         if condition.rule == SHARED_RULE {
-            return Silence::WithSource;
+            return SilenceCause::WithSource;
         }
         // A device keeps the alarm that it has. The only device of a source cannot be told from the source.
         if self.is_active(condition) || self.contact.devices < 2 {
-            return Silence::Own;
+            return SilenceCause::Own;
         }
         match &condition.lost_contact {
-            _ if reaches_none => Silence::WithSource,
+            _ if reaches_none => SilenceCause::WithSource,
             Some(lost) if lost.timeout_us > 0 => self.pauses.explain(lost.since_us, lost.timeout_us, self.has_alarm),
-            _ => Silence::Own,
+            _ => SilenceCause::Own,
         }
     }
 

@@ -1,5 +1,5 @@
 //! The times during which a source has sent nothing, and whether they explain the silence of a device. Pure. Start at
-//! [`Pauses::explain`].
+//! [`SourcePauses::explain`].
 //!
 //! Every source pauses: a network server for seconds, and a nightly file for a day. A pause explains a device's silence
 //! if the device used up its timeout during the pause, or if the source does not usually pause for so long. The
@@ -14,14 +14,14 @@ const ALIKE_KEPT: usize = 3;
 
 /// Times are microseconds since 1970.
 #[derive(Clone, Copy)]
-struct Pause {
+struct SourcePause {
     from_us: i64,
     until_us: i64,
     /// The source has made no pause of a comparable length between this time and `from_us`.
     calm_since_us: i64,
 }
 
-impl Pause {
+impl SourcePause {
     fn length_us(self) -> i64 {
         self.until_us.saturating_sub(self.from_us)
     }
@@ -47,7 +47,7 @@ impl Pause {
 
 /// Why a device is silent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Silence {
+pub(super) enum SilenceCause {
     /// Its source sends nothing.
     WithSource,
     /// Its source sends again, and the device still has time to follow.
@@ -57,7 +57,7 @@ pub(super) enum Silence {
 }
 
 /// What the alarm service has seen of one source. Times are microseconds since 1970.
-pub(super) struct Pauses {
+pub(super) struct SourcePauses {
     watched_since_us: i64,
     /// When the service last looked at the source.
     pub(super) checked_us: i64,
@@ -65,13 +65,13 @@ pub(super) struct Pauses {
     heard_us: i64,
     noticed_us: i64,
     /// The oldest first.
-    ended: Vec<Pause>,
+    ended: Vec<SourcePause>,
 }
 
-impl Pauses {
+impl SourcePauses {
     /// Starts to watch a source. If it already has an alarm, an earlier leader has seen a pause that may just have ended.
     pub(super) fn new(heard_us: i64, has_alarm: bool, now_us: i64) -> Self {
-        let unknown = Pause { from_us: 0, until_us: now_us, calm_since_us: now_us };
+        let unknown = SourcePause { from_us: 0, until_us: now_us, calm_since_us: now_us };
         let ended = if has_alarm { vec![unknown] } else { Vec::new() };
         Self { watched_since_us: now_us, checked_us: now_us, heard_us: heard_us.min(now_us), noticed_us: now_us, ended }
     }
@@ -85,7 +85,7 @@ impl Pauses {
         }
         // Readings may be old when they arrive. Their age counts as a pause only if it has raised the source's alarm.
         let pause = self.pause(if has_alarm { self.heard_us } else { self.noticed_us }, now_us);
-        let is_alike = |other: &Pause| other.magnitude() == pause.magnitude();
+        let is_alike = |other: &SourcePause| other.magnitude() == pause.magnitude();
         if self.ended.iter().copied().filter(is_alike).count() >= ALIKE_KEPT
             && let Some(oldest) = self.ended.iter().position(is_alike)
         {
@@ -97,7 +97,7 @@ impl Pauses {
     }
 
     /// Says why a device is silent, which has been quiet since `since_us` and has exceeded its timeout.
-    pub(super) fn explain(&self, since_us: i64, timeout_us: i64, has_alarm: bool) -> Silence {
+    pub(super) fn explain(&self, since_us: i64, timeout_us: i64, has_alarm: bool) -> SilenceCause {
         let short_us = timeout_us / TIMEOUT_PARTS;
         // A short pause that is over raises no alarm afterwards.
         let overlap_min_us = if has_alarm { short_us } else { timeout_us / 2 };
@@ -108,17 +108,17 @@ impl Pauses {
             }
         }
         if self.pause(self.heard_us, self.checked_us).explains(counted_from_us, timeout_us, short_us) {
-            Silence::WithSource
+            SilenceCause::WithSource
         } else if counted_from_us > since_us && self.checked_us.saturating_sub(counted_from_us) <= timeout_us {
-            Silence::AfterSource
+            SilenceCause::AfterSource
         } else {
-            Silence::Own
+            SilenceCause::Own
         }
     }
 
-    fn pause(&self, from_us: i64, until_us: i64) -> Pause {
+    fn pause(&self, from_us: i64, until_us: i64) -> SourcePause {
         let comparable_us = until_us.saturating_sub(from_us) / UNUSUAL_FACTOR;
         let comparable = self.ended.iter().rfind(|earlier| earlier.length_us() >= comparable_us);
-        Pause { from_us, until_us, calm_since_us: comparable.map_or(self.watched_since_us, |it| it.until_us) }
+        SourcePause { from_us, until_us, calm_since_us: comparable.map_or(self.watched_since_us, |it| it.until_us) }
     }
 }

@@ -19,7 +19,7 @@ use kvarter_conventions::district_of_short;
 use super::moves::Memberships;
 use super::rules::KindRules;
 use super::silence;
-use super::sources::Heard;
+use super::sources::StreamContact;
 use crate::StreamId;
 use crate::message::Condition;
 use crate::state::{ShardState, Stream, TwinRef};
@@ -44,7 +44,7 @@ pub(super) struct Gateways<'a> {
     state: &'a ShardState,
     now: Timestamp,
     by_stream: BTreeMap<StreamId, Gateway<'a>>,
-    heard: BTreeMap<StreamId, Heard>,
+    heard: BTreeMap<StreamId, StreamContact>,
     /// The alarm conditions for devices that were moved to a new name, and that no gateway has connected under that
     /// name yet, by rule and cause. This shard does not know which gateways they had, so the cause is their district
     /// unless an active alarm names the gateway.
@@ -90,7 +90,7 @@ impl<'a> Gateways<'a> {
             return false;
         }
         if !is_connector(twin) {
-            self.hear(id, Heard { devices: silent_after_us.is_some().into(), last_us });
+            self.hear(id, StreamContact { devices: silent_after_us.is_some().into(), last_us });
         }
         let now = self.now;
         let Some(gateway) = self.add_in_contact(id, silent_after_us, last_us) else { return false };
@@ -164,14 +164,14 @@ impl<'a> Gateways<'a> {
     }
 
     /// Adds devices to those that report through the gateway `id`.
-    pub(super) fn hear(&mut self, id: StreamId, more: Heard) {
+    pub(super) fn hear(&mut self, id: StreamId, more: StreamContact) {
         let heard = self.heard.entry(id).or_default();
         heard.devices += more.devices;
         heard.last_us = heard.last_us.max(more.last_us);
     }
 
     /// What was heard through each gateway that does not replay a recording.
-    pub(super) fn heard(&self) -> impl Iterator<Item = (StreamId, Heard)> {
+    pub(super) fn heard(&self) -> impl Iterator<Item = (StreamId, StreamContact)> {
         let heard = self.heard.iter().map(|(id, heard)| (*id, *heard));
         heard.filter(|(id, _)| !self.by_stream.get(id).is_some_and(Gateway::is_replaying))
     }

@@ -14,7 +14,7 @@ use kvarter_model::interval::{Expectation, IntervalSource, LEARNING_SILENT_MIN_U
 
 use kvarter_conventions::InDistrict as _;
 
-use super::sources::Heard;
+use super::sources::StreamContact;
 use super::{Expected, RulesByKind, Scan, gateways, is_suspect, references};
 use crate::state::changes::devices_on;
 use crate::state::{ShardState, TwinRef};
@@ -235,7 +235,7 @@ impl<'a> Scan<'a> {
         for ((group, newest_us), skipped) in notes.groups.iter().zip(&newest_us).zip(skipped) {
             if let Some((id, newest_us)) = group.needed_gateway().zip(*newest_us) {
                 let devices = if group.silent_after_us.is_some() { skipped } else { 0 };
-                self.gateways.hear(id, Heard { devices, last_us: group.has_reported.then_some(newest_us) });
+                self.gateways.hear(id, StreamContact { devices, last_us: group.has_reported.then_some(newest_us) });
             }
         }
         newest_us

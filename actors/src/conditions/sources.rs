@@ -33,7 +33,7 @@ const SINGLE_CONDITIONS_MAX: usize = 1_000;
 
 /// What a shard has heard through one gateway stream.
 #[derive(Clone, Copy, Default)]
-pub(super) struct Heard {
+pub(super) struct StreamContact {
     /// The number of devices that should report regularly.
     pub(super) devices: u32,
     /// The latest sign of life of any device.

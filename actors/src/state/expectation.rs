@@ -1,6 +1,6 @@
 //! Computes how often a twin is expected to report, by applying the [`SilenceRules`] of its kind.
 
-use kvarter_model::interval::{Evidence, Expectation, IntervalSource, ObservedInterval, SilenceRules};
+use kvarter_model::interval::{Expectation, IntervalEvidence, IntervalSource, ObservedInterval, SilenceRules};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::state::{ShardState, TwinRef, page, recent};
@@ -34,7 +34,7 @@ impl TwinRef<'_> {
         let has_service = |service: &str| {
             self.state.of_kind_beside(service, self.name()).any(|it| self.state.service(it.name()).is_some())
         };
-        let expectation = rules.expectation(&Evidence {
+        let expectation = rules.expectation(&IntervalEvidence {
             set_s: self.twin.identity.expected_interval_s(),
             observed,
             is_new,

@@ -36,13 +36,13 @@ const SCORE_MIN: f64 = 2.0;
 const DIFFERENCE_SHARE_MIN: f64 = 0.2;
 
 #[derive(Clone, Copy)]
-pub(crate) struct Pace<'a> {
+pub(crate) struct FillingPace<'a> {
     pub(crate) local_clock: LocalClock<'a>,
     /// The growth on a day off, relative to a mean day.
     pub(crate) day_off_factor: f64,
 }
 
-impl Pace<'_> {
+impl FillingPace<'_> {
     /// The mean days between two times, which are in seconds since 1970.
     pub(crate) fn mean_days(self, from_s: f64, until_s: f64) -> f64 {
         let mut left_days = (until_s - from_s) / DAY_S;

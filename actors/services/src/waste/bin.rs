@@ -9,7 +9,7 @@ use kvarter_conventions::time::as_f64::{DAY_S, HOUR_S};
 use kvarter_routing::{Task, Visit};
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::bin_forecast::{DEFAULT_DEVIATION, DEFAULT_RATE, EVEN, Pace, is_doubted};
+use crate::bin_forecast::{DEFAULT_DEVIATION, DEFAULT_RATE, EVEN, FillingPace, is_doubted};
 use crate::clock::LocalClock;
 
 /// A truck reaches a bin this long after its shift has begun. Assumed.
@@ -77,7 +77,7 @@ pub(super) struct Bin<'a> {
     pub(super) is_inaccessible: bool,
     /// A connected truck has it among its stops.
     pub(super) is_on_tour: bool,
-    pace: Pace<'a>,
+    pace: FillingPace<'a>,
     known: Known,
     last_emptying_s: Option<f64>,
 }
@@ -91,7 +91,7 @@ struct Known {
 
 impl<'a> Bin<'a> {
     pub(super) fn read(twin: Twin<'a, WasteContainer>, now_s: f64, local_clock: LocalClock<'a>) -> Self {
-        let pace = Pace { local_clock, day_off_factor: twin.day_off_factor().unwrap_or(EVEN) };
+        let pace = FillingPace { local_clock, day_off_factor: twin.day_off_factor().unwrap_or(EVEN) };
         let rate = twin.filling_rate().unwrap_or(DEFAULT_RATE);
         let known = Known::from_forecast(twin, rate, pace, now_s).or_else(|| Known::from_sensor(twin));
         let has_recent_status = twin.observed(STATUS).is_some_and(|observed| now_s - observed.seconds() < FIRE_MAX_S);
@@ -208,7 +208,7 @@ pub(super) fn bit(kind: StoredWasteKind) -> u32 {
 }
 
 impl Known {
-    fn from_forecast(bin: Twin<'_, WasteContainer>, rate: f64, pace: Pace<'_>, now_s: f64) -> Option<Self> {
+    fn from_forecast(bin: Twin<'_, WasteContainer>, rate: f64, pace: FillingPace<'_>, now_s: f64) -> Option<Self> {
         let at_s = bin.forecast_at()?;
         let is_imported = bin.observed(FILLING_LEVEL).is_none();
         if is_imported && now_s - at_s >= IMPORTED_AGE_MAX_S {
@@ -224,7 +224,7 @@ impl Known {
     }
 
     /// How much longer the bin is expected to overflow before the next round if it is not emptied on these tours.
-    fn spared_days(&self, rate: f64, deviation: f64, pace: Pace<'_>, horizon: Horizon) -> f64 {
+    fn spared_days(&self, rate: f64, deviation: f64, pace: FillingPace<'_>, horizon: Horizon) -> f64 {
         let overflow_probability = |level: f64, days: f64| {
             let headroom = 1.0 - level - rate * days;
             let spread = (deviation * days.sqrt()).hypot(LEVEL_DEVIATION);
