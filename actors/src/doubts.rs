@@ -25,11 +25,16 @@ pub(crate) enum Trust {
     Lost,
 }
 
-/// Whether a service computes the attribute. The Modbus connector's attributes are also marked as derived, and are
+/// Whether a service derives the attribute. The Modbus connector's attributes are also marked as derived, and are
 /// excluded.
+pub(crate) fn is_derived_by_service(attribute: &Attribute) -> bool {
+    attribute.derived && !modbus::is_attribute(&attribute.name)
+}
+
+/// Whether the attribute is a result of a service: a derived attribute of a device, or a metric.
 pub(crate) fn is_result(kind: &Kind, attribute: &Attribute) -> bool {
     match kind.class {
-        Class::Device => attribute.derived && !modbus::is_attribute(&attribute.name),
+        Class::Device => is_derived_by_service(attribute),
         Class::Service => !attribute.writable,
         Class::Record => false,
     }
@@ -42,8 +47,12 @@ pub(crate) fn takes_quality(kind: &Kind, attribute: &Attribute) -> bool {
         return false;
     }
     let is_total = matches!(attribute.summary(), Summary::Counter | Summary::Balance);
+    if is_total {
+        return false;
+    }
     let is_status = attribute.is_common() || attribute.value_type == crate::ValueType::Text;
-    !is_total && (kind.class == Class::Device || !is_status && attribute.name != kvarter_control::GAIN_METRICS[0])
+    let is_gain = attribute.name == kvarter_control::GAIN_METRICS[0];
+    kind.class == Class::Device || !(is_status || is_gain)
 }
 
 /// The external service that has derived this attribute in the district of the twin `beside`, if there is one.
@@ -123,7 +132,7 @@ impl<'a> Doubts<'a> {
         is_off || record.program.failures > 0 || record.is_silent(self.now.0)
     }
 
-    /// `derivation` is `None` for an external service.
+    /// Finds the input of `service` that has failed on a twin. `derivation` is `None` for an external service.
     fn failed_input(
         self,
         twin: TwinRef<'_>,

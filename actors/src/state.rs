@@ -32,7 +32,7 @@ mod reported;
 mod restore;
 mod safe_state;
 pub(crate) mod services;
-mod silent_times;
+pub(crate) mod silent_times;
 mod staleness;
 pub(crate) mod streams;
 mod twin_ref;

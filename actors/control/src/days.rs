@@ -19,7 +19,7 @@ impl LocalDays<'static> {
 }
 
 impl LocalDays<'_> {
-    /// Whether it is a Saturday, a Sunday or a holiday.
+    /// Whether the day is a Saturday, a Sunday or a holiday.
     pub fn is_day_off(self, day: i64) -> bool {
         weekday(day) >= SATURDAY || self.is_holiday(day)
     }
@@ -39,8 +39,9 @@ impl LocalDays<'_> {
         self.pattern_hour(hour) == hour
     }
 
-    fn is_holiday(self, day: i64) -> bool {
-        if self.0 == Calendar::NONE {
+    /// Whether the day is a public holiday or one of the town's own days.
+    pub fn is_holiday(self, day: i64) -> bool {
+        if self.0.is_empty() {
             return false;
         }
         let Ok(midnight) = Timestamp::from_second(day.saturating_mul(DAY_S)) else { return false };

@@ -6,9 +6,9 @@ mod reports;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use kvarter_conventions::Point;
 use kvarter_conventions::time::HOUR_US;
 use kvarter_conventions::time::as_f64::{DAY_S, HOUR_S};
-use kvarter_conventions::{Calendar, Point};
 
 use crate::controller::Memory;
 use crate::doubt::{self, RunResults};
@@ -196,6 +196,7 @@ impl<'a, S: Service> Scope<'a, S> {
         self.items.get(&id)?.profiles.iter().find(|profile| profile.is_of(attribute))
     }
 
+    /// The town's holidays and days off.
     pub fn days(&self) -> LocalDays<'a> {
         LocalDays(self.ctx.calendar)
     }
@@ -231,17 +232,6 @@ impl<'a, S: Service> Scope<'a, S> {
     /// The city's.
     pub fn time_zone(&self) -> &'a jiff::tz::TimeZone {
         self.ctx.time_zone
-    }
-
-    /// The town's holidays.
-    pub fn calendar(&self) -> &'a Calendar {
-        self.ctx.calendar
-    }
-
-    /// Whether the local date of `at` is a holiday in the town's calendar.
-    pub fn is_holiday(&self, at: Time) -> bool {
-        let date = self.ctx.time_zone.to_datetime(jiff::Timestamp::from_microsecond(at.0).unwrap_or_default());
-        self.ctx.calendar.is_holiday(date.year(), date.month(), date.day())
     }
 
     /// Whole hours since 1970 in the city's time zone.

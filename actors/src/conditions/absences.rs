@@ -1,12 +1,13 @@
 //! Decides whether an active alarm has ended when a scan no longer finds its condition.
 
+use kvarter_conventions::InDistrict as _;
+
 use super::rules::{self, Verdict};
 use super::silence::{self, Silent};
 use super::{Scan, gateways, moves, releases, silent_hours};
 use crate::kind::{AlarmRule, Trigger};
 use crate::message::ActiveAlarm;
 use crate::state::TwinRef;
-use kvarter_conventions::InDistrict as _;
 
 impl<'a> Scan<'a> {
     /// The device that an alarm is about. For an alarm about a gateway or a group, this is the first device that it

@@ -10,8 +10,8 @@ use kvarter_conventions::DeviceId;
 use kvarter_conventions::time::{DAY_US, MINUTE_US, SECOND_US};
 
 use super::references;
-use super::services_off::is_derived_by_service;
 use crate::DeviceNumber;
+use crate::doubts::is_derived_by_service;
 use crate::kind::{AlarmRule, Kind, Trigger};
 use crate::message::{ActiveAlarm, Departure, OutdatedName};
 use crate::state::{ShardState, TwinRef};

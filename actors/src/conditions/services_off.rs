@@ -4,18 +4,12 @@ use std::collections::BTreeSet;
 
 use kvarter_control::{Derivation, Mode};
 use kvarter_conventions::district_of_short;
-use kvarter_model::modbus;
 
 use super::Scan;
+use crate::doubts::is_derived_by_service;
 use crate::kind::{Attribute, Class, Kind, MODE_NUMBER, Trigger};
 use crate::setting;
 use crate::state::TwinRef;
-
-/// Whether a service derives the attribute. The Modbus connector's attributes are also marked as derived, and are
-/// excluded.
-pub(super) fn is_derived_by_service(attribute: &Attribute) -> bool {
-    attribute.derived && !modbus::is_attribute(&attribute.name)
-}
 
 fn built_in_service(kind: &Kind, attribute: &Attribute) -> Option<&'static str> {
     Derivation::of(&kind.name, &attribute.name).map(|derivation| derivation.service)

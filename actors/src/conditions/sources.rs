@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use kvarter_control::kinds::alarm::text;
 
 use super::silence::{self, Silent};
+use super::silent_hours::is_about_contact;
 use super::subjects::STATION_DEVICES_MAX;
 use super::{Keys, Scan, gateways};
 use crate::StreamId;
@@ -19,8 +20,6 @@ use crate::state::{Stream, TwinRef};
 pub(crate) const SHARED_RULE: &str = gateways::SILENT;
 /// The rules of the kind `connector` which say that its source delivers nothing.
 pub(crate) const CONNECTOR_RULES: [&str; 2] = ["source_failing", "connector_gone"];
-/// The rules by which a source says that it cannot reach a device.
-const UNREACHABLE_RULES: [&str; 3] = ["modbus_unreachable", "offline", "station_offline"];
 /// The Modbus connector marks the last values of an unreachable device as uncertain, which meets this rule.
 const UNCERTAIN_RULE: &str = "uncertain";
 
@@ -97,7 +96,7 @@ impl Scan<'_> {
     /// Marks the conditions that the failure of a source could explain.
     pub(super) fn mark_lost_contacts(&self, conditions: &mut [Condition], silent: &[Silent<'_>]) {
         let silent: HashMap<&str, &Silent<'_>> = silent.iter().map(|device| (device.twin.name(), device)).collect();
-        let unreachable = conditions.iter().filter(|condition| UNREACHABLE_RULES.contains(&condition.rule.as_str()));
+        let unreachable = conditions.iter().filter(|condition| is_about_contact(&condition.rule));
         let unreachable: BTreeSet<String> = unreachable.map(|condition| condition.cause.clone()).collect();
         for condition in conditions {
             let Some(twin) = self.state.device_named(&condition.cause) else { continue };
@@ -114,7 +113,7 @@ impl Scan<'_> {
                 contact.since_us = overdue_us.saturating_sub(contact.timeout_us);
                 true
             } else {
-                UNREACHABLE_RULES.contains(&rule) || (rule == UNCERTAIN_RULE && unreachable.contains(twin.name()))
+                is_about_contact(rule) || (rule == UNCERTAIN_RULE && unreachable.contains(twin.name()))
             };
             if is_lost && !twin.is_out_of_service() {
                 condition.lost_contact = of_twin(twin).map(|source| LostContact { source, ..contact });

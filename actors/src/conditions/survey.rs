@@ -15,6 +15,7 @@ use super::{Scan, nodes};
 use crate::message::{self, Absence, ActiveAlarm, Condition, Failure, ReadConditions, SourceContact};
 use crate::message::{shard_reply::Reply, shard_request::Request};
 use crate::service::{FIRST_SHARD, ListedTwins};
+use crate::state::silent_times::median_place;
 use crate::{Bearers, Catalog, ShardState};
 
 const UNCHECKED: &str = "shard_unchecked";
@@ -63,9 +64,7 @@ impl Findings {
         if !self.unchecked.is_empty() {
             return None;
         }
-        let mut places = self.places.clone();
-        places.sort_by_key(|place| place.latitude_e7);
-        places.get(places.len() / 2).copied()
+        median_place(self.places.clone())
     }
 
     fn add(&mut self, shard: ShardId, read: message::ConditionsRead) {

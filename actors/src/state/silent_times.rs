@@ -45,8 +45,12 @@ impl ShardState {
     pub(crate) fn typical_place(&self) -> Option<Point> {
         let twins = self.devices(DeviceNumber(0)).take(PLACE_SEARCHED_TWINS);
         let devices = twins.filter(|twin| twin.twin.identity.class == Class::Device && twin.counts_for_town());
-        let mut places: Vec<Point> = devices.filter_map(TwinRef::location).take(PLACE_SAMPLES).collect();
-        places.sort_by_key(|place| place.latitude_e7);
-        places.get(places.len() / 2).copied()
+        median_place(devices.filter_map(TwinRef::location).take(PLACE_SAMPLES).collect())
     }
+}
+
+/// The place with the median latitude, or `None` if there are no places.
+pub(crate) fn median_place(mut places: Vec<Point>) -> Option<Point> {
+    places.sort_by_key(|place| place.latitude_e7);
+    places.get(places.len() / 2).copied()
 }

@@ -56,12 +56,10 @@ impl ClosedDays {
             }
         }
         let today = day(scope, scope.now);
-        let town = scope.calendar();
+        let town = scope.days();
         let adds_danish = scope.setting(PUBLIC_HOLIDAYS) == Some(PublicHolidays::Denmark);
-        let is_holiday = |date: Date| {
-            town.is_holiday(date.year(), date.month(), date.day()) || (adds_danish && is_danish_holiday(date))
-        };
-        let holidays = KNOWN_DAYS.map(|ahead| today + ahead).filter(|day| date(*day).is_some_and(is_holiday));
+        let is_holiday = |day: i64| town.is_holiday(day) || (adds_danish && date(day).is_some_and(is_danish_holiday));
+        let holidays = KNOWN_DAYS.map(|ahead| today + ahead).filter(|day| is_holiday(*day));
         closings.extend(holidays.map(|day| Closing { days: day..=day, group: ALL.to_owned() }));
         Self { today, closings }
     }
