@@ -7,6 +7,8 @@
 //!
 //! A source that has never reported has not failed: a forecast from imported readings is good.
 
+use std::cell::LazyCell;
+
 use kvarter_conventions::time::SECOND_US;
 
 use crate::completeness::age_max_s;
@@ -35,7 +37,7 @@ struct ResultSource<'a> {
 }
 
 impl ResultSource<'_> {
-    /// `None` if the twin has a trusted value.
+    /// Why this source cannot be trusted on a twin, or `None` if it can.
     fn fault(&self, twins: &dyn Twins, id: TwinId, now: Time) -> Option<Fault> {
         trusted_value(twins, id, self.attribute, Role::Measured, self.age_max_s, now).err()
     }
@@ -51,7 +53,7 @@ impl ResultSource<'_> {
 }
 
 impl<'a> ResultSources<'a> {
-    /// Those of a built-in service, whose `inputs` give their maximum ages.
+    /// The sources of a built-in service, whose `inputs` give their maximum ages.
     pub fn of(derivation: &Derivation, inputs: &[Input]) -> Self {
         let source = |key: &AttributeKey| ResultSource {
             kind: key.kind,
@@ -61,7 +63,7 @@ impl<'a> ResultSources<'a> {
         Self(derivation.sources.iter().map(source).collect())
     }
 
-    /// Those of an external service: its inputs, except properties and the attributes that it sets.
+    /// The sources of an external service: its inputs, except properties and the attributes that it sets.
     pub fn declared(twins: &dyn Twins, inputs: &'a [Input]) -> Self {
         let mut sources = Vec::new();
         for Input { kind, attribute, age_max_s, follows_within_s, .. } in inputs {
@@ -138,9 +140,11 @@ pub(crate) fn mark(service: &str, name: &str, view: &View<'_>, mut results: RunR
             continue;
         }
         for id in twins.of_kind(kind) {
+            // The sources of a twin are checked at most once, and only if the service has derived something for it.
+            let has_failed = LazyCell::new(|| sources.failure_on(twins, id, now).is_some());
             for key in derivation.results {
                 let is_derived = results.derived.binary_search(&(id, key.name)).is_ok();
-                if !is_derived || sources.failure_on(twins, id, now).is_some() {
+                if !is_derived || *has_failed {
                     doubt_derived(twins, id, key.name, decisions);
                 }
             }

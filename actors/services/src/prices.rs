@@ -64,9 +64,9 @@ fn with_tariffs<S: Service>(scope: &Scope<'_, S>, source: Option<Market<'_>>, pr
     (0..HOURS).zip(prices).map(|(hours, price)| price + tariff(scope, scope.in_hours(hours.into()))).collect()
 }
 
-/// `source` is the twin that the prices come from, or `None` for those of the city.
+/// Whether the prices of `source` include tariffs already. `None` stands for the city's prices, which never do.
 fn includes_tariffs<S: Service>(scope: &Scope<'_, S>, source: Option<Market<'_>>) -> bool {
-    // This is asked for each lamp, so the twin's list is read only if the answer matters.
+    // This is asked for each building, so the twin's list is read only if the answer matters.
     !scope.forecast().tariffs.is_empty() && source.is_some_and(|market| scope.includes_tariffs(market))
 }
 
@@ -91,13 +91,14 @@ pub(crate) fn quarters(now: Time) -> impl Iterator<Item = Time> {
 /// The gain of not buying this energy now. The service needs `price` and `co2Intensity` of `electricity_price` among its
 /// inputs.
 pub(crate) fn electricity_saved<S: Service>(scope: &Scope<'_, S>, energy_kwh: f64) -> Gain {
-    let priced = priced(scope, None);
-    let is_included = includes_tariffs(scope, priced.map(|(market, _)| market));
+    let market = scope.district_price();
+    let own_price = market.and_then(|market| market.price());
+    let is_included = own_price.is_some() && includes_tariffs(scope, market);
     let forecast = scope.forecast();
     let now_s = scope.now.seconds();
-    let price = forecast.price_at(now_s, priced.map(|(_, price)| price));
+    let price = forecast.price_at(now_s, own_price);
     let price = price.map(|price| if is_included { price } else { price + tariff(scope, scope.now) });
-    let co2 = forecast.co2_at(now_s, current_co2(scope));
+    let co2 = forecast.co2_at(now_s, co2_of(scope, market));
     Gain {
         amount: energy_kwh,
         eur: price.map(|eur_per_mwh| energy_kwh * eur_per_mwh / 1_000.0),
@@ -105,9 +106,15 @@ pub(crate) fn electricity_saved<S: Service>(scope: &Scope<'_, S>, energy_kwh: f6
     }
 }
 
-/// Grams for a kWh, by the district's price twin. If that has none, it is the mean of the district's other price twins.
+/// The CO2 intensity of the district's price twin, in grams per kWh. If that twin has none, this is the mean of the
+/// district's other price twins.
 pub(crate) fn current_co2<S: Service>(scope: &Scope<'_, S>) -> Option<f64> {
-    let own = scope.district_price().and_then(|market| market.co2_intensity());
+    co2_of(scope, scope.district_price())
+}
+
+/// Like [`current_co2`], for a caller that has already found the district's price twin.
+fn co2_of<S: Service>(scope: &Scope<'_, S>, market: Option<Market<'_>>) -> Option<f64> {
+    let own = market.and_then(|market| market.co2_intensity());
     own.or_else(|| mean(scope.twins::<ElectricityPrice>().iter().filter_map(|market| market.co2_intensity())))
 }
 

@@ -19,7 +19,7 @@ use crate::{ReportedValue, TwinRef};
 #[derive(Default)]
 pub(super) struct Verdicts {
     doubted: Vec<StepValue>,
-    /// Stored as uncertain, but their inputs are trusted again, and the step has no new value.
+    /// Values that are stored as uncertain although their inputs are trusted again, and that the step does not replace.
     restored: Vec<StepValue>,
 }
 
@@ -76,12 +76,13 @@ impl Decider<'_> {
             for twin in twins.filter(|twin| kind.class == Class::Device || twin.name() == service) {
                 let with = |value: Value| (twin.number(), attribute.number, value);
                 let stored = twin.reported_attribute(attribute.number);
-                let is_outdated = |stored: ReportedValue<'_>| match trust(twin) {
+                let trust = trust(twin);
+                let is_outdated = |stored: ReportedValue<'_>| match trust {
                     Trust::Full => false,
                     Trust::Partial { since } => stored.observed_us < since.0,
                     Trust::Lost => true,
                 };
-                match (new.get(&(twin.number(), attribute.number)).copied(), stored, trust(twin)) {
+                match (new.get(&(twin.number(), attribute.number)).copied(), stored, trust) {
                     (Some(value), _, Trust::Lost) => verdicts.doubted.push(with(value.clone())),
                     (None, Some(stored), _) if !stored.is_uncertain() && is_outdated(stored) => {
                         verdicts.doubted.push(with(stored.value.to_value()));
