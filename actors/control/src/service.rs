@@ -150,7 +150,7 @@ pub struct Reading<'a> {
     pub observed: Time,
     /// The town's holidays.
     pub calendar: &'a Calendar,
-    /// The city's.
+    /// The city's time zone. City-wide services get UTC here, and must use [`Scope::time_zone`].
     pub time_zone: &'a TimeZone,
     pub(crate) key: AttributeKey,
     pub(crate) value: ValueRef<'a>,

@@ -69,7 +69,7 @@ impl Selection {
         serde_json::to_string(self).expect("it has only texts and a flag")
     }
 
-    /// Checks all that needs no cluster.
+    /// Checks the selection as far as that is possible without a cluster.
     pub fn check(&self) -> Result<(), SelectionError> {
         let fault = |field: &'static str, message: String| Err(SelectionError { field, message });
         if self.rest && self.has_criteria() {
@@ -116,7 +116,7 @@ fn no_kind(name: &str) -> String {
     format!("there is no kind `{name}`: see `kvarter kind list`")
 }
 
-/// For people, such as `system water or heat, district harbour`.
+/// Describes the selection for people, such as `system water or heat, district harbour`.
 impl fmt::Display for Selection {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if !self.has_criteria() {

@@ -134,10 +134,8 @@ impl Service for BinForecast {
             } else {
                 trend.level
             };
-            let pace = FillingPace {
-                local_clock: LocalClock::of(scope),
-                day_off_factor: derive_day_off_factor(scope, twin, bin),
-            };
+            let day_off_factor = derive_day_off_factor(scope, twin, bin);
+            let pace = FillingPace { local_clock: LocalClock::of(scope), day_off_factor };
             let full_s = pace.time_after_s(start.at_s, (1.0 - start.share) / rate);
             // A bin without recent levels may have been emptied since.
             let is_recent = twin.filling_level().is_some() || now_s - trend.level.at_s < DAY_S;

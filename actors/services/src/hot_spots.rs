@@ -72,9 +72,9 @@ struct Failed<'a> {
 #[derive(Default)]
 struct Survey<'a> {
     had_widespread_episode: bool,
-    /// There is one, or sensors that took part in one have failed.
+    /// The district has a widespread episode, or sensors that took part in one have failed.
     has_widespread_episode: bool,
-    /// Trusted sensors show it.
+    /// Trusted sensors show the widespread episode.
     is_episode_confirmed: bool,
     /// The sensors that are not suspect and have a working measure.
     trusted: usize,

@@ -133,7 +133,8 @@ impl Service for ParkingGuidance {
         let free_min = scope.setting(parking_guidance::ROOM_AT_LEAST).unwrap_or_default();
         let mut free = 0;
         let mut open = Vec::new();
-        let (mut is_any_counted, mut is_any_left_out) = (false, false);
+        let mut is_any_counted = false;
+        let mut is_any_left_out = false;
         for garage in scope.twins::<Garage>() {
             // An import gives a garage its weekly profile, but no cars.
             let Some(counter) = scope.item(garage).filter(|counter| counter.observed_us > 0) else { continue };

@@ -102,7 +102,7 @@ impl<'a> KindRules<'a> {
     }
 
     /// Returns the alarm condition for a sensor that reports an uncertain value for an attribute that a threshold rule
-    /// watches, unless the kind has its own rule about uncertain values. A result of a service is no sensor.
+    /// watches, unless the kind has its own rule about uncertain values. Results of services do not count as sensors.
     pub(super) fn uncertain(&self, twin: TwinRef<'_>) -> Option<Condition> {
         let has_rule = |attribute| self.of_values.iter().any(|rule| rule.trigger == Trigger::Uncertain { attribute });
         let attribute = self.of_values.iter().find_map(|rule| {

@@ -175,7 +175,7 @@ impl Decider<'_> {
         self.record_computed(reported, observed_us, false);
     }
 
-    /// The same with the quality *uncertain*.
+    /// Stores values that a service has computed for twins, with the quality *uncertain*.
     pub(super) fn record_doubted(&mut self, doubted: &[StepValue], observed_us: i64) {
         self.record_computed(doubted, observed_us, true);
     }

@@ -165,8 +165,8 @@ impl CityMemory {
         self.positions.insert(shard.0, batch.position.0);
         for one in &batch.readings {
             let reading = Reading::new(&one.device, one.key, one.value.as_ref(), one.observed).with_calendar(calendar);
-            // The time zone has no effect here. Only weekly profiles need it, and they are part of the per-twin data,
-            // which is not passed to the service here.
+            // Only what a service learns about a twin, such as its weekly profile, needs the time zone. City-wide
+            // services get no per-twin data here.
             self.controller.on_reading(None, &reading, &TimeZone::UTC);
         }
     }

@@ -31,7 +31,7 @@ pub struct SwapState {
 }
 
 impl Rota {
-    /// One for each swap, in the order of the plan.
+    /// Returns the state of each swap, in the order of the plan.
     pub fn swap_states(&self, now: Time, zone: &TimeZone) -> Vec<SwapState> {
         (0..self.swaps.len()).map(|index| self.swap_state(index, now, zone)).collect()
     }

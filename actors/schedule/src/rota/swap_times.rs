@@ -63,7 +63,7 @@ impl SwapTimes {
         }
     }
 
-    /// From its first begin to its last end. `None` if it returns every year.
+    /// The time from the swap's first begin to its last end, or `None` if the swap returns every year.
     pub(super) fn bounds(self, zone: &TimeZone) -> Option<Range<Time>> {
         let dates = match self {
             Self::Daily(Days::Dates(first, last), _) => vec![first, last],

@@ -15,7 +15,7 @@ pub(crate) const EVEN: f64 = 1.0;
 const FACTOR_MIN: f64 = 0.1;
 const FACTOR_MAX: f64 = 3.0;
 
-/// In a week without holidays.
+/// The working days and the days off in a week without holidays.
 const WORKING_DAYS: f64 = 5.0;
 const DAYS_OFF: f64 = 2.0;
 
@@ -114,7 +114,8 @@ impl WeeklyGrowth {
         }
     }
 
-    /// To two decimals. It is [`EVEN`] unless the difference stands out from `deviation`, that of a day's growth.
+    /// The growth on a day off relative to a mean day, to two decimals. It is [`EVEN`] unless the difference between the
+    /// kinds of days stands out from `deviation`, which is the standard deviation of a day's growth.
     pub(super) fn day_off_factor(self, deviation: f64) -> f64 {
         if self.working_days.min(self.off_days) < SEEN_MIN_DAYS {
             return EVEN;

@@ -47,5 +47,6 @@ pub(super) fn local_episodes<K: Kind>(sensor: &Sensor<'_, K>, district: &Distric
 fn is_high<K: Kind>(sensor: &Sensor<'_, K>, measure: &Measure, district: &District<'_>) -> Option<bool> {
     let series = sensor.series.iter().find(|series| series.measure.number == measure.number && !sensor.was_suspect);
     let was_affected = sensor.day.widespread_episodes.contains(&measure.number);
-    series.and_then(|series| district.is_still_high(series)).or(was_affected.then_some(true))
+    let measured = series.and_then(|series| district.is_still_high(series));
+    measured.or(was_affected.then_some(true))
 }
