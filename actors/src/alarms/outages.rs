@@ -1,8 +1,8 @@
 //! Gives the devices of a silent source one alarm. Pure. Start at [`Outages::share_conditions`].
 //!
 //! A source is a connector or a gateway. The shards report each silent device by itself, and say when they last heard
-//! each source. Only here do the answers of all shards meet. [`SourcePauses`] decides whether a source explains the silence
-//! of a device.
+//! each source. Only here do the answers of all shards meet. [`SourcePauses`] decides whether a source explains the
+//! silence of a device.
 
 use std::collections::{BTreeMap, BTreeSet};
 

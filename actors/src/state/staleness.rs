@@ -21,8 +21,8 @@ impl TwinRef<'_> {
         }
     }
 
-    /// The ages at which the twin's values are stale, in seconds and by the name of the attribute. Ages that follow from
-    /// the kind alone are left out.
+    /// The ages at which the twin's values are stale, in seconds and by the name of the attribute. Ages that follow
+    /// from the kind alone are left out.
     pub(crate) fn own_stale_after_s(self, catalog: &Catalog) -> BTreeMap<String, u32> {
         let mut ages_s = BTreeMap::new();
         let Some(kind) = catalog.kind(self.kind()) else { return ages_s };
