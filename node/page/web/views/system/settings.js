@@ -71,7 +71,7 @@ function Setting({ service: { kind, twins }, attribute }) {
   </ul>`;
   const form = isOpen && mayChange && html`<${InlineForm} submit=${submit} close=${() => setOpen(false)}>
     ${attribute.description && html`<p class="small quiet"><${Prose} english=${attribute.description} others=${attribute.descriptionIn} kinds=${[kind.name]} /></p>`}
-    ${changesTown() && html`<p class="small quiet">${t("services-also-for-town")}</p>`}
+    ${changesTown() && !attribute.personalDays && html`<p class="small quiet">${t("services-also-for-town")}</p>`}
     <label for=${id}>${t("services-value-for", { where: whereText(twins) })}</label>
     <span><${SettingInput} attribute=${attribute} id=${id} initial=${states[0].value} district=${states[0].district} /></span>
   <//>`;
