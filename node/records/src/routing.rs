@@ -19,7 +19,7 @@ mod tests;
 use std::collections::BTreeMap;
 
 pub use kvarter_api::v1::RoutingReason as Reason;
-pub use kvarter_model::kind::severity_rank;
+pub use kvarter_model::kind::{SEVERITIES, severity_rank};
 pub use kvarter_model::selection::{Selection, SelectionError};
 
 pub use self::concern::{Concern, Origin};
@@ -37,6 +37,7 @@ pub struct Case<'a> {
     pub about_receiver: Option<&'a str>,
 }
 
+/// Whether a case is an alarm or a work order, with what receivers filter it by.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Sort<'a> {
     Alarm {
@@ -146,7 +147,7 @@ impl Roster {
 }
 
 impl<'r> Path<'r> {
-    /// That of the receiver, and that of its rota. A device has to match both.
+    /// The receiver's selection and that of its rota. A device has to match both.
     fn selections(&self) -> impl Iterator<Item = &'r Selection> {
         std::iter::once(&self.member.wants.selection).chain(self.team.map(|team| &team.selection))
     }

@@ -18,7 +18,7 @@ use kvarter_control::ValueRef;
 use kvarter_conventions::time::to_micros;
 
 /// From the least important; as in Smart Data Models Alert.
-const SEVERITIES: [&str; 5] = ["informational", "low", "medium", "high", "critical"];
+pub const SEVERITIES: [&str; 5] = ["informational", "low", "medium", "high", "critical"];
 
 /// Higher for a more important severity.
 pub fn severity_rank(severity: &str) -> usize {

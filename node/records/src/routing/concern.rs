@@ -50,7 +50,7 @@ const CLUSTER_RULES: [&str; 20] = [
 /// The rules of alarms about the portal's limits, which have no twin as their source.
 const PORTAL_RULES: [&str; 3] = ["ideas_nearly_full", "moderation_nearly_full", "reports_nearly_full"];
 
-/// From the weakest, so that the minimum combines criteria.
+/// Whether a selection matches a device. The weakest answer comes first, so the minimum combines several criteria.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Match {
     No,
@@ -71,7 +71,7 @@ pub(super) struct Subject {
 /// The devices that an alarm or a work order is about.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Concern {
-    /// Selections do not apply.
+    /// The alarm is about the cluster itself, so selections do not apply.
     pub(super) is_about_cluster: bool,
     pub(super) subjects: BTreeSet<Subject>,
 }
@@ -102,7 +102,7 @@ impl Subject {
         Self::known(&device.kind, district_of(&device.name).unwrap_or_default(), device.labels.clone())
     }
 
-    /// The same, with everything that is unknown taken as absent.
+    /// Returns this subject with everything that is unknown taken as absent.
     fn settled(&self) -> Self {
         let kind = self.kind.as_deref().unwrap_or_default();
         Self::known(kind, self.district.as_deref().unwrap_or_default(), self.labels.clone())
@@ -205,7 +205,7 @@ impl Origin {
         origin
     }
 
-    /// Without its alarms, which the caller adds with [`Concern::include`].
+    /// The result lacks the devices of the incident's alarms, which the caller adds with [`Concern::include`].
     pub fn of_incident(twin: &Twin) -> Self {
         let record = Record::<kinds::Incident>::of(twin);
         let mut origin = Self { has_alarms: record.whole(incident::ALARMS).unwrap_or(0) > 0, ..Self::default() };

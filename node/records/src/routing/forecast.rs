@@ -47,9 +47,10 @@ impl Roster {
         let mut outlook = BTreeMap::new();
         for time_s in self.turning_points(waiting, from_s) {
             for (name, verdict) in self.route(case, self.escalations(waiting, time_s), time_s) {
-                let known = outlook.entry(name).or_insert((None::<i64>, verdict));
-                if known.0.is_none() && verdict.is_told() {
-                    *known = (Some(time_s), verdict);
+                let (told_s, known) = outlook.entry(name).or_insert((None::<i64>, verdict));
+                if told_s.is_none() && verdict.is_told() {
+                    *told_s = Some(time_s);
+                    *known = verdict;
                 }
             }
         }

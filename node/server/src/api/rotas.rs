@@ -1,7 +1,10 @@
 //! RotaService: reads and writes the records of on-call rotas. `kvarter_schedule::rota` validates them and computes
-//! their shifts, and `past` finds their earlier plans.
+//! their shifts. `past` finds their earlier plans, `selection` checks which alarms they select, and `route` answers who
+//! would be told about an alarm.
 
 mod past;
+mod route;
+mod selection;
 
 use std::collections::BTreeMap;
 
@@ -29,9 +32,6 @@ use crate::api::caller::Caller;
 use crate::api::schedules::record::register;
 use crate::api::status;
 use crate::api::twins::{self, batch, list};
-
-mod route;
-mod selection;
 
 const DAYS_DEFAULT: u32 = 35;
 const DAYS_MAX: u32 = 366;
@@ -80,7 +80,9 @@ impl RotaService for Rotas {
     async fn put_rota(&self, request: Request<PutRotaRequest>) -> Result<Response<PutRotaResponse>, Status> {
         let (caller, request) = Caller::of(request)?;
         let public = request.rota.ok_or_else(|| status::invalid("rota", "it is required"))?;
-        let public = Box::pin(selection::settle(&caller, public)).await?;
+        let old = stored(&caller).await?.into_iter().find(|it| it.name == public.name);
+        let old = old.map(|it| it.plan).unwrap_or_default();
+        let public = Box::pin(selection::settle(&caller, public, &old.selection)).await?;
         let new = RotaRecord::from_public(public, &caller);
         let record = record_of(&new.name)?;
         require_kind(&caller)?;
@@ -96,8 +98,6 @@ impl RotaService for Rotas {
             ..message::DeviceRegistration::default()
         };
         caller.check_may_register(&registration).map_err(|failure| status::of_failure(&failure))?;
-        let old = stored(&caller).await?.into_iter().find(|it| it.name == new.name);
-        let old = old.map(|it| it.plan).unwrap_or_default();
         check_new_receivers(&caller, &canonical, &old).await?;
         let states = checked.swap_states(Time(caller.now_s() * SECOND_US), caller.time_zone());
         let added = canonical.swaps.iter().zip(&states).filter(|(swap, _)| !old.swaps.contains(swap));

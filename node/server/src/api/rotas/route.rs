@@ -16,7 +16,7 @@ use kvarter_conventions::alarm::incident_escalation_s;
 use kvarter_conventions::{DeviceName, last_part};
 use kvarter_records::Record;
 use kvarter_records::alarm::State;
-use kvarter_records::routing::{Case, Concern, Origin, Reason, Roster, Sort, Waiting, severity_rank};
+use kvarter_records::routing::{Case, Concern, Origin, Reason, Roster, SEVERITIES, Sort, Waiting, severity_rank};
 use kvarter_records::work_order::is_closed;
 use prost_types::Timestamp;
 use tonic::Status;
@@ -26,7 +26,6 @@ use crate::api::caller::Caller;
 use crate::api::status;
 use crate::api::twins::batch;
 
-const SEVERITIES: [&str; 5] = ["informational", "low", "medium", "high", "critical"];
 const SEVERITY_DEFAULT: &str = "high";
 
 /// An existing or hypothetical alarm, incident or work order.
@@ -38,7 +37,7 @@ struct Question {
     crew: String,
     concern: Concern,
     about_receiver: Option<String>,
-    /// `None` for a hypothetical one.
+    /// `None` for a hypothetical alarm or work order.
     state: Option<State>,
     /// When messages about it can begin, seconds since 1970.
     from_s: i64,
@@ -49,6 +48,7 @@ struct Question {
     first: Option<Box<Question>>,
 }
 
+/// Reads the records that a [`Question`] is built from, with the caller's rights.
 struct Inquiry<'a> {
     caller: &'a Caller,
     now_s: i64,
@@ -70,11 +70,22 @@ pub(super) async fn answer(
     Ok(RouteAlarmResponse {
         receivers: question.receivers(&roster, listed),
         systems: question.concern.systems(&roster),
-        state: question.state.map(|state| format!("{state:?}").to_lowercase()).unwrap_or_default(),
+        state: question.state.map_or("", state_word).to_owned(),
         severity: question.severity,
         incident: question.incident,
         time: Some(Timestamp { seconds: inquiry.now_s, nanos: 0 }),
     })
+}
+
+/// The value of `RouteAlarmResponse.state`.
+fn state_word(state: State) -> &'static str {
+    match state {
+        State::Escalated => "escalated",
+        State::Active => "active",
+        State::Acknowledged => "acknowledged",
+        State::Shelved => "shelved",
+        State::Cleared => "cleared",
+    }
 }
 
 impl Question {
@@ -115,8 +126,8 @@ impl Inquiry<'_> {
         let found = self.twin(&name.short()).await?;
         let twin = found.ok_or_else(|| status::not_found(format!("there is no alarm or twin `{}`", name.short())))?;
         let kind = twin.device.as_ref().map_or("", |device| device.kind.as_str());
-        let exists = [kinds::Alarm::NAME, kinds::Incident::NAME, kinds::WorkOrder::NAME].contains(&kind);
-        if !exists {
+        let is_routed = [kinds::Alarm::NAME, kinds::Incident::NAME, kinds::WorkOrder::NAME].contains(&kind);
+        if !is_routed {
             return self.hypothetical(&twin, request);
         }
         if request.work_order || !request.severity.is_empty() {

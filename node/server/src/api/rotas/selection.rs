@@ -6,26 +6,23 @@ use kvarter_actors::version::SELECTIONS_VERSION;
 use kvarter_api::v1::Rota;
 use kvarter_control::Kind as _;
 use kvarter_control::kinds::{self, receiver};
-use kvarter_records::routing::{SelectionError, label_search, selection_from_public, selection_to_public};
+use kvarter_records::routing::{Selection, SelectionError, label_search, selection_from_public, selection_to_public};
 use tonic::Status;
 
-use super::stored;
 use crate::api::caller::Caller;
 use crate::api::status;
 use crate::api::twins::list;
 
-/// Returns `rota` with the selection to store. A request without one keeps the stored selection, because clients of
+/// Returns `rota` with the selection to store. A request without one keeps the `old` selection, because clients of
 /// release 0.2.0 drop the field when they change a rota. An unchanged selection is not checked again, so that a kind that
 /// has been removed does not block a swap.
-pub(super) async fn settle(caller: &Caller, mut rota: Rota) -> Result<Rota, Status> {
-    let old = stored(caller).await?.into_iter().find(|it| it.name == rota.name);
-    let old = old.map(|it| it.plan.selection).unwrap_or_default();
+pub(super) async fn settle(caller: &Caller, mut rota: Rota, old: &Selection) -> Result<Rota, Status> {
     if rota.selection.is_none() {
-        rota.selection = selection_to_public(old);
+        rota.selection = selection_to_public(old.clone());
         return Ok(rota);
     }
     let new = selection_from_public(rota.selection.clone());
-    if new == old || new.is_empty() {
+    if new == *old || new.is_empty() {
         return Ok(rota);
     }
     let catalog = caller.catalog();
