@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use anyhow::Context as _;
 use jiff::tz::TimeZone;
 use kvarter_api::Client;
-use kvarter_api::v1::{Kind, TownSettings, UpdateCalendarRequest, UpdateTownSettingsRequest};
+use kvarter_api::v1::{Kind, TownSettings, UpdateCalendarRequest, UpdateTownSettingsRequest, Value};
 use kvarter_import::value;
 use kvarter_kit::output::Output;
 use kvarter_schedule::{own_days_text, parse_own_days};
@@ -27,11 +27,7 @@ pub(super) struct PortableTown {
 impl PortableTown {
     pub(super) fn of(town: TownSettings) -> Self {
         let calendar = town.calendar.unwrap_or_default();
-        let mut services = BTreeMap::new();
-        for service in town.services {
-            let values = service.values.iter().map(|(name, it)| (name.clone(), value::to_json(Some(it)))).collect();
-            services.insert(service.kind, values);
-        }
+        let services = town.services.into_iter().map(|service| (service.kind, values_json(&service.values))).collect();
         Self { country: calendar.country, days: calendar.days, services }
     }
 
@@ -73,8 +69,7 @@ impl PortableTown {
         }
         for change in services {
             let kind = change.kind.clone();
-            let set =
-                Json::Object(change.set.iter().map(|(name, it)| (name.clone(), value::to_json(Some(it)))).collect());
+            let set = json!(values_json(&change.set));
             if !dry_run {
                 client.update_town_settings(change).await?;
             }
@@ -124,4 +119,8 @@ impl PortableTown {
         }
         Ok(changes)
     }
+}
+
+fn values_json(values: &BTreeMap<String, Value>) -> BTreeMap<String, Json> {
+    values.iter().map(|(name, it)| (name.clone(), value::to_json(Some(it)))).collect()
 }

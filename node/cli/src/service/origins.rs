@@ -32,11 +32,7 @@ pub(super) async fn get(service: &str, client: &Client, output: Output) -> anyho
     };
     if output.is_json() {
         let answer = client.twin(&name, Duration::ZERO).await?;
-        let twin = answer.twin.unwrap_or_default();
-        let mut shown = json::twin(&twin);
-        shown["rows"] = show::rows_json(&twin, &kind);
-        shown["age_ms"] = answer.age_ms.into();
-        shown["position"] = json::position(answer.position.as_ref());
+        let mut shown = show::answer_json(answer, &kind);
         shown["settings"] = Json::Object(settings.iter().map(setting_json).collect());
         return Ok(output.json(&shown)?);
     }

@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
-use kvarter_api::v1::{Attribute, DesiredValue, IntervalSource, Kind, KindClass, Reporting, Twin, Value, ValueType};
+use kvarter_api::v1::{
+    Attribute, DesiredValue, GetTwinResponse, IntervalSource, Kind, KindClass, Reporting, Twin, Value, ValueType,
+};
 use kvarter_api::{ApiError, Client, DeviceName, Row};
 use kvarter_conventions::{short, unit_symbol};
 use kvarter_import::value;
@@ -32,17 +34,23 @@ pub(super) fn modbus_fault(twin: &Twin) -> Option<String> {
     Some(text(modbus::ERROR).unwrap_or(status).replace(char::is_control, " "))
 }
 
+/// What `kvarter twin get --json` prints for a twin of `kind`.
+pub(crate) fn answer_json(answer: GetTwinResponse, kind: &Kind) -> Json {
+    let twin = answer.twin.unwrap_or_default();
+    let mut shown = json::twin(&twin);
+    shown["rows"] = rows_json(&twin, kind);
+    shown["age_ms"] = answer.age_ms.into();
+    shown["position"] = json::position(answer.position.as_ref());
+    shown
+}
+
 pub(crate) async fn get(name: &DeviceName, stale: Duration, client: &Client, output: Output) -> anyhow::Result<()> {
     let answer = client.twin(name, stale).await?;
-    let mut twin = answer.twin.unwrap_or_default();
+    let mut twin = answer.twin.clone().unwrap_or_default();
     let device = twin.device.clone().unwrap_or_default();
     let kind = client.kind(&device.kind).await?;
     if output.is_json() {
-        let mut shown = json::twin(&twin);
-        shown["rows"] = rows_json(&twin, &kind);
-        shown["age_ms"] = answer.age_ms.into();
-        shown["position"] = json::position(answer.position.as_ref());
-        return Ok(output.json(&shown)?);
+        return Ok(output.json(&answer_json(answer, &kind))?);
     }
     let zone = time::shown_zone(client, output).await;
     let people = authors(twin.desired.iter_mut().chain(&mut twin.outranked));
