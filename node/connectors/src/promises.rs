@@ -1,7 +1,7 @@
 //! Finds the attributes that a mapping promises for a device, and that have never arrived. [`declare`] notes them in
 //! the device's binding, and the cluster raises the alarm `missing_input`.
 //!
-//! One mapping may cover several models, so a missing attribute is not always a fault. [`Promise::patience`] decides
+//! One mapping may cover several models, so a missing attribute is not always a fault. [`Promise::timeout`] decides
 //! whether it is, and how long the device gets to deliver it.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -20,7 +20,7 @@ use crate::last_readings::LastReadings;
 use crate::observation::is_auxiliary;
 
 const CHECK_PAUSE: Duration = Duration::from_secs(10);
-/// Missing inputs are declared again after this time, since a restore may have lost them.
+/// Missing inputs are declared again after this time, since a restore of the cluster may have lost them.
 const DECLARATION_AGE_MAX: Duration = Duration::from_hours(1);
 
 /// No input is missing before the device has sent this many messages or answered this many polls.
@@ -29,9 +29,10 @@ const MESSAGES_MIN: u32 = 3;
 const MESSAGES_ENOUGH: u32 = 10;
 /// An input is missing after this many of its intervals, like a device that falls silent.
 const INTERVALS: u32 = 3;
-const PATIENCE_MIN: Duration = Duration::from_secs(60);
+/// Every device gets at least this long after its first message to deliver an attribute.
+const TIMEOUT_MIN: Duration = Duration::from_secs(60);
 /// Many sensors send their battery level only once a day, and an inverter has no values at night.
-const PATIENCE_FOR_DAILY: Duration = Duration::from_hours(48);
+const TIMEOUT_FOR_DAILY: Duration = Duration::from_hours(48);
 
 /// How a mapping gets its values.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -53,7 +54,7 @@ pub(crate) struct Promise {
 
 pub(crate) type Promises = Arc<[Promise]>;
 
-/// What a device has delivered, and what it was expected to.
+/// Which attributes a device is expected to deliver, and how many chances it has had.
 #[derive(Debug, Default)]
 pub(crate) struct Expected {
     /// The promises of the device's mapping, and when its first message since the connector's start arrived.
@@ -96,21 +97,21 @@ impl Promise {
     }
 
     /// How long the device gets to deliver the attribute, or `None` if it may be a model that does not have it.
-    fn patience(&self, lack: &Lack<'_>) -> Option<Duration> {
+    fn timeout(&self, lack: &Lack<'_>) -> Option<Duration> {
         let Lack { kind, attribute, .. } = *lack;
         let is_auxiliary = is_auxiliary(kind, attribute);
         if self.supply == Supply::Polls {
-            let patience = if kind.name == Solar::NAME { PATIENCE_FOR_DAILY } else { PATIENCE_MIN };
-            return (self.is_required || !is_auxiliary || !lack.has_peer).then_some(patience);
+            let timeout = if kind.name == Solar::NAME { TIMEOUT_FOR_DAILY } else { TIMEOUT_MIN };
+            return (self.is_required || !is_auxiliary || !lack.has_peer).then_some(timeout);
         }
-        let intervals = (Duration::from_secs(attribute.interval_s.into()) * INTERVALS).max(PATIENCE_MIN);
+        let intervals = (Duration::from_secs(attribute.interval_s.into()) * INTERVALS).max(TIMEOUT_MIN);
         if is_measurement(kind, attribute) && !lack.measures {
-            return Some(if lack.messages >= MESSAGES_ENOUGH { PATIENCE_MIN } else { intervals });
+            return Some(if lack.messages >= MESSAGES_ENOUGH { TIMEOUT_MIN } else { intervals });
         }
         // An attribute without an interval, such as an error code, may rightly never be sent.
         let is_expected = self.is_required || (attribute.interval_s > 0 && !lack.has_peer);
-        let patience = if is_auxiliary { intervals.max(PATIENCE_FOR_DAILY) } else { intervals };
-        is_expected.then_some(patience)
+        let timeout = if is_auxiliary { intervals.max(TIMEOUT_FOR_DAILY) } else { intervals };
+        is_expected.then_some(timeout)
     }
 }
 
@@ -146,8 +147,8 @@ fn changes(devices: &[Delivering<'_>], repeats: bool, now: Instant) -> BTreeMap<
             let has_peer = delivered.contains(attribute.name.as_str());
             let measures = kind.attributes.iter().any(|it| is_measurement(kind, it) && readings.has_any(&it.name));
             let lack = Lack { kind, attribute, has_peer, measures, messages: *messages };
-            let Some(patience) = promise.patience(&lack) else { continue };
-            let is_overdue = *messages >= MESSAGES_MIN && now >= *first_at + patience;
+            let Some(timeout) = promise.timeout(&lack) else { continue };
+            let is_overdue = *messages >= MESSAGES_MIN && now >= *first_at + timeout;
             // An input that was missing before a restart of the connector stays so.
             if is_overdue || declared.contains(&attribute.name) {
                 missing.push(attribute.name.clone());

@@ -81,7 +81,8 @@ fn heading(answer: &RouteAlarmResponse) -> String {
 }
 
 fn delay(seconds: i64) -> String {
-    match seconds.saturating_add(30) / 60 {
+    let rounded_minutes = seconds.saturating_add(30) / 60;
+    match rounded_minutes {
         minutes @ ..120 => format!("in {minutes} min"),
         minutes @ 120..2_880 => format!("in {} h", minutes / 60),
         minutes => format!("in {} days", minutes / 1_440),

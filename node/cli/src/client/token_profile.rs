@@ -68,7 +68,8 @@ impl TokenProfile {
 
 /// The id of the token in the profile `file`, if it has one.
 pub(crate) fn credential_in(file: &Path) -> Option<String> {
-    let token = kvarter_conventions::plain_pem(&std::fs::read(Profile::load(file).ok()?.token?).ok()?);
+    let token_file = Profile::load(file).ok()?.token?;
+    let token = kvarter_conventions::plain_pem(&std::fs::read(token_file).ok()?);
     Some(credential_id(digest(&SHA256, token.trim_ascii()).as_ref()))
 }
 

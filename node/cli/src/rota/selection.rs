@@ -25,7 +25,7 @@ pub(super) struct RotaSelectionArguments {
 }
 
 impl RotaSelectionArguments {
-    /// `None` without any of the options, which keeps the stored selection.
+    /// Returns `None` if none of the options is given. The cluster then keeps the stored selection.
     pub(super) fn into_selection(self) -> anyhow::Result<Option<AlarmSelection>> {
         let Self { systems, kinds, districts, labels, rest, everything } = self;
         let count = labels.len();
@@ -34,7 +34,8 @@ impl RotaSelectionArguments {
             selection.labels.len() == count,
             "--label names a key twice, but a device has one value for it"
         );
-        Ok((everything || selection != AlarmSelection::default()).then_some(selection))
+        let is_given = everything || selection != AlarmSelection::default();
+        Ok(is_given.then_some(selection))
     }
 }
 

@@ -37,7 +37,7 @@ pub(super) async fn set(service: &str, settings: &Typed, client: &Client, output
         return set_in_districts(service, settings, client, output).await;
     }
     let Some(kind) = service_kind(service, client).await? else {
-        // There is no such service, and this explains why.
+        // There is no such service. `set_in_districts` fails with an error that explains why.
         return set_in_districts(service, settings, client, output).await;
     };
     let obstacle = if !client.town_settings().await?.supported {
@@ -65,7 +65,7 @@ async fn set_everywhere(kind: &Kind, settings: &Typed, client: &Client, output: 
     let automates = settings.iter().any(is_automatic);
     // No district inherits `automatic`, so this waits for a service that is starting, and fails if there is none.
     let started = if automates { Some(find_started(&service_name(&kind.name), client).await?.0) } else { None };
-    // Each district holds these itself: the town stores no personal data, and does not pass `automatic` on.
+    // Each district holds personal data and the mode `automatic` itself, because it cannot inherit them from the town.
     let is_personal = |name: &str| kind.attributes.iter().any(|it| it.name == name && it.personal_days > 0);
     let is_own = |name: &str| is_personal(name) || (automates && name == Mode::ATTRIBUTE);
     let patch = PatchDesiredRequest {
@@ -122,7 +122,8 @@ pub(super) async fn reset_town(service: &str, names: &[String], client: &Client,
 pub(super) async fn reset(service: &str, names: &[String], client: &Client, output: Output) -> anyhow::Result<()> {
     let (services, kind) = find_started(service, client).await?;
     let twins = instances(&kind, client).await?;
-    // A program that names no priority stores its value below those of people. It would otherwise come into force.
+    // A program that names no priority stores its value below those of people. Such a value is cleared too, or else it
+    // would come into force.
     let is_below = |it: &DesiredValue| it.priority() == Priority::Default && is_districts_own(it, names);
     let clear = |priority: Priority| PatchDesiredRequest {
         clear: names.to_vec(),
@@ -143,7 +144,7 @@ pub(super) async fn reset(service: &str, names: &[String], client: &Client, outp
     Ok(())
 }
 
-/// Whether a person or a program has set this value of one of the settings `names` for the district.
+/// Whether `desired` is for one of the settings `names`, and a person or a program has set it for the district.
 pub(super) fn is_districts_own(desired: &DesiredValue, names: &[String]) -> bool {
     let is_of_caller = matches!(HolderKind::of(&desired.holder), HolderKind::Client | HolderKind::Unknown);
     is_of_caller && names.contains(&desired.attribute)

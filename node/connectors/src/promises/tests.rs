@@ -45,9 +45,9 @@ fn missing(delivered: &[&[&str]], supply: Supply, optional: Option<bool>, after:
 #[test]
 fn a_polled_device_must_deliver_every_register_except_an_auxiliary_one_that_others_have() {
     let delivered: [&[&str]; 3] = [&ATTRIBUTES, &ATTRIBUTES[1..], &["pressure", "flow", "errorCode"]];
-    assert_eq!(missing(&delivered, Supply::Polls, None, PATIENCE_MIN / 2), ["", "", ""]);
-    assert_eq!(missing(&delivered, Supply::Polls, None, PATIENCE_MIN), ["", "pressure", ""]);
-    assert_eq!(missing(&delivered, Supply::Polls, Some(false), PATIENCE_MIN), ["", "pressure", "batteryLevel"]);
+    assert_eq!(missing(&delivered, Supply::Polls, None, TIMEOUT_MIN / 2), ["", "", ""]);
+    assert_eq!(missing(&delivered, Supply::Polls, None, TIMEOUT_MIN), ["", "pressure", ""]);
+    assert_eq!(missing(&delivered, Supply::Polls, Some(false), TIMEOUT_MIN), ["", "pressure", "batteryLevel"]);
     assert_eq!(missing(&delivered, Supply::Polls, Some(true), LONG_AFTER), ["", "", ""]);
 }
 
@@ -63,7 +63,7 @@ fn a_regular_attribute_that_no_device_sends_is_missing_and_a_battery_level_gets_
     let after = |time| missing(&delivered, Supply::Messages, None, time);
     assert_eq!(after(Duration::from_mins(29)), ["", ""]);
     assert_eq!(after(Duration::from_mins(30)), ["flow", "flow"]);
-    assert_eq!(after(PATIENCE_FOR_DAILY), ["flow batteryLevel", "flow batteryLevel"]);
+    assert_eq!(after(TIMEOUT_FOR_DAILY), ["flow batteryLevel", "flow batteryLevel"]);
 }
 
 #[test]

@@ -16,15 +16,16 @@ use tokio::time::{Instant, timeout};
 use super::incidents::{DELAY_MAX_S, INCIDENT, incident_of};
 use crate::record::{Alarm, State};
 
-/// Alarms and leases wait for the answer.
+/// The timeout is short because the delivery of alarms and the renewal of leases wait for the look-up.
 const READ_TIMEOUT: Duration = Duration::from_secs(3);
 const REFRESH_INTERVAL: Duration = Duration::from_secs(30);
-/// Twins that are read together, and so fail together.
+/// About this many twins are read together. If that fails, all records of the batch stay due.
 const BATCH_NAMES: usize = 500;
-/// Twins that one poll reads for records that are over. A notifier that starts finds those of a month.
+/// One poll reads about this many twins at most for records that have ended, since a notifier that starts finds the
+/// records of a whole month.
 const ENDED_NAMES_MAX: usize = 1_000;
 
-/// By the name of the alarm or the work order.
+/// The result of the last look-up for each alarm and work order, by its name.
 #[derive(Default)]
 pub(super) struct Concerns(BTreeMap<String, Found>);
 
@@ -52,10 +53,8 @@ impl Concerns {
             for record in batch {
                 let concern = Arc::new(record.origin.concern(&twins));
                 let origin = Arc::clone(&record.origin);
-                self.0.insert(
-                    record.name.clone(),
-                    Found { origin, raised_s: record.raised_s, concern, read: Instant::now() },
-                );
+                let found = Found { origin, raised_s: record.raised_s, concern, read: Instant::now() };
+                self.0.insert(record.name.clone(), found);
             }
         }
     }

@@ -19,7 +19,7 @@ pub(super) type WaitingSince = BTreeMap<String, i64>;
 
 pub(super) struct Duty<'a> {
     roster: Roster,
-    /// Those of this notifier's configuration.
+    /// The receivers in this notifier's configuration.
     receivers: Vec<&'a Receiver>,
     now_s: i64,
 }
@@ -60,8 +60,8 @@ impl<'a> Duty<'a> {
                 waiting.insert(alarm.name.clone(), since_s);
             }
             let escalates_s = (alarm.state == State::Escalated).then_some(self.now_s);
-            let escalations =
-                self.roster.escalations(is_waiting.then_some(Waiting { since_s, escalates_s }), self.now_s);
+            let wait = is_waiting.then_some(Waiting { since_s, escalates_s });
+            let escalations = self.roster.escalations(wait, self.now_s);
             if escalations > 0 {
                 self.spare(alarm, escalations);
             }

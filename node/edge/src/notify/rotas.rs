@@ -47,7 +47,7 @@ impl KnownRotas {
 
     fn accept(&mut self, mut listed: ListRotasResponse, now: Instant) {
         let is_continued = self.answered.is_some_and(|at| now.duration_since(at) < AGE_MAX);
-        let since = self.in_contact_since.filter(|_| is_continued).unwrap_or(now);
+        let since = if is_continued { self.in_contact_since.unwrap_or(now) } else { now };
         if now.duration_since(since) < RENEWAL_DELAY {
             listed.receivers.iter_mut().for_each(|receiver| receiver.served = true);
         }

@@ -18,7 +18,7 @@ use super::receiver::Receiver;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(30);
 
-/// By the names of the receivers that have been checked. Empty: there is no problem.
+/// What is wrong with the selection of each checked receiver, by its name. An empty text means that it is sound.
 pub(super) type Problems = BTreeMap<String, String>;
 
 /// The first problem of each receiver's selection. It calls the cluster only for selections with kinds, districts or labels.

@@ -71,13 +71,14 @@ pub(super) struct Watcher<'a> {
     client: Option<Client>,
     rotas: KnownRotas,
     concerns: Concerns,
-    /// Those of the receivers' selections, at the last poll.
+    /// What was wrong with the receivers' selections at the last poll.
     problems: Problems,
     waiting: WaitingSince,
     answered: Instant,
     /// Whether the notifier's roles covered all alarms after the last poll.
     read_all: bool,
-    /// Whether the cluster has said that they do not. Unlike `read_all`, it stays as it is when that question fails.
+    /// Whether the cluster has said that the notifier's roles hide some alarms. Unlike `read_all`, this keeps its value
+    /// when the cluster does not answer.
     has_scope: bool,
     /// The error that was logged last, so that each poll does not repeat it.
     logged: Option<String>,

@@ -26,11 +26,11 @@ import { RepairButton } from "./device/repair.js";
 import { SensorCard } from "./device/sensor.js";
 import { Problems, Status } from "./device/status.js";
 import { headingOf, isComparable, useTwin, valuesOf } from "./device/twin.js";
+import { NotifiedLink } from "./rotas/selection.js";
 import { Departures } from "./system/now/departures.js";
 import { WARNINGS } from "./system/remarks.js";
 import { KIND as WORK_ORDER } from "./work/order.js";
 import { WorkCard } from "./work/row.js";
-import { NotifiedLink } from "./rotas/selection.js";
 
 /** @typedef {import("./device/twin.js").Shown} Shown */
 

@@ -70,7 +70,7 @@ impl ScheduleRecord {
         if times.as_ref().is_some_and(|times| times.is_country_replaced(zone)) {
             self.document.country.clear();
         }
-        let times = times.filter(|_| !self.is_paused);
+        let times = if self.is_paused { None } else { times };
         let next_switching = times.and_then(|times| times.next_switching(now, zone)).map(timeline::switching);
         StoredSchedule { schedule: Some(self.to_public()), next_switching, ..self.reported }
     }

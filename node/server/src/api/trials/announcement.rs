@@ -134,10 +134,9 @@ impl Search<'_> {
         for sample in self.samples(&series).await?.concat() {
             hours.entry(sample.time.floor(HOUR)).or_default().push(sample.value);
         }
-        Ok(hours
-            .into_iter()
-            .filter_map(|(time, values)| Some(Sample { time, value: mean(values.into_iter())? }))
-            .collect())
+        let means =
+            hours.into_iter().filter_map(|(time, values)| Some(Sample { time, value: mean(values.into_iter())? }));
+        Ok(means.collect())
     }
 }
 
