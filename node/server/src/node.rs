@@ -181,11 +181,7 @@ impl Node {
         finishing.spawn(history.clone().keep(city.clone(), stop_finishing.clone()));
         background.spawn(history.clone().upload(city.clone()));
         background.spawn(town_records::create_missing(city.clone(), config.city.clone()));
-        let configured = config.access.bindings().expect("the settings were checked");
-        let access = Access::new(Arc::clone(&cluster), configured, uses.clone());
-        background.spawn(access.clone().follow());
-        background.spawn(access.clone().store_end_of_initial_binding());
-        background.spawn(access.clone().repeat_erasures(city.clone()));
+        let access = start_access(&config, &city, &uses, &mut background);
         background.spawn(backup::repairs::repeat(city.clone()));
         finishing.spawn(uses.keep(stop_finishing.clone()));
         let page = PagePort::open(&config, &identity, &cluster, &access, &audit, provider)?;
@@ -321,6 +317,16 @@ impl Node {
         while self.finishing.join_next().await.is_some() {}
         self.telemetry.shutdown().await;
     }
+}
+
+/// Starts the tasks that follow the cluster's roles, and that repeat erasures after a restore.
+fn start_access(config: &Config, city: &City, uses: &Uses, background: &mut JoinSet<()>) -> Access {
+    let configured = config.access.bindings().expect("the settings were checked");
+    let access = Access::new(Arc::clone(city.cluster()), configured, uses.clone());
+    background.spawn(access.clone().follow());
+    background.spawn(access.clone().store_end_of_initial_binding());
+    background.spawn(access.clone().repeat_erasures(city.clone()));
+    access
 }
 
 fn expelled_at_start(reason: StartError, who: &Who) -> NodeError {
