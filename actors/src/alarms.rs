@@ -358,7 +358,9 @@ fn overflow(deferred: Vec<Condition>) -> BTreeMap<String, Condition> {
     for condition in deferred {
         let cause = format!("{} {}", condition.severity, condition.rule);
         let new = Condition::new(OVERFLOW, &condition.severity, &cause, text);
-        overflows.entry(new.key()).or_insert(new).add_member(&condition.cause);
+        let summary = overflows.entry(new.key()).or_insert(new);
+        summary.add_member(&condition.cause);
+        summary.note_kinds_of(&condition);
     }
     overflows
 }

@@ -286,6 +286,13 @@ fn an_alarm_storm_is_reported_and_does_not_starve_other_rules() {
 }
 
 #[test]
+fn an_overflow_has_the_kinds_of_the_conditions_that_wait() {
+    let dark = |name: &str| Condition { member_kinds: vec!["a/luminaire".to_owned()], ..condition("dark", name) };
+    let summaries = super::overflow(vec![dark("a/1"), dark("a/2")]);
+    assert_eq!(summaries.values().next().unwrap().member_kinds, ["a/luminaire"]);
+}
+
+#[test]
 fn two_causes_never_share_a_name() {
     let mut city = City::new();
     let (first, second) = (condition("full", "west/pier-1"), condition("full", "west-pier/1"));

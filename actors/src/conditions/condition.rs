@@ -52,6 +52,11 @@ impl Condition {
 
     pub(super) fn keep_labels_of(&mut self, other: &Self) {
         self.labels.retain(|key, value| other.labels.get(key) == Some(value));
+        self.note_kinds_of(other);
+    }
+
+    /// Notes the districts and kinds of the devices that `other` is about.
+    pub(crate) fn note_kinds_of(&mut self, other: &Self) {
         other.member_kinds.iter().for_each(|kind| self.note_kind(kind));
     }
 

@@ -22,6 +22,9 @@ const KIND_LABEL: &str = "about_kind";
 const DISTRICT_LABEL: &str = "about_district";
 const LABEL_PREFIX: &str = "of_";
 
+/// The rule of the alarm that stands for the alarms which wait because of a limit.
+const OVERFLOW: &str = "overflow";
+
 /// The rules of alarms about the cluster, its edge and its deliveries. A kind of device may have a rule of the same name,
 /// such as `overflow`, so the alarm's source counts too.
 const CLUSTER_RULES: [&str; 20] = [
@@ -32,7 +35,7 @@ const CLUSTER_RULES: [&str; 20] = [
     "conditions_omitted",
     "link_broken",
     "node_gone",
-    "overflow",
+    OVERFLOW,
     "part_certificate",
     "part_down",
     "part_failing",
@@ -167,7 +170,9 @@ impl Origin {
         let rule = record.text(alarm::RULE);
         let kind = record.label(KIND_LABEL);
         let mut origin = Self::default();
-        if CLUSTER_RULES.contains(&rule) && ["", kinds::Receiver::NAME, kinds::Part::NAME].contains(&kind) {
+        let is_of_cluster =
+            CLUSTER_RULES.contains(&rule) && ["", kinds::Receiver::NAME, kinds::Part::NAME].contains(&kind);
+        if is_of_cluster && !is_overflow_of_devices(&record) {
             origin.unnamed.is_about_cluster = true;
             return origin;
         }
@@ -254,6 +259,26 @@ impl Origin {
         }
         concern
     }
+}
+
+/// Whether this is the cluster's alarm `overflow`, and it knows the devices of all the alarms that wait. It then belongs to
+/// the owners of those devices.
+fn is_overflow_of_devices(record: &Record<'_, kinds::Alarm>) -> bool {
+    if record.text(alarm::RULE) != OVERFLOW {
+        return false;
+    }
+    // Its source is the severity and the rule of the alarms that wait, such as `high dark`. Only a device's own rule
+    // `overflow` can wait.
+    let rule = record.text(alarm::ALERT_SOURCE).rsplit(' ').next().unwrap_or_default();
+    let are_about_cluster = rule != OVERFLOW && CLUSTER_RULES.contains(&rule);
+    let members = record.rows::<Members>(None);
+    let count = usize::try_from(record.whole(alarm::MEMBER_COUNT).unwrap_or(0)).unwrap_or(0);
+    let are_known = if count > members.len() {
+        !record.text(alarm::MEMBER_KINDS).is_empty()
+    } else {
+        !members.is_empty() && members.iter().all(|row| DeviceName::from_short(&row.member).is_ok())
+    };
+    are_known && !are_about_cluster
 }
 
 fn common_of(record: &Record<'_, kinds::Alarm>, is_single: bool) -> Subject {

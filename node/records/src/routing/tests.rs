@@ -175,6 +175,22 @@ fn alarms_about_the_cluster_ignore_selections_but_a_rule_of_a_device_with_the_sa
 }
 
 #[test]
+fn an_overflow_goes_to_the_owners_of_its_members_if_it_knows_them() {
+    for (source, names, count, kinds, expected) in [
+        ("high dark", r#"["quay/luminaire"]"#, 1, "", "carl"),
+        ("high dark", r#"["quay/luminaire"]"#, 900, "quay/luminaire", "carl"),
+        ("high silent", r#"["quay/luminaire"]"#, 900, "hill/pump quay/luminaire", "anna carl"),
+        ("high dark", r#"["quay/luminaire"]"#, 900, "", "anna carl room"),
+        ("high gateway_gone", r#"["quay/luminaire", "gateway one"]"#, 2, "", "anna carl room"),
+        ("high undelivered", r#"["city/receiver-bo"]"#, 1, "", "anna carl room"),
+    ] {
+        let content = vec![members(names), set(alarm::MEMBER_COUNT, count), set(alarm::MEMBER_KINDS, kinds)];
+        let concern = origin("overflow", source, &[], content).concern(&twins());
+        assert_eq!(told(&town(), HIGH, &concern), expected, "{source} {count} {kinds}");
+    }
+}
+
+#[test]
 fn each_built_in_rule_either_has_an_owner_or_ignores_selections() {
     let owned = "broken_reference connector_conflict gateway_gone gateway_silent hold_ended_early hold_undelivered \
         ideas_nearly_full missing_input moderation_nearly_full not_handed_back out_of_range quarantined repair_overdue \
