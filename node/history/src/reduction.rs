@@ -54,14 +54,15 @@ impl<'a> Reduction<'a> {
         let mut kept = Vec::new();
         if let Some(lasting) = (self.sums.lasting)(series) {
             let validity = Validity::of(lasting.aggregation, None);
+            let is_end = |row: &Row| validity.is_ended_by(row, lasting.trusts(row));
             let counts = |detail, row: &Row| {
                 let is_good = lasting.trusts(row) && row.who.is_empty();
-                detail != Detail::Readings || is_good || validity.is_ended_by(row)
+                detail != Detail::Readings || is_good || is_end(row)
             };
             for (_, rows) in self.by_twin(series, &select(sources, counts)) {
-                for run in rows.chunk_by(have_same_quality) {
-                    if run[0].is_uncertain() {
-                        // The first uncertain reading ends the previous value, and the others add nothing.
+                for run in rows.chunk_by(|one, next| is_end(one) == is_end(next)) {
+                    if is_end(&run[0]) {
+                        // The first untrusted reading ends the previous value, and the others add nothing.
                         kept.push(run[0].clone());
                     } else {
                         kept.extend(self.sums.reduce(run, lasting.aggregation));
@@ -139,9 +140,10 @@ impl<'a> Reduction<'a> {
         others.extend(self.neighbours.borrow_mut().find(series, &thinning.spans(&trusted)));
         others.retain(|row| row.value.number().is_some() && lasting.trusts(row) && !is_undone(row));
         others.retain(|row| row.may_be_of(rows[0].device_id));
-        // An uncertain reading that ends a value has to stay, and no summary may reach across it.
-        let firsts = rows.chunk_by(have_same_quality).map(|run| &run[0]);
-        let ends: Vec<Row> = firsts.filter(|row| validity.is_ended_by(row)).cloned().collect();
+        // An untrusted reading that ends a value has to stay, and no summary may reach across it.
+        let is_end = |row: &Row| validity.is_ended_by(row, lasting.trusts(row));
+        let firsts = rows.chunk_by(|one, next| is_end(one) == is_end(next)).map(|run| &run[0]);
+        let ends: Vec<Row> = firsts.filter(|row| is_end(row)).cloned().collect();
         others.extend_from_slice(&ends);
         let mut kept = thinning.thin(&trusted, &others);
         kept.extend(ends);
@@ -176,10 +178,6 @@ impl<'a> Reduction<'a> {
         rows.chunk_by(move |one, other| one.device_id == other.device_id && end_of(one) == end_of(other))
             .map(move |rows| (end_of(&rows[0]).and_then(|index| retirements.get(index)), rows))
     }
-}
-
-fn have_same_quality(one: &Row, next: &Row) -> bool {
-    one.is_uncertain() == next.is_uncertain()
 }
 
 /// Returns the rows of all `sources` for which `is_kept` is true, sorted by time.

@@ -189,5 +189,5 @@ impl<'a> Search<'a> {
 }
 
 fn ends_a_value(row: &Row, query: Query) -> bool {
-    (row.event.ends_a_value() && query.trusts(row)) || query.validity().is_ended_by(row)
+    (row.event.ends_a_value() && query.trusts(row)) || query.is_value_ended_by(row)
 }

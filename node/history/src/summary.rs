@@ -75,6 +75,11 @@ impl Query {
         !reading.is_uncertain() && !self.is_out_of_range(&reading.value)
     }
 
+    /// Whether `row` ends the previous value, although it counts in no summary itself.
+    pub(crate) fn is_value_ended_by(&self, row: &Row) -> bool {
+        self.validity().is_ended_by(row, self.trusts(row))
+    }
+
     /// Returns the start of the part with this index, when the span is divided into `points_max` equal parts.
     pub(crate) fn part_start_us(&self, index: u128) -> i64 {
         let width_us = u128::from(self.until_us.abs_diff(self.from_us));
@@ -135,7 +140,7 @@ pub struct State {
 /// The result of a search: the points and events of one series in a time span.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Found {
-    /// The last good reading before the span, unless an uncertain one has ended it. It may be stale.
+    /// The last good reading before the span, unless an untrusted one has ended it. It may be stale.
     pub initial: Option<Point>,
     /// The points, sorted by time. Each reading is a point of its own if there are few enough. Parts of the span
     /// without readings have no point.
@@ -267,7 +272,7 @@ impl Summarizer {
         self.push_single(&reading)?;
         if !self.query.trusts(&reading) {
             self.found.count_untrusted(&reading);
-            if self.query.validity().is_ended_by(&reading) {
+            if self.query.is_value_ended_by(&reading) {
                 self.valid_until_us = self.valid_until_us.min(reading.time_us);
             }
             return Ok(());

@@ -132,8 +132,12 @@ fn pages_have_each_reading_once_in_the_order_of_time() {
 fn an_out_of_range_value_before_a_span_is_not_carried_into_it() {
     let (_dir, store) = store_with(0..0, 0);
     let draft = upload(0, &[(10, 20.0), (50, 999.0), (90, 40.0)], false);
-    let found = find(&store, &draft, Query { maximum: Some(100.0), ..query(1..2, 1) }).unwrap();
-    assert_eq!(found.points[0].mean, 30.0);
+    let mean = |stale_after_us| {
+        let query = Query { maximum: Some(100.0), stale_after_us, ..query(1..2, 1) };
+        find(&store, &draft, query).unwrap().points[0].mean
+    };
+    assert_eq!(mean(Some(i64::MAX)), 30.0);
+    assert_eq!(mean(None), 40.0, "it has ended a value that never becomes stale");
 }
 
 #[test]

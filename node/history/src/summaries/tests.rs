@@ -234,7 +234,7 @@ fn assert_days_stay(mut draft: Draft, stale_after_us: Option<i64>) {
         points_max: 1,
         aggregation,
         minimum: None,
-        maximum: None,
+        maximum: Some(1e9),
         stale_after_us,
     };
     let days = |store: &SegmentStore| -> Vec<String> {
@@ -272,6 +272,17 @@ fn summaries_keep_the_uncertain_reading_that_ends_a_value() {
         if (610..640).contains(&minute) || minute > 1_100 {
             draft.doubt_last_reading();
         }
+    }
+    assert_days_stay(draft, None);
+}
+
+#[test]
+fn summaries_keep_the_reading_out_of_range_that_ends_a_value() {
+    let mut draft = Draft::after(0);
+    let number = draft.named_series(LEVEL.device, LEVEL.attribute);
+    for minute in 360..1_200 {
+        let level = if (610..640).contains(&minute) || minute > 1_100 { 2e9 } else { (minute % 97) as f64 };
+        draft.push_reading(number, minute * MINUTE_US, &Value::Number(level), false);
     }
     assert_days_stay(draft, None);
 }

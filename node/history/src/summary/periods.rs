@@ -49,7 +49,7 @@ impl Periods {
         match row.event {
             Event::Reported if !self.query.trusts(row) => {
                 self.found.count_untrusted(row);
-                if self.query.validity().is_ended_by(row) {
+                if self.query.is_value_ended_by(row) {
                     self.valid_until_us = self.valid_until_us.min(row.time_us);
                 }
             }

@@ -175,10 +175,10 @@ fn values_out_of_range_count_in_no_summary() {
     let rows = numbers([(0, 10.0), (10, 65_535.0), (20, -9_999.0), (30, 30.0)]);
     let found = summarize(&rows, 60, 1, Aggregation::Mean).unwrap();
     let Point { minimum, mean, maximum, count, .. } = found.points[0];
-    assert_eq!((minimum, mean, maximum, count, found.out_of_range), (10.0, 20.0, 30.0, 2, 2));
+    assert_eq!((minimum, mean, maximum, count, found.out_of_range), (10.0, 25.0, 30.0, 2, 2));
     assert_eq!(increases(&rows, 60, 1), [Some(20.0)]);
     assert_eq!(increases(&rows, 60, 9), [None, None, None, Some(20.0)]);
-    assert_eq!(periods(&rows, &[], 60, Aggregation::Mean)[0].mean, 20.0);
+    assert_eq!(periods(&rows, &[], 60, Aggregation::Mean)[0].mean, 25.0);
 }
 
 #[test]
@@ -242,6 +242,13 @@ fn an_uncertain_reading_ends_a_value_that_never_becomes_stale() {
         forecast[index].who = "uncertain".into();
     }
     assert_eq!(hours(&forecast, None), [[0.0, 333.0, 999.0], [7.0; 3]]);
+}
+
+#[test]
+fn a_reading_out_of_range_ends_only_a_value_that_never_becomes_stale() {
+    let level = numbers([(0, 10.0), (10, 65_535.0), (150, 7.0)]);
+    assert_eq!(hours(&level, None), [[10.0; 3], [7.0; 3]]);
+    assert_eq!(hours(&level, Some(100)), [[10.0; 3], [10.0; 3], [7.0; 3]]);
 }
 
 #[test]

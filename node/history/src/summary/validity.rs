@@ -5,7 +5,7 @@
 
 use super::Aggregation;
 use crate::covers::SPAN_MAX_US;
-use crate::row::{Role, Row};
+use crate::row::{Event, Role, Row};
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) enum Validity {
@@ -13,8 +13,8 @@ pub(crate) enum Validity {
     Unlimited,
     /// A value that is reported regularly holds until it has this age, at which its twin calls it stale.
     UntilStale { age_us: i64 },
-    /// A value that is reported only when it changes never becomes stale. An uncertain reading is the only sign that it
-    /// no longer holds.
+    /// A value that is reported only when it changes never becomes stale. A reading that is uncertain or out of range is
+    /// the only sign that it no longer holds.
     UntilDoubted,
 }
 
@@ -38,8 +38,9 @@ impl Validity {
         observed_us.saturating_add(age_us)
     }
 
-    /// Whether `row` ends the previous value, although it counts in no summary itself.
-    pub(crate) fn is_ended_by(self, row: &Row) -> bool {
-        self == Self::UntilDoubted && row.is_uncertain()
+    /// Whether `row` ends the previous value, although it counts in no summary itself. A stored summary ends nothing,
+    /// even if the attribute's range has been narrowed since it was made.
+    pub(crate) fn is_ended_by(self, row: &Row, is_trusted: bool) -> bool {
+        self == Self::UntilDoubted && !is_trusted && row.event == Event::Reported && matches!(row.role(), Role::Reading)
     }
 }
