@@ -55,6 +55,8 @@ struct State {
     source: String,
     /// The current error of the source, if it is failing.
     error: Option<String>,
+    /// The error that the twin showed when the connector started; empty if there was none.
+    earlier_error: String,
     devices: usize,
     accepted: i64,
     refused: i64,
@@ -110,6 +112,7 @@ impl Health {
         match twins.remove(&self.name) {
             Some(twin) => {
                 self.state().has_run_before = Record::of(&twin).has(connector::LAST_ACCEPTED_AT);
+                Record::of(&twin).text(connector::ERROR).clone_into(&mut self.state().earlier_error);
                 if let Some(first) = twin.names().next().filter(|first| *first != self.name) {
                     bail!("the twin of {} has moved to that name: choose another one with --name", first.short());
                 }
@@ -195,6 +198,11 @@ impl Health {
 
     pub(crate) fn count_sent(&self) {
         self.state().sent += 1;
+    }
+
+    /// The error that the connector had before it was restarted; empty if it had none.
+    pub(crate) fn earlier_error(&self) -> String {
+        self.state().earlier_error.clone()
     }
 
     pub(crate) fn has_run_before(&self) -> bool {
@@ -310,9 +318,12 @@ impl Health {
         Ok(())
     }
 
-    /// Reports the final counters and the status `stopped`, with the error that ended the connector, if any.
+    /// Reports the final counters and the status `stopped`, with the error that ended the connector, if any. Otherwise
+    /// the error of a failing source stays, so that the next run knows of it.
     pub(crate) async fn report_stop(&self, gateway: &Gateway, error: Option<&anyhow::Error>) -> anyhow::Result<()> {
-        self.state().error = error.map(|error| printable(&format!("{error:#}"), TEXT_BYTES));
+        if let Some(error) = error {
+            self.state().error = Some(printable(&format!("{error:#}"), TEXT_BYTES));
+        }
         let mut values = self.state().values();
         values.retain(|(attribute, _)| attribute != STATUS);
         values.push((STATUS.to_owned(), Status::Stopped.name().into()));

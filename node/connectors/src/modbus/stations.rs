@@ -33,6 +33,8 @@ const MODBUS_ADDRESSES_MAX: u32 = 20_000;
 /// How long a stopping connector waits for the writes that return devices to local control. It is slightly shorter than
 /// the connector's stop timeout.
 const RELEASE_TIMEOUT: Duration = Duration::from_secs(4);
+/// The connector's error begins with these words while none of its devices answers.
+const NO_ANSWER: &str = "no answer from its";
 const NOT_SERVED: &str = "the Modbus connector does not serve it: see its `modbusAddress` and `modbusError`";
 
 pub(super) struct Stations<'a> {
@@ -48,6 +50,8 @@ pub(super) struct Stations<'a> {
     faulty: BTreeMap<DeviceName, Arc<Kind>>,
     /// When the last listing began.
     listed_at: Instant,
+    /// Whether no device answered before the connector was restarted. The first listing passes this on to the devices.
+    resumes_failure: bool,
 }
 
 #[derive(Default)]
@@ -59,6 +63,8 @@ struct Member {
     assignment: Option<Assignment>,
     /// Whether the device should answer now: it is in service, and is not asleep in its silent hours.
     is_expected: bool,
+    /// Whether the device had failed before the connector was restarted, and has not answered since.
+    has_failed_earlier: bool,
     /// The device's desired values, each with the time of its delivery. They are kept in case the address changes,
     /// because the cluster does not send them again.
     holds: Vec<(DesiredSetting, Instant)>,
@@ -71,6 +77,11 @@ impl<'a> Stations<'a> {
         networks: Networks,
         uplink: &'a Uplink<'a>,
     ) -> Self {
+        let earlier_error = uplink.directory.health.earlier_error();
+        let resumes_failure = earlier_error.starts_with(NO_ANSWER);
+        if resumes_failure {
+            uplink.directory.health.fail_at_source(earlier_error);
+        }
         Self {
             mappings,
             kinds,
@@ -82,6 +93,7 @@ impl<'a> Stations<'a> {
             members: BTreeMap::new(),
             faulty: BTreeMap::new(),
             listed_at: Instant::now(),
+            resumes_failure,
         }
     }
 
@@ -168,6 +180,7 @@ impl<'a> Stations<'a> {
         }
         self.members.retain(|name, member| !member.is_gone() || twins.iter().any(|(listed, _)| listed == name));
         uplink.points.replace(points);
+        self.resumes_failure = false;
         self.end_vacant_stations();
         self.report_health(served.len());
     }
@@ -187,7 +200,11 @@ impl<'a> Stations<'a> {
     fn serve(&mut self, assignment: Assignment, twin: &ListedTwin, listed_at: Instant) {
         let station = self.station(&assignment.endpoint);
         let member = self.members.entry(assignment.name.clone()).or_default();
-        let is_dead = member.with_served(|served| served.device.is_dead()) == Some(true);
+        if self.resumes_failure {
+            member.resume_failure();
+        }
+        let is_dead = member.is_dead();
+        member.has_failed_earlier &= is_dead;
         member.is_expected = !twin.is_out_of_service && member.should_answer(is_dead, twin.is_in_silent_hours);
         // End the desired values that the twin no longer has. After a restore from a backup, or after the name was
         // registered anew, the cluster does not announce that they have ended.
@@ -224,13 +241,12 @@ impl<'a> Stations<'a> {
     /// Reports the connector as failing only if all its devices are dead and at least one of them should answer.
     fn report_health(&self, served: usize) {
         let health = self.uplink.directory.health;
-        let is_dead = |member: &Member| member.with_served(|served| served.device.is_dead()) == Some(true);
         let assigned = || self.members.values().filter(|member| member.assignment.is_some());
         if served == 0 {
             health.keep_notice("devices", &format!("none has the kind of a mapping and a usable `{ADDRESS}` yet"));
             health.succeed();
-        } else if assigned().all(is_dead) && assigned().any(|member| member.is_expected) {
-            health.fail(format_args!("no answer from its {}: see their `modbusError`", counted(served, "device")));
+        } else if assigned().all(Member::is_dead) && assigned().any(|member| member.is_expected) {
+            health.fail(format_args!("{NO_ANSWER} {}: see their `modbusError`", counted(served, "device")));
         } else {
             health.succeed();
         }
@@ -300,6 +316,18 @@ impl Member {
         }
     }
 
+    /// Takes over a failure from before the connector's restart, which silent hours must not excuse.
+    fn resume_failure(&mut self) {
+        self.is_expected = true;
+        self.has_failed_earlier = true;
+    }
+
+    /// Whether the device does not answer. An earlier failure counts until the first polls have shown its condition.
+    fn is_dead(&self) -> bool {
+        let found = self.with_served(|served| served.device.condition().map(|_| served.device.is_dead()));
+        found.flatten().unwrap_or(self.has_failed_earlier)
+    }
+
     /// Whether a device that is in service should answer now. One that had failed before its silent hours began still
     /// should, so that they clear no alarm.
     fn should_answer(&self, is_dead: bool, is_in_silent_hours: bool) -> bool {
@@ -321,6 +349,15 @@ impl Member {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_restart_in_silent_hours_excuses_no_earlier_failure() {
+        let mut member = Member::default();
+        assert!(!member.is_dead() && !member.should_answer(true, true), "it may be asleep");
+        member.resume_failure();
+        assert!(member.is_dead() && member.should_answer(true, true), "it had failed");
+        assert!(!member.should_answer(false, true), "it has answered again");
+    }
 
     #[test]
     fn a_device_may_fall_asleep_in_its_silent_hours_but_they_excuse_no_earlier_failure() {
