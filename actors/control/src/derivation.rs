@@ -1,7 +1,8 @@
 //! What each built-in service derives, and from which measurements. The module `doubt` applies this table.
 //!
 //! This is a table and no part of [`crate::Service`], since a shard also needs it while the service does not run.
-//! Totals, such as gains and energy, are not listed: what was counted stays true when a sensor fails.
+//! Totals, such as gains and energy, are not listed: what was counted stays true when a sensor fails. The test
+//! `each_result_of_a_built_in_service_is_classified` in `kvarter-model` names the other results that are left out.
 
 use crate::kinds::{
     self, air_quality, basin, battery, bin_forecast, building, buildings, bus, charging, charging_budget, congestion,
@@ -81,6 +82,7 @@ const DERIVATIONS: &[Derivation] = derivations! {
     HotSpots: [noise::SUSPECT] from [],
     HotSpots: [hot_spots::HOT_SPOTS, hot_spots::WORST_HOT_SPOT, hot_spots::WIDESPREAD_EPISODE]
         from [noise::LAEQ, air_quality::NO2, air_quality::PM10, air_quality::PM25],
+    HotSpots: [hot_spots::SUSPECT_SENSORS] from [],
     HotSpots: [hot_spots::NO2] from [air_quality::NO2],
     HotSpots: [hot_spots::PM10] from [air_quality::PM10],
     HotSpots: [hot_spots::PM25] from [air_quality::PM25],
@@ -100,7 +102,7 @@ const DERIVATIONS: &[Derivation] = derivations! {
     ParkingGuidance: [parking_guidance::AVAILABLE_BAYS] from [parking_bay::STATUS],
     PublicTransport: [public_transport::DELAY] from [bus::CURRENT_STOP_SEQUENCE],
     Sharing: [sharing::EMPTY_STATIONS, sharing::VEHICLES_TO_MOVE] from [sharing_station::NUM_VEHICLES_AVAILABLE],
-    Signals: [signals::CARS_WAITING, signals::WAITING_TIME]
+    Signals: [signals::CARS_WAITING, signals::WAITING_TIME, signals::BICYCLE_WAITING_TIME]
         from [traffic_signal::LANE_ARRIVALS, traffic_signal::LOOP_STATES, traffic_signal::LANE_COUNTS],
     Waste: [waste_container::PLANNED_EMPTYINGS] from [],
     Waste: [fleet_vehicle::PLANNED_TOURS] from [],

@@ -5,6 +5,8 @@
 
 mod attribute_number;
 pub mod catalog;
+#[cfg(test)]
+mod derivation_tests;
 mod description;
 pub mod interval;
 pub mod kind;

@@ -5,7 +5,7 @@ import { place } from "./place.js";
 import { districtOf, namesOf } from "./town.js";
 import { signal, useEffect } from "./vendor/preact.js";
 import { pause, until, untilVisible } from "./wait.js";
-import { full, plainValue } from "./words.js";
+import { full, plainValue, t } from "./words.js";
 
 /** @typedef {{kind: Kind, twins: Twin[]}} Service A service, with its twins in some districts. */
 
@@ -122,6 +122,12 @@ export function sumOf({ twins }, name) {
   const values = twins.filter((twin) => !hasStopped(twin) && !isDoubted(reportedOf(twin, name))).map((twin) => plainValue(reportedOf(twin, name)?.value));
   const numbers = values.filter((value) => typeof value === "number");
   return numbers.length > 0 ? numbers.reduce((sum, value) => sum + value) : null;
+}
+
+/** Adds to the text of a sum how many districts `sumOf` has left out as uncertain. @param {string} text @param {Service} service @param {string} name */
+export function withLeftOut(text, { twins }, name) {
+  const count = twins.filter((twin) => !hasStopped(twin) && isDoubted(reportedOf(twin, name))).length;
+  return count > 0 ? t("services-without-uncertain", { text, count }) : text;
 }
 
 /** The numbers that a service reports, without its gains. @param {Kind} kind */

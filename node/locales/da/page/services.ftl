@@ -52,3 +52,7 @@ page-services-at-most = højst { $high }
 page-services-change = Ret
 page-services-reset = Nulstil
 page-services-value-for = Værdi i { $where }
+page-services-without-uncertain = { $count ->
+    [one] { $text } (uden { $count } usikkert distrikt)
+   *[other] { $text } (uden { $count } usikre distrikter)
+}

@@ -58,3 +58,8 @@ page-services-at-most = at most { $high }
 page-services-change = Change
 page-services-reset = Reset
 page-services-value-for = Value in { $where }
+# $text is a sum over districts, or its title.
+page-services-without-uncertain = { $count ->
+    [one] { $text } (without { $count } uncertain district)
+   *[other] { $text } (without { $count } uncertain districts)
+}

@@ -10,7 +10,7 @@ import { Figure } from "../../parts/figures.js";
 import { Icon } from "../../parts/icon.js";
 import { place, refine } from "../../place.js";
 import { hasUnpricedPart, sum } from "../../rules.js";
-import { chosenDistrict, hasStopped, headlineOf, metricsOf, reportedOf, sumOf, useServices } from "../../services.js";
+import { chosenDistrict, hasStopped, headlineOf, metricsOf, reportedOf, sumOf, useServices, withLeftOut } from "../../services.js";
 import { districtOf } from "../../town.js";
 import { Prose } from "../../sentences.js";
 import { html } from "../../vendor/preact.js";
@@ -43,14 +43,14 @@ export function Headline({ system }) {
     const metric = headlineOf(service.kind);
     // A total runs from the start of the service, which says little.
     const total = metric && metric.summary !== "counter" && metric.summary !== "balance" ? sumOf(service, metric.name) : null;
-    if (metric && total !== null) figures.push({ ...quantity(total, metric.unit), note: titleOf(metric) });
+    if (metric && total !== null) figures.push({ ...quantity(total, metric.unit), note: withLeftOut(titleOf(metric), service, metric.name) });
   }
   const { money } = sum(summable(gains).map(({ achieved }) => achieved.total));
   if (gains && money !== null) figures.push({ ...moneyFigure(money, gains.currency), note: t("gains-estimated", { title: t("gains-today", { title: t("gains-saved-money") }) }) });
   for (const service of services ?? []) {
     for (const metric of metricsOf(service.kind).filter((one) => one !== headlineOf(service.kind) && optionalText(`today-count-${service.kind.name}-${one.name}`, { count: 0 }))) {
       const total = sumOf(service, metric.name);
-      if (total !== null) figures.push({ value: number(total), note: titleOf(metric) });
+      if (total !== null) figures.push({ value: number(total), note: withLeftOut(titleOf(metric), service, metric.name) });
     }
   }
   return html`<div class="figures headline">${figures.slice(0, 2).map((figure) => html`<${Figure} ...${figure} />`)}</div>`;

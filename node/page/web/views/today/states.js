@@ -4,7 +4,7 @@ import { tallies } from "../../city.js";
 import { inLine } from "../../gains.js";
 import { Badge, attributeOf, isDeviceKind } from "../../parts.js";
 import { Card } from "../../parts/layout.js";
-import { hasProblem, hasStopped, headlineOf, metricsOf, modeOf, sumOf, textOf } from "../../services.js";
+import { hasProblem, hasStopped, headlineOf, metricsOf, modeOf, sumOf, textOf, withLeftOut } from "../../services.js";
 import { systemAddress, systems } from "../../systems.js";
 import { html } from "../../vendor/preact.js";
 import { optionalText, quantity, t, titleOf } from "../../words.js";
@@ -32,7 +32,8 @@ function phrasesOf(service, silent) {
     if (total === null) return [];
     const key = `${name}-${metric}`;
     const none = total === 0 ? optionalText(`today-none-${key}`) : undefined;
-    return none ?? optionalText(`today-count-${key}`, { count: total }) ?? optionalText(`today-amount-${key}`, { amount: amount(metric, total) }) ?? [];
+    const phrase = none ?? optionalText(`today-count-${key}`, { count: total }) ?? optionalText(`today-amount-${key}`, { amount: amount(metric, total) });
+    return phrase ? withLeftOut(phrase, service, metric) : [];
   });
   const lamps = tallies.value.get("luminaire");
   if (name !== "lighting" || !lamps?.levels) return phrases;
@@ -44,7 +45,7 @@ function phrasesOf(service, silent) {
 function headlineText(service, silent) {
   const metric = headlineOf(service.kind);
   const total = metric ? knownTotal(service, metric.name, silent) : null;
-  return metric && total !== null ? `${titleOf(metric)}: ${inLine(quantity(total, metric.unit))}` : [];
+  return metric && total !== null ? withLeftOut(`${titleOf(metric)}: ${inLine(quantity(total, metric.unit))}`, service, metric.name) : [];
 }
 
 /** @param {System} system @param {Service[]} services */
