@@ -78,6 +78,8 @@ pub(crate) struct GtfsRealtime {
     pause: Duration,
     fleet: Fleet,
     lines: Lines,
+    /// Only a connector that is given trip updates reads cancellations, and needs a role for the twins of lines.
+    has_trip_updates: bool,
     /// `None` until [`Connector::load`] has read the timetable.
     timetable: Option<Timetable>,
 }
@@ -100,6 +102,7 @@ impl GtfsRealtimeArguments {
             pause: Duration::from_secs(self.poll_every),
             fleet: Fleet::new(self.ignore_unknown_trips),
             lines: Lines::new(self.ignore_unknown_trips),
+            has_trip_updates: self.source.has_trip_updates(),
             timetable: None,
         })
     }
@@ -144,7 +147,7 @@ impl Connector for GtfsRealtime {
             source,
             kind,
             has_fixed_kind: true,
-            further_kind: Some(LINE_KIND),
+            further_kind: self.has_trip_updates.then_some(LINE_KIND),
             ..Description::default()
         }
     }
@@ -244,7 +247,9 @@ impl GtfsRealtime {
         let mut changes = self.fleet.read(feed, trips, now_s);
         match updates {
             Ok(Some(updates)) => changes.messages.extend(self.lines.read(&[feed, updates], trips, now_s)),
-            Ok(None) => changes.messages.extend(self.lines.read(&[feed], trips, now_s)),
+            Ok(None) if self.has_trip_updates => changes.messages.extend(self.lines.read(&[feed], trips, now_s)),
+            // This only withdraws what an earlier run with trip updates has reported.
+            Ok(None) => changes.messages.extend(self.lines.read(&[], trips, now_s)),
             // A failed call withdraws no cancellation.
             Err(failure) => changes.problem = changes.problem.or_else(|| Some(updates_problem(failure))),
         }

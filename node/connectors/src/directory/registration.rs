@@ -110,17 +110,20 @@ impl Directory<'_> {
                 );
                 self.entries().refuse(name, refusal);
             } else {
-                let refusal = format!(
-                    "{} cannot be registered: {}. If it exists, its label `{CONNECTOR_LABEL}` may name another \
-                     connector",
-                    name.short(),
-                    registration.error
-                );
+                let refusal = registration_refusal(&name.short(), &device.kind, &registration.error);
                 self.entries().refuse(name, refusal);
             }
         }
         Ok(registered)
     }
+}
+
+/// Says why the cluster may have refused to register a device, and what to do about it.
+fn registration_refusal(name: &str, kind: &str, error: &str) -> String {
+    format!(
+        "{name} cannot be registered: {error}. If the role `gateway` lacks the kind `{kind}`, run `kvarter edge enrol` \
+         again, or `kvarter role grant`. If it exists, its label `{CONNECTOR_LABEL}` may name another connector"
+    )
 }
 
 impl Entries {
@@ -172,5 +175,16 @@ impl Entries {
             }
         }
         devices
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::registration_refusal;
+
+    #[test]
+    fn a_refused_registration_names_the_kind_and_the_command_that_grants_it() {
+        let refusal = registration_refusal("transit/bus-line-2a", "bus_line", "not allowed");
+        assert!(refusal.contains("lacks the kind `bus_line`, run `kvarter edge enrol`"), "{refusal}");
     }
 }

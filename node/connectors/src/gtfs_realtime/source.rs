@@ -67,6 +67,10 @@ pub(super) struct Feeds {
 }
 
 impl SourceArguments {
+    pub(super) fn has_trip_updates(&self) -> bool {
+        self.trip_updates_url.is_some() || self.trip_updates_url_file.is_some()
+    }
+
     pub(super) fn feeds(&self) -> anyhow::Result<Feeds> {
         let positions = address(self.url.as_deref(), self.url_file.as_deref(), ["url", "url_file"])?;
         let positions = positions.context("say where the feed is: --url URL")?;

@@ -53,6 +53,11 @@ fn the_other_sources_get_roles_for_what_they_read_and_write() {
     );
     assert_eq!(
         grants("source = 'gtfs-realtime'; url = 'http://localhost'; district = 'transit'"),
+        ["gateway transit bus connector", "reader transit bus_stop timetable"]
+    );
+    let with_updates = "source = 'gtfs-realtime'; url = 'http://localhost'; trip_updates_url = 'http://localhost'";
+    assert_eq!(
+        grants(&format!("{with_updates}; district = 'transit'")),
         ["gateway transit bus bus_line connector", "reader transit bus_stop timetable"]
     );
 }
