@@ -172,6 +172,11 @@ impl Layout {
                 "if `{text}` says how often the devices report, add --map 'expected_interval={text}'"
             )));
         }
+        if resembles_silent_hours(&plain(&heading.name)) && !columns.has(Field::SilentHours) {
+            return Some(remark::needs_mapping(format!(
+                "if `{text}` says when the devices may send nothing, add --map 'silent_hours={text}'"
+            )));
+        }
         if let Some((attribute, _)) = named_by(heading, self.kind.attributes.iter())
             && !is_settable(&self.kind, attribute)
         {
@@ -188,6 +193,12 @@ impl Layout {
             format!("`{text}` sets no property; if it is `{similar}` of {kind}, add --map '{similar}={text}'");
         Some(remark::no_property(text, english))
     }
+}
+
+/// Whether a [`plain`] heading is one such as `Quiet hours` or `Stille periode`.
+fn resembles_silent_hours(name: &str) -> bool {
+    let is_about_silence = ["silent", "silence", "quiet", "tavs", "stille"].iter().any(|word| name.starts_with(word));
+    is_about_silence && ["hour", "time", "tid", "period"].iter().any(|word| name.contains(word))
 }
 
 /// A title's column is free unless it says `title`, because scripts for earlier releases rely on the label `name`.

@@ -338,6 +338,14 @@ fn a_column_sets_the_silent_hours() {
 }
 
 #[test]
+fn a_column_that_resembles_silent_hours_gets_a_hint() {
+    for heading in ["Silent hours (local)", "silent_hour", "Quiet hours"] {
+        let summary = import(format!("id,{heading}\na,17:00..08:00\n").as_bytes(), BINS).unwrap().summary;
+        assert!(summary.contains(&format!("add --map 'silent_hours={heading}'")), "{summary}");
+    }
+}
+
+#[test]
 fn an_exported_row_does_not_change_another_device_with_its_name() {
     const RETIRED: &str = "dev_0000000000000001";
     const SUCCESSOR: &str = "dev_0000000000000002";
