@@ -79,6 +79,9 @@ pub struct Alarm {
     /// The receivers that need not get it: the unselected ones, and those that are off duty.
     #[serde(skip)]
     pub(super) spared: BTreeSet<String>,
+    /// No working receiver admits it, so all receivers get it.
+    #[serde(skip)]
+    pub(super) goes_to_all: bool,
     /// Of an outage: why the last call has failed.
     #[serde(skip)]
     pub(super) call_error: Option<String>,
@@ -173,6 +176,7 @@ impl Alarm {
             concern: Arc::default(),
             unselected: BTreeSet::new(),
             spared: BTreeSet::new(),
+            goes_to_all: false,
             call_error: None,
             version: twin.version,
             work_order: None,
@@ -202,18 +206,21 @@ impl Alarm {
         if self.rule == "cluster" {
             return self.description.replace(char::is_control, " ");
         }
-        let who = match self.member_count {
-            _ if self.rule == "hold_ended_early" => self.source.clone(),
-            0 => self.source.clone(),
-            1 => format!("{} and 1 device behind it", self.source),
-            count => format!("{} and {count} devices behind it", self.source),
-        };
         let named = self.named_members();
         let more = if self.member_count > named.len() as u64 { ", …" } else { "" };
-        let who = if named.is_empty() { who } else { format!("{who} ({}{more})", named.join(", ")) };
+        let members = if named.is_empty() { String::new() } else { format!(" ({}{more})", named.join(", ")) };
+        let Self { source, description, .. } = self;
+        let line = match (self.rule.as_str(), self.member_count) {
+            // Its source is an attribute, and its description continues that sentence and names the first device.
+            ("missing_input", 0 | 1) => format!("{source} {description}"),
+            ("missing_input", count) => format!("{source} {description}; {count} devices lack it{members}"),
+            ("hold_ended_early", _) | (_, 0) => format!("{source}{members}: {description}"),
+            (_, 1) => format!("{source} and 1 device behind it{members}: {description}"),
+            (_, count) => format!("{source} and {count} devices behind it{members}: {description}"),
+        };
         let first = &self.same_cause_as;
         let group = if first.is_empty() { String::new() } else { format!(" (same cause as {first})") };
-        format!("{who}: {}{group}", self.description).replace(char::is_control, " ")
+        format!("{line}{group}").replace(char::is_control, " ")
     }
 }
 
@@ -239,4 +246,21 @@ pub async fn records(client: &Client, kind: &str) -> Result<Vec<Twin>, ApiError>
 /// The name of a variant, as in JSON.
 pub fn word(variant: &impl serde::Serialize) -> String {
     serde_json::json!(variant).as_str().unwrap_or_default().to_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_summary_of_a_missing_input_is_a_sentence() {
+        let source = "level from the connector a/radio";
+        let alarm = Alarm::local("missing_input", Severity::Medium, source, "never arrives".to_owned());
+        let summary = |members: &[&str]| {
+            let members: Vec<String> = members.iter().map(ToString::to_string).collect();
+            Alarm { member_count: members.len() as u64, members, ..alarm.clone() }.summary()
+        };
+        assert_eq!(summary(&["a/one"]), format!("{source} never arrives"));
+        assert_eq!(summary(&["a/one", "a/two"]), format!("{source} never arrives; 2 devices lack it (a/one, a/two)"));
+    }
 }

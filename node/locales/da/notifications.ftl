@@ -32,6 +32,7 @@ notification-line = { $summary }: { $detail }
 notification-quote = »{ $words }«
 notification-no-task = Ingen beskrivelse
 notification-gateway = gatewayen »{ $name }«
+notification-receiver = modtageren »{ $name }«
 notification-test = Dette er en test fra { $host }. Der er intet galt.
 notification-outage = Klyngen svarer ikke afsenderen på { $host }, så alarmerne kan ikke læses
 
@@ -54,6 +55,7 @@ notification-related = { $event ->
     [cleared] Stadig aktive, og sendes hvis de varer ved ({ $count }): { $alarms }
 }
 notification-district = Kvarter: { $district }
+notification-fallback = Denne alarm sendes til alle modtagere, fordi ingen fungerende modtager har ansvaret for den.
 notification-last-reading = Seneste måling: { $time }
 notification-since = Siden den { $time }
 notification-period = Fra den { $begin } til den { $end }

@@ -38,6 +38,7 @@ notification-line = { $summary }: { $detail }
 notification-quote = “{ $words }”
 notification-no-task = No description
 notification-gateway = gateway “{ $name }”
+notification-receiver = receiver “{ $name }”
 notification-test = This is a test from { $host }. Nothing is wrong.
 notification-outage = The cluster does not answer the notifier on { $host }, so alarms cannot be read
 
@@ -65,6 +66,7 @@ notification-related = { $event ->
     [cleared] Still active, and sent if they last ({ $count }): { $alarms }
 }
 notification-district = District: { $district }
+notification-fallback = This alarm is sent to all receivers, because no working receiver is responsible for it.
 notification-last-reading = Last reading: { $time }
 notification-since = Since { $time }
 notification-period = From { $begin } to { $end }

@@ -43,7 +43,7 @@ impl<'a> Duty<'a> {
         self.roster.has_selections()
     }
 
-    /// Sets `unselected` and `spared` of each alarm.
+    /// Sets `unselected`, `spared` and `goes_to_all` of each alarm.
     pub(super) fn route(&self, alarms: &mut [Alarm], earlier: &WaitingSince) -> WaitingSince {
         let mut waiting = WaitingSince::new();
         if !self.roster.has_rotas() && !self.has_selections() {
@@ -89,6 +89,7 @@ impl<'a> Duty<'a> {
             self.roster.route(Case { sort, concern: &alarm.concern, about_receiver }, escalations, self.now_s);
         alarm.unselected.clear();
         alarm.spared.clear();
+        alarm.goes_to_all = verdicts.values().any(|verdict| verdict.reason == Reason::Fallback);
         for (name, verdict) in verdicts {
             if verdict.reason == Reason::NotSelected {
                 alarm.unselected.insert(name.to_owned());

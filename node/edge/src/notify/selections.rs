@@ -21,38 +21,53 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(30);
 /// What is wrong with the selection of each checked receiver, by its name. An empty text means that it is sound.
 pub(super) type Problems = BTreeMap<String, String>;
 
-/// The first problem of each receiver's selection. It calls the cluster only for selections with kinds, districts or labels.
+/// The problems of each receiver's selection. It calls the cluster only for selections with kinds, districts or labels.
 pub(super) async fn problems(client: &Client, receivers: &[&Receiver]) -> Result<Problems, ApiError> {
     let needs_kinds = receivers.iter().any(|receiver| !receiver.selection.kinds.is_empty());
     let kinds = if needs_kinds { client.stored_kinds().await? } else { Vec::new() };
     let declared: BTreeMap<&str, &str> = kinds.iter().map(|kind| (kind.name.as_str(), kind.system.as_str())).collect();
     let mut problems = Problems::new();
     for receiver in receivers {
-        let problem = match receiver.selection.check_kinds(&declared) {
-            Ok(()) => unknown_district_or_label(client, &receiver.selection).await?,
-            Err(error) => Some(error),
-        };
-        problems.insert(receiver.name.clone(), problem.map(|error| error.message).unwrap_or_default());
+        let mut errors = kind_errors(&receiver.selection, &declared);
+        errors.extend(unknown_districts_and_labels(client, &receiver.selection).await?);
+        problems.insert(receiver.name.clone(), describe(&errors));
     }
     Ok(problems)
 }
 
-async fn unknown_district_or_label(client: &Client, selection: &Selection) -> Result<Option<SelectionError>, ApiError> {
+fn kind_errors(selection: &Selection, declared: &BTreeMap<&str, &str>) -> Vec<SelectionError> {
+    let check =
+        |kind: &String| Selection { kinds: vec![kind.clone()], ..selection.clone() }.check_kinds(declared).err();
+    selection.kinds.iter().filter_map(check).collect()
+}
+
+async fn unknown_districts_and_labels(client: &Client, selection: &Selection) -> Result<Vec<SelectionError>, ApiError> {
+    let mut errors = Vec::new();
     for district in &selection.districts {
         let request =
             ListTwinsRequest { parent: DistrictName::in_full(district), page_size: 1, ..ListTwinsRequest::default() };
         match client.twin_page(request).await {
             Ok(_) => {}
-            Err(error) if error.is_not_found() => return Ok(Some(SelectionError::no_district(district))),
+            Err(error) if error.is_not_found() => errors.push(SelectionError::no_district(district)),
             Err(error) => return Err(error),
         }
     }
-    if selection.labels.is_empty() {
-        return Ok(None);
+    if !selection.labels.is_empty() {
+        let page = client.twin_page(label_search(&selection.labels)).await?;
+        if page.twins.is_empty() && page.next_page_token.is_empty() {
+            errors.push(SelectionError::unused_labels(&selection.labels));
+        }
     }
-    let page = client.twin_page(label_search(&selection.labels)).await?;
-    let is_unused = page.twins.is_empty() && page.next_page_token.is_empty();
-    Ok(is_unused.then(|| SelectionError::unused_labels(&selection.labels)))
+    Ok(errors)
+}
+
+/// Several errors are listed without the advice after their last colon, since the receiver's record has little room.
+fn describe(errors: &[SelectionError]) -> String {
+    if let [only] = errors {
+        return only.message.clone();
+    }
+    let faults = errors.iter().map(|error| error.message.rsplit_once(": ").map_or(&*error.message, |(fault, _)| fault));
+    faults.collect::<Vec<_>>().join("; ")
 }
 
 /// Keeps `known` up to date. Ends only if the output cannot be written.
@@ -73,5 +88,20 @@ pub(super) async fn follow(
             }
         }
         sleep(CHECK_INTERVAL).await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn all_unknown_names_of_a_selection_are_reported() {
+        let kinds = Vec::from(["pumps", "pump", "lamp"].map(str::to_owned));
+        let mut errors = kind_errors(&Selection { kinds, ..Selection::default() }, &BTreeMap::from([("pump", "")]));
+        errors.push(SelectionError::no_district("harbor"));
+        let expected = "there is no kind `pumps`; there is no kind `lamp`; there is no district `harbor`";
+        assert_eq!(describe(&errors), expected);
+        assert_eq!(describe(&[]), "");
     }
 }

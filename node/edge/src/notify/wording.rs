@@ -6,10 +6,11 @@
 mod tests;
 
 use kvarter_api::v1::Kind;
+use kvarter_conventions::addresses::split_receiver;
 use kvarter_conventions::district_of_short;
 use kvarter_languages::{Language, text};
 use kvarter_model::CITY;
-use kvarter_records::kinds::{Incident, Playbook, incident, work_order};
+use kvarter_records::kinds::{Incident, Playbook, Receiver, incident, receiver, work_order};
 use kvarter_records::sentences::Sentences;
 use kvarter_records::titles::Titles;
 use kvarter_records::{Record, translation};
@@ -99,7 +100,7 @@ impl<'a> Wording<'a> {
         let description = if is_outdated { None } else { self.description(alarm) };
         let mut details = vec![description, self.members(alarm), self.related(change), self.district(alarm)];
         details.extend(alarm.work_order.iter().flat_map(|order| self.work_details(order)));
-        details.extend([self.last_reading(alarm), Some(self.period(alarm)), self.link(alarm)]);
+        details.extend([self.last_reading(alarm), Some(self.period(alarm)), self.fallback(change), self.link(alarm)]);
         paragraph(&self.headline(change), details)
     }
 
@@ -166,6 +167,9 @@ impl<'a> Wording<'a> {
     /// `None` if it would only repeat the rule or the description.
     fn source(self, alarm: &Alarm) -> Option<String> {
         let source = &alarm.source;
+        if let Some(name) = self.receiver_name(source) {
+            return Some(text!(self.language, "notification-receiver", name = name));
+        }
         Some(match &*alarm.rule {
             "cluster" | "backup" | "portal_store" | "restore_waits" | "overflow" => return None,
             MESSAGE => self.cause(alarm),
@@ -178,6 +182,23 @@ impl<'a> Wording<'a> {
             rule if rule.ends_with("_nearly_full") && !source.contains('/') => self.titles().district(source),
             _ => self.titles().twin(source).unwrap_or_else(|| self.sentences(alarm).translate(source)),
         })
+    }
+
+    /// The name of the receiver whose record is `source`. A name that is an address is personal data, and is left out.
+    fn receiver_name(self, source: &str) -> Option<String> {
+        let twin = self.titles().find_twin(source)?;
+        if twin.device.as_ref()?.kind != receiver::RECEIVER.key.kind {
+            return None;
+        }
+        let record = Record::<Receiver>::of(twin);
+        let (name, _) = split_receiver(record.text(receiver::RECEIVER));
+        (!name.is_empty() && !name.contains('@')).then(|| name.to_owned())
+    }
+
+    /// Explains why a receiver gets an alarm that it may not have selected.
+    fn fallback(self, change: &Change) -> Option<String> {
+        let applies = change.alarm.goes_to_all && change.event != Event::Cleared;
+        applies.then(|| text!(self.language, "notification-fallback"))
     }
 
     /// `None` if the summary says it all.

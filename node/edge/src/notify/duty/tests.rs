@@ -256,3 +256,14 @@ fn an_incident_goes_to_the_owners_of_its_alarms() {
     Concerns::default().assign(&mut alarms, 10);
     assert_eq!(owners().poll(&alarms, 10), "a raised");
 }
+
+#[test]
+fn an_alarm_is_marked_as_going_to_all_while_no_receiver_works() {
+    let team = Team::standard();
+    for is_delivering in [true, false] {
+        let own: Vec<_> = team.config.receivers.iter().map(|receiver| (receiver, is_delivering)).collect();
+        let mut alarms = pump(State::Active);
+        Duty::new(&team.rotas, &own, 10).route(&mut alarms, &WaitingSince::new());
+        assert_eq!(alarms[0].goes_to_all, !is_delivering);
+    }
+}

@@ -2,7 +2,7 @@
 
 use jiff::tz::TimeZone;
 use kvarter_api::DeviceName;
-use kvarter_api::v1::{Device, ReportedAttribute, Twin};
+use kvarter_api::v1::{DesiredValue, Device, ReportedAttribute, Twin};
 use kvarter_languages::test_harness::{language, untranslated};
 use kvarter_records::catalog::Kinds;
 use kvarter_records::{new_record, set};
@@ -180,4 +180,29 @@ fn a_description_cannot_add_lines() {
     let wording = Wording { language: language("en"), glossary: &Glossary::default() };
     let lines = |description| wording.complete(raised([of_rule("a", "a/b", description)])).text.lines().count();
     assert_eq!(lines("ok\r\nCleared: dike"), lines("ok"));
+}
+
+#[test]
+fn a_message_says_why_it_goes_to_all_receivers() {
+    let wording = Wording { language: language("en"), glossary: &Glossary::default() };
+    for goes_to_all in [true, false] {
+        let text = wording.complete(raised([Alarm { goes_to_all, ..flood() }])).text;
+        assert_eq!(text.contains("no working receiver is responsible"), goes_to_all, "{text}");
+    }
+}
+
+#[test]
+fn the_subject_of_a_failed_delivery_names_the_receiver_without_its_address() {
+    let mut town = town();
+    let desired = DesiredValue {
+        attribute: receiver::RECEIVER.key.name.to_owned(),
+        value: Some("anna (anna@water.example)".into()),
+        ..DesiredValue::default()
+    };
+    let device = Device { kind: "receiver".to_owned(), ..Device::default() };
+    let twin = Twin { device: Some(device), desired: vec![desired], ..Twin::default() };
+    town.twins.insert(DeviceName::from_short("city/receiver-1f").unwrap(), Some(twin));
+    let undelivered = of_rule("undelivered", "city/receiver-1f", "");
+    let subject = Wording { language: language("en"), glossary: &town }.complete(raised([undelivered])).subject;
+    assert!(subject.ends_with(" – receiver “anna”"), "{subject}");
 }
