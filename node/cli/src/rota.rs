@@ -6,6 +6,7 @@ mod show;
 
 use anyhow::{Context as _, ensure};
 use jiff::ToSpan as _;
+use jiff::civil::{DateTime, Time, Weekday};
 use kvarter_api::Client;
 use kvarter_api::v1::{Rota, RotaSwap};
 use kvarter_kit::output::Output;
@@ -48,7 +49,7 @@ Examples:
   kvarter rota swap water 2027-01-08 --hours 15:00..08:00 --to bo
   kvarter rota swap water 2027-01-08 --undo
 
-Where swaps overlap, the later one counts. A swap changes no duty that is over, so one in the past gets a warning.")]
+Where swaps overlap, the later one counts, and you get a warning. A swap in the past also gets one, since it changes no duty that is over.")]
     Swap(SwapArguments),
     /// Remove a rota, so that its shifts and its selection no longer limit its receivers
     Remove {
@@ -64,7 +65,7 @@ pub(super) struct RotaArguments {
     /// Names of receivers in edge.toml, in the order of their weeks
     #[arg(required = true)]
     receivers: Vec<String>,
-    /// The day on which the first receiver's week begins. Default for a new rota: this week's Monday
+    /// The day on which the first receiver's week begins. Default for a new rota: this week's Monday, with the first receiver on duty at once
     #[arg(long = "from", value_name = "DATE")]
     first_day: Option<String>,
     /// The time at which the duty changes. Default for a new rota: 08:00
@@ -114,7 +115,7 @@ impl RotaArguments {
     async fn put(self, client: &Client, output: Output) -> anyhow::Result<()> {
         let mut rota = match find(client, &self.name).await? {
             Some(stored) => stored,
-            None => new_rota(client, self.name).await?,
+            None => self.new_rota(time::city_now(client).await?.datetime()),
         };
         let has_left = |swap: &mut RotaSwap| !swap.receiver.is_empty() && !self.receivers.contains(&swap.receiver);
         let dropped: Vec<RotaSwap> = rota.swaps.extract_if(.., has_left).collect();
@@ -128,6 +129,25 @@ impl RotaArguments {
         }
         Ok(())
     }
+
+    /// By default, its first week begins on this week's Monday. If that Monday's handover is still to come, a swap of the
+    /// Sunday puts the first receiver on duty until then.
+    fn new_rota(&self, now: DateTime) -> Rota {
+        let monday = now.date().saturating_sub(now.weekday().to_monday_zero_offset().days());
+        let handover = self.handover.as_deref().unwrap_or(HANDOVER_DEFAULT);
+        let has_begun =
+            now.weekday() != Weekday::Monday || Time::strptime("%H:%M", handover).is_ok_and(|time| time <= now.time());
+        let stand_in = self.receivers.first().filter(|_| self.first_day.is_none() && !has_begun);
+        let sunday = monday.saturating_sub(1.days()).to_string();
+        let swap = stand_in.map(|name| RotaSwap { receiver: name.clone(), days: sunday, hours: String::new() });
+        Rota {
+            name: self.name.clone(),
+            first_day: monday.to_string(),
+            handover: handover.to_owned(),
+            swaps: Vec::from_iter(swap),
+            ..Rota::default()
+        }
+    }
 }
 
 impl SwapArguments {
@@ -135,6 +155,7 @@ impl SwapArguments {
         let Self { name, days, to, gap, undo, hours } = self;
         let stored = find(client, &name).await?;
         let mut rota = stored.with_context(|| format!("there is no rota `{name}`: see `kvarter rota list`"))?;
+        let mut warnings = Vec::new();
         if undo {
             let exists = rota.swaps.iter().any(|swap| swap.days == days);
             ensure!(exists, "`{name}` has no swap of `{days}`: write the days as `kvarter rota list` shows them");
@@ -142,10 +163,15 @@ impl SwapArguments {
         } else {
             let new = RotaSwap { receiver: to.unwrap_or_default(), days, hours: hours.unwrap_or_default() };
             ensure!(gap || !new.receiver.is_empty(), "--to is empty: name a receiver, or use --gap");
-            rota.swaps.retain(|swap| swap.days != new.days || swap.hours != new.hours);
+            for old in rota.swaps.extract_if(.., |swap| swap.days == new.days && swap.hours == new.hours) {
+                if old.receiver != new.receiver {
+                    warnings.push(format!("this replaces the earlier swap of {}", old.days));
+                }
+            }
             rota.swaps.push(new);
         }
-        for warning in client.submit_rota(rota, false).await?.warnings {
+        warnings.extend(client.submit_rota(rota, false).await?.warnings);
+        for warning in warnings {
             output.note(format!("warning: {warning}"))?;
         }
         Ok(())
@@ -157,8 +183,32 @@ async fn find(client: &Client, name: &str) -> anyhow::Result<Option<Rota>> {
     Ok(listed.rotas.into_iter().filter_map(|stored| stored.rota).find(|rota| rota.name == name))
 }
 
-async fn new_rota(client: &Client, name: String) -> anyhow::Result<Rota> {
-    let today = time::city_now(client).await?.date();
-    let monday = today.saturating_sub(today.weekday().to_monday_zero_offset().days());
-    Ok(Rota { name, first_day: monday.to_string(), handover: HANDOVER_DEFAULT.to_owned(), ..Rota::default() })
+#[cfg(test)]
+mod tests {
+    use clap::Parser;
+
+    use super::*;
+
+    #[derive(Parser)]
+    struct Line {
+        #[command(flatten)]
+        arguments: RotaArguments,
+    }
+
+    #[test]
+    fn the_first_receiver_of_a_new_rota_is_on_duty_before_the_first_handover() {
+        for (now, options, has_swap) in [
+            ("2027-01-04T07:05", "", true),
+            ("2027-01-04T08:00", "", false),
+            ("2027-01-04T12:00", "--handover 15:00", true),
+            ("2027-01-05T07:05", "", false),
+            ("2027-01-04T07:05", "--from 2027-01-04", false),
+        ] {
+            let line = Line::parse_from(format!("put water anna bo {options}").split_whitespace());
+            let rota = line.arguments.new_rota(now.parse().unwrap());
+            let swaps: Vec<_> = rota.swaps.iter().map(|swap| (swap.receiver.as_str(), swap.days.as_str())).collect();
+            assert_eq!(rota.first_day, "2027-01-04");
+            assert_eq!(swaps, Vec::from_iter(has_swap.then_some(("anna", "2027-01-03"))), "{now} {options}");
+        }
+    }
 }

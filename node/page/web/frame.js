@@ -5,6 +5,7 @@ import { contact, isSignedOut, read, session } from "./api.js";
 import { streamFailure, tick } from "./city.js";
 import { timeZone } from "./clock.js";
 import { Account } from "./frame/account.js";
+import { closeOrGoBack } from "./frame/escape.js";
 import { Menu } from "./frame/menu.js";
 import { Attention, Clock, Health } from "./frame/status.js";
 import { soughtKinds, usePolled } from "./parts.js";
@@ -105,7 +106,7 @@ export function Frame({ children }) {
       if (view) go(addressOf(view));
       else if (event.key === "/") document.getElementById("search")?.focus();
       else if (event.key === "?") setHelp(true);
-      else if (event.key === "Escape" && window.history.length > 1 && place.value.path !== "/") window.history.back();
+      else if (event.key === "Escape") closeOrGoBack();
       else return;
       event.preventDefault();
     };

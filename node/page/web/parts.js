@@ -259,7 +259,7 @@ export function InlineForm({ submit, close, action = t("set"), children }) {
   return html`<form class="inline" ref=${element} onSubmit=${submitting((form) => submit(form).then(close))}>
     ${children}
     <button class="main" disabled=${isBusy}>${action}</button>
-    <button type="button" class="plain" onClick=${close}>${t("cancel")}</button>
+    <button type="button" class="plain" data-closes onClick=${close}>${t("cancel")}</button>
     ${error && html`<span class="error" role="alert">${error}</span>`}
   </form>`;
 }

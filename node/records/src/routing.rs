@@ -80,7 +80,7 @@ impl Roster {
     /// The verdict for each receiver of the case's sort, by its name. `escalations` counts how many receivers of a rota the
     /// alarm has reached after the first; see [`Roster::escalations`].
     pub fn route(&self, case: Case<'_>, escalations: usize, now_s: i64) -> BTreeMap<&str, Verdict<'_>> {
-        let paths = self.paths(case);
+        let paths = self.paths(case.is_alarm());
         let selecting = self.selecting(&paths, case);
         let needs_fallback = case.is_alarm() && !selecting.iter().any(|path| path.reaches(case));
         let mut verdicts = BTreeMap::new();
@@ -102,9 +102,28 @@ impl Roster {
         verdicts
     }
 
-    fn paths(&self, case: Case<'_>) -> Vec<Path<'_>> {
+    /// A warning if a receiver with a selection accepts a lower severity than every receiver of the rest. By the fallback,
+    /// that receiver then gets the minor alarms of all other owners.
+    pub fn rest_warning(&self) -> Option<String> {
+        let mut paths = self.paths(true);
+        paths.retain(|path| !path.member.wants.severity.is_empty());
+        paths.sort_by_key(Path::severity_rank);
+        let rest = paths.iter().find(|path| path.takes_rest())?;
+        let owner = paths.iter().find(|path| path.has_only_criteria())?;
+        let (rest_name, owner_name) = (rest.name, owner.name);
+        let (higher, lower) = (&rest.member.wants.severity, &owner.member.wants.severity);
+        (rest.severity_rank() > owner.severity_rank()).then(|| {
+            format!(
+                "{rest_name} gets the rest only from the severity {higher}, so less severe alarms that nobody selects \
+                 can go to {owner_name}, even off duty: set severity = \"{lower}\" for {rest_name} in edge.toml"
+            )
+        })
+    }
+
+    /// The paths of alarms, or else those of work orders.
+    fn paths(&self, of_alarms: bool) -> Vec<Path<'_>> {
         let mut paths = Vec::new();
-        for (name, member) in self.members.iter().filter(|(_, member)| member.wants.work_orders != case.is_alarm()) {
+        for (name, member) in self.members.iter().filter(|(_, member)| member.wants.work_orders != of_alarms) {
             let count = paths.len();
             let teams = self.teams.iter().filter(|team| team.receivers.contains(name));
             paths.extend(teams.map(|team| Path { name, member, team: Some(team) }));
@@ -150,6 +169,10 @@ impl<'r> Path<'r> {
     /// The receiver's selection and that of its rota. A device has to match both.
     fn selections(&self) -> impl Iterator<Item = &'r Selection> {
         std::iter::once(&self.member.wants.selection).chain(self.team.map(|team| &team.selection))
+    }
+
+    fn severity_rank(&self) -> usize {
+        severity_rank(&self.member.wants.severity)
     }
 
     fn takes_rest(&self) -> bool {

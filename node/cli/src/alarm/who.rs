@@ -45,10 +45,11 @@ fn text(answer: &RouteAlarmResponse, zone: &TimeZone) -> String {
     let mut warnings = Vec::new();
     for routed in &answer.receivers {
         let Some(receiver) = &routed.receiver else { continue };
+        let obstacle = obstacle(receiver);
         let when = match routed.time {
             None => "not told".to_owned(),
-            Some(at) if at.seconds <= now_s => "now".to_owned(),
-            Some(at) => format!("{} ({})", delay(at.seconds - now_s), time::show_message(at, zone)),
+            Some(at) if at.seconds <= now_s => format!("now{obstacle}"),
+            Some(at) => format!("{} ({}){obstacle}", delay(at.seconds - now_s), time::show_message(at, zone)),
         };
         table.row([&receiver.name, &when, &reason(routed, receiver)]);
         warnings.extend(warning(receiver).map(|warning| format!("warning: {}: {warning}", receiver.name)));
@@ -61,6 +62,17 @@ fn text(answer: &RouteAlarmResponse, zone: &TimeZone) -> String {
     }
     lines.append(&mut warnings);
     lines.join("\n")
+}
+
+/// What keeps a message from arriving at the time that it is due.
+fn obstacle(receiver: &AlarmReceiver) -> &'static str {
+    if !receiver.served {
+        ", but no notifier runs"
+    } else if receiver.error.is_empty() {
+        ""
+    } else {
+        ", but delivery fails"
+    }
 }
 
 fn heading(answer: &RouteAlarmResponse) -> String {
@@ -138,4 +150,20 @@ fn to_json(answer: &RouteAlarmResponse) -> Value {
         "incident": answer.incident,
         "receivers": Value::from_iter(answer.receivers.iter().map(receiver)),
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_row_of_a_failing_receiver_says_that_delivery_fails() {
+        let error = "refused".to_owned();
+        let receiver = AlarmReceiver { name: "anna".to_owned(), served: true, error, ..AlarmReceiver::default() };
+        let mut routed = RoutedReceiver { receiver: Some(receiver), ..RoutedReceiver::default() };
+        routed.time.get_or_insert_default().seconds = 0;
+        let answer = RouteAlarmResponse { receivers: vec![routed], ..RouteAlarmResponse::default() };
+        let text = text(&answer, &TimeZone::UTC);
+        assert!(text.contains("now, but delivery fails"), "{text}");
+    }
 }

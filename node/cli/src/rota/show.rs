@@ -7,13 +7,15 @@ use kvarter_api::Client;
 use kvarter_api::v1::{AlarmReceiver, Rota, RotaPast, RotaShift, RotaSwap, RotaSwapState, StoredRota};
 use kvarter_kit::output::Output;
 use kvarter_kit::time;
-use kvarter_records::routing::selection_from_public;
+use kvarter_records::routing::{Roster, selection_from_public};
 use serde_json::{Value, json};
 
 use crate::json::{self, fields};
 use crate::table::Table;
 
-const GAP: &str = "nobody, so all are notified";
+const GAP: &str = "nobody, so the whole rota is notified";
+const NONE_WORKS: &str =
+    "none of its receivers works, so its alarms go to all receivers unless another working one admits them";
 
 pub(super) async fn rotas(client: &Client, days: u32, past_days: u32, output: Output) -> anyhow::Result<()> {
     let listed = client.rotas_with_past(days, past_days).await?;
@@ -26,6 +28,9 @@ pub(super) async fn rotas(client: &Client, days: u32, past_days: u32, output: Ou
         outsiders.retain(|name| !rota.receivers.contains(name));
         let mut warnings: Vec<String> =
             rota.receivers.iter().filter_map(|name| warning(name, &listed.receivers)).collect();
+        if warnings.len() == rota.receivers.len() {
+            warnings.push(NONE_WORKS.to_owned());
+        }
         let gaps = stored.past.iter().flat_map(|past| &past.warnings);
         warnings.extend(gaps.map(|gap| format!("its past may be wrong: {gap}")));
         let Rota { name, first_day, handover, .. } = rota;
@@ -56,6 +61,9 @@ pub(super) async fn rotas(client: &Client, days: u32, past_days: u32, output: Ou
         if !selection_problem.is_empty() {
             output.line(format!("warning: {name}: {selection_problem}"))?;
         }
+    }
+    if let Some(warning) = Roster::new(&listed).rest_warning() {
+        output.line(format!("warning: {warning}"))?;
     }
     Ok(())
 }

@@ -82,7 +82,16 @@ test("a swap in the past gets a warning and changes no past duty, and an overrid
   const past = page.locator(".card", { has: page.getByRole("heading", { name: "Past duties" }) });
   await past.getByText("Duties are known from").waitFor();
   assert.equal(await past.locator(".row-title").last().textContent(), "carl");
+  await past.locator(".row").first().getByText("still running").waitFor();
   assert.deepEqual(await violations(page), []);
+
+  await page.keyboard.press("Escape");
+  await past.waitFor({ state: "detached" });
+  assert.equal(new URL(page.url()).pathname, "/on-call");
+
+  await cluster.run("rota", "swap", "lamps", "2099-02-01..2099-02-05", "--to", "dora");
+  assert.match(await cluster.run("rota", "swap", "lamps", "2099-02-02", "--to", "carl"), /warning: the earlier swap of 2099-02-01.* partly overridden/);
+  assert.match(await cluster.run("rota", "swap", "lamps", "2099-02-02", "--to", "dora"), /warning: this replaces the earlier swap/);
 });
 
 test("a limit to one's own systems hides the other alarms, says so, and is remembered for that person", async () => {
@@ -140,13 +149,35 @@ test("a rota selects a city system, and the page says who would be told", async 
   await page.getByLabel("Week 1").selectOption("carl");
   await page.getByLabel("Alarms for this rota").selectOption("some");
   await page.getByRole("checkbox", { name: "Water and floods" }).check();
+  await page.getByRole("group", { name: "Districts" }).getByRole("checkbox", { name: "Quay" }).check();
+  const labels = page.getByLabel("Labels, such as");
+  await labels.fill("owner=nobody");
   await page.getByRole("button", { name: "Save", exact: true }).click();
-  await page.getByText(/pumps.* gets: .*Water and floods/).waitFor();
+  await page.getByRole("alert").getByText("Correct the field “Labels”").waitFor();
+  assert.equal(await labels.getAttribute("aria-invalid"), "true");
+  await until("the browser has logged the refusal", async () => problems.length > 0);
+  assert.match(problems.pop() ?? "", /400/);
+  await labels.fill("");
+  await page.getByRole("button", { name: "Save", exact: true }).click();
+  await page.getByText(/pumps.* gets: .*Water and floods.*Quay/).waitFor();
 
   await page.getByRole("link", { name: "Who is told?" }).click();
   await page.getByLabel("Alarm, work order or device").fill("quay/pump-1");
   await page.getByRole("button", { name: "Show the receivers" }).click();
   // No notifier runs in this test, so no receiver works.
-  await page.locator(".row", { hasText: "carl" }).getByText(/Told at once · no working receiver admits it/).waitFor();
+  await page.locator(".row", { hasText: "carl" }).getByText(/Not told until a notifier runs · no working receiver admits it/).waitFor();
   assert.deepEqual(await violations(page), []);
+});
+
+test("the page warns if the rest is only taken from a higher severity than an owner's", async () => {
+  const settings = { room: { severity: "medium", selection: { rest: true } }, lamps: { severity: "low", selection: { systems: ["lighting"] } } };
+  for (const [name, wants] of Object.entries(settings)) {
+    await addReceiver(name);
+    const record = `city/receiver-${name}`;
+    const set = [{ attribute: "wants", value: { text: JSON.stringify(wants) } }];
+    await cluster.call("TwinService/PatchDesired", { name: fullName(record), set, ifVersion: (await cluster.twin(record)).version });
+  }
+  const page = await openPage(browser, cluster, "/on-call", { problems });
+  await page.getByText("can therefore go to lamps").waitFor();
+  assert.match(await cluster.run("rota", "list"), /warning: room gets the rest only from the severity medium/);
 });

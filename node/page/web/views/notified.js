@@ -4,7 +4,7 @@ import { Card, Row } from "../parts/layout.js";
 import { place, refine } from "../place.js";
 import { html } from "../vendor/preact.js";
 import { day, full, t, timeOfDay } from "../words.js";
-import { systemTitle } from "./rotas/selection.js";
+import { SEVERITIES, systemTitle } from "./rotas/selection.js";
 
 /**
  * @typedef {{receiver: import("./rotas/selection.js").Receiver, reason?: string, time?: string, rota?: string}} Routed
@@ -12,15 +12,16 @@ import { systemTitle } from "./rotas/selection.js";
  */
 
 const EVERY_MS = 5000;
-const SEVERITIES = /** @type {const} */ (["informational", "low", "medium", "high", "critical"]);
 const WORK_ORDER = "work-order";
 const REASONS = /** @type {const} */ (["selected", "everything", "rest", "cluster", "fallback", "not-selected", "severity", "off-duty", "other-crew", "same-cause"]);
 const STATES = /** @type {const} */ (["acknowledged", "shelved", "cleared"]);
 
 /** @param {Routed} routed @param {number} nowMs */
-function whenOf({ time }, nowMs) {
+function whenOf({ time, receiver }, nowMs) {
   if (!time) return t("notified-never");
+  if (!receiver.served) return t("notified-without-notifier");
   const ms = Date.parse(time);
+  if (receiver.error) return ms <= nowMs ? t("notified-now-failing") : t("notified-at-failing", { day: day(ms), time: timeOfDay(ms) });
   return ms <= nowMs ? t("notified-now") : t("notified-at", { day: day(ms), time: timeOfDay(ms) });
 }
 
@@ -28,7 +29,7 @@ function whenOf({ time }, nowMs) {
 function ReceiverRow({ routed, nowMs }) {
   const reason = REASONS.find((one) => routed.reason === `ROUTING_REASON_${one.toUpperCase().replaceAll("-", "_")}`);
   const about = [whenOf(routed, nowMs), reason && t(`notified-reason-${reason}`), routed.rota && t("notified-rota", { name: routed.rota })];
-  return html`<${Row} icon=${routed.time ? "bell" : "bell-off"} title=${routed.receiver.name} subtitle=${about.filter(Boolean).join(" · ")} />`;
+  return html`<${Row} icon=${routed.time && routed.receiver.served && !routed.receiver.error ? "bell" : "bell-off"} title=${routed.receiver.name} subtitle=${about.filter(Boolean).join(" · ")} />`;
 }
 
 /** @param {{receiver: Routed["receiver"]}} props */

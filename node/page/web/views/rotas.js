@@ -8,7 +8,7 @@ import { day, exactDuration, t, timeOfDay, titleOf } from "../words.js";
 import { RotaForm } from "./rotas/form.js";
 import { Past } from "./rotas/past.js";
 import { mayChangeRotas } from "./rotas/rota.js";
-import { NotifiedLink, Selected } from "./rotas/selection.js";
+import { NotifiedLink, RestWarning, Selected } from "./rotas/selection.js";
 import { SwapForm, Swaps } from "./rotas/swaps.js";
 
 /**
@@ -48,9 +48,9 @@ function RotaSection({ rota, shifts = [], swapStates = [], receivers, onChange }
   };
   const [showsPast, setShowsPast] = useState(false);
   const [added, setAdded] = useState(/** @type {SwapState} */ ({}));
-  const openSwap = () => {
+  const toggleSwap = () => {
     setAdded({});
-    setForm("swap");
+    setForm(form === "swap" ? "" : "swap");
   };
   const undone = () => {
     setAdded({});
@@ -60,13 +60,14 @@ function RotaSection({ rota, shifts = [], swapStates = [], receivers, onChange }
   const remove = () => change("RotaService/RemoveRota", { name: rota.name }).then(onChange);
   return html`<h2>${title}</h2>
     <div class="actions">
-      ${mayChangeRotas() && html`<button type="button" class="main" aria-expanded=${form === "swap"} onClick=${openSwap}>${t("rotas-swap")}</button>
-        <button type="button" aria-expanded=${form === "weeks"} onClick=${() => setForm("weeks")}>${t("add-edit")}</button>
+      ${mayChangeRotas() && html`<button type="button" class="main" aria-expanded=${form === "swap"} onClick=${toggleSwap}>${t("rotas-swap")}</button>
+        <button type="button" aria-expanded=${form === "weeks"} onClick=${() => setForm(form === "weeks" ? "" : "weeks")}>${t("add-edit")}</button>
         <${Confirmed} action=${t("remove")} question=${t("rotas-remove-question", { title })} consequence=${t("rotas-remove-consequence")} work=${remove} />`}
       <button type="button" aria-expanded=${showsPast} onClick=${() => setShowsPast(!showsPast)}>${t("rotas-past")}</button>
       <a class="button" href=${`/device/city/rota-${rota.name}`}>${t("device-technical")}</a>
     </div>
     ${rota.receivers.map((name) => html`<${Skipped} name=${name} receivers=${receivers} />`)}
+    ${!rota.receivers.some((name) => receivers.some((one) => one.name === name && !one.error)) && html`<p data-tone="warning">${t("rotas-none-works")}</p>`}
     ${form === "swap" && html`<${Card}><${SwapForm} rota=${rota} backup=${shifts[0]?.callOrder?.[1]} onAdd=${setAdded} close=${close} /><//>`}
     ${added.passed && html`<p role="alert" data-tone="warning">${t("rotas-swap-in-past")}</p>`}
     ${added.partlyPassed && html`<p role="alert" data-tone="warning">${t("rotas-swap-partly-in-past")}</p>`}
@@ -89,12 +90,13 @@ export function RotasView() {
     <div class="title-bar">
       <${Heading}>${t("rotas-title")}<//>
       <${NotifiedLink} name="" />
-      ${mayChangeRotas() && receivers.length > 0 && html`<button type="button" aria-expanded=${isAdding} onClick=${() => setAdding(true)}>${t("rotas-new")}</button>`}
+      ${mayChangeRotas() && receivers.length > 0 && html`<button type="button" aria-expanded=${isAdding} onClick=${() => setAdding(!isAdding)}>${t("rotas-new")}</button>`}
     </div>
     <${ReadStatus} error=${error} isLoading=${!data} />
     ${escalateAfter && html`<p class="quiet">${t("rotas-rule", { time: exactDuration(parseFloat(escalateAfter) * 1000) })}</p>`}
     ${outsiders.length > 0 && html`<p class="quiet">${t("rotas-outsiders", { names: outsiders.join(", ") })}</p>`}
     ${[...rotas.map(({ rota }) => rota), ...receivers].map((one) => html`<${Selected} ...${one} />`)}
+    <${RestWarning} rotas=${rotas.map(({ rota }) => rota)} receivers=${receivers} />
     ${isAdding && html`<${Card} title=${t("rotas-new")}><${RotaForm} receivers=${receivers} close=${close} /><//>`}
     ${data && rotas.length === 0 && !isAdding && html`<${Card}><${Empty} icon="bell" title=${t("rotas-none")}>${t("rotas-none-hint")}<//><//>`}
     ${rotas.map((stored) => html`<${RotaSection} key=${stored.rota.name} ...${stored} receivers=${receivers} onChange=${again} />`)}

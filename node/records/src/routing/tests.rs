@@ -236,3 +236,14 @@ fn the_forecast_has_the_times_of_escalations_and_handovers() {
     assert_eq!(times(Some(waiting)), [Some(100), Some(1_000), None, Some(1_920), None]);
     assert_eq!(times(None), [Some(100), Some(5_000), None, None, None], "an acknowledged alarm waits for the handover");
 }
+
+#[test]
+fn a_receiver_of_the_rest_with_a_higher_severity_than_an_owner_gets_a_warning() {
+    let mut town = town();
+    assert_eq!(Roster::new(&town).rest_warning(), None);
+    "low".clone_into(&mut town.receivers[2].severity);
+    let warning = Roster::new(&town).rest_warning().unwrap();
+    assert!(warning.contains("can go to carl") && warning.contains(r#"severity = "low" for room"#), "{warning}");
+    "low".clone_into(&mut town.receivers[4].severity);
+    assert_eq!(Roster::new(&town).rest_warning(), None);
+}

@@ -101,7 +101,8 @@ impl RotaService for Rotas {
         check_new_receivers(&caller, &canonical, &old).await?;
         let states = checked.swap_states(Time(caller.now_s() * SECOND_US), caller.time_zone());
         let added = canonical.swaps.iter().zip(&states).filter(|(swap, _)| !old.swaps.contains(swap));
-        let warnings = added.filter_map(|(swap, state)| past_warning(swap, state.passed)).collect();
+        let mut warnings: Vec<String> = added.filter_map(|(swap, state)| past_warning(swap, state.passed)).collect();
+        warnings.extend(override_warnings(&caller, &canonical, &states, &old));
         let response = PutRotaResponse { warnings, swap_states: states.iter().map(state_to_public).collect() };
         if request.dry_run {
             caller.audit().mark_as_routine();
@@ -206,6 +207,28 @@ fn past_warning(swap: &PlannedSwap, passed: Extent) -> Option<String> {
             Some(format!("the swap of {days} lies in the past, so it changes no duty: check the date and its year"))
         }
     }
+}
+
+/// A sentence for each stored swap that a newly added one overrides, unless its time has passed.
+fn override_warnings(caller: &Caller, new: &DutyPlan, states: &[SwapState], old: &DutyPlan) -> Vec<String> {
+    let now = Time(caller.now_s() * SECOND_US);
+    let mut warnings = Vec::new();
+    for (index, (swap, state)) in new.swaps.iter().zip(states).enumerate() {
+        if !old.swaps.contains(swap) || state.passed == Extent::All || state.overridden == Extent::Nothing {
+            continue;
+        }
+        // Other stored swaps are left out, since they have overridden it before.
+        let added = new.swaps[index + 1..].iter().filter(|later| !old.swaps.contains(later));
+        let compared = DutyPlan { swaps: std::iter::once(swap).chain(added).cloned().collect(), ..new.clone() };
+        let Ok(rota) = Rota::read(&compared, caller.catalog().calendar()) else { continue };
+        let extent = match rota.swap_states(now, caller.time_zone())[0].overridden {
+            Extent::Nothing => continue,
+            Extent::Part => "partly overridden",
+            Extent::All => "overridden",
+        };
+        warnings.push(format!("the earlier swap of {} is now {extent}, since the later swap counts", swap.days));
+    }
+    warnings
 }
 
 fn record_of(name: &str) -> Result<DeviceName, Status> {

@@ -1,5 +1,6 @@
 // How often a device is expected to report and when it may be silent, with forms to set both.
 import { may } from "../../access.js";
+import { CallError } from "../../api.js";
 import { InputError } from "../../parse.js";
 import { InlineForm } from "../../parts.js";
 import { Card } from "../../parts/layout.js";
@@ -46,16 +47,23 @@ function IntervalForm({ shown: { twin, again }, close }) {
   <//>`;
 }
 
-/** The node checks the hours, and its refusal says how to write them. @param {{shown: Shown, close: () => void}} props */
+/** The node checks the hours. @param {{shown: Shown, close: () => void}} props */
 function SilentHoursForm({ shown: { twin, again }, close }) {
   const { name, silentHours } = twin.device;
   const [initial] = useState(silentHours ?? "");
   const submit = async (/** @type {FormData} */ form) => {
-    await register({ ...(await readRegistration(name)), silentHours: String(form.get("hours")) });
+    const registration = await readRegistration(name);
+    try {
+      await register({ ...registration, silentHours: String(form.get("hours")) });
+    } catch (failure) {
+      const isInvalid = failure instanceof CallError && failure.code === "invalid_argument";
+      throw isInvalid ? new InputError(t("device-silent-hours-invalid"), { cause: failure }) : failure;
+    }
     again();
   };
   return html`<${InlineForm} submit=${submit} close=${close}>
     <label>${t("device-silent-hours-input")} <input name="hours" autocomplete="off" defaultValue=${initial} /></label>
+    <p class="hint">${t("device-silent-hours-words")}</p>
   <//>`;
 }
 

@@ -15,15 +15,17 @@ function momentOf(time) {
   return { day: day(ms), time: timeOfDay(ms) };
 }
 
-/** @param {{shift: import("./rota.js").Shift}} props */
-function PastRow({ shift }) {
+/** @param {{shift: import("./rota.js").Shift, isRunning: boolean}} props */
+function PastRow({ shift, isRunning }) {
   const begin = momentOf(shift.beginTime);
   const end = momentOf(shift.endTime);
-  const about = [t("rotas-between", { day: begin.day, time: begin.time, lastDay: end.day, lastTime: end.time }), shift.swapped && t("rotas-swapped")];
-  return html`<${Row} icon="history" title=${shift.callOrder?.[0] ?? t("rotas-past-gap")} subtitle=${about.filter(Boolean).join(" · ")} />`;
+  const period = isRunning ? t("rotas-since", { day: begin.day, time: begin.time }) : t("rotas-between", { day: begin.day, time: begin.time, lastDay: end.day, lastTime: end.time });
+  const gap = isRunning ? t("rotas-gap") : t("rotas-past-gap");
+  const about = [period, shift.swapped && t("rotas-swapped")];
+  return html`<${Row} icon="history" title=${shift.callOrder?.[0] ?? gap} subtitle=${about.filter(Boolean).join(" · ")} />`;
 }
 
-/** The newest first. @param {{name: string}} props */
+/** The newest first, which is still running. @param {{name: string}} props */
 export function Past({ name }) {
   const [pastDays, setPastDays] = useState(DAYS);
   const { data, error } = useRead("RotaService/ListRotas", { days: 1, pastDays }, EVERY_MS);
@@ -33,7 +35,7 @@ export function Past({ name }) {
   return html`<${Card} title=${t("rotas-past")} isFlush>
     <${ReadStatus} error=${error} isLoading=${!data} isPadded />
     ${warnings.length > 0 && html`<p class="padded" data-tone="warning">${t("rotas-past-incomplete")} <${Detail} text=${warnings.join("; ")} /></p>`}
-    <ol>${shifts.toReversed().map((shift) => html`<${PastRow} key=${shift.beginTime} shift=${shift} />`)}</ol>
+    <ol>${shifts.toReversed().map((shift, index) => html`<${PastRow} key=${shift.beginTime} shift=${shift} isRunning=${index === 0} />`)}</ol>
     ${known && html`<p class="padded quiet">${t("rotas-past-known", { day: known.day, time: known.time })}</p>`}
     ${data && !known && pastDays < DAYS_MAX && html`<p class="padded"><button type="button" onClick=${() => setPastDays(DAYS_MAX)}>${t("rotas-past-year")}</button></p>`}
   <//>`;
