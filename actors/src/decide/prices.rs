@@ -11,7 +11,10 @@ use kvarter_conventions::last_part;
 use crate::decide::Decider;
 use crate::message::{self, fact::Fact};
 use crate::service::{DistrictTwins, price_members};
-use crate::{Catalog, DesiredValue, DeviceNumber, TwinRef};
+use crate::{Catalog, DesiredValue, DeviceNumber, Priority, TwinRef};
+
+/// The holder of a price that the upgrade has chosen.
+const UPGRADE_HOLDER: &str = "upgrade";
 
 impl Decider<'_> {
     /// Gives each district with several price twins the setting that keeps its price. Called once, when the shard
@@ -63,7 +66,9 @@ impl Decider<'_> {
             return;
         }
         let Some(DeviceNumber(device)) = self.district_record(record) else { return };
-        let set = vec![DesiredValue::property(attribute, Value::from(price)).to_message()];
+        // People's values in a record have this priority, so they can see, replace and release this one like their own.
+        let choice = DesiredValue::new(attribute.number, Priority::Operator, Value::from(price));
+        let set = vec![DesiredValue { holder: UPGRADE_HOLDER.into(), ..choice }.to_message()];
         self.push(Fact::DesiredChanged(message::DesiredChanged { device, set, ..Default::default() }));
     }
 

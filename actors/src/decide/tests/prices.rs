@@ -29,6 +29,9 @@ fn an_upgrade_keeps_the_price_in_use_through_a_rename() {
     let mut shard = shard.with_ids();
     assert_eq!(price(&shard), (Some("a/tariff".into()), true));
     assert!(shard.state.device_named("b/district").is_none(), "an only price needs no setting");
+    let record = shard.state.device_named("a/district").unwrap();
+    let [choice] = record.desired_values() else { panic!("the record has one value") };
+    assert!(choice.is_order() && !choice.is_property && choice.holder.is_named("upgrade"));
     shard.rename("a/tariff", "a/fixed");
     assert_eq!(price(&shard), (Some("a/fixed".into()), true));
     shard.register([with_properties("a/district", "district", &[("electricityPrice", ValueRef::Text("spot"))])]);

@@ -3,14 +3,19 @@
 use anyhow::ensure;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
-use kvarter_api::Client;
-use kvarter_api::v1::{AlarmReceiver, Rota, RotaPast, RotaShift, RotaSwap, RotaSwapState, StoredRota};
+use kvarter_api::v1::{
+    AlarmReceiver, AlarmSelection, KindClass, Rota, RotaPast, RotaShift, RotaSwap, RotaSwapState, StoredRota,
+};
+use kvarter_api::{Client, DistrictName, TwinSelection};
 use kvarter_kit::output::Output;
 use kvarter_kit::time;
+use kvarter_model::CITY;
 use kvarter_records::routing::{Roster, selection_from_public};
 use serde_json::{Value, json};
 
 use crate::json::{self, fields};
+use crate::query::matches;
+use crate::subjects;
 use crate::table::Table;
 
 const GAP: &str = "nobody, so the whole rota is notified";
@@ -31,6 +36,7 @@ pub(super) async fn rotas(client: &Client, days: u32, past_days: u32, output: Ou
         if warnings.len() == rota.receivers.len() {
             warnings.push(NONE_WORKS.to_owned());
         }
+        warnings.extend(empty_districts(rota.selection.as_ref(), client).await?);
         let gaps = stored.past.iter().flat_map(|past| &past.warnings);
         warnings.extend(gaps.map(|gap| format!("its past may be wrong: {gap}")));
         let Rota { name, first_day, handover, .. } = rota;
@@ -60,12 +66,34 @@ pub(super) async fn rotas(client: &Client, days: u32, past_days: u32, output: Ou
         }
         if !selection_problem.is_empty() {
             output.line(format!("warning: {name}: {selection_problem}"))?;
+            continue;
+        }
+        for warning in empty_districts(selection.as_ref(), client).await? {
+            output.line(format!("warning: {name}: {warning}"))?;
         }
     }
     if let Some(warning) = Roster::new(&listed).rest_warning() {
         output.line(format!("warning: {warning}"))?;
     }
     Ok(())
+}
+
+/// Warns of each selected district that has no devices, as after a merge. A caller with a scope cannot tell.
+async fn empty_districts(selection: Option<&AlarmSelection>, client: &Client) -> anyhow::Result<Vec<String>> {
+    let mut warnings = Vec::new();
+    // The district of the town itself has services and records, and needs no devices to have alarms.
+    let districts: Vec<&String> = selection.iter().flat_map(|it| &it.districts).filter(|it| *it != CITY).collect();
+    if districts.is_empty() || subjects::has_scope(client).await? {
+        return Ok(warnings);
+    }
+    for name in districts {
+        let Ok(district) = DistrictName::new(name) else { continue };
+        let devices = TwinSelection { district: Some(district), class: KindClass::Device, ..TwinSelection::default() };
+        if matches::first(devices, client).await?.is_empty() {
+            warnings.push(format!("it selects the district {name}, which has no devices"));
+        }
+    }
+    Ok(warnings)
 }
 
 fn warning(name: &str, receivers: &[AlarmReceiver]) -> Option<String> {

@@ -125,10 +125,16 @@ fn sentence(effect: &Effect) -> String {
         EffectType::RolesHidden => {
             format!("roles and connectors that you may not see can gain or lose {devices}: ask an admin for a dry run")
         }
+        EffectType::RotaLoses => format!("rota {subject} selects the district {detail}, so it loses {devices}"),
+        EffectType::ReceiverLoses => format!("receiver {subject} selects the district {detail}, so it loses {devices}"),
+        EffectType::PriceNotChosen => format!(
+            "with {devices}, the district has several prices, and uses none of them until you choose one with \
+             `kvarter twin set {subject} electricityPrice=NAME`"
+        ),
         EffectType::ServiceLoses => format!("service {subject} ({detail}) loses {devices}"),
         EffectType::ServiceLearns => format!("service {subject} ({detail}) must learn {devices} anew"),
         EffectType::ServiceStarts => {
-            format!("service {subject} starts with default settings, and must learn {devices} anew")
+            format!("service {subject} starts with the town's settings, and must learn {devices} anew")
         }
     }
 }

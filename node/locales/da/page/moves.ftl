@@ -39,7 +39,7 @@ page-move-connector-loses = Konnektoren { $who } mister { $devices }. Giv den f�
 page-move-roles-hidden = Roller og konnektorer, som du ikke må se, kan få eller miste { $devices }. En administrator kan tjekke det.
 page-move-service-loses = { $service } mister { $devices }. Tjenesten står på “{ $mode }”.
 page-move-service-learns = { $service } skal lære { $devices } at kende forfra. Tjenesten står på “{ $mode }”.
-page-move-service-starts = { $service } starter med standardindstillinger og skal lære { $devices } at kende forfra.
+page-move-service-starts = { $service } starter med byens indstillinger og skal lære { $devices } at kende forfra.
 page-move-former-name = Hed { $name } indtil { $time }
 page-move-open-command = { $subject } kan først flyttes, når dens åbne kommandoer er afsluttet.
 page-move-schedule-removed = Tidsplanen { $subject } fjernes, fordi alle dens enheder flytter.
@@ -50,3 +50,6 @@ page-move-gateway-own-twin = Konnektoren { $subject } beholder sit navn og sine 
 page-move-never-connected = { $devices } har aldrig været forbundet, så konnektorer vil kun acceptere det nye navn. Mærket known_as={ $subject } bevarer den gamle konnektor og det gamle id.
 page-move-alarm = Den aktive alarm “{ $rule }” for { $devices } udløses på ny.
 page-move-interrupted = Forespørgslen blev afbrudt.
+page-move-rota-loses = Vagtplanen { $subject } vælger distriktet { $detail } og mister derfor { $devices }.
+page-move-receiver-loses = Modtageren { $subject } vælger distriktet { $detail } og mister derfor { $devices }.
+page-move-price-not-chosen = Med { $devices } har distriktet flere elpriser. Ingen af dem bruges, før du vælger en i { $subject }.

@@ -41,7 +41,7 @@ page-move-connector-loses = The connector { $who } loses { $devices }. First giv
 page-move-roles-hidden = Roles and connectors that you may not see can gain or lose { $devices }. An administrator can check this.
 page-move-service-loses = { $service } loses { $devices }. Its mode is “{ $mode }”.
 page-move-service-learns = { $service } must learn { $devices } anew. Its mode is “{ $mode }”.
-page-move-service-starts = { $service } starts with default settings, and must learn { $devices } anew.
+page-move-service-starts = { $service } starts with the town's settings, and must learn { $devices } anew.
 page-move-former-name = Was { $name } until { $time }
 page-move-open-command = { $subject } can move only when its open commands have ended.
 page-move-schedule-removed = The schedule { $subject } is removed, since all its devices leave.
@@ -52,3 +52,6 @@ page-move-gateway-own-twin = The connector { $subject } keeps its name and its d
 page-move-never-connected = { $devices } never connected, so connectors will accept only the new name. The label known_as={ $subject } keeps the old connector and id.
 page-move-alarm = The active alarm “{ $rule }” of { $devices } will be raised again.
 page-move-interrupted = The request was interrupted.
+page-move-rota-loses = The rota { $subject } selects the district { $detail }, so it loses { $devices }.
+page-move-receiver-loses = The receiver { $subject } selects the district { $detail }, so it loses { $devices }.
+page-move-price-not-chosen = With { $devices }, the district has several prices of electricity. It uses none of them until you choose one in { $subject }.

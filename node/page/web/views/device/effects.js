@@ -50,6 +50,9 @@ function sentence({ type, subject = "", detail = "", devices: names, deviceCount
     case "EFFECT_TYPE_SERVICE_LOSES": return t("move-service-loses", { service: service(), devices, mode: mode() });
     case "EFFECT_TYPE_SERVICE_LEARNS": return t("move-service-learns", { service: service(), devices, mode: mode() });
     case "EFFECT_TYPE_SERVICE_STARTS": return t("move-service-starts", { service: service(), devices });
+    case "EFFECT_TYPE_ROTA_LOSES": return t("move-rota-loses", { subject, detail, devices });
+    case "EFFECT_TYPE_RECEIVER_LOSES": return t("move-receiver-loses", { subject, detail, devices });
+    case "EFFECT_TYPE_PRICE_NOT_CHOSEN": return t("move-price-not-chosen", { subject, devices });
     case "EFFECT_TYPE_OPEN_COMMAND": return t("move-open-command", { subject });
     case "EFFECT_TYPE_SCHEDULE_REMOVED": return t("move-schedule-removed", { subject });
     case "EFFECT_TYPE_STATION_CHANGES": return t("move-station-changes", { subject });

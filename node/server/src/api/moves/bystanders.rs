@@ -1,5 +1,6 @@
 //! Lists the things that a device move affects, but does not itself update: alarms, gateways, pumping stations,
-//! playbooks for incidents, trials of services, services, data sets and roles. This module does no I/O.
+//! playbooks for incidents, trials of services, services, data sets, owners of alarms, prices and roles.
+//! This module does no I/O.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,9 +10,11 @@ use kvarter_actors::{CITY, Class, Definition, DesiredValue, Kind, Mode, STATION_
 use kvarter_api::v1::{Effect, EffectType};
 use kvarter_control::kinds::data_set;
 use kvarter_control::playbook::Setting;
-use kvarter_control::{Kind as _, Reach, kinds};
+use kvarter_control::{DistrictPrice, Kind as _, Reach, kinds, resolve};
 use kvarter_conventions::{InDistrict as _, KNOWN_AS_LABEL, Point, district_of_short};
+use kvarter_records::routing::{Selection, Wants};
 use kvarter_records::rows::{self, alarm::Members};
+use kvarter_schedule::rota::{DutyPlan, RECORD_PREFIX};
 use kvarter_trial::TrialPlan;
 
 use super::effects::Effects;
@@ -35,6 +38,8 @@ pub(super) fn add(situation: &Situation<'_>, effects: &mut Effects) {
 
     let crossing: Vec<_> = movers.into_iter().filter(|mover| mover.to.is_some() && mover.leaves_district()).collect();
     add_data_sets(survey, &crossing, effects);
+    add_owners(survey, &crossing, effects);
+    add_prices(situation, &crossing, effects);
     add_roles(survey, &crossing, effects);
     if !situation.rights.allows_everywhere(Permission::Audit) {
         for mover in &crossing {
@@ -233,6 +238,55 @@ fn add_data_sets(survey: &Survey, movers: &[Mover<'_>], effects: &mut Effects) {
                 _ => continue,
             };
             effects.add(of_type, &record.name, "", mover.from);
+        }
+    }
+}
+
+/// Reports the rotas and receivers that select the district which a device leaves, and not the one that it enters.
+fn add_owners(survey: &Survey, movers: &[Mover<'_>], effects: &mut Effects) {
+    let mut add = |of_type: EffectType, owner: &str, selection: &Selection| {
+        let selects = |name: &str| selection.districts.iter().any(|district| district == district_of_short(name));
+        for mover in movers.iter().filter(|mover| selects(mover.from) && !mover.to.is_some_and(selects)) {
+            let has_kind = selection.kinds.is_empty() || selection.kinds.contains(&mover.twin.kind);
+            if has_kind && selection.labels.iter().all(|(key, value)| mover.twin.labels.get(key) == Some(value)) {
+                effects.add(of_type, owner, district_of_short(mover.from), mover.from);
+            }
+        }
+    };
+    for record in survey.of_kind(kinds::Rota::NAME) {
+        let plan = survey.setting(record, kinds::rota::DUTY_PLAN.key.name).unwrap_or_default();
+        let name = record.name.strip_prefix(RECORD_PREFIX).unwrap_or(&record.name);
+        add(EffectType::RotaLoses, name, &DutyPlan::parse(plan).unwrap_or_default().selection);
+    }
+    for record in survey.of_kind(kinds::Receiver::NAME) {
+        let wants = survey.setting(record, kinds::receiver::WANTS.key.name).unwrap_or_default();
+        let name = survey.setting(record, kinds::receiver::RECEIVER.key.name).unwrap_or(&record.name);
+        add(EffectType::ReceiverLoses, name, &Wants::parse(wants).selection);
+    }
+}
+
+/// Reports the districts that a price enters, and that then have several prices and no choice. As in [`DistrictPrice`],
+/// the tariffs of pumps are not counted.
+fn add_prices(situation: &Situation<'_>, movers: &[Mover<'_>], effects: &mut Effects) {
+    let survey = situation.survey;
+    if !survey.catalog.knows(DEVICE_IDS_VERSION) {
+        return;
+    }
+    let key = kinds::water_pump::TARIFF.key.name;
+    let tariff_of = |pump: &message::Twin| {
+        let written = survey.setting(pump, key).or(pump.labels.get(key).map(String::as_str))?;
+        situation.name_after(&resolve(written, &pump.name)).map(str::to_owned)
+    };
+    let tariffs: BTreeSet<String> = survey.of_kind(kinds::WaterPump::NAME).filter_map(tariff_of).collect();
+    for mover in movers.iter().filter(|mover| mover.twin.kind == kinds::ElectricityPrice::NAME) {
+        let Some(to) = mover.to else { continue };
+        let record = DistrictPrice::record_name(to);
+        let setting = kinds::district::ELECTRICITY_PRICE.key.name;
+        let choice = survey.twins.get(&record).and_then(|twin| survey.setting(twin, setting));
+        let mut prices = situation.prices_after(district_of_short(to));
+        prices.retain(|price| !tariffs.contains(*price));
+        if choice.is_none() && prices.len() > 1 {
+            effects.add(EffectType::PriceNotChosen, &record, "", mover.from);
         }
     }
 }

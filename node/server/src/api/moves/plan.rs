@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use kvarter_access::{Rights, Target};
 use kvarter_actors::message;
 use kvarter_actors::version::DEVICE_IDS_VERSION;
+use kvarter_control::{Kind as _, kinds};
 use kvarter_conventions::{district_of_short, last_part};
 
 use super::effects::Effects;
@@ -63,6 +64,13 @@ impl Situation<'_> {
     /// retired.
     pub(super) fn name_after<'n>(&'n self, name: &'n str) -> Option<&'n str> {
         self.mover_called(name).map_or(Some(self.survey.present_name(name)), |mover| mover.to)
+    }
+
+    /// Returns the names that the price twins of `district` have after the move.
+    pub(super) fn prices_after(&self, district: &str) -> Vec<&str> {
+        let prices = self.survey.of_kind(kinds::ElectricityPrice::NAME);
+        let names = prices.filter_map(|price| self.name_after(&price.name));
+        names.filter(|name| district_of_short(name) == district).collect()
     }
 }
 

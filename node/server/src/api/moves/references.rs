@@ -162,6 +162,21 @@ impl<'a> Reference<'a> {
         if plan.is_in_place && !(fits && is_allowed) {
             return note(EffectType::ReferenceLeft, self.key);
         }
+        // A district's record cannot move, so its choice of a price must not hold the price back. The choice ends with
+        // the district's last price. If other prices stay, it is kept, so that an alarm asks for a new one.
+        if !fits && self.kind.name == kinds::District::NAME {
+            if !is_allowed || !situation.prices_after(district_of_short(name)).is_empty() {
+                return note(EffectType::ReferenceLeft, self.key);
+            }
+            let restore = self.patch(self.text, priority);
+            plan.patches.push(message::PatchDesired {
+                set: Vec::new(),
+                clear: vec![self.key.to_owned()],
+                ..restore.clone()
+            });
+            plan.patches_undone.push((causes, restore));
+            return;
+        }
         if !fits {
             return note(EffectType::ReferenceBreaks, self.key);
         }

@@ -79,6 +79,9 @@ impl Survey {
             let public =
                 caller.as_reader_of(Scope { kinds: vec![kinds::DataSet::NAME.to_owned()], ..Scope::default() });
             survey.list(&public, CITY, kinds::DataSet::NAME, KindClass::Record, None).await?;
+            for kind in [kinds::Rota::NAME, kinds::Receiver::NAME] {
+                survey.list(caller, CITY, kind, KindClass::Record, None).await?;
+            }
             survey.read_links(caller, names, new_names).await?;
         }
         Ok(survey)

@@ -396,3 +396,35 @@ fn a_data_set_that_gains_or_loses_a_device_is_reported() {
     assert_eq!(subjects(town.plan("a/x>b/x"), EffectType::DataSetLoses), ["city/data-a"]);
     assert_eq!(subjects(town.plan("drill-0/x>c/x"), EffectType::DataSetGains), ["city/data-all"]);
 }
+
+#[test]
+fn the_chosen_price_of_a_district_does_not_block_a_merge() {
+    let mut town = Town::with_lamps(&[]);
+    town.add("a/spot", "electricity_price", &[]);
+    town.add("a/fixed", "electricity_price", &[]);
+    town.add("a/district", "district", &[("electricityPrice", "spot")]);
+    let merge = town.plan("a/spot>b/spot a/fixed>b/fixed");
+    assert_eq!(merge.patches[0].clear, ["electricityPrice"]);
+    assert!(merge.effects.into_sorted().iter().all(|effect| !effect.blocking));
+    assert_eq!(subjects(town.plan("a/spot>b/spot"), EffectType::ReferenceLeft), ["a/district"]);
+}
+
+#[test]
+fn a_second_price_in_a_district_without_a_choice_is_reported() {
+    let mut town = Town::with_lamps(&[]);
+    town.add("a/fixed", "electricity_price", &[]);
+    town.add("b/spot", "electricity_price", &[]);
+    assert_eq!(subjects(town.plan("a/fixed>b/fixed"), EffectType::PriceNotChosen), ["b/district"]);
+    town.add("b/district", "district", &[("electricityPrice", "spot")]);
+    assert!(subjects(town.plan("a/fixed>b/fixed"), EffectType::PriceNotChosen).is_empty());
+}
+
+#[test]
+fn a_rota_that_selects_only_the_old_district_is_reported() {
+    let mut town = Town::with_lamps(&["a/x"]);
+    let mut plan = kvarter_schedule::rota::DutyPlan::default();
+    plan.selection.districts.extend(["a".to_owned(), "b".to_owned()]);
+    town.add("city/rota-west", "rota", &[("dutyPlan", &plan.encode())]);
+    assert_eq!(subjects(town.plan("a/x>c/x"), EffectType::RotaLoses), ["west"]);
+    assert!(subjects(town.plan("a/x>b/x"), EffectType::RotaLoses).is_empty());
+}
