@@ -6,9 +6,10 @@ mod snapshot;
 use std::collections::{BTreeMap, BTreeSet};
 
 use kvarter_api::v1::{HandBack, InputCheck, InputFault, InputFaultCount, InputLack, InputState, Kind, Twin};
-use kvarter_control::kinds::{Grid, Transformer};
+use kvarter_control::kinds::{ElectricityPrice, Grid, Transformer, WaterPump, water_pump};
 use kvarter_control::{
-    Definition, Fault, Finding, Input, Inspection, Kind as _, Reach, Role, Time, Twins as _, ValueRef, resolve,
+    Definition, DistrictPrice, Fault, Finding, Input, Inspection, Kind as _, Reach, Role, Time, TwinId, Twins as _,
+    ValueRef, resolve,
 };
 
 pub use self::snapshot::Snapshot;
@@ -44,6 +45,30 @@ impl Service {
         }
     }
 
+    /// The kinds whose twins a snapshot must have: those that the service sees, and those that decide on its price.
+    pub fn kinds_to_read(&self) -> Vec<&str> {
+        let mut kinds: Vec<&str> = self.sees.iter().map(String::as_str).collect();
+        if self.uses_only_district_price() {
+            kinds.extend(DistrictPrice::KINDS);
+        }
+        kinds
+    }
+
+    /// External services may read any price, and a pump can have a tariff of its own.
+    fn uses_only_district_price(&self) -> bool {
+        let is_tariff = |input: &Input| input.kind == WaterPump::NAME && input.attribute == water_pump::TARIFF.key.name;
+        let reads_prices = self.inputs.iter().any(|input| input.kind == ElectricityPrice::NAME);
+        reads_prices && !self.runs_with.is_empty() && !self.is_city_wide && !self.inputs.iter().any(is_tariff)
+    }
+
+    /// The twins from which the instance `name` takes `input`.
+    fn sources(&self, name: &str, input: &Input, snapshot: &Snapshot<'_>) -> BTreeSet<TwinId> {
+        if input.kind == ElectricityPrice::NAME && self.uses_only_district_price() {
+            return DistrictPrice::of(snapshot, name).twin().into_iter().collect();
+        }
+        snapshot.of_kind(&input.kind).into_iter().collect()
+    }
+
     /// Checks the instance `{district}/{service}`. Each list of the result names at most `names_max` twins.
     pub fn check(&self, name: &str, snapshot: &Snapshot<'_>, clock: Time, names_max: usize) -> InputCheck {
         let replay_time = if self.is_city_wide {
@@ -61,11 +86,18 @@ impl Service {
         };
         let state = |input: &Input| {
             let findings = inspection.findings.iter().filter(|finding| std::ptr::eq(finding.input, input));
+            let sources = self.sources(name, input, snapshot);
+            let unused: Vec<TwinId> =
+                snapshot.of_kind(&input.kind).into_iter().filter(|id| !sources.contains(id)).collect();
+            let findings = findings.filter(|finding| finding.twin.is_none_or(|id| !unused.contains(&id)));
             let mut lacks: Vec<InputLack> = findings.map(lack).collect();
+            if sources.is_empty() && !unused.is_empty() {
+                lacks.push(InputLack { twin: name.to_owned(), fault: InputFault::NoTwin.into(), age: None });
+            }
             let wrong = without_target(snapshot, input, now);
             let needless = wrong.is_empty() && !is_needed(input) && has_no_choice(self, snapshot, input);
             lacks.extend(wrong);
-            let twins = u32::try_from(snapshot.of_kind(&input.kind).len()).expect("ids are as large");
+            let twins = u32::try_from(sources.len()).expect("ids are as large");
             let faults = count_and_shorten(&mut lacks, names_max);
             InputState {
                 kind: input.kind.clone(),

@@ -364,3 +364,18 @@ fn the_list_has_one_short_line_for_each_built_in_service() {
     assert_eq!(lines.len(), count + 2, "with the header and a hint: {text}");
     assert!(lines.iter().all(|line| line.chars().count() <= 120 && !line.contains(['{', '('])), "{text}");
 }
+
+#[test]
+fn only_the_chosen_price_counts_as_an_input() {
+    let kinds = kinds();
+    let service = Service::of(kinds.named("buildings").unwrap(), &kvarter_services::all());
+    let counted = |choice: &[(&str, Value)]| {
+        let price = |name: &str| with_reported(twin(name, "electricity_price", &[]), "price", 90.0);
+        let snapshot =
+            Snapshot::new(&kinds, vec![price("b/spot"), price("b/fixed"), twin("b/district", "district", choice)]);
+        let check = service.check("b/buildings", &snapshot, Time(NOW_S * 1_000_000), 10);
+        check.inputs.iter().find(|input| input.kind == "electricity_price").unwrap().twins
+    };
+    assert_eq!(counted(&[("electricityPrice", "spot".into())]), 1);
+    assert_eq!(counted(&[]), 0);
+}

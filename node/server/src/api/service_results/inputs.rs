@@ -48,7 +48,7 @@ pub(super) async fn check(
     let mut twin_count = 0;
     for instances in neighbours(requested(caller, &request.services)?) {
         let turn = Arc::clone(turns).acquire_owned().await.expect("it is never closed");
-        let seen: BTreeSet<&String> = instances.iter().flat_map(|instance| &instance.service.sees).collect();
+        let seen: BTreeSet<&str> = instances.iter().flat_map(|instance| instance.service.kinds_to_read()).collect();
         let kinds: Vec<_> = seen.into_iter().filter_map(|kind| Some(kind_to_public(catalog.kind(kind)?))).collect();
         let mut twins = Vec::new();
         let mut partial_kinds = Vec::new();
