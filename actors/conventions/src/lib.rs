@@ -7,6 +7,7 @@
 
 pub mod addresses;
 pub mod alarm;
+mod article;
 mod backoff;
 mod bearer;
 mod calendar;
@@ -29,6 +30,7 @@ pub mod time;
 mod unit;
 pub mod upgrade;
 
+pub use article::one_of_kind;
 pub use backoff::{Backoff, jittered};
 pub use bearer::bearer_at;
 pub use calendar::{Calendar, CalendarDate, OwnDays};

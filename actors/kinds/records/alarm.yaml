@@ -196,7 +196,7 @@ texts:
   price_ambiguous:
     en: 'none of the prices of the district is used until you choose one with `kvarter twin set {record:word} electricityPrice=NAME`'
   price_broken:
-    en: 'the chosen price of the district is not registered, so choose another with `kvarter twin set {record:word} electricityPrice=NAME`'
+    en: 'the chosen price of the district is not registered as a price of electricity, so choose another with `kvarter twin set {record:word} electricityPrice=NAME`'
   steps_fail:
     en: 'its steps fail: {cause:detail}'
   program_stopped:

@@ -61,7 +61,7 @@ attributes:
     writable: true
   - number: 23
     name: publicHolidays
-    title: {en: Public holidays}
+    title: {en: Holidays besides the town's calendar}
     type: enum
     values: [none, denmark]
     value_titles:

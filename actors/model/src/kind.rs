@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use kvarter_control::{Input, Plausibility};
+use kvarter_conventions::one_of_kind;
 use serde::Deserialize;
 
 use crate::version::{RECORDS_VERSION, ROTAS_VERSION, SCHEDULES_VERSION, TRANSLATIONS_VERSION, TRIALS_VERSION};
@@ -472,10 +473,11 @@ impl Kind {
         given: &message::Value,
         twin: &str,
     ) -> Result<(&Attribute, Option<Value>), String> {
-        let attribute =
-            self.attribute_named(name).ok_or_else(|| format!("a {} has no attribute `{name}`", self.name))?;
+        let attribute = self
+            .attribute_named(name)
+            .ok_or_else(|| format!("{} has no attribute `{name}`", one_of_kind(&self.name)))?;
         if !attribute.property && self.class != Class::Record {
-            return Err(format!("`{name}` of a {} is not a property", self.name));
+            return Err(format!("`{name}` of {} is not a property", one_of_kind(&self.name)));
         }
         let value = given.kind.is_some().then(|| attribute.accept_for(Some(given), twin));
         Ok((attribute, value.transpose()?))

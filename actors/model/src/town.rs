@@ -158,7 +158,9 @@ impl TownSettings {
             if attribute.personal_days > 0 {
                 return Err(format!("`{name}` is personal data, so it can only be set for a district"));
             }
-            values.insert(name.clone(), attribute.accept(Some(value))?);
+            let value = attribute.accept(Some(value))?;
+            attribute.check_periods(&value)?;
+            values.insert(name.clone(), value);
         }
         Ok(values)
     }

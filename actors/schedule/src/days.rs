@@ -29,6 +29,8 @@ const DAYS_FORM: &str = "write MONTH-DAY for each year (06-05 is 5 June; 05-15..
                          (2027-06-05, 2027-06-01..2027-06-14), or `holidays`";
 const OWN_DAYS_FORM: &str = "write MONTH-DAY for each year (06-05 is 5 June; 12-27..12-31), or a date (2027-06-05, \
                              2027-06-01..2027-06-14)";
+const TWO_DIGITS: &str = "write the month and then the day with two digits each: 06-05 is 5 June, and 05-06 is 6 May";
+const REVERSED: &str = "its last day is before its first, which would make most of each year a holiday";
 const NO_SUCH_DAY: &str = "there is no such day in that month";
 const WEEKDAYS_FORM: &str = "write mon, tue, wed, thu, fri, sat or sun, a range such as mon..fri, or `holidays`";
 
@@ -76,11 +78,18 @@ impl Weekdays {
 pub fn parse_own_days(text: &str) -> Result<OwnDays, &'static str> {
     let parts = |date: Date| (date.year(), date.month(), date.day());
     match text.parse::<Days>() {
+        Ok(Days::Yearly(..)) if compact(text).split(['-', '.']).any(|part| part.len() == 1) => Err(TWO_DIGITS),
+        Ok(Days::Yearly(first, last)) if is_reversed(first, last) => Err(REVERSED),
         Ok(Days::Yearly(first, last)) => Ok(OwnDays::Yearly(first, last)),
         Ok(Days::Dates(first, last)) if first.year() > 0 => Ok(OwnDays::Dates(parts(first), parts(last))),
         Ok(_) | Err(DAYS_FORM) => Err(OWN_DAYS_FORM),
         Err(mistake) => Err(mistake),
     }
+}
+
+/// Whether a yearly period runs over the new year and on for more than six months, as `12-31..12-27` does.
+fn is_reversed(first: MonthAndDay, last: MonthAndDay) -> bool {
+    last < first && (last.0 + 6, last.1) > first
 }
 
 /// The form in which [`parse_own_days`] reads them.
@@ -219,6 +228,10 @@ mod tests {
         }
         for text in ["holidays", "24/12", "0000-12-24"] {
             assert_eq!(parse_own_days(text), Err(OWN_DAYS_FORM), "{text}");
+        }
+        assert_eq!(parse_own_days("5-6"), Err(TWO_DIGITS));
+        for text in ["12-31..12-27", "08-08..06-26"] {
+            assert_eq!(parse_own_days(text), Err(REVERSED), "{text}");
         }
         assert_eq!(parse_own_days("02-30"), Err(NO_SUCH_DAY));
     }

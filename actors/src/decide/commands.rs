@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use kvarter_access::Rights;
 use kvarter_cluster::Timestamp;
+use kvarter_conventions::one_of_kind;
 use kvarter_conventions::time::as_u32::HOUR_S;
 use kvarter_conventions::{CommandId, Holder};
 
@@ -370,7 +371,7 @@ pub fn check_command(
 ) -> Result<Vec<message::Argument>, Failure> {
     let command = kind.command(action).ok_or_else(|| {
         let known: Vec<_> = kind.commands.iter().map(|command| command.name.as_str()).collect();
-        let text = format!("a {} has no command `{action}`, only: {}", kind.name, known.join(", "));
+        let text = format!("{} has no command `{action}`, only: {}", one_of_kind(&kind.name), known.join(", "));
         Failure::invalid("action", text)
     })?;
     check_arguments(command, arguments).map_err(|text| Failure::invalid("arguments", text))

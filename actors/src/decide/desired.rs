@@ -1,6 +1,6 @@
 //! Changes the desired values of devices.
 
-use kvarter_conventions::HolderKind;
+use kvarter_conventions::{HolderKind, one_of_kind};
 
 use crate::decide::commands::priority_of;
 use crate::decide::record_change::RecordChange;
@@ -368,6 +368,11 @@ fn accept_property(
 }
 
 fn writable<'k>(kind: &'k Kind, name: &str) -> Result<&'k Attribute, String> {
-    let attribute = kind.attribute_named(name).ok_or_else(|| format!("a {} has no attribute `{name}`", kind.name))?;
-    if attribute.writable { Ok(attribute) } else { Err(format!("`{name}` of a {} cannot be written", kind.name)) }
+    let attribute =
+        kind.attribute_named(name).ok_or_else(|| format!("{} has no attribute `{name}`", one_of_kind(&kind.name)))?;
+    if attribute.writable {
+        Ok(attribute)
+    } else {
+        Err(format!("`{name}` of {} cannot be written", one_of_kind(&kind.name)))
+    }
 }

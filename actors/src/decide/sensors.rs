@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use kvarter_control::ValueRef;
-use kvarter_conventions::{DEV_EUI_LABEL, NAME_PART_BYTES_MAX, sensor_key};
+use kvarter_conventions::{DEV_EUI_LABEL, NAME_PART_BYTES_MAX, one_of_kind, sensor_key};
 
 use crate::decide::Decider;
 use crate::message::{self, ExchangeSensor, Failure, FailureReason, Sensor, fact, shard_reply::Reply};
@@ -263,7 +263,7 @@ fn check_request(request: &ExchangeSensor, kind: &Kind) -> Result<(), Failure> {
 fn check_counts(counts: &BTreeMap<String, f64>, field: &str, kind: &Kind) -> Result<(), Failure> {
     for (name, count) in counts {
         let Some(attribute) = kind.attribute_named(name).filter(|attribute| is_counter(attribute)) else {
-            return Err(Failure::invalid(field, format!("a {} has no counter `{name}`", kind.name)));
+            return Err(Failure::invalid(field, format!("{} has no counter `{name}`", one_of_kind(&kind.name))));
         };
         if !(0.0..EXACT_COUNT).contains(count) || attribute.check(ValueRef::Number(*count)).is_err() {
             return Err(Failure::invalid(field, format!("{count} is no count of `{name}`")));

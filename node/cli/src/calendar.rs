@@ -74,10 +74,19 @@ impl Call for CalendarCommand {
             Self::Add { days } => Some(UpdateCalendarRequest { add_days: days, ..unchanged }),
             Self::Remove { days } => Some(UpdateCalendarRequest { remove_days: days, ..unchanged }),
         };
+        let adds_days = change.as_ref().is_some_and(|change| !change.add_days.is_empty());
+        let had_no_country = adds_days && client.town_settings().await?.calendar.unwrap_or_default().country.is_empty();
         let calendar = match change {
             Some(change) => client.update_calendar(change).await?,
             None => client.town_settings().await?.calendar.unwrap_or_default(),
         };
+        if had_no_country && !calendar.country.is_empty() {
+            output.note(format!(
+                "note: the calendar was empty, so it also got the public holidays of {}, the country of the town's time \
+                 zone; `kvarter calendar country` changes that",
+                calendar.country
+            ))?;
+        }
         Ok(output.print(&json::fields!(calendar: country, days, upcoming_dates), text(&calendar))?)
     }
 }

@@ -264,6 +264,14 @@ async fn find_started(service: &str, client: &Client) -> anyhow::Result<(Vec<Str
     if matches!(service, "alarms" | "city/alarms") {
         anyhow::bail!("there is no service `{service}` yet: it starts a few seconds after the first rota or alarm");
     }
+    let built_in: Vec<String> = kvarter_services::all().iter().map(|it| instance::service_name(it.kind)).collect();
+    let typed = last_part(service);
+    if !built_in.contains(&instance::service_name(typed))
+        && let Some(meant) = kvarter_kit::similar::closest(typed, built_in.iter().map(String::as_str))
+    {
+        let district = service.strip_suffix(typed).unwrap_or_default();
+        anyhow::bail!("there is no service `{service}`: did you mean `{district}{meant}`?");
+    }
     anyhow::bail!("there is no service `{service}`: see `kvarter service check {service}`")
 }
 

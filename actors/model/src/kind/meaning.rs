@@ -69,9 +69,11 @@ impl Attribute {
     }
 
     /// Checks a value for the twin `{district}/{device}`. Properties are checked for their meaning too, and a reference
-    /// among them is stored without its own district. Other attributes take what released versions took.
+    /// among them is stored without its own district. Other attributes take what released versions took, except a
+    /// period that ends before it begins.
     pub fn accept_for(&self, value: Option<&message::Value>, twin: &str) -> Result<Value, String> {
         let value = self.accept(value)?;
+        self.check_periods(&value)?;
         let Some(text) = value.text().filter(|_| self.property) else { return Ok(value) };
         if self.is_reference() {
             return self.stored_reference(text, district_of_short(twin));
@@ -91,6 +93,22 @@ impl Attribute {
         } else {
             Err(format!("`{}`: `{text}` is not in the district `{district}`, as it must be", self.name))
         }
+    }
+
+    /// Checks the order of the times `first` and `last` in each row of a list that has these columns.
+    pub(crate) fn check_periods(&self, value: &Value) -> Result<(), String> {
+        let Some(list) = value.text() else { return Ok(()) };
+        let (shared, own) = self.columns.split_at(self.shared_columns as usize);
+        let column = |name: &str| own.iter().position(|column| column.time && column.name == name);
+        let Some((first, last)) = column("first").zip(column("last")) else { return Ok(()) };
+        let cells: Vec<serde_json::Value> = serde_json::from_str(list).unwrap_or_default();
+        let rows = cells.get(shared.len()..).unwrap_or_default().chunks_exact(own.len());
+        for (index, row) in rows.enumerate() {
+            if row[first].as_f64().zip(row[last].as_f64()).is_some_and(|(first, last)| last < first) {
+                return Err(format!("`{}`: in row {}, the last day is before the first", self.name, index + 1));
+            }
+        }
+        Ok(())
     }
 
     /// Checks that a list consists of whole rows, with valid cells.

@@ -75,3 +75,12 @@ fn an_override_outlasts_changes_of_the_town_until_it_is_cleared_or_ends() {
     assert_eq!(in_force(&shard, "mode"), "");
     assert!(outdated_services(&shard.state, &shard.catalog).is_empty());
 }
+
+#[test]
+fn closing_days_that_end_before_they_begin_are_refused() {
+    let catalog = crate::Catalog::built_in();
+    let days = catalog.kind("buildings").unwrap().attribute_named("closingDays").unwrap();
+    let accept = |list: &str| days.accept_for(Some(&crate::ValueRef::Text(list).to_message()), "a/buildings");
+    assert!(accept(r#"[86400,86400,"schools"]"#).is_ok());
+    assert!(accept(r#"[172800,86400,"schools"]"#).unwrap_err().contains("before the first"));
+}

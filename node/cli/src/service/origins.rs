@@ -5,6 +5,7 @@ use std::time::Duration;
 use jiff::tz::TimeZone;
 use kvarter_api::v1::{Kind, KindClass, ServiceSetting, SettingOrigin, Value};
 use kvarter_api::{Client, DeviceName};
+use kvarter_control::kinds::buildings::PUBLIC_HOLIDAYS;
 use kvarter_kit::output::Output;
 use kvarter_kit::time;
 use serde_json::{Map, Value as Json, json};
@@ -71,6 +72,15 @@ fn cell(kind: &Kind, name: &str, value: Option<&Value>, zone: &TimeZone) -> Stri
     assignment.split_once('=').map_or("", |(_, shown)| shown).replace(char::is_control, " ")
 }
 
+/// Adds a remark to the origin of `publicHolidays`, whose value `none` would otherwise seem to turn all holidays off.
+fn with_remark(kind: &Kind, setting: &str, origin: &str) -> String {
+    let key = PUBLIC_HOLIDAYS.key;
+    if kind.name == key.kind && setting == key.name {
+        return format!("{origin}; in addition to the town's calendar");
+    }
+    origin.to_owned()
+}
+
 fn district_table(kind: &Kind, settings: &[ServiceSetting], zone: &TimeZone) -> Table {
     let mut table = Table::new(&["SETTING", "VALUE", "FROM"]);
     for setting in settings {
@@ -82,7 +92,11 @@ fn district_table(kind: &Kind, settings: &[ServiceSetting], zone: &TimeZone) -> 
             }
             _ => origin.to_owned(),
         };
-        table.row([&setting.attribute, &shown(setting.value.as_ref()), &origin]);
+        table.row([
+            &setting.attribute,
+            &shown(setting.value.as_ref()),
+            &with_remark(kind, &setting.attribute, &origin),
+        ]);
     }
     table
 }
@@ -107,7 +121,7 @@ async fn of_town(kind: &Kind, client: &Client, output: Output) -> anyhow::Result
             cells.push(format!("{service}: {}", cell(kind, name, own.value.as_ref(), &zone)));
             overrides.insert(service, json::value(own.value.as_ref()));
         }
-        table.row([name, &cell(kind, name, value, &zone), &origin, &cells.join(", ")]);
+        table.row([name, &cell(kind, name, value, &zone), &with_remark(kind, name, origin), &cells.join(", ")]);
         settings.insert(name.clone(), json!({ "value": json::value(value), "origin": origin, "overrides": overrides }));
     }
     Ok(output.print(&json!({ "town": kind.name, "settings": settings }), table)?)

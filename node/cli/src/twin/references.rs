@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use kvarter_api::v1::{Effect, EffectType, Kind, Value};
 use kvarter_api::{ApiError, Client, DeviceName};
+use kvarter_conventions::one_of_kind;
 
 /// A warning names this many inherited references and schedules, and counts the others.
 const INHERITED_NAMED_MAX: usize = 10;
@@ -32,9 +33,11 @@ pub(super) async fn warnings<'a>(
         };
         match found {
             Some(found) if kinds.iter().any(|kind| *kind == found.kind || kind == "any") => {}
-            Some(found) => {
-                warnings.push(format!("its {name} `{text}` is a {}, not a {}", found.kind, kinds.join(" or ")))
-            }
+            Some(found) => warnings.push(format!(
+                "its {name} `{text}` is {}, not {}",
+                one_of_kind(&found.kind),
+                one_of_kind(&kinds.join(" or "))
+            )),
             None => warnings.push(format!("its {name} `{text}` is not registered")),
         }
     }

@@ -1,6 +1,6 @@
 // How a twin is: its state, when it last reported, its alarms, and the problems of its services.
 import { alarmsByDevice } from "../../alarms.js";
-import { behindMs, deviceNow, present } from "../../city.js";
+import { GONE, behindMs, deviceNow, present } from "../../city.js";
 import { Badge, isRecord, isService } from "../../parts.js";
 import { useDevices } from "../../twins.js";
 import { html } from "../../vendor/preact.js";
@@ -22,6 +22,8 @@ export function Status({ shown }) {
     const title = isClosed ? t("devices-closed") : valueTitle(kind.attributes?.find((one) => one.name === "status"), status);
     return html`<p class="facts"><span class="state"><${Badge} state=${isClosed ? "gone" : "normal"}>${title}<//></span></p>`;
   }
+  // The map leaves out some records that have no status, such as that of a district. That does not make them closed.
+  if (isRecord(kind.name) && present().state[device] === GONE) return null;
   // What a service derives is no sign of life.
   const own = isService(kind.name) ? [] : (kind.attributes ?? []).filter((one) => !one.derived && !one.property);
   const newestMs = Math.min(...own.map((one) => ageOf(shown, one).ms));
