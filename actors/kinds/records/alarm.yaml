@@ -362,7 +362,7 @@ texts:
   backup_old:
     en: 'the latest backup is older than a day: check the backup job'
   backup_ahead:
-    en: 'the latest backup is dated in the future, so its age is unknown: run `kvarter backup PLACE` as usual, or wait for the backup job'
+    en: 'the latest backup is dated in the future, so its age is unknown: take a backup as usual, or wait for the backup job'
   backup_fails:
     en: 'the last attempt at a backup has failed: the log of the backup job has the reason'
   backup_partial:
@@ -370,7 +370,7 @@ texts:
   backup_undeleted:
     en: 'old backups cannot be deleted, so they keep erased personal data: the log of the backup job says whether their store refuses it, or a damaged or running backup is in the way'
   backup_damaged:
-    en: 'the latest backup is damaged: run `kvarter backup PLACE` as usual, or wait for the next backup, which copies the damaged objects again; if damage lasts or returns, move the backups to a sound store'
+    en: 'the latest backup is damaged: take a backup as usual, or wait for the next one, since any backup now copies the damaged objects again; if damage lasts or returns, move the backups to a sound store'
   backup_unverified:
     en: 'the latest backup has not been verified in time: check that the backup part runs, or raise its `verify_bytes_per_second` or `verify_within` in edge.toml'
   backup_unreadable:

@@ -74,7 +74,7 @@ impl Decider<'_> {
             title: request.title.clone(),
             devices: devices.into_iter().collect(),
             attributes: attributes.into_iter().cloned().collect(),
-            values: all().count() as u64,
+            values: request.readings.len() as u64,
             first_us,
             last_us,
         };

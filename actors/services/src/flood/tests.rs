@@ -73,6 +73,16 @@ fn a_gate_keeps_its_limit_holds_water_for_a_fuller_basin_and_opens_before_an_ove
 }
 
 #[test]
+fn a_small_step_within_a_second_is_no_reason_to_exceed_the_limit() {
+    let mut town = town();
+    town.set("low", basin::OUTFLOW_MAX, 80.0);
+    town.advance(MINUTE);
+    town.report("low", VOLUME, 300.5);
+    pass(&mut town, Duration::from_secs(1), &[("low", 310.25)]);
+    assert_eq!(town.reason("low"), "Holds the outflow at the permitted 80 m³/h, and is about 30 % full.");
+}
+
+#[test]
 fn a_basin_that_may_overflow_keeps_its_limit_when_it_is_full() {
     let mut town = town();
     town.configure(flood::WHEN_FULL, WhenFull::Overflow);

@@ -13,6 +13,9 @@ const SMOOTHED_H: f64 = 0.15;
 const RECENT_H: f64 = 1.0 / 60.0;
 const URGENT_H: f64 = 0.25;
 
+/// Between readings that are closer than this, a small step would look like a torrent, so the recent rise counts, hours.
+const INTERVAL_MIN_H: f64 = 5.0 / HOUR_S;
+
 /// The maximum of `minutesLeft`, which also means never.
 const MINUTES_LEFT_MAX: f64 = 999.0;
 
@@ -99,6 +102,9 @@ impl Trend {
         self.rise = step / hours;
         self.smoothed_rise = self.rise + (self.smoothed_rise - self.rise) * (-hours / SMOOTHED_H).exp();
         self.recent_rise = self.rise + (self.recent_rise - self.rise) * (-hours / RECENT_H).exp();
+        if hours < INTERVAL_MIN_H {
+            self.rise = self.recent_rise;
+        }
         self.value = value;
         self.observed_s = observed.seconds();
         if step == 0.0 && !is_first {

@@ -73,12 +73,10 @@ impl Totals {
             lines.push(format!("in rows with the mark `{}`, {}", mark.name(), mark.meaning()));
         }
         if uncertain_count > 0 {
-            lines.push(format!("{uncertain_count} values are uncertain and count in no summary; --by raw has them"));
+            lines.push(not_summarised(uncertain_count, "uncertain"));
         }
         if out_of_range_count > 0 {
-            lines.push(format!(
-                "{out_of_range_count} values are out of range and count in no summary; --by raw has them"
-            ));
+            lines.push(not_summarised(out_of_range_count, "out of range"));
         }
         let days_until = self.remarks.sums_until_time.map(time::from_message);
         let hours_until = self.remarks.hours_until_time.map(time::from_message);
@@ -114,6 +112,13 @@ impl Totals {
     }
 }
 
+fn not_summarised(count: u64, quality: &str) -> String {
+    match count {
+        1 => format!("1 value is {quality} and counts in no summary; --by raw has it"),
+        _ => format!("{count} values are {quality} and count in no summary; --by raw has them"),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -126,5 +131,10 @@ mod tests {
         totals.add_rows("quay/meter-2", "dev_3", 0);
         let described: Vec<_> = totals.subjects.iter().map(|subject| totals.describe(subject)).collect();
         assert_eq!(described, ["quay/meter-1", "quay/meter-2 (dev_2)", "quay/meter-2 (dev_3)"]);
+    }
+
+    #[test]
+    fn a_single_value_is_named_in_the_singular() {
+        assert!(super::not_summarised(1, "uncertain").starts_with("1 value is uncertain and counts"));
     }
 }

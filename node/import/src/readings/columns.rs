@@ -98,7 +98,7 @@ const HEADINGS: [(Field, &[&str]); 10] = [
         ],
     ),
     (Field::Zone, &["utcoffset", "gmtoffset", "timezone", "tidszone", "tz"]),
-    (Field::Microsecond, &["microsecond"]),
+    (Field::Microsecond, &["microsecond", "mikrosekund"]),
     (Field::Attribute, &["attribute", "attribut", "parameter", "variable"]),
     (Field::Value, &["value", "vaerdi"]),
     (Field::Unit, &["unit", "enhed"]),
@@ -135,7 +135,7 @@ pub(super) struct Columns {
     fields: BTreeMap<Field, usize>,
     /// The columns with values: one if each value has a row, otherwise all that are neither fields nor units.
     pub(super) values: Vec<usize>,
-    /// The column that has the devices' permanent ids, as in an export. A known id counts before the row's name.
+    /// The column that has the devices' permanent ids, as in an export. It chooses among those that have had the row's name.
     pub(super) device_id: Option<usize>,
     pub(super) qualities: QualityColumns,
     /// The headings of the columns with values are devices.

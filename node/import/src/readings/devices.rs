@@ -199,6 +199,17 @@ impl Devices {
         Some(&self.all[*self.by_device_id.get(&text.parse().ok()?)?])
     }
 
+    /// Whether `device` has or had the name `text`, which may lack its district.
+    pub(super) fn has_had_name(&self, device: &Registered, text: &str) -> bool {
+        let twin = self.changed.get(&(device.name.clone(), device.device_id.clone()));
+        let former = twin.into_iter().flat_map(|twin| &twin.former_names).map(|former| former.name.as_str());
+        let mut names = former.chain([device.name.as_str()]);
+        match DeviceName::from_typed(text) {
+            Ok(typed) => names.any(|name| name == typed.as_str()),
+            Err(_) => names.any(|name| last_part(name) == name_part(text)),
+        }
+    }
+
     /// Returns the device that a row with this time means: the one of the same kind that had the name of `found` then.
     pub(super) fn at<'a>(&'a self, found: &'a Registered, time_us: i64) -> &'a Registered {
         if !found.is_found_by_name {

@@ -11,6 +11,8 @@ use crate::devices::{Heading, plain};
 const PREFIX: &str = "quality";
 /// The headings of a column that applies to all values of its row, as [`plain`] gives them.
 const ROW_HEADINGS: [&str; 4] = ["quality", "kvalitet", "remark", "bemaerkning"];
+/// The words for a value that can be trusted.
+const GOOD: [&str; 2] = ["good", "god"];
 /// The words for a value that is uncertain or out of range, as [`plain`] gives them.
 const MARKS: [&str; 4] = ["uncertain", "usikker", "outofrange", "udenforomraadet"];
 
@@ -51,12 +53,26 @@ impl QualityColumns {
     }
 
     /// Whether the value in `column` of `row` is marked as uncertain or out of range in its own column of qualities.
-    pub(super) fn is_marked(&self, row: &StringRecord, column: usize) -> bool {
-        self.pairs.iter().any(|(values, quality)| *values == column && row.get(*quality).is_some_and(is_mark))
+    /// Fails for an unknown word, which may be a misspelt mark.
+    pub(super) fn is_marked(&self, row: &StringRecord, column: usize) -> Result<bool, String> {
+        let own = self.pairs.iter().filter(|(values, _)| *values == column);
+        for cell in own.filter_map(|(_, quality)| row.get(*quality)) {
+            if is_mark(cell) {
+                return Ok(true);
+            }
+            if !is_good(cell) {
+                return Err(format!("`{cell}` is not a quality: write `good`, `uncertain` or `out_of_range`"));
+            }
+        }
+        Ok(false)
     }
 }
 
+fn is_good(cell: &str) -> bool {
+    cell.is_empty() || GOOD.iter().any(|word| cell.eq_ignore_ascii_case(word))
+}
+
 fn is_mark(cell: &str) -> bool {
-    // Nearly all cells of an export are one of these two, and need no conversion.
-    !matches!(cell, "" | "good") && MARKS.contains(&plain(cell).as_str())
+    // Nearly all cells of an export are good, and need no conversion.
+    !is_good(cell) && MARKS.contains(&plain(cell).as_str())
 }

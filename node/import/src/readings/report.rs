@@ -109,11 +109,8 @@ impl Report {
         }
         table.notes.iter().try_for_each(|note| writeln!(f, "{note}"))?;
         if table.in_repeated_hour > 0 {
-            let count = table.in_repeated_hour;
-            writeln!(
-                f,
-                "{count} values are in the hour that occurs twice when summer time ends; the order of rows decides"
-            )?;
+            let values = counted(table.in_repeated_hour, "value");
+            writeln!(f, "the hour that occurs twice when summer time ends has {values}; the order of rows decides")?;
         }
         table.left_out.iter().take(REASONS_MAX).try_for_each(|reason| writeln!(f, "left out: {reason}"))?;
         if table.left_out.len() > REASONS_MAX {
@@ -218,7 +215,8 @@ impl fmt::Display for AttributeReport {
             write!(f, "; the file states no unit, so set --unit unless it is {}", self.unit)?;
         }
         if self.out_of_range > 0 {
-            write!(f, "; {} are out of range, and no service or summary uses them", self.out_of_range)?;
+            let (verb, pronoun) = if self.out_of_range == 1 { ("is", "it") } else { ("are", "them") };
+            write!(f, "; {} {verb} out of range, and no service or summary uses {pronoun}", self.out_of_range)?;
         }
         Ok(())
     }

@@ -100,7 +100,8 @@ impl Series {
         ensure!(
             shared < 2 || shared * 10 < self.readings.len(),
             "{shared} values of `{}` of {} have the same time as another one: if a column has the time of day, name it \
-             with --map time=COLUMN; nothing was changed",
+             with --map time=COLUMN; if they were read within one second, the file needs fractions of seconds or a \
+             column `microsecond`; nothing was changed",
             self.attribute,
             self.device.short()
         );

@@ -256,7 +256,8 @@ impl<'a> Reader<'a> {
             if row_mark == Some(column) {
                 continue;
             }
-            let is_marked = row_mark.is_some() || self.columns.qualities.is_marked(row, column);
+            let own_mark = self.columns.qualities.is_marked(row, column);
+            let is_marked = row_mark.is_some() || own_mark == Ok(true);
             let Some(device) = row_device.or(self.column_devices.get(&column).copied()) else {
                 *self.omitted.entry(format!("`{}` is not a registered device", header[column])).or_default() += 1;
                 continue;
@@ -269,7 +270,7 @@ impl<'a> Reader<'a> {
             let row_unit = self.statements.row_unit(row, self.columns.units_of(column), values);
             let column_units = self.statements.column_units(column);
             let cell = Cell { text, column, numbers: &self.numbers, row_unit, column_units };
-            match values.read(cell, self.times.now.time_zone()) {
+            match own_mark.and_then(|_| values.read(cell, self.times.now.time_zone())) {
                 // A sum would hide the mark, so such an interval becomes a gap.
                 Ok(Some(_)) if is_marked && values.is_use => {
                     *self.omitted.entry("the use is marked as uncertain or out of range".to_owned()).or_default() += 1;
@@ -346,7 +347,17 @@ impl<'a> Reader<'a> {
             Some(device) => *device,
             None => *self.found.entry(key).or_insert(self.devices.find(id, district)?),
         };
-        let device = self.columns.device_id.and_then(|column| self.devices.with_device_id(row.get(column)?)).or(device);
+        let identified = self.columns.device_id.and_then(|column| self.devices.with_device_id(row.get(column)?));
+        if let Some(identified) = identified
+            && device.is_none_or(|named| named.device_id != identified.device_id)
+            && !self.devices.has_had_name(identified, id)
+        {
+            return Err(format!(
+                "it names `{id}`, but has the id of {}: to go by the name, empty or remove the column `device_id`",
+                identified.name.short()
+            ));
+        }
+        let device = identified.or(device);
         match (device, self.only_device) {
             (Some(device), Some(only)) if device.name != only.name => {
                 Err(format!("it is of {}, not of --device", device.name.short()))

@@ -117,6 +117,38 @@ fn the_marks_of_an_export_are_kept_even_if_most_values_are_out_of_range() {
 }
 
 #[test]
+fn an_unknown_quality_is_refused() {
+    let content = "device,time,fillingLevel,quality:fillingLevel\ntown/bin-1,2026-12-01 08:00,0.5,uncertian";
+    let error = table(content, &[]).err().unwrap();
+    assert!(error.contains("line 2: `uncertian` is not a quality"), "{error}");
+}
+
+#[test]
+fn a_row_is_refused_if_its_id_is_of_a_device_that_never_had_its_name() {
+    let export = |name: &str| {
+        format!("device,time,fillingLevel,device_id\n{name},2026-12-20T12:00:00Z,0.5,dev_0000000000000001")
+    };
+    for (name, options) in
+        [("town/bin-1", &[][..]), ("town/bin-1", &["--device", "town/bin-1"][..]), ("town/new", &[][..])]
+    {
+        let error = table(&export(name), options).err().unwrap();
+        assert!(error.contains("id of quay/b: to go by the name, empty or remove the column `device_id`"), "{error}");
+    }
+    for name in ["quay/b", "north/a"] {
+        assert_eq!(read(&export(name), &[]), ["quay/b fillingLevel 12-20 12:00:00 0.5"], "{name}");
+    }
+}
+
+#[test]
+fn the_pages_download_keeps_readings_of_one_second_apart() {
+    for heading in ["Microsecond", "Mikrosekund"] {
+        let rows = [1, 2, 3].map(|digit| format!("2026-12-01 08:00:00,0.{digit},{digit}00\n")).concat();
+        let lines = read(&format!("Time,fillingLevel,{heading}\n{rows}"), &["--device", "town/bin-1"]);
+        assert_eq!(lines[2], "town/bin-1 fillingLevel 12-01 07:00:00.0003 0.3");
+    }
+}
+
+#[test]
 fn marks_survive_changed_headings() {
     for (headings, options) in [
         ("FILLINGLEVEL,QUALITY:FILLINGLEVEL", &[][..]),

@@ -98,6 +98,7 @@ page-device-download = Hent som regneark
 page-device-download-lacks-readings = Filen har kun nogle af målingerne fra den del.
 page-device-time = Tidspunkt
 page-device-utc-offset = Timer foran UTC
+page-device-microsecond = Mikrosekund
 page-device-remark = Bemærkning
 page-device-too-many-rows = Et regneark kan ikke rumme så mange målinger. Vælg en kortere periode.
 

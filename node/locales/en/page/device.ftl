@@ -104,6 +104,7 @@ page-device-download = Download as a spreadsheet
 page-device-download-lacks-readings = The file has only some of the readings of that part.
 page-device-time = Time
 page-device-utc-offset = Hours ahead of UTC
+page-device-microsecond = Microsecond
 page-device-remark = Remark
 page-device-too-many-rows = A spreadsheet cannot hold so many readings. Choose a shorter period.
 

@@ -322,6 +322,7 @@ test("an admin sees what is stored about a person, whose address stays out of th
   await page.getByRole("button", { name: "Show what is stored" }).click();
   await page.getByText("A <b>ramp</b> at the school").waitFor();
   await page.getByText("We will measure the steps").waitFor();
+  await page.getByText("· kept until").first().waitFor();
   await page.getByRole("heading", { name: "Not searched" }).waitFor();
   assert.doesNotMatch(page.url(), /anna/);
   await assertAccessible(page);

@@ -161,7 +161,7 @@ test("last night is one click away, and a spreadsheet of it one more, in which a
   const midnightMs = new Date(Date.now() + TOWN.aheadMs).setUTCHours(0, 0, 0, 0) - TOWN.aheadMs;
   const yesterday = new Date(midnightMs - HOUR_MS).toISOString().slice(0, 10);
   for (const [hours, number] of [[7, 1], [5, -2.5], [1, 3]]) {
-    await step({ derived: [{ device: full("valve-0"), values: { heat: { number } } }], observeTime: new Date(midnightMs - hours * HOUR_MS).toISOString() });
+    await step({ derived: [{ device: full("valve-0"), values: { heat: { number } } }], observeTime: new Date(midnightMs - hours * HOUR_MS + 250).toISOString() });
   }
   const download = async (/** @type {Page} */ shown, /** @type {string} */ name) => {
     const [file] = await Promise.all([shown.waitForEvent("download"), click(name, shown)]);
@@ -177,9 +177,9 @@ test("last night is one click away, and a spreadsheet of it one more, in which a
   await click("Last night");
   await page.locator(".history canvas").waitFor();
   assert.deepEqual(await download(page, "Download as a spreadsheet"), [
-    "\ufeffTime,Heat [°C],Remark,Title,Hours ahead of UTC",
-    `${yesterday} 19:00:00,-2.5,,${title},${AHEAD_HOURS}`,
-    `${yesterday} 23:00:00,3,,${title},${AHEAD_HOURS}`,
+    "\ufeffTime,Heat [°C],Remark,Title,Hours ahead of UTC,Microsecond",
+    `${yesterday} 19:00:00,-2.5,,${title},${AHEAD_HOURS},250000`,
+    `${yesterday} 23:00:00,3,,${title},${AHEAD_HOURS},250000`,
     "",
   ]);
   assert.equal(clicks, 2);
@@ -190,7 +190,7 @@ test("last night is one click away, and a spreadsheet of it one more, in which a
   for (const label of ["Til", "Fra"]) await danish.getByLabel(label, { exact: true }).fill(yesterday);
   await redraw(danish);
   const lines = await download(danish, "Hent som regneark");
-  assert.deepEqual(lines.slice(1, 3), [`${yesterday} 17:00:00;1;;${title};${AHEAD_HOURS}`, `${yesterday} 19:00:00;-2,5;;${title};${AHEAD_HOURS}`]);
+  assert.deepEqual(lines.slice(1, 3), [`${yesterday} 17:00:00;1;;${title};${AHEAD_HOURS};250000`, `${yesterday} 19:00:00;-2,5;;${title};${AHEAD_HOURS};250000`]);
 });
 
 test("one click assigns a work order, and one closes it", async () => {

@@ -80,7 +80,7 @@ function photoLinks({ kind, attribute, text = "" }) {
 function StoredValue({ value }) {
   const links = photoLinks(value);
   return html`<li>
-    <div class="small quiet">${placeTitle(value)}${value.untilTime && ` · ${t("until", { time: datedMoment(Date.parse(value.untilTime)) })}`}</div>
+    <div class="small quiet">${placeTitle(value)}${value.untilTime && ` · ${t("person-kept-until", { time: datedMoment(Date.parse(value.untilTime)) })}`}</div>
     ${links.length === 0 && html`<p class="written">${value.text}</p>`}
     ${links.map((link, index) => html`<p><a href=${link} target="_blank" rel="noreferrer">${t("person-photo", { number: index + 1 })}</a></p>`)}
   </li>`;

@@ -289,7 +289,8 @@ impl Recovery {
         let paths: BTreeSet<_> = damaged.iter().map(|file| &file.path).collect();
         list.files.retain(|file| !paths.contains(&file.path));
         list.failure = Some(format!(
-            "files are damaged or gone, such as {}; `kvarter backup --full` copies them again",
+            "files are damaged or gone, such as {}; `kvarter backup --full` copies them again, and so does \
+             an ordinary backup if the alarm `backup_damaged` has reported them",
             described(part, first)
         ));
     }

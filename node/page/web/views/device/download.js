@@ -26,6 +26,11 @@ function remark({ value, uncertain, afterGap }, { minimum = -Infinity, maximum =
   return afterGap ? t("device-count-begins") : "";
 }
 
+/** Tells readings of the same second apart, since the column of times has whole seconds. @param {Point} point */
+function microsecondOf({ time }) {
+  return Number((/\.(\d{1,6})/.exec(time)?.[1] ?? "").padEnd(6, "0"));
+}
+
 /** Up to when a history has only summaries. @param {{sumsUntilTime?: string, hoursUntilTime?: string}} history */
 export function summaryNotes({ sumsUntilTime, hoursUntilTime }) {
   const until = (/** @type {string} */ time) => ({ time: datedMoment(Date.parse(time)) });
@@ -59,14 +64,14 @@ export async function downloadHistory(device, attribute, period) {
     described = page.attribute ?? described;
     for (const point of /** @type {Point[]} */ (page.points ?? [])) {
       const time = new Date(point.time);
-      rows.push([time, valueCell(point, attribute), remark(point, attribute), title, offsetMs(time.getTime()) / HOUR_MS]);
+      rows.push([time, valueCell(point, attribute), remark(point, attribute), title, offsetMs(time.getTime()) / HOUR_MS, microsecondOf(point)]);
     }
     if (rows.length >= ROWS_MAX) throw new InputError(t("device-too-many-rows"));
     for (const warning of page.warnings ?? []) warnings.add(warning);
     for (const note of summaryNotes(page)) limits.add(note);
     request.beginTime = page.nextTime;
   }
-  const head = [t("device-time"), valueHeading({ ...attribute, summary: described.summary }), t("device-remark"), t("title"), t("device-utc-offset")];
+  const head = [t("device-time"), valueHeading({ ...attribute, summary: described.summary }), t("device-remark"), t("title"), t("device-utc-offset"), t("device-microsecond")];
   saveSpreadsheet(`${title} ${titleOf(attribute)} ${dayOf(period.beginMs)}`, [head, ...rows]);
   if (limits.size > 0) limits.add(t("device-download-lacks-readings"));
   if (warnings.size > 0) limits.add(`${t("device-history-incomplete")} (${[...warnings].join("; ")})`);
