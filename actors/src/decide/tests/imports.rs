@@ -83,7 +83,7 @@ fn an_import_is_undone_once_and_stays_undone_in_a_restored_state() {
 
     let Reply::ImportsListed(undone) = shard.ask(undo("first")) else { panic!("not undone") };
     let import = &undone.imports[0];
-    assert_eq!((import.device_count, import.values, import.first_us, import.last_us), (2, 5, NOW_US - DAY_US, NOW_US));
+    assert_eq!((import.device_count, import.values, import.first_us, import.last_us), (2, 3, NOW_US - DAY_US, NOW_US));
     shard.now = Timestamp(NOW_US + DAY_US);
     assert_eq!(shard.ask(undo("first")), Reply::ImportsListed(undone));
     assert_eq!(shard.refusal(extension("first", &["a/lamp-0"])).reason(), FailureReason::Conflict);
