@@ -2,7 +2,10 @@
 
 use kvarter_control::{Class, Derivation};
 
-use crate::{Catalog, Summary, ValueType};
+use crate::{Catalog, Summary, ValueType, modbus};
+
+/// A connector derives these attributes, and no service does.
+const CONNECTOR_RESULTS: [&str; 2] = [modbus::STATUS, modbus::WRITES];
 
 /// The metrics that are not in the table, by service. The quality of their inputs is not passed on to them.
 const UNLISTED: &[(&str, &str)] = &[
@@ -41,7 +44,7 @@ fn each_result_of_a_built_in_service_is_classified() {
     for kind in catalog.kinds() {
         for attribute in &kind.attributes {
             let is_result = match kind.class {
-                Class::Device => attribute.derived,
+                Class::Device => attribute.derived && !CONNECTOR_RESULTS.contains(&attribute.name.as_str()),
                 Class::Service => !attribute.writable,
                 Class::Record => false,
             };

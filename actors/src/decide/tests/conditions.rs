@@ -250,7 +250,7 @@ fn a_lamp_that_its_photocell_keeps_off_does_not_ignore_its_service() {
     super::commands::set_mode(&mut shard, "automatic");
     assert!(is_ignoring_after(&mut shard, "lighting.twilight level=30"));
     assert!(!is_ignoring_after(&mut shard, "lighting.photocell"));
-    shard.ask(patch("a/lamp", "dimmingLevel", ValueRef::Number(80.0), 0));
+    shard.patch(desiring("a/lamp", "dimmingLevel", ValueRef::Number(80.0), Priority::Operator));
     assert!(is_ignoring_after(&mut shard, "lighting.photocell"), "a person has set this level");
 }
 

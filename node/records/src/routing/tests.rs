@@ -193,8 +193,8 @@ fn an_overflow_goes_to_the_owners_of_its_members_if_it_knows_them() {
 #[test]
 fn each_built_in_rule_either_has_an_owner_or_ignores_selections() {
     let owned = "broken_reference connector_conflict gateway_gone gateway_silent hold_ended_early hold_undelivered \
-        ideas_nearly_full missing_input moderation_nearly_full not_handed_back out_of_range quarantined repair_overdue \
-        reports_nearly_full service_failed service_problem service_refused silent uncertain";
+        ideas_nearly_full missing_input moderation_nearly_full not_handed_back out_of_range price_not_chosen quarantined \
+        repair_overdue reports_nearly_full service_failed service_problem service_refused silent uncertain";
     let catalog = kvarter_model::Catalog::built_in();
     for rule in catalog.kind("alarm").unwrap().alarm_titles.keys() {
         let has_owner = owned.split_whitespace().any(|name| name == rule.as_str());

@@ -122,6 +122,10 @@ impl MeteredTown {
             twins.batch_register_devices(BatchRegisterDevicesRequest { devices, ..Default::default() }).await.unwrap();
             gateways.push(TestGateway::connect(node.api_as("client:meters"), names).await);
         }
+        // A cluster stores the town's place only once, so that must not count as a cost of readings.
+        while !cluster.nodes.iter().all(knows_town_place) {
+            polls.tick().await;
+        }
         Self { cluster, gateways, syncs }
     }
 
@@ -189,6 +193,10 @@ fn count_syncs(node: &SimulatedNode, syncs: Arc<AtomicU64>) {
         }
         Ok(())
     });
+}
+
+fn knows_town_place(node: &SimulatedNode) -> bool {
+    node.city.catalog().borrow().town().place.is_some()
 }
 
 /// Whether, as far as `node` knows, each shard is led by its first replica. That replica is the preferred leader, so
