@@ -59,3 +59,15 @@ attributes:
     title: {en: Inaccessible}
     type: boolean
     description: The crew could not get to it.
+  - number: 9
+    name: waterLoss
+    title: {en: Water loss}
+    type: number
+    unit: MQH
+    description: How much water the fault is losing at present, as estimated by the service that found it.
+  - number: 10
+    name: powerLoss
+    title: {en: Power loss}
+    type: number
+    unit: KWT
+    description: How much power the fault is costing, as a mean over day and night, as estimated by the service that found it.
