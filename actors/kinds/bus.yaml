@@ -121,6 +121,11 @@ attributes:
         unit: SEC
         time: true
     description: A trip (GTFS trip_id), and for each of its stops the earliest time to leave, seconds since 1970.
+  - number: 121
+    name: trackedOnly
+    title: {en: Only tracked}
+    type: boolean
+    description: Its gateway cannot send anything to it, so it gets no earliest departures.
   - number: 200
     name: reason
     title: {en: Reason}

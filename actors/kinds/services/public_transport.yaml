@@ -55,6 +55,8 @@ reasons:
     en: Waits at {stop:name} until {until:time}, since passengers are on their way from another bus.
   timetable:
     en: Leaves each stop of line {line:name} no earlier than its timetable says. No connection is worth a wait.
+  tracked_only:
+    en: Is predicted but not held, since its gateway cannot send anything to it.
   not_predicted:
     en: Is neither predicted nor held, since it is silent, stuck, or on no known trip.
   arrivals:
@@ -102,6 +104,9 @@ inputs:
   - kind: bus
     attribute: departures
     without: The bus is expected to leave its stops early when it can.
+  - kind: bus
+    attribute: trackedOnly
+    without: The bus gets its earliest departures.
   - kind: bus_line
     attribute: cancellations
     without: Every trip is expected to run, and to call at all its stops.

@@ -1,7 +1,7 @@
 //! A bus that serves 40 stops, two minutes apart, on time.
 
 use kvarter_control::kinds::bus::{
-    CURRENT_STATUS, CURRENT_STOP_SEQUENCE, CurrentStatus, DELAY, DEPARTURES, OCCUPANCY, TRIP_ID,
+    CURRENT_STATUS, CURRENT_STOP_SEQUENCE, CurrentStatus, DELAY, DEPARTURES, OCCUPANCY, TRACKED_ONLY, TRIP_ID,
 };
 use kvarter_control::kinds::{Bus, BusLine, BusStop, bus_line, bus_stop, timetable};
 use kvarter_control::test_harness::{Harness, SensorFault};
@@ -58,6 +58,7 @@ impl Plant for Line {
         harness.report("bus", DELAY, 0);
         harness.report("bus", OCCUPANCY, 0.3);
         harness.report("bus", DEPARTURES, &departures);
+        harness.report("bus", TRACKED_ONLY, false);
         harness.report("bus-line-1", bus_line::CANCELLATIONS, "[]");
     }
 

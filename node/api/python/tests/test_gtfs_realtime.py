@@ -199,6 +199,7 @@ class GtfsRealtime(OnCluster):
             return str(self.visits("Tur:1 Ø")[0][1]) in json.dumps(stop["desired"])
 
         self.eventually(has_the_prediction)
+        self.assertNotIn("cannot send", (self.data / "connect.log").read_text())
         self.validate()
         self.kvarter("incident warning cancel 1 1")
         self.eventually(lambda: not self.entities("-sa", "alert"))

@@ -366,6 +366,8 @@ impl Entry<'_> {
             Field::new(bus::HEADING.key.name, self.measured(|it| it.bearing).map(f64::round)),
             Field::new(bus::MILEAGE_FROM_ODOMETER.key.name, self.measured(|it| it.odometer).map(|metres| metres / 1e3)),
             Field::new(bus::OCCUPANCY.key.name, occupancy),
+            // Otherwise the service would set departures, which this connector cannot deliver.
+            Field::new(bus::TRACKED_ONLY.key.name, true),
         ];
         let parts = Vec::from_iter(self.vehicle_id().map(|own| (VEHICLE_LABEL.to_owned(), own.to_owned())));
         Observation {

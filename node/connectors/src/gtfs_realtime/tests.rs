@@ -108,6 +108,14 @@ fn a_bus_is_followed_round_a_loop_and_out_and_back_however_late_and_wherever_it_
 }
 
 #[test]
+fn a_position_says_that_nothing_can_be_sent_to_its_bus() {
+    let mut changes = Operator::new(LOOP).read(150, None, &[bus("t", (600.0, 0.0))]);
+    let observation = changes.messages.remove(0).observations.remove(0).unwrap();
+    let field = observation.fields.into_iter().find(|it| it.name == "trackedOnly").unwrap();
+    assert_eq!(field.value.unwrap(), json!(true));
+}
+
+#[test]
 fn a_bus_that_drives_along_the_route_to_its_first_stop_has_not_begun_its_trip() {
     let mut operator = Operator::new(LOOP);
     assert_eq!(operator.lines(-200, &[bus("t", (600.0, 0.0))]), ["unnamed-bus-1 [t,0,IN_TRANSIT_TO,0.0]"]);
