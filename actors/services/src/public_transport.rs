@@ -74,6 +74,9 @@ pub(crate) struct PublicTransport {
     // Tag 6 was a clock.
     #[prost(message, required, tag = "7")]
     timetable: Unstored<TimetableCache>,
+    /// Buses in the whole city are reported as standing for so much longer than [`stretch::STAND_S`].
+    #[prost(float, tag = "8")]
+    extra_stand_s: f32,
 }
 
 stored_times!(PublicTransport { now_s: restart });
@@ -99,7 +102,8 @@ struct Bus {
     /// Since when it reports this trip and stop; 0 if an older program has not noted that.
     #[prost(fixed32, tag = "8")]
     stop_since_s: u32,
-    /// It was doing this when it was first seen, or seen again after an outage, and so may have begun before `since_s`.
+    /// It reported this stop when it was first seen, or seen again after an outage, and so may have left the one before
+    /// earlier than `stop_since_s`.
     #[prost(bool, tag = "9")]
     is_first_seen: bool,
     /// Between its last two reports.
@@ -160,11 +164,13 @@ impl Service for PublicTransport {
         if has_moved_on || bus.stop_since_s == 0 {
             next.stop_since_s = now_s;
         }
+        if has_moved_on {
+            next.is_first_seen = next.gap_s == 0 || next.is_back_from_outage();
+        }
         let has_changed = has_moved_on || next.is_standing != bus.is_standing;
         // The attributes of a report come one by one.
         if has_changed && bus.since_s != now_s {
-            next.is_first_seen = !is_known || next.is_back_from_outage();
-            if !next.is_first_seen && !bus.is_first_seen && self.phases.len() < PHASES_MAX {
+            if is_known && self.phases.len() < PHASES_MAX {
                 self.phases.push(Phase { bus: key, did: *bus, until_s: now_s });
             }
             next.since_s = now_s;
@@ -192,7 +198,11 @@ impl Service for PublicTransport {
             tours[*index].drop_cancelled_visits(&timetable, &cancellations);
         }
         for tour in &tours {
-            scope.set(tour.bus, DEPARTURES, &tour.departures());
+            if tour.can_be_held() {
+                scope.set(tour.bus, DEPARTURES, &tour.departures());
+            } else {
+                scope.unset(tour.bus, DEPARTURES);
+            }
         }
         explain_buses(scope, &tours, &twins);
         let shown = arrivals::show(scope, &tours, self.now_s.into());
@@ -278,6 +288,11 @@ impl Bus {
         self.interval_s > 0 && self.gap_s > self.interval_s.saturating_mul(OUTAGE_INTERVALS).max(OUTAGE_S)
     }
 
+    /// When it left the stop before, as far as its reports show.
+    fn left_s(&self) -> u32 {
+        if self.stop_since_s == 0 { self.since_s } else { self.stop_since_s }
+    }
+
     /// Whether it should have left the stop at `place` long ago.
     fn is_stuck(&self, journey: &Journey<'_>, place: usize) -> bool {
         // It may wait at the end of the line for its next trip.
@@ -302,8 +317,12 @@ fn cancellations(scope: &Scope<'_, PublicTransport>) -> Cancellations {
 fn explain_buses(scope: &mut Scope<'_, PublicTransport>, tours: &[Tour<'_>], twins: &BusTwins<'_>) {
     let mut predicted = BTreeSet::new();
     for tour in tours.iter().filter(|tour| !tour.visits.is_empty()) {
-        let held = tour.hold.as_ref().map(|hold| hold.reason.clone());
-        scope.explain(tour.bus, held.unwrap_or_else(|| reason::timetable(&tour.journey.pattern.line)));
+        let reason = match &tour.hold {
+            Some(hold) => hold.reason.clone(),
+            None if tour.can_be_held() => reason::timetable(&tour.journey.pattern.line),
+            None => reason::tracked_only(),
+        };
+        scope.explain(tour.bus, reason);
         predicted.insert(tour.bus.full_name());
     }
     for bus in twins.values().filter(|bus| !predicted.contains(bus.full_name())) {
@@ -320,6 +339,11 @@ fn bus_twins<'a>(scope: &mut Scope<'a, PublicTransport>) -> BusTwins<'a> {
         }
     }
     twins
+}
+
+/// Whether a bus confirms its desired departures, and so leaves no stop before them.
+fn is_punctual(bus: Twin<'_, kinds::Bus>) -> bool {
+    !items(bus.departures()).is_empty()
 }
 
 /// The items of a list; none if there is no list.

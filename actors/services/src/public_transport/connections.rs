@@ -46,6 +46,7 @@ pub(super) fn holds(scope: &Scope<'_, super::PublicTransport>, tours: &[Tour<'_>
     tours
         .iter()
         .enumerate()
+        .filter(|(_, tour)| tour.can_be_held())
         .filter_map(|(index, tour)| Some((index, first_hold(scope, tour, &calls, now_s)?)))
         .collect()
 }

@@ -3,7 +3,7 @@
 use kvarter_control::STATE_BYTES_MAX;
 use kvarter_control::Time;
 use kvarter_control::kinds::bus::CurrentStatus::{InTransitTo, StoppedAt};
-use kvarter_control::kinds::bus::OCCUPANCY;
+use kvarter_control::kinds::bus::{OCCUPANCY, TRACKED_ONLY};
 use kvarter_control::kinds::{bus_stop, timetable as record};
 use kvarter_control::test_harness::Harness;
 use kvarter_conventions::time::MINUTE_S;
@@ -157,13 +157,76 @@ fn a_bus_that_is_seen_again_after_an_outage_is_not_taken_to_have_just_left() {
 #[test]
 fn running_times_are_learnt_from_the_buses_before() {
     let mut town = Town::new();
-    town.drive(200);
-    town.city.run();
-    town.drive(200);
-    town.city.run();
+    for _ in 0..8 {
+        town.drive(200);
+        town.city.run();
+    }
     town.report("1", "ten", 2, InTransitTo, 1_000);
     let expected_s = town.expected_s("a/4", "1-ten").unwrap();
     assert!((1_600..1_650).contains(&expected_s), "{expected_s}, not as in the timetable");
+}
+
+/// Eight buses follow each other along 20 stops, which are planned two minutes apart and take `stretch_s`. Each reports
+/// every `interval_s`, and as standing for the last `stand_s` of a stretch. Returns how much too late a ninth bus, which
+/// has just left the first stop, is expected at the eleventh.
+fn error_after_learning_s(stretch_s: i64, stand_s: i64, interval_s: i64) -> i64 {
+    const HEADWAY_S: i64 = 50 * MINUTE_S;
+    let mut town = Town::new();
+    let stops: Vec<String> = (1..=20).map(|number| format!("c/{number}")).collect();
+    stops.iter().for_each(|stop| town.city.register::<BusStop>(stop, None));
+    let trips = (0..=8).flat_map(|trip| [json!(format!("c-{trip}")), json!(36_000 + trip * HEADWAY_S), json!("")]);
+    add_timetable(&mut town.city, "c/line", "c", &stops, &trips.collect());
+    for trip in 0..8 {
+        // Each bus reports at other places.
+        let first_s = trip * interval_s / 8;
+        for driven_s in (first_s..19 * stretch_s).step_by(usize::try_from(interval_s).unwrap()) {
+            let status = if driven_s % stretch_s < stretch_s - stand_s { InTransitTo } else { StoppedAt };
+            let at_s = trip * HEADWAY_S + driven_s;
+            town.report_of("a/bus-1", &format!("c-{trip}"), 2 + driven_s / stretch_s, status, at_s);
+        }
+        town.city.run();
+    }
+    let start_s = 8 * HEADWAY_S;
+    town.report_of("a/bus-1", "c-8", 1, StoppedAt, start_s);
+    town.expected_s("c/11", "c-8").unwrap() - (start_s + 10 * stretch_s - stand_s)
+}
+
+#[test]
+fn predictions_are_not_early_if_a_feed_reports_buses_near_a_stop_as_standing() {
+    for (stretch_s, stand_s) in [(120, 100), (110, 60), (140, 140)] {
+        let error_s = error_after_learning_s(stretch_s, stand_s, 30);
+        assert!(error_s.abs() < 40, "{error_s} s with stands of {stand_s} in {stretch_s} s");
+    }
+}
+
+#[test]
+fn buses_that_pass_several_stops_between_two_reports_are_learnt_from() {
+    let error_s = error_after_learning_s(80, 10, 170);
+    assert!(error_s.abs() < 60, "{error_s} s; the timetable is 400 s off");
+}
+
+#[test]
+fn waiting_for_the_desired_departure_is_not_learnt_as_a_stand() {
+    let mut town = Town::new();
+    town.city.report("a/bus-1", DEPARTURES, &json!(["1-ten", TEN_S]).to_string());
+    town.report("1", "ten", 1, StoppedAt, -10);
+    town.report("1", "ten", 2, InTransitTo, 0);
+    town.report("1", "ten", 2, StoppedAt, 30);
+    town.report("1", "ten", 3, InTransitTo, 120);
+    town.city.run();
+    let stretch = stretch::Stretch::unpack(*town.service().stretches.values().next().unwrap());
+    assert!(stretch.stand_s < 15.0, "{stretch:?}");
+}
+
+#[test]
+fn a_breakdown_hardly_delays_the_prediction_for_the_next_bus() {
+    let mut town = Town::new();
+    town.report("1", "ten", 1, StoppedAt, -10);
+    town.report("1", "ten", 2, InTransitTo, 0);
+    town.report("1", "ten", 3, InTransitTo, 25 * MINUTE_S);
+    town.report("1", "noon", 1, StoppedAt, 120 * MINUTE_S);
+    let late_s = town.expected_s("a/2", "1-noon").unwrap() - 122 * MINUTE_S;
+    assert!((1..2 * MINUTE_S).contains(&late_s), "{late_s}");
 }
 
 #[test]
@@ -207,6 +270,19 @@ fn a_bus_waits_for_a_connection_if_transferring_passengers_gain_more_than_others
     town.report("1", "ten", 3, StoppedAt, 230);
     town.report("2", "ten", 2, InTransitTo, 500);
     assert_eq!(town.departures_s("a/bus-1")[2], 240);
+}
+
+#[test]
+fn a_bus_that_is_only_tracked_gets_no_departures_and_is_not_expected_to_wait() {
+    let mut town = Town::new();
+    town.report("1", "ten", 3, InTransitTo, 130);
+    town.report("2", "ten", 2, InTransitTo, 190);
+    assert!(town.expected_s("a/4", "1-ten").unwrap() > 400, "it waits for line 2");
+    town.city.report("a/bus-1", TRACKED_ONLY, true);
+    assert!(town.expected_s("a/4", "1-ten").unwrap() < 360);
+    assert_eq!(town.city.ordered("a/bus-1", DEPARTURES), None);
+    assert_eq!(town.city.metric(public_transport::HELD_BUSES), Some(0));
+    assert!(town.city.reason("a/bus-1").starts_with("Is predicted but not held"));
 }
 
 #[test]

@@ -6,9 +6,8 @@ use kvarter_routing::Cancellations;
 use serde_json::json;
 
 use super::connections::Hold;
-use super::stretch::{STAND_S, Stretch};
-use super::timetable::{Journey, Timetable, stretch_key};
-use super::{AHEAD_S, Bus, PublicTransport, items};
+use super::timetable::{Journey, Timetable};
+use super::{AHEAD_S, Bus, PublicTransport, is_punctual, items};
 
 /// Buses report every ten seconds, so what they do is seen so much later on average.
 pub(super) const SEEN_AFTER_S: i64 = 5;
@@ -47,8 +46,12 @@ impl<'a> Tour<'a> {
             [trip, times @ ..] if trip == journey.id => times.iter().filter_map(serde_json::Value::as_i64).collect(),
             _ => Vec::new(),
         };
-        let is_punctual = !items(bus.departures()).is_empty();
-        Self { bus, state, journey, is_punctual, ordered_s, hold: None, visits: Vec::new() }
+        Self { bus, state, journey, is_punctual: is_punctual(bus), ordered_s, hold: None, visits: Vec::new() }
+    }
+
+    /// Whether desired departures can reach the bus.
+    pub(super) fn can_be_held(&self) -> bool {
+        self.bus.tracked_only() != Some(true)
     }
 
     /// The trip, and when the bus may leave each of its stops.
@@ -105,23 +108,23 @@ impl PublicTransport {
     /// The visits of a bus at its next stops, on this trip and on those after it.
     pub(super) fn forecast<'a>(&self, tour: &Tour<'a>, timetable: &'a Timetable) -> Vec<Visit<'a>> {
         let now_s = i64::from(self.now_s);
-        let since_s = i64::from(tour.state.since_s) - SEEN_AFTER_S;
         let mut journey = tour.journey;
         let mut visits = Vec::new();
         let Some(mut place) = journey.pattern.place(tour.state.stop) else { return visits };
-        let mut arrives_s = since_s;
+        let mut arrives_s = i64::from(tour.state.since_s) - SEEN_AFTER_S;
         if !tour.state.is_standing && place > 0 {
             let run_s = self.run_s(&journey, place, now_s);
-            arrives_s = since_s + whole_s(run_s);
+            let left_s = i64::from(tour.state.left_s()) - SEEN_AFTER_S;
+            arrives_s = left_s + whole_s(run_s);
             // Without a delay it may be on time, and passengers would miss it if it were announced as late.
             let due_s = journey.arrival_s(place) + tour.bus.delay().unwrap_or_default();
-            if tour.state.is_first_seen && since_s < due_s {
+            if tour.state.is_first_seen && left_s < due_s {
                 arrives_s = arrives_s.min(due_s);
             }
             arrives_s = arrives_s.max(now_s + whole_s(run_s * REST));
         }
         loop {
-            let stand_s = if place == 0 { 0 } else { whole_s(self.stand_s(&journey, place)) };
+            let stand_s = if place == 0 { 0 } else { whole_s(self.stretch(&journey, place).stand_s) };
             let mut ready_s = arrives_s + stand_s;
             if place == 0 || tour.is_punctual {
                 ready_s = ready_s.max(journey.departure_s(place));
@@ -146,13 +149,8 @@ impl PublicTransport {
 
     /// Time from the stop before.
     fn run_s(&self, journey: &Journey<'_>, place: usize, at_s: i64) -> f32 {
-        let known = self.stretches.get(&stretch_key(journey.pattern, place)).map(|stretch| Stretch::unpack(*stretch));
-        known.map_or_else(|| Stretch::new(journey, place).run_s, |stretch| stretch.expected_s(self.slowness, at_s))
-    }
-
-    fn stand_s(&self, journey: &Journey<'_>, place: usize) -> f32 {
-        let known = self.stretches.get(&stretch_key(journey.pattern, place));
-        known.map_or(STAND_S, |stretch| Stretch::unpack(*stretch).stand_s)
+        let stretch = self.stretch(journey, place);
+        (stretch.expected_s(self.slowness, at_s) - stretch.stand_s).max(0.0)
     }
 }
 
