@@ -25,6 +25,10 @@ const CHANGE_MIN: f64 = 0.02;
 /// A lamp gives no light if it draws less than this fraction of its level's share of its full power.
 const LIT_SHARE_MIN: f64 = 1.0 / 3.0;
 
+/// The full power of the smallest street lamps. It stands in for an unknown one, so that a lamp that is dark when it is
+/// first seen counts as unlit.
+const SMALLEST_LAMP_W: f64 = 15.0;
+
 /// A power that is observed up to this long before a level belongs to the same report, seconds.
 const REPORT_SPAN_S: f64 = 1.0;
 
@@ -147,7 +151,7 @@ fn own_power(scope: &mut Scope<'_, Lighting>, lamp: Twin<'_, Luminaire>, max_w: 
         scope.remark_on_gain(lamp, text::WRONG_POWER);
         return None;
     }
-    let is_known = curve.full_w.is_some() || curve.dimmed_w.is_some();
+    let is_known = curve.full_w.is_some() || curve.dimmed_w.is_some() || curve.is_unlit;
     is_known.then(|| Power { curve, share: 1.0, is_broken: curve.is_unlit || reports_defect(lamp) })
 }
 
@@ -202,7 +206,7 @@ impl Curve {
     fn observe_lamp(&mut self, level: f64, watts: f64, rating_w: Option<f64>, max_w: f64) {
         if level > LEVEL_MARGIN {
             // Beside a wrong reading at full light, all right ones would look unlit, and never replace it.
-            let full_w = self.full_w.filter(|full_w| *full_w <= max_w).or(rating_w).unwrap_or(0.0);
+            let full_w = self.full_w.filter(|full_w| *full_w <= max_w).or(rating_w).unwrap_or(SMALLEST_LAMP_W);
             self.is_unlit = watts <= LIT_SHARE_MIN * full_w * level / 100.0;
         }
         if level <= LEVEL_MARGIN || !self.is_unlit {

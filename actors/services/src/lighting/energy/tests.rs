@@ -137,6 +137,19 @@ fn a_lamp_of_unknown_power_counts_nothing_and_is_named() {
 }
 
 #[test]
+fn a_lamp_without_a_rating_that_is_dark_at_first_sight_counts_as_unlit() {
+    let unlit = [2.0, 40.0].map(|watts| {
+        let mut street = empty_street();
+        street.register::<Luminaire>("bare", Some(at(10.0)));
+        street.report("bare", DIMMING_LEVEL, 100.0);
+        street.report("bare", ACTIVE_POWER, watts);
+        level_after(&mut street, 1, 0);
+        street.decisions.unlit_share
+    });
+    assert_eq!(unlit, [Some(0.5), Some(0.0)]);
+}
+
+#[test]
 fn a_meter_that_cannot_be_right_counts_in_no_energy_and_is_named() {
     let faults = [
         ("standby in milliwatts", [(0.0, 2_000.0), (30.0, 28.0)]),
