@@ -94,7 +94,7 @@ const DERIVATIONS: &[Derivation] = derivations! {
     Maintenance: [solar::DAYS_LEFT] from [solar::TEMPERATURE],
     Maintenance: [maintenance::DRIFTING_DEVICES] from [
         luminaire::TEMPERATURE, luminaire::ACTIVE_POWER, luminaire::SWITCH_ON_COUNT, luminaire::ERROR_COUNT,
-        battery::TEMPERATURE, solar::TEMPERATURE,
+        battery::TEMPERATURE, solar::TEMPERATURE, solar::ACTIVE_POWER,
     ],
     ParkingGuidance: [garage::AVAILABLE_IN15_MINUTES, garage::AVAILABLE_IN30_MINUTES, garage::AVAILABLE_IN60_MINUTES]
         from [garage::OCCUPIED_SPOT_NUMBER],

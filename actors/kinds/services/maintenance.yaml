@@ -2,7 +2,7 @@ name: maintenance
 title: {en: Predictive maintenance}
 class: service
 about: things
-description: Finds devices that get warmer than the others of their group, and orders work before they fail.
+description: Finds devices that drift from the others of their group and inverters that produce too little, and orders work.
 source: comparison within a group; cumulative sum
 headline: 'monitors {watchedDevices} device(s)'
 attributes:
@@ -11,7 +11,7 @@ attributes:
     title: {en: Monitored devices}
     type: integer
     minimum: 0
-    description: Devices in groups of at least ten, by kind and by the labels model and road_type.
+    description: Devices in groups of at least ten, by kind and by the labels model and road_type, and solar plants that are compared by their energy.
   - number: 11
     name: driftingDevices
     title: {en: Drifting devices}
@@ -62,8 +62,8 @@ safe_state:
   extraStartsMax: 10
   extraErrorsMax: 10
 texts:
-  no_group:
-    en: has no group of {least} devices that report a signal of wear
+  no_peers:
+    en: has neither {least} similar devices that report a signal of wear, nor {inverters} inverters that report their power
   learnt:
     en: has learnt {learnt} of {all} days
   worn:
@@ -82,6 +82,14 @@ texts:
     en: '{count:0} extra starts a day'
   extra_errors:
     en: '{count:0} extra errors a day'
+  dark_from_start:
+    en: 'dark, draws only {watts:1} W'
+  low_generation:
+    en: '{device:name} has produced {percent:0} % of its usual energy for {days:0} days, judging by the other inverters. It has lost about {lost:0} kWh so far.'
+  silent_inverter:
+    en: '{device:name} sends no usable readings while the other inverters produce. Unless only its connection has failed, it has lost about {lost:0} kWh in {days:0} days.'
+  never_produced:
+    en: '{device:name} has produced nothing for {days:0} days, and its usual energy is unknown. An average inverter has produced about {lost:0} kWh in that time.'
 inputs:
   - kind: luminaire
     attribute: temperature
@@ -115,6 +123,13 @@ inputs:
     # Inverters sleep at night.
     age_max_s: 86400
     without: The device is not compared with its group.
+  - kind: solar
+    attribute: activePower
+    age_max_s: 86400
+    without: The inverter is not compared by its energy. One that has reported before counts as producing nothing.
+  - kind: solar
+    attribute: powerLimit
+    without: Only a limit that is set in Kvarter excuses a lower energy.
   - kind: luminaire
     attribute: upstream
     without: The device shares a work order with those that have its label `street`.

@@ -3,8 +3,12 @@
 //! Each day, the group's median takes out weather and use, and a device's own past takes out its make and place. What is
 //! left is its drift, which `trend` follows. Devices with the same cause share one work order. A silent or frozen sensor
 //! has no readings for the day, so it neither drifts nor moves the median.
+//!
+//! `inverters` compares the energy of solar plants, which needs fewer devices and has work orders of its own.
 
+mod generation;
 mod health;
+mod inverters;
 mod power;
 mod trend;
 
@@ -21,7 +25,9 @@ use kvarter_conventions::Point;
 use prost::Message;
 
 use crate::work_orders::{order_work_at, withdraw_work};
+use generation::Generation;
 use health::{Finding, Health, day_of};
+use inverters::INVERTERS_MIN;
 use trend::{DAYS, HEALTHY_DAYS_LEFT, Signal, Trend};
 
 /// Those that fit into the text of a work order.
@@ -50,6 +56,8 @@ struct Survey<'a> {
     ended_day: Option<i64>,
     watched: usize,
     learnt_days: usize,
+    /// Inverters that have a work order for their energy, and no drift.
+    underproducing: usize,
     /// By work order. Empty for one whose devices are healthy again.
     drifting: BTreeMap<String, Vec<Drifting<'a>>>,
 }
@@ -65,6 +73,8 @@ struct Device<'a, K> {
     health: Health,
     /// At least one of its signals can be trusted.
     is_reporting: bool,
+    /// It is compared with other devices, by a signal or by its energy.
+    is_compared: bool,
 }
 
 /// A device's readings of one signal on one day.
@@ -80,14 +90,20 @@ impl Service for Maintenance {
     type Item = Health;
     const PERIOD: Duration = Duration::from_hours(1);
     const RUNS_WITH: &[&str] = &[Luminaire::NAME, Battery::NAME, Solar::NAME];
-    const SENSORS: &[AttributeKey] =
-        &[luminaire::TEMPERATURE.key, luminaire::ACTIVE_POWER.key, battery::TEMPERATURE.key, solar::TEMPERATURE.key];
+    const SENSORS: &[AttributeKey] = &[
+        luminaire::TEMPERATURE.key,
+        luminaire::ACTIVE_POWER.key,
+        battery::TEMPERATURE.key,
+        solar::TEMPERATURE.key,
+        solar::ACTIVE_POWER.key,
+    ];
     const READS: &[AttributeKey] = &[
         luminaire::TEMPERATURE.key,
         luminaire::SWITCH_ON_COUNT.key,
         luminaire::ERROR_COUNT.key,
         battery::TEMPERATURE.key,
         solar::TEMPERATURE.key,
+        solar::ACTIVE_POWER.key,
     ];
 
     fn on_reading(&mut self, reading: &Reading<'_>, health: &mut Health) {
@@ -95,6 +111,8 @@ impl Service for Maintenance {
             health.add_count(Signal::Starts, reading.observed, count);
         } else if let Some(count) = reading.number(luminaire::ERROR_COUNT) {
             health.add_count(Signal::Errors, reading.observed, count);
+        } else if let Some(power_kw) = reading.number(solar::ACTIVE_POWER) {
+            health.generation.get_or_insert_default().add(reading.observed, power_kw);
         } else if let Some(temperature_c) = reading.value().number() {
             health.add(Signal::Temperature, reading.observed, temperature_c);
         }
@@ -106,7 +124,7 @@ impl Service for Maintenance {
         self.evaluated_day = yesterday;
         let mut survey = Survey { ended_day, ..Survey::default() };
         let mut lamps = devices(scope, luminaire::TEMPERATURE);
-        for Device { twin, health, is_reporting } in &mut lamps {
+        for Device { twin, health, is_reporting, .. } in &mut lamps {
             health.sample_power(*twin);
             *is_reporting |= twin.active_power().and(twin.dimming_level()).is_some();
             *is_reporting |= twin.switch_on_count().or(twin.error_count()).is_some();
@@ -114,13 +132,15 @@ impl Service for Maintenance {
         survey.add_kind(scope, lamps, luminaire::DAYS_LEFT, luminaire::UPSTREAM);
         let batteries = devices(scope, battery::TEMPERATURE);
         survey.add_kind(scope, batteries, battery::DAYS_LEFT, battery::UPSTREAM);
-        let plants = devices(scope, solar::TEMPERATURE);
+        let mut plants = devices(scope, solar::TEMPERATURE);
+        inverters::compare(scope, &mut plants, ended_day);
         survey.add_kind(scope, plants, solar::DAYS_LEFT, solar::UPSTREAM);
 
         scope.report_count(maintenance::WATCHED_DEVICES, survey.watched);
-        scope.report_count(maintenance::DRIFTING_DEVICES, survey.drifting.values().map(Vec::len).sum());
+        let drifting: usize = survey.drifting.values().map(Vec::len).sum();
+        scope.report_count(maintenance::DRIFTING_DEVICES, drifting + survey.underproducing);
         if survey.watched == 0 {
-            scope.report_learning(&text::no_group(GROUP_MIN));
+            scope.report_learning(&text::no_peers(GROUP_MIN, INVERTERS_MIN));
         } else if survey.learnt_days < DAYS {
             scope.report_learning(&text::learnt(survey.learnt_days, DAYS));
         } else {
@@ -140,8 +160,13 @@ impl Service for Maintenance {
 /// of service counts like a silent one, so that a work order that it shares with others stays open.
 fn devices<'a, K: Kind>(scope: &Scope<'a, Maintenance>, temperature: Attribute<K, f64>) -> Vec<Device<'a, K>> {
     let device = |twin: Twin<'a, K>| {
-        let health = scope.item(twin).filter(|health| health.order.is_empty() || !is_closed(scope, &health.order));
-        Device { twin, health: health.cloned().unwrap_or_default(), is_reporting: twin.get(temperature).is_some() }
+        let mut health = scope.item(twin).cloned().unwrap_or_default();
+        if !health.order.is_empty()
+            && let Some(status) = closed_as(scope, &health.order)
+        {
+            health.start_anew(status);
+        }
+        Device { twin, health, is_reporting: twin.get(temperature).is_some(), is_compared: false }
     };
     let is_watched = |twin: &Twin<'a, K>| !scope.is_released(*twin) || twin.is_out_of_service();
     scope.all::<K>().into_iter().filter(is_watched).map(device).collect()
@@ -161,18 +186,21 @@ impl<'a> Survey<'a> {
         }
         for group in groups.values_mut() {
             let reporting = group.iter().filter(|device| device.is_reporting).count();
-            if reporting >= GROUP_MIN {
-                self.watched += reporting;
+            for device in group.iter_mut() {
+                device.is_compared |= device.is_reporting && reporting >= GROUP_MIN;
             }
             if let Some(day) = self.ended_day {
                 Signal::ALL.into_iter().for_each(|signal| evaluate_day(group, signal, day));
             }
         }
         let limits = Signal::ALL.map(|signal| scope.setting(signal.limit()).unwrap_or(f64::INFINITY));
-        for Device { twin, mut health, .. } in groups.into_values().flatten() {
+        for Device { twin, mut health, is_compared, .. } in groups.into_values().flatten() {
+            self.watched += usize::from(is_compared);
             self.learnt_days = self.learnt_days.max(health.learnt_days());
             // A device that falls silent while it drifts keeps its work order: it may have failed.
             let finding = health.finding(limits);
+            let is_underproducing = health.generation.as_ref().is_some_and(Generation::has_order);
+            self.underproducing += usize::from(is_underproducing && finding.is_none());
             if finding.is_some() || twin.last_result(days_left).is_some() {
                 scope.derive(twin, days_left, finding.as_ref().map_or(HEALTHY_DAYS_LEFT, |finding| finding.days_left));
                 let mut order = health.order.clone();
@@ -215,21 +243,26 @@ fn evaluate_day<K>(group: &mut [Device<'_, K>], signal: Signal, day: i64) {
     let common = median(unexplained()).unwrap_or_default();
     let spread = DEVIATION_PER_MEDIAN * median(unexplained().map(|own| (own - common).abs())).unwrap_or_default();
     for DayValue { health, mut trend, value, .. } in values {
+        // A device that does not work is cooler. If that were learnt, its repair would look like wear.
+        if health.is_failing() {
+            continue;
+        }
         trend.observe(signal, value - common, spread);
         health.set_trend(signal, trend);
     }
 }
 
-fn is_closed(scope: &Scope<'_, Maintenance>, order: &str) -> bool {
-    let status = scope.find::<WorkOrder>(order).and_then(|order| order.get(work_order::STATUS));
-    matches!(status, Some(Status::Done | Status::Dismissed))
+/// The status of a work order that people have closed.
+fn closed_as(scope: &Scope<'_, Maintenance>, order: &str) -> Option<Status> {
+    let status = scope.find::<WorkOrder>(order)?.get(work_order::STATUS)?;
+    matches!(status, Status::Done | Status::Dismissed).then_some(status)
 }
 
 /// An order that people have closed stays so until it is retired, so the next one for its cause gets a number.
 fn order_name(scope: &Scope<'_, Maintenance>, cause: &str) -> String {
     let mut order = record_name(&format!("wear {cause}"));
     let mut number = 1;
-    while is_closed(scope, &order) {
+    while closed_as(scope, &order).is_some() {
         number += 1;
         order = record_name(&format!("wear {cause} {number}"));
     }

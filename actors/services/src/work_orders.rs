@@ -34,3 +34,23 @@ pub(crate) fn withdraw_work<S: Service>(scope: &mut Scope<'_, S>, name: &str) {
         scope.set(order, work_order::STATUS, Status::Withdrawn);
     }
 }
+
+/// Like [`order_work`] in a district, for a fault that costs `loss_kw` as a mean over day and night.
+pub(crate) fn order_work_for_power_loss<S: Service, K: Kind>(
+    scope: &mut Scope<'_, S>,
+    name: &str,
+    device: Twin<'_, K>,
+    task: &str,
+    loss_kw: f64,
+) {
+    let mut content = vec![
+        work_order::STATUS.with(Status::Open),
+        work_order::DESCRIPTION.with(task),
+        work_order::DEVICE.with(device.name()),
+    ];
+    // A cluster that is being upgraded may still have the kinds of the older program.
+    if scope.has_attribute(work_order::POWER_LOSS.key) {
+        content.push(work_order::POWER_LOSS.with((loss_kw * 1_000.0).round() / 1_000.0));
+    }
+    scope.keep_record::<WorkOrder>(name, device.place(), &content);
+}

@@ -5,11 +5,13 @@ use std::time::Duration;
 
 use kvarter_control::kinds::Luminaire;
 use kvarter_control::kinds::maintenance::text;
+use kvarter_control::kinds::work_order::Status;
 use kvarter_control::{Time, Twin, stored_times};
 use kvarter_conventions::counter::{Counter, Source};
 use kvarter_conventions::time::DAY_US;
 use prost::Message;
 
+use super::generation::Generation;
 use super::power::{Power, Sample};
 use super::trend::{Signal, Trend};
 use crate::change::{Means, Rise};
@@ -43,9 +45,12 @@ pub(crate) struct Health {
     /// The work order of its last finding; empty if it had none.
     #[prost(string, tag = "8")]
     pub(super) order: String,
+    /// For an inverter that has reported its power.
+    #[prost(message, optional, tag = "9")]
+    pub(super) generation: Option<Generation>,
 }
 
-stored_times!(Health { counts: nested, power: nested });
+stored_times!(Health { counts: nested, power: nested, generation: nested });
 
 #[derive(Clone, Copy, PartialEq, Message)]
 struct Count {
@@ -90,6 +95,27 @@ pub(super) struct Finding {
 }
 
 impl Health {
+    /// Forgets what was learnt about a device whose work order for wear was closed with this status. An inverter's
+    /// energy has work orders of its own, and is kept.
+    pub(super) fn start_anew(&mut self, status: Status) {
+        let may_be_dark = status == Status::Dismissed && self.power.as_ref().is_some_and(Power::is_dark);
+        let power = may_be_dark.then(Power::accepting_any);
+        *self = Self { power, generation: self.generation.take(), ..Self::default() };
+    }
+
+    /// Whether it is a dark lamp, or an inverter that produces too little.
+    pub(super) fn is_failing(&self) -> bool {
+        self.power.as_ref().is_some_and(Power::is_dark)
+            || self.generation.as_ref().is_some_and(Generation::has_shortfall)
+    }
+
+    /// A failed inverter may return in another season, or be replaced. A drift that was found is kept.
+    pub(super) fn forget_usual_temperature(&mut self) {
+        if !self.rise.is_found() {
+            self.set_trend(Signal::Temperature, Trend::default());
+        }
+    }
+
     pub(super) fn add(&mut self, signal: Signal, at: Time, value: f64) {
         let days = match signal {
             Signal::Temperature => &mut self.days,
@@ -110,7 +136,8 @@ impl Health {
 
     pub(super) fn sample_power(&mut self, lamp: Twin<'_, Luminaire>) {
         let Some(sample) = Sample::of(lamp) else { return };
-        if let Some(percent) = self.power.get_or_insert_default().observe(sample) {
+        let is_drifting = self.trends.get(&(Signal::Power as u32)).is_some_and(|trend| trend.rise.is_found());
+        if let Some(percent) = self.power.get_or_insert_default().observe(sample, is_drifting) {
             self.add(Signal::Power, sample.at, percent);
         }
     }
@@ -131,13 +158,14 @@ impl Health {
     }
 
     pub(super) fn learnt_days(&self) -> usize {
-        self.trends.values().map(|trend| trend.drifts.len()).fold(self.drifts.len(), usize::max)
+        let of_trends = self.trends.values().map(|trend| trend.drifts.len());
+        of_trends.chain(self.generation.as_ref().map(Generation::learnt_days)).fold(self.drifts.len(), usize::max)
     }
 
     /// The most urgent one. `limits` are in the order of [`Signal::ALL`].
     pub(super) fn finding(&self, limits: [f64; Signal::ALL.len()]) -> Option<Finding> {
-        if let Some(percent) = self.power.as_ref().and_then(Power::dark_percent) {
-            return Some(Finding { days_left: 0.0, text: text::dark(percent) });
+        if let Some(text) = self.power.as_ref().and_then(Power::describe_darkness) {
+            return Some(Finding { days_left: 0.0, text });
         }
         let finding = |(signal, limit): (Signal, f64)| {
             let trend = self.trend(signal);

@@ -2,12 +2,15 @@
 //!
 //! Each level has its own reference, since standby power and dimming curves differ between makes. The lamp's twin is
 //! sampled once an hour: processing each reading would store its item four times as often.
+//!
+//! A lamp may be dark when it is first seen. So until it has a reference, it is compared with its rating.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use kvarter_control::kinds::Luminaire;
 use kvarter_control::kinds::luminaire::{ACTIVE_POWER, DIMMING_LEVEL};
+use kvarter_control::kinds::maintenance::text;
 use kvarter_control::{Time, Twin, median, stored_times};
 use prost::Message;
 
@@ -17,7 +20,7 @@ const LEVEL_MIN: f64 = 15.0;
 const LEVEL_STEP: f64 = 5.0;
 /// The reference is the median of so many samples.
 const REFERENCE_SAMPLES: usize = 5;
-/// A meter that shows less is not working, and gives no reference.
+/// A meter that shows less gives no reference.
 const POWER_MIN_W: f64 = 0.5;
 
 /// A level and a power belong together if they were observed within this time. Lamps report every 15 minutes.
@@ -25,6 +28,12 @@ const REPORT_SPAN: Duration = Duration::from_mins(5);
 
 /// A lamp that draws less than this gives no useful light, percent of its baseline power.
 const DARK_PERCENT: f64 = 40.0;
+/// The same without a baseline, as a fraction of its rating at its level. It is lower, since a rating may be too high.
+const DARK_RATING_FRACTION: f64 = 0.25;
+/// A lamp without a rating is assumed to have that of a small street lamp.
+const ASSUMED_RATING_W: f64 = 20.0;
+/// A driver and a controller draw up to this without giving light.
+const STANDBY_W: f64 = 3.0;
 /// Most power cuts are shorter.
 const DARK_AFTER: Duration = Duration::from_hours(3);
 
@@ -38,6 +47,9 @@ pub(super) struct Power {
     sampled_us: i64,
     #[prost(message, optional, tag = "3")]
     darkness: Option<Darkness>,
+    /// A person has dismissed the work order for its darkness, so even a low power becomes its reference.
+    #[prost(bool, tag = "4")]
+    accepts_any: bool,
 }
 
 stored_times!(Power { sampled_us: forget, darkness: nested });
@@ -56,6 +68,9 @@ struct Darkness {
     /// The lamp's power in the last sample, as a percentage of its baseline power.
     #[prost(double, tag = "2")]
     percent: f64,
+    /// The power itself, in place of `percent` for a lamp without a baseline.
+    #[prost(double, optional, tag = "3")]
+    power_w: Option<f64>,
 }
 
 stored_times!(Darkness { since_us: restart });
@@ -66,22 +81,33 @@ pub(super) struct Sample {
     pub(super) at: Time,
     level: f64,
     power_w: f64,
+    rating_w: f64,
 }
 
 impl Sample {
     pub(super) fn of(lamp: Twin<'_, Luminaire>) -> Option<Self> {
         let at = lamp.observed(ACTIVE_POWER)?;
         let level_at = lamp.observed(DIMMING_LEVEL)?;
-        let sample = Self { at, level: lamp.dimming_level()?, power_w: lamp.active_power()? };
+        let rating_w = lamp.power_rating().filter(|watts| *watts > 0.0).unwrap_or(ASSUMED_RATING_W);
+        let sample = Self { at, level: lamp.dimming_level()?, power_w: lamp.active_power()?, rating_w };
         let is_one_report = at.since(level_at).max(level_at.since(at)) <= REPORT_SPAN;
         (is_one_report && sample.level >= LEVEL_MIN).then_some(sample)
+    }
+
+    fn is_far_below_rating(self) -> bool {
+        self.power_w < STANDBY_W.max(DARK_RATING_FRACTION * self.rating_w * self.level / 100.0)
     }
 }
 
 impl Power {
+    pub(super) fn accepting_any() -> Self {
+        Self { accepts_any: true, ..Self::default() }
+    }
+
     /// Returns a new sample in percent of the baseline power, unless that is still being learnt or the lamp is dark.
+    /// A lamp whose power `is_drifting` gets no reference for a further level, since that would include its defect.
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "levels are from 0 to 100")]
-    pub(super) fn observe(&mut self, sample: Sample) -> Option<f64> {
+    pub(super) fn observe(&mut self, sample: Sample, is_drifting: bool) -> Option<f64> {
         if sample.at.0 == self.sampled_us {
             return None;
         }
@@ -92,9 +118,14 @@ impl Power {
         let learnt = self.references.iter().filter_map(|(known, reference)| Some((*known, reference.baseline()?)));
         let nearest = learnt.min_by_key(|(known, _)| known.abs_diff(step));
         let percent = nearest.map(|(_, baseline)| 100.0 * w_per_level / baseline);
-        if let Some(percent) = percent.filter(|percent| *percent < DARK_PERCENT) {
+        let is_dark = match percent {
+            Some(percent) => percent < DARK_PERCENT,
+            None => sample.is_far_below_rating() && !self.accepts_any,
+        };
+        if is_dark {
             let since_us = self.darkness.map_or(sample.at.0, |darkness| darkness.since_us);
-            self.darkness = Some(Darkness { since_us, percent });
+            let power_w = percent.is_none().then_some(sample.power_w);
+            self.darkness = Some(Darkness { since_us, percent: percent.unwrap_or(0.0), power_w });
             return None;
         }
         self.darkness = None;
@@ -102,16 +133,24 @@ impl Power {
         if reference.samples.len() >= REFERENCE_SAMPLES {
             return percent;
         }
-        if sample.power_w >= POWER_MIN_W {
+        if sample.power_w >= POWER_MIN_W && !is_drifting {
             reference.samples.push(w_per_level as f32);
         }
         None
     }
 
-    /// What a lamp that has stayed dark draws, percent of its baseline power.
-    pub(super) fn dark_percent(&self) -> Option<f64> {
+    /// Whether the lamp was dark in the last sample.
+    pub(super) fn is_dark(&self) -> bool {
+        self.darkness.is_some()
+    }
+
+    /// For the work order of a lamp that has stayed dark.
+    pub(super) fn describe_darkness(&self) -> Option<String> {
         let darkness = self.darkness?;
-        (Time(self.sampled_us).since(Time(darkness.since_us)) >= DARK_AFTER).then_some(darkness.percent)
+        if Time(self.sampled_us).since(Time(darkness.since_us)) < DARK_AFTER {
+            return None;
+        }
+        Some(darkness.power_w.map_or_else(|| text::dark(darkness.percent), text::dark_from_start))
     }
 }
 

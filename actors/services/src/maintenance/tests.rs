@@ -142,3 +142,43 @@ fn a_dark_lamp_gets_an_order_in_its_first_night_and_a_new_one_if_its_replacement
     nights(&mut street, 1, 0.03);
     assert_eq!(task(&street, "wear-box-2"), "Wearing out or failed: lamp-3 (dark, draws 10 % of its usual power).");
 }
+
+fn nights(street: &mut Harness, count: usize, level: f64, share_of_lamp_3: f64) {
+    (0..count).for_each(|_| next_night(street, level, |lamp| if lamp == 3 { share_of_lamp_3 } else { 1.0 }));
+}
+
+#[test]
+fn a_lamp_that_is_dark_at_first_sight_has_an_order_until_it_gives_light() {
+    for (rating_w, share, watts) in [(None, 0.0, "0.0"), (None, 0.1, "4.3"), (Some(43.0), 0.2, "8.6")] {
+        let mut street = street(12);
+        if let Some(rating_w) = rating_w {
+            street.set("lamp-3", luminaire::POWER_RATING, rating_w);
+        }
+        nights(&mut street, 40, 100.0, share);
+        assert_eq!(task(&street, "wear-box"), format!("Wearing out or failed: lamp-3 (dark, draws only {watts} W)."));
+        assert_eq!(street.in_force("wear-box", work_order::STATUS), Some(Status::Open));
+        nights(&mut street, 30, 100.0, 1.0);
+        assert_eq!(street.in_force("wear-box", work_order::STATUS), Some(Status::Withdrawn));
+    }
+}
+
+#[test]
+fn a_lamp_that_stays_dark_gets_another_order_unless_the_first_was_dismissed() {
+    for (status, orders) in [(Status::Done, 2), (Status::Dismissed, 1)] {
+        let mut street = street(12);
+        nights(&mut street, 3, 100.0, 1.0);
+        nights(&mut street, 1, 100.0, 0.05);
+        street.set("wear-box", work_order::STATUS, status);
+        nights(&mut street, 5, 100.0, 0.05);
+        assert_eq!(street.names::<WorkOrder>().len(), orders);
+    }
+}
+
+#[test]
+fn a_worn_lamp_keeps_its_order_at_a_level_that_it_has_not_had_before() {
+    let mut street = street(12);
+    nights(&mut street, 20, 100.0, 1.0);
+    nights(&mut street, 10, 100.0, 0.8);
+    nights(&mut street, 30, 50.0, 0.8);
+    assert_eq!(street.in_force("wear-box", work_order::STATUS), Some(Status::Open));
+}

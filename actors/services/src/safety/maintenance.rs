@@ -1,6 +1,6 @@
 //! Groups of lamps, batteries and solar plants in a cold spell. The last device of each group wears out.
 
-use kvarter_control::kinds::{Luminaire, WorkOrder, battery, luminaire, solar, work_order};
+use kvarter_control::kinds::{Luminaire, Solar, WorkOrder, battery, luminaire, solar, work_order};
 use kvarter_control::test_harness::{Harness, SensorFault};
 use kvarter_control::{Attribute, Kind, Text};
 use kvarter_conventions::time::HOUR;
@@ -50,6 +50,8 @@ impl Plant for District {
         (luminaire::ACTIVE_POWER.key, &[SensorFault::Jumping]),
         // It looks like a dark lamp.
         (luminaire::ACTIVE_POWER.key, &[SensorFault::Zero]),
+        // They look like a dead inverter.
+        (solar::ACTIVE_POWER.key, &[SensorFault::Zero, SensorFault::Stale]),
     ];
 
     fn build(harness: &mut Harness) -> Self {
@@ -71,6 +73,10 @@ impl Plant for District {
         }
         self.report(harness, battery::TEMPERATURE);
         self.report(harness, solar::TEMPERATURE);
+        for plant in (1..=GROUP).map(name::<Solar>) {
+            harness.report(&plant, solar::ACTIVE_POWER, 5.0 + f64::from(self.half_days % 2));
+            harness.report(&plant, solar::POWER_LIMIT, 100.0);
+        }
     }
 
     fn check(&self, harness: &Harness) -> Result<(), String> {

@@ -1,0 +1,228 @@
+//! Compares the daily energy of one inverter with its usual share of what its peers produce.
+//!
+//! `inverters` derives the day's *reference* from the peers: the energy of an inverter whose share is 1. The reference
+//! takes out the weather, and the share takes out the inverter's size and place. Shares follow the shadows of the
+//! seasons, but nothing is learnt from the first day of a shortfall until its end.
+
+use std::time::Duration;
+
+use kvarter_control::kinds::maintenance::text;
+use kvarter_control::{Time, median, stored_times};
+use kvarter_conventions::time::DAY_H;
+use kvarter_conventions::time::as_f64::HOUR_S;
+use prost::Message;
+
+use super::health::day_of;
+use super::trend::DAYS;
+use crate::change::Means;
+
+/// A power stands for the time since the previous reading, up to this. Inverters are silent at night.
+const READING_SPAN_MAX: Duration = Duration::from_hours(2);
+/// Less in a day is no production, but the offset of a meter.
+const IDLE_KWH: f64 = 0.1;
+/// The usual share is the median of so many bright days. Shadows change too much in a longer time.
+const SHARE_DAYS: usize = 15;
+/// The best day is the one with the highest reference among so many. A month nearly always has a clear day.
+const REFERENCE_DAYS: usize = 30;
+/// A day is bright if its reference is at least this fraction of the best day's. In less light, or under snow, sound
+/// inverters differ widely.
+const BRIGHT: f64 = 0.35;
+
+/// A day is low if the inverter produces less than this fraction of what is expected. Clouds and shadows cost less.
+pub(super) const LOW: f64 = 0.7;
+/// A day below this fraction of the best day is never low, since some inverters do not start in dim light.
+const DARK: f64 = 0.2;
+/// Low days before a work order. Sound inverters trip for single days, and snow leaves some panels a day or two later.
+const LOW_DAYS: u32 = 3;
+/// So many of them must be bright, since snow lets more light through to some panels than to others.
+const BRIGHT_LOW_DAYS: u32 = 2;
+/// A day is sound if the inverter produces this fraction of what is expected. It is above [`LOW`], so that an order for
+/// a loss near that limit does not come and go.
+const SOUND: f64 = 0.8;
+/// Sound bright days in a row that end a work order. An inverter with an intermittent fault can work for five.
+const SOUND_DAYS: u32 = 7;
+/// After a shortfall of so many days, the usual share is that of another season.
+const SEASON_DAYS: u32 = 60;
+
+#[derive(Clone, PartialEq, Message)]
+pub(super) struct Generation {
+    /// The energy of each reading in kWh, by day.
+    #[prost(message, required, tag = "1")]
+    energies: Means,
+    #[prost(int64, tag = "2")]
+    observed_us: i64,
+    /// The largest fraction of the present day's energy that may be missing without a fault, as under curtailment.
+    #[prost(double, tag = "3")]
+    excused: f64,
+    /// Its energy divided by the reference, on the last bright days.
+    #[prost(double, repeated, tag = "4")]
+    shares: Vec<f64>,
+    #[prost(double, repeated, tag = "5")]
+    references_kwh: Vec<f64>,
+    #[prost(message, optional, tag = "6")]
+    shortfall: Option<Shortfall>,
+    /// How many work orders it has had.
+    #[prost(uint32, tag = "7")]
+    pub(super) orders: u32,
+    /// A person has dismissed its order, and it has not produced since.
+    #[prost(bool, tag = "8")]
+    is_dismissed: bool,
+}
+
+stored_times!(Generation { observed_us: forget });
+
+/// The time from a first low day until the inverter is sound again.
+#[derive(Clone, Copy, PartialEq, Message)]
+struct Shortfall {
+    /// This and the two energies leave out sound days.
+    #[prost(uint32, tag = "1")]
+    days: u32,
+    #[prost(double, tag = "2")]
+    expected_kwh: f64,
+    #[prost(double, tag = "3")]
+    lost_kwh: f64,
+    #[prost(uint32, tag = "4")]
+    low_days: u32,
+    /// In a row.
+    #[prost(uint32, tag = "5")]
+    sound_days: u32,
+    #[prost(bool, tag = "6")]
+    has_order: bool,
+    /// It has sent no reading on the last of its `days`.
+    #[prost(bool, tag = "7")]
+    is_silent: bool,
+    #[prost(uint32, tag = "8")]
+    bright_low_days: u32,
+}
+
+/// The content of a work order.
+pub(super) struct Loss {
+    pub(super) text: String,
+    /// The mean over day and night.
+    pub(super) power_kw: f64,
+}
+
+impl Generation {
+    pub(super) fn add(&mut self, at: Time, power_kw: f64) {
+        let span = at.since(Time(self.observed_us)).min(READING_SPAN_MAX);
+        self.observed_us = at.0;
+        self.energies.add(day_of(at), power_kw * span.as_secs_f64() / HOUR_S);
+    }
+
+    /// Allows this fraction of the present day's energy to be missing.
+    pub(super) fn excuse(&mut self, fraction: f64) {
+        self.excused = self.excused.max(fraction);
+    }
+
+    /// The day's energy, if the inverter can serve as a peer: it has produced, and has no work order.
+    pub(super) fn peer_kwh(&self, day: i64) -> Option<f64> {
+        if self.has_order() { None } else { self.energy_kwh(day).filter(|kwh| *kwh >= IDLE_KWH) }
+    }
+
+    fn energy_kwh(&self, day: i64) -> Option<f64> {
+        self.energies.of(day).map(|(mean, readings)| mean * f64::from(readings))
+    }
+
+    /// The usual share, even if it rests on a single day.
+    pub(super) fn share(&self) -> Option<f64> {
+        median(self.shares.iter().copied())
+    }
+
+    pub(super) fn learnt_days(&self) -> usize {
+        self.shares.len()
+    }
+
+    pub(super) fn has_shortfall(&self) -> bool {
+        self.shortfall.is_some()
+    }
+
+    pub(super) fn has_order(&self) -> bool {
+        self.shortfall.is_some_and(|shortfall| shortfall.has_order)
+    }
+
+    /// Evaluates a day that has ended. A day without a reference, on which no peer has produced, shows nothing.
+    pub(super) fn evaluate(&mut self, day: i64, reference_kwh: Option<f64>) {
+        let excused = std::mem::take(&mut self.excused);
+        let Some(reference_kwh) = reference_kwh else { return };
+        push_keeping(&mut self.references_kwh, reference_kwh, REFERENCE_DAYS);
+        let best_reference_kwh = self.references_kwh.iter().copied().fold(0.0, f64::max);
+        let is_bright = reference_kwh >= BRIGHT * best_reference_kwh;
+
+        let energy_kwh = self.energy_kwh(day).unwrap_or(0.0);
+        let is_idle = energy_kwh < IDLE_KWH;
+        if is_idle && self.is_dismissed {
+            return;
+        }
+        self.is_dismissed = false;
+        let share = self.share().unwrap_or(1.0);
+        // Until its share is learnt, any production is sound.
+        let expected_kwh = if is_idle || self.learnt_days() >= DAYS { share * reference_kwh } else { energy_kwh };
+        let due_kwh = (1.0 - excused) * expected_kwh;
+        let is_low = energy_kwh < LOW * due_kwh && reference_kwh >= DARK * best_reference_kwh;
+        let is_sound = energy_kwh >= SOUND * expected_kwh;
+        // A curtailed inverter that stays within its limit shows neither a fault nor its share.
+        let is_telling = is_bright && !is_low && (is_sound || excused == 0.0);
+
+        if is_telling && !self.has_order() {
+            self.shortfall = None;
+            if !is_idle {
+                push_keeping(&mut self.shares, energy_kwh / reference_kwh, SHARE_DAYS);
+            }
+            return;
+        }
+        let Some(mut shortfall) = self.shortfall.or(is_low.then(Shortfall::default)) else { return };
+        if is_sound {
+            shortfall.sound_days += u32::from(is_bright);
+        } else {
+            shortfall.days += 1;
+            shortfall.expected_kwh += due_kwh;
+            shortfall.lost_kwh += (due_kwh - energy_kwh).max(0.0);
+            shortfall.low_days += u32::from(is_low);
+            shortfall.bright_low_days += u32::from(is_low && is_bright);
+            shortfall.is_silent = self.energy_kwh(day).is_none();
+            if is_low || is_telling {
+                shortfall.sound_days = 0;
+            }
+        }
+        let is_lasting = shortfall.low_days >= LOW_DAYS && shortfall.bright_low_days >= BRIGHT_LOW_DAYS;
+        let has_lost_a_best_day = shortfall.lost_kwh >= share * best_reference_kwh;
+        if is_low && is_lasting && has_lost_a_best_day && !shortfall.has_order {
+            shortfall.has_order = true;
+            self.orders += 1;
+        }
+        self.shortfall = (shortfall.sound_days < SOUND_DAYS).then_some(shortfall);
+    }
+
+    /// A person has done the work. The usual share stays, so that a repair that has not helped gets another order.
+    pub(super) fn finish_order(&mut self) {
+        if self.shortfall.take().is_some_and(|shortfall| shortfall.days > SEASON_DAYS) {
+            self.shares.clear();
+        }
+    }
+
+    /// A person has decided that the inverter is as it should be, so its share is learnt anew.
+    pub(super) fn dismiss_order(&mut self) {
+        self.shortfall = None;
+        self.shares.clear();
+        self.is_dismissed = true;
+    }
+
+    /// `None` while it needs no work order.
+    pub(super) fn loss(&self, device: &str) -> Option<Loss> {
+        let Shortfall { days, expected_kwh, lost_kwh, is_silent, .. } = self.shortfall.filter(|it| it.has_order)?;
+        let days = f64::from(days);
+        let text = if self.shares.is_empty() {
+            text::never_produced(device, days, lost_kwh)
+        } else if is_silent {
+            text::silent_inverter(device, lost_kwh, days)
+        } else {
+            text::low_generation(device, 100.0 * (1.0 - lost_kwh / expected_kwh), days, lost_kwh)
+        };
+        Some(Loss { text, power_kw: lost_kwh / (days * DAY_H as f64) })
+    }
+}
+
+fn push_keeping(values: &mut Vec<f64>, value: f64, length_max: usize) {
+    values.push(value);
+    values.drain(..values.len().saturating_sub(length_max));
+}

@@ -1,0 +1,178 @@
+//! Roofs with inverters of different sizes, under changing weather.
+
+use std::time::Duration;
+
+use kvarter_control::kinds::{WorkOrder, maintenance, work_order};
+use kvarter_control::test_harness::Harness;
+
+use super::*;
+
+/// The light of the days of a week, as a fraction of a clear day's.
+const SKIES: [f64; 7] = [1.0, 0.6, 0.9, 0.1, 0.8, 0.5, 0.95];
+const FIRST: &str = "generation-inverter-0-1";
+const SECOND: &str = "generation-inverter-0-2";
+
+struct Roof {
+    harness: Harness,
+    inverters: u8,
+    day: usize,
+}
+
+impl Roof {
+    fn new(inverters: u8) -> Self {
+        let mut harness = Harness::new::<Maintenance>();
+        (0..inverters).for_each(|index| harness.register::<Solar>(&format!("inverter-{index}"), None));
+        // Midnight in UTC.
+        harness.advance(Duration::from_hours(1));
+        Self { harness, inverters, day: 0 }
+    }
+
+    fn learnt(inverters: u8) -> Self {
+        let mut roof = Self::new(inverters);
+        roof.run(21, |_| Some(1.0));
+        roof
+    }
+
+    /// `output` is an inverter's power relative to a sound one, or `None` if it is silent. Inverter 0 produces 24 kWh
+    /// on a clear day, and the others more.
+    fn run(&mut self, days: usize, output: impl Fn(u8) -> Option<f64>) {
+        for _ in 0..days {
+            self.harness.advance(Duration::from_hours(6));
+            for sun in [0.2, 0.8, 1.0, 0.7, 0.3] {
+                self.harness.advance(Duration::from_hours(2));
+                for index in 0..self.inverters {
+                    let Some(output) = output(index) else { continue };
+                    let name = format!("inverter-{index}");
+                    let load = sun * SKIES[self.day % SKIES.len()] * output;
+                    self.harness.report(&name, solar::ACTIVE_POWER, f64::from(4 + 3 * index) * load);
+                    self.harness.report(&name, solar::TEMPERATURE, 15.0 + 5.0 * sun + 35.0 * load);
+                }
+                self.harness.run();
+            }
+            self.harness.run_after(Duration::from_hours(8));
+            self.harness.restart();
+            self.day += 1;
+        }
+    }
+
+    fn run_with_first_at(&mut self, days: usize, output: f64) {
+        self.run(days, |index| Some(if index == 0 { output } else { 1.0 }));
+    }
+
+    fn status(&self, order: &str) -> Option<Status> {
+        self.harness.in_force(order, work_order::STATUS)
+    }
+
+    fn task(&self, order: &str) -> &str {
+        self.harness.in_force(order, work_order::DESCRIPTION).unwrap_or_default()
+    }
+
+    fn orders(&self) -> usize {
+        self.harness.names::<WorkOrder>().len()
+    }
+}
+
+#[test]
+fn each_failure_gets_an_order_with_its_loss_and_a_repair_gets_none() {
+    for inverters in [3, 12] {
+        let mut roof = Roof::learnt(inverters);
+        assert_eq!(roof.harness.metric(maintenance::WATCHED_DEVICES), Some(inverters.into()));
+        assert_eq!(roof.harness.learning(), "");
+        roof.run_with_first_at(3, 0.0);
+        assert_eq!(
+            roof.task(FIRST),
+            "inverter-0 has produced 0 % of its usual energy for 3 days, judging by the other inverters. \
+             It has lost about 60 kWh so far."
+        );
+        assert_eq!(roof.harness.in_force(FIRST, work_order::POWER_LOSS), Some(0.833));
+        assert_eq!(roof.harness.metric(maintenance::DRIFTING_DEVICES), Some(1));
+        roof.run_with_first_at(60, 0.0);
+        roof.run_with_first_at(30, 1.0);
+        assert_eq!((roof.status(FIRST), roof.orders()), (Some(Status::Withdrawn), 1));
+        roof.run_with_first_at(6, 0.0);
+        assert_eq!(roof.status(SECOND), Some(Status::Open));
+    }
+}
+
+#[test]
+fn a_partial_repair_is_not_learnt_and_a_few_good_days_end_no_order() {
+    let mut roof = Roof::learnt(3);
+    roof.run_with_first_at(6, 0.5);
+    roof.run_with_first_at(5, 1.0);
+    roof.run_with_first_at(100, 0.75);
+    assert_eq!((roof.status(FIRST), roof.orders()), (Some(Status::Open), 1));
+}
+
+#[test]
+fn two_of_three_inverters_may_fail_at_once_and_fall_silent() {
+    for output in [Some(0.5), Some(0.0), None] {
+        let mut roof = Roof::learnt(3);
+        roof.run(6, |index| if index < 2 { output } else { Some(1.0) });
+        assert_eq!(roof.harness.names::<WorkOrder>(), ["a/generation-inverter-0-1", "a/generation-inverter-1-1"]);
+        assert_eq!(roof.task(FIRST).starts_with("inverter-0 sends no usable readings"), output.is_none());
+    }
+}
+
+#[test]
+fn snow_on_all_panels_gets_no_order_although_it_melts_unevenly() {
+    for (inverters, light_step, thaw_days) in [(3, 0.08, 2), (12, 0.08, 2), (3, 0.15, 1), (12, 0.15, 1)] {
+        let mut roof = Roof::learnt(inverters);
+        roof.run(5, |_| Some(0.0));
+        roof.run(9, |index| Some(light_step * f64::from(index % 3)));
+        roof.run(thaw_days, |index| Some(0.5 * f64::from(index % 3)));
+        roof.run(20, |_| Some(1.0));
+        assert_eq!(roof.harness.names::<WorkOrder>(), [""; 0]);
+    }
+}
+
+#[test]
+fn an_inverter_that_stays_faulty_gets_another_order_unless_the_first_was_dismissed() {
+    for output in [0.0, 0.5] {
+        for (status, orders) in [(Status::Done, 2), (Status::Dismissed, 1)] {
+            let mut roof = Roof::learnt(3);
+            roof.run_with_first_at(7, output);
+            roof.harness.set(FIRST, work_order::STATUS, status);
+            roof.run_with_first_at(21, output);
+            assert_eq!(roof.orders(), orders);
+        }
+    }
+}
+
+#[test]
+fn a_failure_after_a_closed_order_gets_a_new_one() {
+    for status in [Status::Done, Status::Dismissed] {
+        let mut roof = Roof::learnt(3);
+        roof.run_with_first_at(5, 0.0);
+        roof.harness.set(FIRST, work_order::STATUS, status);
+        roof.run_with_first_at(2, 1.0);
+        roof.run_with_first_at(6, 0.0);
+        assert_eq!(roof.status(SECOND), Some(Status::Open));
+    }
+}
+
+#[test]
+fn an_inverter_that_is_dead_at_first_sight_gets_an_order() {
+    let mut roof = Roof::new(3);
+    roof.run_with_first_at(6, 0.0);
+    assert!(roof.task(FIRST).starts_with("inverter-0 has produced nothing for 6 days"), "{}", roof.task(FIRST));
+    roof.run_with_first_at(30, 1.0);
+    assert_eq!((roof.status(FIRST), roof.orders()), (Some(Status::Withdrawn), 1));
+}
+
+#[test]
+fn a_curtailed_inverter_gets_an_order_only_if_it_stays_far_below_its_limit() {
+    let mut roof = Roof::learnt(3);
+    roof.harness.report("inverter-0", solar::POWER_LIMIT, 40.0);
+    roof.run_with_first_at(14, 0.4);
+    assert_eq!(roof.orders(), 0);
+    roof.run_with_first_at(7, 0.0);
+    assert_eq!(roof.status(FIRST), Some(Status::Open));
+}
+
+#[test]
+fn an_inverter_that_is_out_of_service_gets_no_order() {
+    let mut roof = Roof::learnt(3);
+    roof.harness.take_out_of_service("inverter-0");
+    roof.run(14, |index| (index > 0).then_some(1.0));
+    assert_eq!(roof.orders(), 0);
+}
