@@ -1,5 +1,9 @@
 //! Parking guidance: reports how many places each garage has free now and soon, and makes signs show the nearest one
 //! with free spaces.
+//!
+//! A forecast is the present count, plus the usual change that `profile` has learnt, plus a part of today's trend.
+
+mod profile;
 
 use std::time::Duration;
 
@@ -14,6 +18,9 @@ use kvarter_control::{
 use kvarter_conventions::time::MINUTE_US;
 use kvarter_conventions::time::as_f64::HOUR_S;
 use prost::Message;
+
+use crate::clock::LocalClock;
+use profile::{ChangeProfile, slots_between};
 
 /// Statuses of garages that admit no cars, regardless of their counters.
 const SHUT: [Status; 4] = [Status::Closed, Status::ClosedAbnormal, Status::Full, Status::FullAtEntrance];
@@ -36,6 +43,9 @@ const ON_ARRIVAL: usize = 0;
 
 /// With a longer gap between two reports, the values in between are unknown.
 const GAP_MAX: Duration = Duration::from_mins(62);
+
+/// This share of the last half hour's unusual change is expected in each further half hour. Tuned with the profile.
+const TREND_SHARE: f64 = 0.4;
 
 /// A count is frozen if it stays the same for this long while it usually changes by this share of the places. Assumed.
 const FROZEN_AFTER: Duration = Duration::from_hours(2);
@@ -78,6 +88,14 @@ pub(crate) struct Counter {
     /// By how many cars it would usually have changed since.
     #[prost(double, tag = "6")]
     missed: f64,
+    #[prost(message, optional, tag = "7")]
+    profile: Option<ChangeProfile>,
+    /// How many more cars than usual have come in about the last half hour.
+    #[prost(double, tag = "8")]
+    trend: f64,
+    /// The garage's size at the last decision, by which a faulty count is kept out of the profile.
+    #[prost(double, optional, tag = "9")]
+    places: Option<f64>,
 }
 
 stored_times!(Counter { observed_us: restart, expected: discard, changed_us: restart });
@@ -113,19 +131,19 @@ impl Service for ParkingGuidance {
     fn on_reading(&mut self, reading: &Reading<'_>, counter: &mut Counter) {
         let Some(cars) = reading.number(OCCUPIED_SPOT_NUMBER) else { return };
         let now_us = reading.observed.0;
+        let clock = LocalClock::of_reading(reading);
         let typical = |at_us| reading.typical(Time(at_us)).map(|typical| typical.mean);
         // Some garages report each single car.
         let is_first_of_minute = now_us.div_euclid(MINUTE_US) > counter.observed_us.div_euclid(MINUTE_US);
         self.evaluate(counter, now_us, cars);
-        counter.observe(cars, now_us, typical);
+        counter.observe(cars, now_us, clock, typical);
         if !is_first_of_minute {
             return;
         }
         for (ahead, horizon) in (0..).zip(&AHEAD) {
             let due_us = now_us + horizon.minutes * MINUTE_US;
-            if let Some(cars) = counter.expected_at(due_us, typical) {
-                counter.expected.push(Expected { due_us, ahead, cars });
-            }
+            let cars = counter.expected_at(due_us, clock, typical);
+            counter.expected.push(Expected { due_us, ahead, cars });
         }
     }
 
@@ -139,15 +157,17 @@ impl Service for ParkingGuidance {
             // An import gives a garage its weekly profile, but no cars.
             let Some(counter) = scope.item(garage).filter(|counter| counter.observed_us > 0) else { continue };
             let Some(places) = garage.number(garage::TOTAL_SPOT_NUMBER) else { continue };
+            if counter.places != Some(places) {
+                scope.store(garage, Counter { places: Some(places), ..counter.clone() });
+            }
             let is_shut = [garage.status(), garage.overridden(STATUS)].iter().flatten().any(|it| SHUT.contains(it));
             if !is_shut && let Some(fault) = counter.fault(places) {
                 scope.leave_out(garage, &text::left_out(fault));
                 is_any_left_out = true;
                 continue;
             }
-            let free_now = free_of(places, counter.cars);
-            let free_on_arrival = forecast(scope, garage, counter, places).unwrap_or(free_now);
-            free += free_now;
+            let free_on_arrival = forecast(scope, garage, counter, places);
+            free += free_of(places, counter.cars);
             is_any_counted = true;
             let reason = if is_shut {
                 reason::shut()
@@ -183,20 +203,14 @@ impl Service for ParkingGuidance {
 }
 
 /// Derives the free places of a garage for each time ahead, and returns those when a driver arrives.
-fn forecast(
-    scope: &mut Scope<'_, ParkingGuidance>,
-    garage: Twin<'_, Garage>,
-    counter: &Counter,
-    places: f64,
-) -> Option<i64> {
+fn forecast(scope: &mut Scope<'_, ParkingGuidance>, garage: Twin<'_, Garage>, counter: &Counter, places: f64) -> i64 {
+    let clock = LocalClock::of(scope);
     let typical = |at_us| scope.typical(garage, OCCUPIED_SPOT_NUMBER, Time(at_us)).map(|typical| typical.mean);
-    let cars = AHEAD.map(|horizon| counter.expected_at(scope.now.0 + horizon.minutes * MINUTE_US, typical));
+    let cars = AHEAD.map(|horizon| counter.expected_at(scope.now.0 + horizon.minutes * MINUTE_US, clock, typical));
     for (horizon, cars) in AHEAD.iter().zip(cars) {
-        if let Some(cars) = cars {
-            scope.derive(garage, horizon.forecast, free_of(places, cars));
-        }
+        scope.derive(garage, horizon.forecast, free_of(places, cars));
     }
-    Some(free_of(places, cars[ON_ARRIVAL]?))
+    free_of(places, cars[ON_ARRIVAL])
 }
 
 impl ParkingGuidance {
@@ -221,7 +235,22 @@ impl ParkingGuidance {
 }
 
 impl Counter {
-    fn observe(&mut self, cars: f64, now_us: i64, typical: impl Fn(i64) -> Option<f64>) {
+    fn observe(&mut self, cars: f64, now_us: i64, clock: LocalClock<'_>, typical: impl Fn(i64) -> Option<f64>) {
+        let before_us = self.observed_us;
+        let change = cars - self.cars;
+        let was_faulty = self.is_faulty();
+        self.note_count(cars, now_us, &typical);
+        if was_faulty || self.is_faulty() || Time(now_us).since(Time(before_us)) > GAP_MAX {
+            self.trend = 0.0;
+        } else if now_us > before_us {
+            let unusual = change - self.usual_change(before_us, now_us, clock, typical);
+            let half_hours = slots_between(before_us, now_us);
+            self.trend = self.trend * (1.0 - half_hours).max(0.0) + unusual / half_hours.max(1.0);
+            self.profile.get_or_insert_default().observe(clock, before_us, now_us, change);
+        }
+    }
+
+    fn note_count(&mut self, cars: f64, now_us: i64, typical: impl Fn(i64) -> Option<f64>) {
         if cars != self.cars || self.changed_us == 0 {
             // After a gap, any count is plausible.
             let is_after_gap = Time(now_us).since(Time(self.observed_us)) > GAP_MAX;
@@ -233,6 +262,10 @@ impl Counter {
         }
         self.cars = cars;
         self.observed_us = now_us;
+    }
+
+    fn is_faulty(&self) -> bool {
+        self.places.is_some_and(|places| self.fault(places).is_some())
     }
 
     /// Why the count cannot be trusted. This is not a rule of the kind, since it needs the garage's size and weekly
@@ -250,11 +283,21 @@ impl Counter {
         (misses_cars && !is_full || unchanged >= UNCHANGED_MAX).then_some(text::FROZEN)
     }
 
-    /// The current number plus the typical change until then. In eight garages of Aarhus, from May to November 2014,
-    /// the error was 4, 8 and 12 places after 15, 30 and 60 minutes; for "as now" it was 5, 11 and 21, for "as a week
-    /// ago" 52.
-    fn expected_at(&self, at_us: i64, typical: impl Fn(i64) -> Option<f64>) -> Option<f64> {
-        Some((self.cars + typical(at_us)? - typical(self.observed_us)?).max(0.0))
+    /// The number of cars that is expected at a time after the last report.
+    fn expected_at(&self, at_us: i64, clock: LocalClock<'_>, typical: impl Fn(i64) -> Option<f64>) -> f64 {
+        let usual = self.usual_change(self.observed_us, at_us, clock, typical);
+        let unusual = TREND_SHARE * self.trend * slots_between(self.observed_us, at_us);
+        (self.cars + usual + unusual).max(0.0)
+    }
+
+    fn usual_change(
+        &self,
+        from_us: i64,
+        to_us: i64,
+        clock: LocalClock<'_>,
+        typical: impl Fn(i64) -> Option<f64>,
+    ) -> f64 {
+        self.profile.as_ref().unwrap_or(&ChangeProfile::default()).change(clock, from_us, to_us, typical)
     }
 }
 

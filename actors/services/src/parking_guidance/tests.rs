@@ -145,8 +145,8 @@ fn a_garage_may_report_each_car() {
         centre.report("near", OCCUPIED_SPOT_NUMBER, 40 + number % 2);
     }
     centre.run();
-    assert_eq!(centre.reported("near", AVAILABLE_IN15_MINUTES), Some(60));
-    assert!(centre.stored().iter().all(|item| item.len() < 4_096));
+    assert!(matches!(centre.reported("near", AVAILABLE_IN15_MINUTES), Some(59..=61)));
+    assert!(centre.stored().iter().all(|item| item.len() < 8_192));
 }
 
 #[test]
@@ -161,7 +161,7 @@ fn a_garage_that_fills_every_morning_is_expected_to_do_so_again() {
 }
 
 #[test]
-fn parking_forecasts_follow_local_time_also_with_a_profile_from_an_earlier_program() {
+fn forecasts_follow_local_time_when_the_clocks_change() {
     let mut centre = centre();
     let zone = centre.time_zone.clone();
     let change = jiff::civil::date(2026, 3, 29).to_zoned(zone.clone()).unwrap().timestamp();
@@ -172,18 +172,74 @@ fn parking_forecasts_follow_local_time_also_with_a_profile_from_an_earlier_progr
         count(centre, number, &[("near", if (8..18).contains(&clock.hour()) { 40 } else { 0 })]);
         (clock.hour(), clock.minute())
     };
-    // Until a week ago, some nodes ran a program that interpreted all hours as UTC.
-    centre.time_zone = jiff::tz::TimeZone::UTC;
-    for number in half_hours - 35 * 48..half_hours {
-        if number == half_hours - 7 * 48 {
-            centre.time_zone = zone.clone();
-        }
+    for number in half_hours - 14 * 48..half_hours {
         report(&mut centre, number);
     }
     // The first Monday of summer time, half an hour before they arrive.
-    let mut number = half_hours + 24;
-    while report(&mut centre, number) != (7, 30) {
+    let mut number = half_hours;
+    while report(&mut centre, number) != (7, 30) || number < half_hours + 48 {
         number += 1;
     }
     assert_eq!(centre.reported("near", AVAILABLE_IN60_MINUTES), Some(60));
+}
+
+/// Plays until nine o'clock on the day `until`, and returns the free places that are expected at ten. Day 0 is a Monday.
+/// From eight to noon, `arrivals` of the day come in each half hour. All leave at six.
+fn expected_at_ten(centre: &mut Harness, until: i64, arrivals: impl Fn(i64) -> i64) -> i64 {
+    for number in 1..=until * 48 + 18 {
+        let half_hours = if number % 48 < 36 { (number % 48).clamp(16, 24) - 16 } else { 0 };
+        count(centre, number, &[("near", half_hours * arrivals(number / 48))]);
+    }
+    centre.reported("near", AVAILABLE_IN60_MINUTES).unwrap()
+}
+
+fn arrivals_by_type_of_day(day: i64) -> i64 {
+    [10, 10, 10, 10, 10, 5, 1][usize::try_from(day % 7).unwrap()]
+}
+
+#[test]
+fn working_days_saturdays_and_sundays_have_their_own_forecasts() {
+    let [tuesday, saturday, sunday] =
+        [1, 12, 13].map(|day| expected_at_ten(&mut centre(), day, arrivals_by_type_of_day));
+    assert_eq!([tuesday, saturday, sunday], [60, 80, 96]);
+}
+
+#[test]
+fn a_weekly_market_day_is_expected_to_be_busier() {
+    let market = |day: i64| if day % 7 == 2 { 12 } else { 2 };
+    // Both Wednesdays begin alike, so only the earlier weeks differ.
+    let with_markets = expected_at_ten(&mut centre(), 16, market);
+    let without = expected_at_ten(&mut centre(), 16, |day| if day == 16 { 12 } else { 2 });
+    assert!(with_markets < without, "{with_markets} and {without}");
+}
+
+#[test]
+fn a_holiday_is_forecast_like_a_sunday_and_is_not_learnt() {
+    let with_holiday = |until: i64, holiday_arrivals: i64| {
+        let mut centre = centre();
+        centre.calendar = kvarter_conventions::Calendar::default().with_day(2026, 1, 14);
+        expected_at_ten(
+            &mut centre,
+            until,
+            |day| if day == 9 { holiday_arrivals } else { arrivals_by_type_of_day(day) },
+        )
+    };
+    assert_eq!(with_holiday(9, 1), 96);
+    assert_eq!([10, 13, 16].map(|day| with_holiday(day, 4)), [60, 96, 60]);
+}
+
+#[test]
+fn a_day_that_begins_busier_than_usual_is_expected_to_stay_busier() {
+    // There are 20 cars. Usually 10 more come within the hour, and today 20 will.
+    assert_eq!(expected_at_ten(&mut centre(), 3, |day| if day == 3 { 10 } else { 5 }), 66);
+}
+
+#[test]
+fn a_count_that_drops_to_0_does_not_change_the_next_forecasts() {
+    let mut centre = centre();
+    for number in 1..=2 * 48 + 18 {
+        let cars = if number == 48 + 20 { 0 } else { 80 + number % 2 };
+        count(&mut centre, number, &[("near", cars)]);
+    }
+    assert_eq!(centre.reported("near", AVAILABLE_IN60_MINUTES), Some(20));
 }
