@@ -47,7 +47,8 @@ attributes:
     minimum: 0
     maximum: 150
     interval_s: 3600
-    plausible: {unchanged_max_s: 21600, never: [0]}
+    # While the heat is off, the water has the temperature of the room, and sound sensors repeat a value for up to two days.
+    plausible: {unchanged_max_s: 21600, never: [0], slow_unchanged_max_s: 259200, coarse_step: 0.5, detection_limit: 35}
   - number: 6
     name: returnTemperature
     title: {en: Return temperature}
@@ -56,4 +57,4 @@ attributes:
     minimum: 0
     maximum: 150
     interval_s: 3600
-    plausible: {never: [0]}
+    plausible: {unchanged_max_s: 259200, never: [0]}

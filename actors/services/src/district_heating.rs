@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use kvarter_control::kinds::district_heating::{reason, text};
 use kvarter_control::kinds::{self, HeatMeter, HeatPlant, Weather, district_heating, heat_meter, heat_plant};
-use kvarter_control::{AttributeKey, Correction, Kind as _, Reading, Scope, Service, Twin, mean, stored_times};
+use kvarter_control::{AttributeKey, Correction, Kind as _, Scope, Service, Twin, mean, stored_times};
 use kvarter_conventions::time::as_f64::HOUR_S;
 use prost::Message;
 
@@ -116,17 +116,22 @@ impl Service for DistrictHeating {
     type Kind = kinds::DistrictHeating;
     type Item = Installation;
     const PERIOD: Duration = Duration::from_mins(15);
-    const RUNS_WITH: &[&str] = &[HeatPlant::NAME];
+    const RUNS_WITH: &[&str] = &[HeatPlant::NAME, HeatMeter::NAME];
     const SENSORS: &[AttributeKey] = &[heat_meter::RETURN_TEMPERATURE.key];
-    const READS: &[AttributeKey] = &[heat_meter::RETURN_TEMPERATURE.key];
-
-    fn on_reading(&mut self, reading: &Reading<'_>, installation: &mut Installation) {
-        if let Some(return_c) = reading.get(heat_meter::RETURN_TEMPERATURE) {
-            installation.observe(return_c);
-        }
-    }
 
     fn decide(&mut self, scope: &mut Scope<'_, Self>) {
+        self.steer_plant(scope);
+        cooling::check(scope);
+    }
+
+    fn correct_times(&mut self, correction: &mut Correction) {
+        correction.nested(self);
+    }
+}
+
+impl DistrictHeating {
+    /// Does nothing in a district that has only meters.
+    fn steer_plant(&mut self, scope: &mut Scope<'_, Self>) {
         let plants = scope.all::<HeatPlant>();
         let Some(plant) = plants.first().copied() else { return };
         if plants.len() > 1 {
@@ -143,18 +148,11 @@ impl Service for DistrictHeating {
             self.set_supply(scope, plant);
             self.load_sources(scope, plant);
         }
-        cooling::order_repairs(scope);
         if let Some(power_kw) = plant.power() {
             scope.report(district_heating::POWER, power_kw.round());
         }
     }
 
-    fn correct_times(&mut self, correction: &mut Correction) {
-        correction.nested(self);
-    }
-}
-
-impl DistrictHeating {
     fn set_supply(&mut self, scope: &mut Scope<'_, Self>, plant: Plant<'_>) {
         let Some(current_c) = plant.ordered(heat_plant::SUPPLY_SETPOINT).or(plant.supply_setpoint()) else {
             scope.explain(plant, reason::unknown_setpoint());

@@ -1,0 +1,129 @@
+//! Five heat meters that report hourly, in a district without a plant or a weather station.
+
+use std::time::Duration;
+
+use kvarter_control::kinds::heat_meter::{FLOW, FORWARD_TEMPERATURE, RETURN_TEMPERATURE};
+use kvarter_control::kinds::work_order::{STATUS, Status};
+use kvarter_control::kinds::{HeatMeter, WorkOrder, district_heating};
+use kvarter_control::test_harness::Harness;
+
+use super::DistrictHeating;
+
+const METERS: [&str; 5] = ["school", "flats", "shop", "hall", "pool"];
+
+/// Returns of the [`METERS`], °C.
+const SOUND: [f64; 5] = [36.0, 35.0, 37.0, 34.0, 36.0];
+const BAD_SCHOOL: [f64; 5] = [50.0, 35.0, 37.0, 34.0, 36.0];
+
+fn town() -> Harness {
+    let mut town = Harness::new::<DistrictHeating>();
+    METERS.iter().for_each(|meter| town.register::<HeatMeter>(meter, None));
+    town
+}
+
+/// As many meters report as there are returns.
+fn play(town: &mut Harness, days: u32, forward_c: f64, returns_c: &[f64]) {
+    for hour in 0..days * 24 {
+        town.advance(Duration::from_hours(1));
+        let noise_k = f64::from(hour % 2) / 10.0;
+        for (meter, return_c) in METERS.iter().zip(returns_c) {
+            town.report(meter, FORWARD_TEMPERATURE, forward_c + noise_k);
+            town.report(meter, RETURN_TEMPERATURE, return_c + noise_k);
+        }
+        town.run();
+    }
+}
+
+fn order(town: &Harness) -> Option<Status> {
+    town.in_force("a/cooling-school", STATUS)
+}
+
+fn town_with_an_order() -> Harness {
+    let mut town = town();
+    play(&mut town, 2, 70.0, &BAD_SCHOOL);
+    assert_eq!(order(&town), Some(Status::Open));
+    town
+}
+
+#[test]
+fn meters_alone_show_poor_cooling_and_its_repair() {
+    let mut town = town_with_an_order();
+    assert!(town.definition.runs_with.contains(&"heat_meter"));
+    assert_eq!(town.names::<WorkOrder>(), ["a/cooling-school"]);
+    assert_eq!((town.problem().as_str(), town.fallback()), ("", ""));
+    play(&mut town, 3, 70.0, &SOUND);
+    assert_eq!(order(&town), Some(Status::Withdrawn));
+    assert_eq!(town.metric(district_heating::BAD_INSTALLATIONS), Some(0));
+}
+
+#[test]
+fn an_order_stays_open_while_the_heat_is_off() {
+    let mut town = town_with_an_order();
+    play(&mut town, 30, 21.0, &[20.0; 5]);
+    assert_eq!(order(&town), Some(Status::Open));
+    assert_eq!(town.metric(district_heating::BAD_INSTALLATIONS), Some(1));
+}
+
+#[test]
+fn an_order_stays_open_while_its_installation_draws_no_water() {
+    let mut town = town_with_an_order();
+    for _ in 0..5 * 24 {
+        town.advance(Duration::from_hours(1));
+        METERS.iter().for_each(|meter| town.report(meter, RETURN_TEMPERATURE, 35.0));
+        town.report("school", FLOW, 0.0);
+        town.run();
+    }
+    assert_eq!(order(&town), Some(Status::Open));
+}
+
+#[test]
+fn an_order_stays_open_while_the_other_meters_are_silent() {
+    let mut town = town_with_an_order();
+    play(&mut town, 10, 70.0, &[45.0]);
+    assert_eq!(order(&town), Some(Status::Open));
+}
+
+#[test]
+fn an_order_stays_open_when_all_neighbours_get_the_same_defect() {
+    let mut town = town_with_an_order();
+    play(&mut town, 10, 70.0, &[50.0; 5]);
+    assert_eq!(order(&town), Some(Status::Open));
+}
+
+#[test]
+fn known_defects_do_not_hide_the_next_one() {
+    let mut town = town_with_an_order();
+    play(&mut town, 3, 70.0, &[50.0, 50.0, 37.0, 34.0, 36.0]);
+    play(&mut town, 3, 70.0, &[50.0, 50.0, 50.0, 34.0, 36.0]);
+    assert_eq!(town.metric(district_heating::BAD_INSTALLATIONS), Some(3));
+}
+
+#[test]
+fn the_only_customer_that_heats_in_summer_gets_no_order() {
+    let mut town = town();
+    for hour in 0..5 * 24 {
+        town.advance(Duration::from_hours(1));
+        for meter in METERS {
+            let (forward_c, return_c) = if meter == "pool" { (65.0, 38.0) } else { (22.0, 21.0) };
+            town.report(meter, FORWARD_TEMPERATURE, forward_c + f64::from(hour % 2) / 10.0);
+            town.report(meter, RETURN_TEMPERATURE, return_c + f64::from(hour % 2) / 10.0);
+        }
+        town.run();
+    }
+    assert_eq!(town.names::<WorkOrder>(), [""; 0]);
+}
+
+#[test]
+fn a_temperature_may_rest_for_three_days_while_the_heat_is_off_and_for_six_hours_while_it_is_on() {
+    let trusted_hours = |attribute, value_c: f64| {
+        let mut town = town();
+        let is_trusted = |_: &u32| {
+            town.advance(Duration::from_hours(1));
+            town.report("school", attribute, value_c);
+            !town.is_uncertain("school", attribute)
+        };
+        (0..100).take_while(is_trusted).count()
+    };
+    assert_eq!([21.5, 70.0, 0.0].map(|value_c| trusted_hours(FORWARD_TEMPERATURE, value_c)), [72, 6, 0]);
+    assert_eq!([21.5, 40.0, 0.0].map(|value_c| trusted_hours(RETURN_TEMPERATURE, value_c)), [72, 72, 0]);
+}
