@@ -7,6 +7,7 @@ mod affected;
 mod checks;
 mod day;
 mod episodes;
+mod finding;
 mod measure;
 mod series;
 mod suspects;
@@ -141,7 +142,7 @@ fn sensors<'a, K: Explained>(
             scope.explain(twin, reason::unknown());
             continue;
         };
-        let was_suspect = twin.get(outputs.suspect) == Some(true);
+        let was_suspect = twin.last_result(outputs.suspect) == Some(true);
         let is_silent = attributes.iter().all(|attribute| twin.get(*attribute).is_none())
             && attributes.iter().any(|attribute| twin.last_known(*attribute).is_some());
         let mut sensor =
@@ -186,9 +187,8 @@ impl<'a> Survey<'a> {
         for sensor in sensors {
             let suspicion = suspects::suspicion(sensor, sensors);
             let mut changed_day = checks::checked_day(sensor, &district);
-            if suspicion.is_some() && !sensor.was_suspect {
-                changed_day.get_or_insert_with(|| sensor.day.clone()).distrust();
-            }
+            let order = finding::order_name(scope, sensor, suspicion.is_some());
+            finding::update(scope, sensor, suspicion.as_ref(), &order, &mut changed_day);
             let had_episode = sensor.twin.last_result(outputs.unusually_high) == Some(true);
             let local = affected::local_episodes(sensor, &district, had_episode);
             let is_affected = !local.is_empty();
@@ -206,13 +206,12 @@ impl<'a> Survey<'a> {
             if !sensor.is_silent {
                 scope.derive(sensor.twin, outputs.hours_above_limit, sensor.above(limits).0.into());
             }
-            let order = format!("check-{:.57}", sensor.twin.stable_name().replace('/', "--"));
-            if let Some(why) = suspicion {
+            if let Some(suspicion) = suspicion {
                 self.suspects += 1;
                 scope.doubt(sensor.twin, outputs.hours_above_limit);
                 scope.derive(sensor.twin, outputs.unusually_high, false);
                 scope.doubt(sensor.twin, outputs.unusually_high);
-                scope.explain(sensor.twin, why);
+                scope.explain(sensor.twin, suspicion.reason);
                 order_work(scope, &order, sensor.twin, text::DISAGREES);
                 continue;
             }

@@ -2,8 +2,24 @@
 
 use kvarter_control::kinds::WorkOrder;
 use kvarter_control::kinds::work_order::{self, Status};
-use kvarter_control::{Kind, Reach, Scope, Service, Twin};
+use kvarter_control::{Kind, Reach, Scope, Service, Twin, record_name};
 use kvarter_conventions::Point;
+
+/// The name for the order of a fault that has just begun: `name`, or else `name-again-1`, `name-again-2` and so on. An
+/// order that a person has closed stays closed, so it would hide the next fault of its device.
+pub(crate) fn name_new_order<S: Service>(scope: &Scope<'_, S>, name: &str) -> String {
+    let is_closed_by_person = |name: &str| {
+        let status = scope.find::<WorkOrder>(name).and_then(|order| order.overridden(work_order::STATUS));
+        matches!(status, Some(Status::Done | Status::Dismissed | Status::Withdrawn))
+    };
+    let mut candidate = name.to_owned();
+    let mut repeats = 0;
+    while is_closed_by_person(&candidate) {
+        repeats += 1;
+        candidate = record_name(&format!("{name}-again-{repeats}"));
+    }
+    candidate
+}
 
 /// Ensures that the work order `name` is open, at the location of `device`.
 pub(crate) fn order_work<S: Service, K: Kind>(scope: &mut Scope<'_, S>, name: &str, device: Twin<'_, K>, task: &str) {

@@ -17,7 +17,7 @@ pub(super) fn checked_day<K>(sensor: &Sensor<'_, K>, district: &District<'_>) ->
             let common_ratio = district.ratio(series.measure, age);
             let check = Check {
                 deviation: series.ratio(age).map(|ratio| (ratio / common_ratio.unwrap_or(1.0)).ln()),
-                is_too_low: is_too_low(series, age, common_ratio),
+                is_too_low: is_too_low(series, age, common_ratio, sensor.was_suspect),
                 was_suspect: sensor.was_suspect,
             };
             let day = day.get_or_insert_with(|| sensor.day.clone());
@@ -42,11 +42,12 @@ fn repeated_low_hour<'a>(day: &'a Day, failed: &Failed<'_>) -> Option<&'a Hour> 
     checked.max_by_key(|hour| hour.hour).filter(|last| last.is_too_low() && last.hour < failed.reported_hour)
 }
 
-fn is_too_low(series: &Series<'_>, age: usize, common_ratio: Option<f64>) -> bool {
+fn is_too_low(series: &Series<'_>, age: usize, common_ratio: Option<f64>, is_suspect: bool) -> bool {
     let measure = series.measure;
     let Some((hour, baseline)) = series.hours[age].zip(series.baseline[age]) else { return false };
     // Wind can clear the air of a whole district, so air needs other sensors. No weather makes a district silent.
-    let weather = match common_ratio {
+    // Without other sensors, the wind is no excuse for one that is already suspect.
+    let weather = match common_ratio.or(is_suspect.then_some(1.0)) {
         _ if measure.is_noise() => 1.0,
         Some(ratio) if baseline.is_settled() || hour.mean <= measure.least => ratio.min(1.0),
         _ => return false,
@@ -54,5 +55,6 @@ fn is_too_low(series: &Series<'_>, age: usize, common_ratio: Option<f64>) -> boo
     let mean = hour.mean.max(measure.least) / weather;
     // When road works end or a school has holidays, the day is still no quieter than the baseline of the night.
     let is_below_background = series.baseline.iter().flatten().all(|baseline| mean < baseline.mean);
-    is_below_background && mean * measure.fall * series.leeway < baseline.mean && !baseline.is_outdated(hour.hour)
+    let is_comparable = is_suspect || !baseline.is_outdated(hour.hour);
+    is_comparable && is_below_background && mean * measure.fall * series.leeway < baseline.mean
 }

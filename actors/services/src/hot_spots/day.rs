@@ -5,6 +5,7 @@ use kvarter_control::Time;
 use kvarter_conventions::time::{DAY_H, HOUR_US};
 use prost::Message;
 
+use super::finding::Finding;
 use super::measure::Measure;
 
 /// An hour is learnt after this time, when it is no longer compared with the baseline.
@@ -15,7 +16,8 @@ const BASELINE_DAYS: u32 = 10;
 const SPREAD_H: f64 = 336.0;
 /// After so many days, a baseline has seen more than one kind of weather.
 const SETTLED_DAYS: u32 = 7;
-/// A baseline that no day has confirmed for 30 days is replaced, since the place may have changed for good.
+/// A baseline that no day has confirmed for 30 days is replaced, since the place may have changed meanwhile. A suspect
+/// sensor is still compared with it.
 const OUTDATED_AFTER_H: i64 = 30 * DAY_H;
 
 #[derive(Clone, PartialEq, Message)]
@@ -35,6 +37,9 @@ pub(crate) struct Day {
     /// The numbers of the measures in which this sensor takes part in an episode of the district.
     #[prost(uint32, repeated, tag = "5")]
     pub(super) widespread_episodes: Vec<u32>,
+    /// `None` unless the sensor is suspect.
+    #[prost(message, optional, tag = "6")]
+    pub(super) finding: Option<Finding>,
 }
 
 #[derive(Clone, Copy, PartialEq, Message)]
@@ -51,7 +56,7 @@ pub(super) struct Hour {
     /// The readings in the mean, or the days in a baseline. Older programs have stored 0 days.
     #[prost(uint32, tag = "4")]
     samples: u32,
-    /// Set by the first decision after the hour. A service that is off learns without it.
+    /// Set by the first decision after the hour. A service that is off learns without it, except from a suspect sensor.
     #[prost(message, optional, tag = "5")]
     pub(super) check: Option<Check>,
 }
@@ -96,17 +101,32 @@ impl Day {
         self.spreads.get(measure.index()).copied().unwrap_or(0.0)
     }
 
-    /// The sensor has become suspect. Its last day is not learnt, nor is a baseline kept that rests on one day.
-    pub(super) fn distrust(&mut self) {
-        self.baseline.retain(|baseline| baseline.samples != 1);
+    /// The sensor has become suspect. Its last day is not learnt.
+    pub(super) fn distrust_hours(&mut self) {
         for check in self.hours.iter_mut().filter_map(|hour| hour.check.as_mut()) {
             check.was_suspect = true;
         }
     }
 
+    /// Forgets the baselines that rest on one day.
+    pub(super) fn forget_first_day(&mut self) {
+        self.baseline.retain(|baseline| baseline.samples != 1);
+    }
+
+    /// Forgets the baselines of the measures that were too low, so that their present level is learnt.
+    pub(super) fn accept_low_level(&mut self) {
+        for hour in &mut self.hours {
+            if let Some(check) = hour.check.as_mut().filter(|check| check.is_too_low) {
+                check.is_too_low = false;
+                check.was_suspect = true;
+                self.baseline.retain(|baseline| baseline.measure != hour.measure);
+            }
+        }
+    }
+
     fn learn(&mut self, measure: &Measure, hour: i64) {
         let Some(past) = self.hour_mut(measure, hour).copied() else { return };
-        let check = past.check.unwrap_or_default();
+        let check = past.check.unwrap_or(Check { was_suspect: self.finding.is_some(), ..Check::default() });
         if check.is_too_low || check.was_suspect {
             return;
         }

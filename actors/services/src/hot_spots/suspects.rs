@@ -36,34 +36,65 @@ const VARIATION_MIN: f64 = 0.1;
 /// A sensor is suspect sooner if it was far from its neighbours and above its ceiling in so many hours.
 const ABOVE_CEILING_H: usize = 6;
 
-/// An hour as logarithms of amounts.
+pub(super) struct Suspicion {
+    pub(super) sign: Sign,
+    pub(super) reason: Reason<kinds::HotSpots>,
+}
+
+pub(super) enum Sign {
+    TooLow,
+    /// It is far from its neighbours in the measure with this number.
+    Disagrees {
+        measure: u32,
+    },
+    /// It was suspect, and the readings that could clear it are missing.
+    Unresolved,
+}
+
+/// An hour of a sensor and of its two nearest neighbours, as logarithms of amounts.
 struct Pair {
     own: f64,
     neighbours: f64,
+    /// The sensor was much higher, or much lower, than both.
+    is_apart: bool,
 }
 
 /// Why `sensor`, which is one of `sensors`, is probably defective.
-pub(super) fn suspicion<K: Kind>(sensor: &Sensor<'_, K>, sensors: &[Sensor<'_, K>]) -> Option<Reason<kinds::HotSpots>> {
+pub(super) fn suspicion<K: Kind>(sensor: &Sensor<'_, K>, sensors: &[Sensor<'_, K>]) -> Option<Suspicion> {
     let needed = if sensor.was_suspect { TO_STAY } else { TO_BEGIN };
     for series in sensor.series.iter().chain(sensor.failed.iter().map(|failed| &failed.series)) {
         let too_low_h = hours_too_low(series);
         if too_low_h >= needed.too_low_h {
-            return Some(reason::too_low(series.measure.name, too_low_h as f64));
+            return Some(Suspicion {
+                sign: Sign::TooLow,
+                reason: reason::too_low(series.measure.name, too_low_h as f64),
+            });
         }
     }
+    let disagreeing = sensor.day.finding.as_ref().and_then(|finding| finding.disagreeing);
+    let mut is_unresolved = sensor.was_suspect && lacks_readings(sensor);
     for series in &sensor.series {
         let measure = series.measure;
         let neighbours = neighbours(sensor, sensors, measure);
-        let pairs: Vec<Pair> = (0..AGES).filter_map(|age| pair_apart(series, &neighbours, age)).collect();
-        let above_ceiling_h = pairs.iter().filter(|pair| pair.own > measure.ceiling.ln()).count();
+        let pairs = (0..AGES).filter_map(|age| pair(series, &neighbours, age));
+        let (apart, near): (Vec<Pair>, Vec<Pair>) = pairs.partition(|pair| pair.is_apart);
+        let sign = Sign::Disagrees { measure: measure.number };
+        let above_ceiling_h = apart.iter().filter(|pair| pair.own > measure.ceiling.ln()).count();
         if above_ceiling_h >= ABOVE_CEILING_H {
-            return Some(reason::impossible(measure.name, above_ceiling_h as f64));
+            return Some(Suspicion { sign, reason: reason::impossible(measure.name, above_ceiling_h as f64) });
         }
-        if pairs.len() >= needed.apart_h && response(&pairs).is_some_and(|response| response < needed.response) {
-            return Some(reason::suspect(measure.name, pairs.len() as f64));
+        if apart.len() >= needed.apart_h && response(&apart).is_some_and(|response| response < needed.response) {
+            return Some(Suspicion { sign, reason: reason::suspect(measure.name, apart.len() as f64) });
         }
+        is_unresolved |= disagreeing == Some(measure.number) && !agrees_again(&apart, &near);
     }
-    (sensor.was_suspect && lacks_readings(sensor)).then(reason::still_suspect)
+    is_unresolved.then(|| Suspicion { sign: Sign::Unresolved, reason: reason::still_suspect() })
+}
+
+/// Whether enough hours were compared, and the sensor was mostly near its neighbours or has followed their changes.
+fn agrees_again(apart: &[Pair], near: &[Pair]) -> bool {
+    let follows = response(apart).is_some_and(|response| response >= TO_STAY.response);
+    apart.len() + near.len() >= TO_STAY.apart_h && (near.len() > apart.len() || follows)
 }
 
 /// Readings get lost, so a gap between two low hours counts too, for up to half of the result.
@@ -90,9 +121,9 @@ fn lacks_readings<K>(sensor: &Sensor<'_, K>) -> bool {
     !sensor.failed.is_empty() || sensor.series.iter().any(is_sparse)
 }
 
-/// `None` unless the sensor was much higher, or much lower, than both of its nearest neighbours. With one neighbour, it
-/// would be unclear which of the two is defective.
-fn pair_apart(series: &Series<'_>, neighbours: &[&Series<'_>], age: usize) -> Option<Pair> {
+/// `None` unless the sensor and two neighbours have this hour. With one neighbour, it would be unclear which of the two
+/// is defective.
+fn pair(series: &Series<'_>, neighbours: &[&Series<'_>], age: usize) -> Option<Pair> {
     let measure = series.measure;
     let own = series.mean(age)?.max(measure.least);
     // An hour of zeros is more often a dead sensor than clean air, so it is no evidence against another one.
@@ -101,7 +132,7 @@ fn pair_apart(series: &Series<'_>, neighbours: &[&Series<'_>], age: usize) -> Op
     let near = [valid.next()?, valid.next()?].map(|hour| hour.mean.max(measure.least));
     let is_higher = near.iter().all(|other| own > other * measure.apart);
     let is_lower = near.iter().all(|other| own * measure.apart * series.leeway < *other);
-    (is_higher || is_lower).then(|| Pair { own: own.ln(), neighbours: near[0].ln().midpoint(near[1].ln()) })
+    Some(Pair { own: own.ln(), neighbours: near[0].ln().midpoint(near[1].ln()), is_apart: is_higher || is_lower })
 }
 
 /// The slope of the sensor's level over that of its neighbours, by least squares.

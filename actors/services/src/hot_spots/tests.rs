@@ -293,14 +293,61 @@ fn the_end_of_road_works_makes_no_meter_suspect() {
     assert_eq!(onsets(&[("works", works)], 6, noise::SUSPECT), [0; 0]);
 }
 
+/// A meter that reads 18 dB too little from its fourth day on.
+const QUIET: [Levels; 1] = [("quiet", |hour| road(hour) - if hour < 72 { 0.0 } else { 18.0 })];
+
 #[test]
-fn a_place_that_stays_much_quieter_is_accepted_after_a_month() {
-    let sensors: [Levels; 1] = [("closed", |hour| road(hour) - if hour < 72 { 0.0 } else { 18.0 })];
+fn a_meter_that_stays_too_low_is_suspect_until_a_person_dismisses_its_order() {
+    let mut street = street(LAEQ, &QUIET);
+    play(&mut street, LAEQ, &QUIET, 25..40 * DAY_H);
+    assert_eq!(street.in_force("check-quiet", STATUS), Some(Status::Open));
+    street.set("check-quiet", STATUS, Status::Dismissed);
+    play(&mut street, LAEQ, &QUIET, 40 * DAY_H..44 * DAY_H);
+    assert_eq!(street.reported("quiet", noise::SUSPECT), Some(false));
+    assert_eq!(street.names::<WorkOrder>(), ["a/check-quiet"]);
+}
+
+#[test]
+fn an_order_that_is_done_stays_closed_and_the_next_defect_gets_its_own() {
+    let mut street = street(LAEQ, &QUIET);
+    play(&mut street, LAEQ, &QUIET, 25..100);
+    street.set("check-quiet", STATUS, Status::Done);
+    play(&mut street, LAEQ, &QUIET, 100..130);
+    assert_eq!(street.names::<WorkOrder>(), ["a/check-quiet"]);
+    play(&mut street, LAEQ, &[("quiet", road)], 130..160);
+    play(&mut street, LAEQ, &QUIET, 160..190);
+    assert_eq!(street.in_force("check-quiet-again-1", STATUS), Some(Status::Open));
+    street.restart();
+    play(&mut street, LAEQ, &[("quiet", road)], 190..220);
+    assert_eq!(street.in_force("check-quiet-again-1", STATUS), Some(Status::Withdrawn));
+}
+
+#[test]
+fn a_suspect_meter_learns_nothing_while_the_service_is_off() {
+    let mut street = street(LAEQ, &QUIET);
+    play(&mut street, LAEQ, &QUIET, 25..100);
+    street.set_mode(&street.name(), kvarter_control::Mode::Off);
+    play(&mut street, LAEQ, &QUIET, 100..20 * DAY_H);
+    street.set_mode(&street.name(), kvarter_control::Mode::Automatic);
+    play(&mut street, LAEQ, &QUIET, 20 * DAY_H..22 * DAY_H);
+    assert_eq!(street.in_force("check-quiet", STATUS), Some(Status::Open));
+}
+
+#[test]
+fn a_meter_that_fails_on_its_second_day_stays_suspect() {
+    let sensors: [Levels; 1] = [("new", |hour| road(hour) - if hour < 32 { 0.0 } else { 18.0 })];
     let mut street = street(LAEQ, &sensors);
-    play(&mut street, LAEQ, &sensors, 25..32 * DAY_H);
-    assert_eq!(street.reported("closed", noise::SUSPECT), Some(true));
-    play(&mut street, LAEQ, &sensors, 32 * DAY_H..37 * DAY_H);
-    assert_eq!(street.reported("closed", noise::SUSPECT), Some(false));
+    play(&mut street, LAEQ, &sensors, 25..6 * DAY_H);
+    assert_eq!(street.in_force("check-new", STATUS), Some(Status::Open));
+}
+
+#[test]
+fn a_sensor_stays_suspect_when_a_neighbour_fails() {
+    let sensors: [Levels; 3] =
+        [("broken", |_| 900.0), ("one", |hour| 30.0 * rhythm(hour)), ("two", |hour| 35.0 * rhythm(hour))];
+    let mut street = street(NO2, &sensors);
+    play(&mut street, NO2, &sensors[..2], 25..4 * DAY_H);
+    assert_eq!(street.in_force("check-broken", STATUS), Some(Status::Open));
 }
 
 #[test]
@@ -327,4 +374,6 @@ fn a_blocked_inlet_is_suspect_but_a_wind_that_clears_the_district_is_not() {
     assert_eq!(street.metric(hot_spots::SUSPECT_SENSORS), Some(0));
     play(&mut street, NO2, &sensors, 222..246);
     assert_eq!(street.names::<WorkOrder>(), ["a/check-blocked"]);
+    play(&mut street, NO2, &sensors[2..], 246..320);
+    assert_eq!(street.in_force("check-blocked", STATUS), Some(Status::Open), "it needs no others to stay suspect");
 }

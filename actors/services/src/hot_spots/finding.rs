@@ -1,0 +1,66 @@
+//! What is stored about a suspect sensor, and what happens when a person dismisses its work order.
+//!
+//! A suspect sensor learns nothing, so time alone never clears it. Only a person can tell that its place has changed
+//! for good, for example because a road was closed.
+
+use kvarter_control::kinds::WorkOrder;
+use kvarter_control::kinds::work_order::Status;
+use kvarter_control::{Kind, Scope};
+use prost::Message;
+
+use super::day::Day;
+use super::suspects::{Sign, Suspicion};
+use super::{HotSpots, Sensor};
+use crate::work_orders::name_new_order;
+
+#[derive(Clone, PartialEq, Message)]
+pub(super) struct Finding {
+    /// The name of its work order.
+    #[prost(string, tag = "1")]
+    order: String,
+    /// The number of the measure in which the sensor has yet to agree with its neighbours again.
+    #[prost(uint32, optional, tag = "2")]
+    pub(super) disagreeing: Option<u32>,
+}
+
+/// The name of the work order that the sensor has, or gets in this run if it `is_suspect`.
+pub(super) fn order_name<K: Kind>(scope: &Scope<'_, HotSpots>, sensor: &Sensor<'_, K>, is_suspect: bool) -> String {
+    if let Some(finding) = &sensor.day.finding {
+        return finding.order.clone();
+    }
+    let name = format!("check-{:.57}", sensor.twin.stable_name().replace('/', "--"));
+    if is_suspect && !sensor.was_suspect { name_new_order(scope, &name) } else { name }
+}
+
+/// Notes the result of this run in `changed_day`, which stays `None` while the sensor's day needs no change.
+pub(super) fn update<K>(
+    scope: &Scope<'_, HotSpots>,
+    sensor: &Sensor<'_, K>,
+    suspicion: Option<&Suspicion>,
+    order: &str,
+    changed_day: &mut Option<Day>,
+) {
+    let Some(Suspicion { sign, .. }) = suspicion else {
+        if sensor.day.finding.is_some() {
+            changed_day.get_or_insert_with(|| sensor.day.clone()).finding = None;
+        }
+        return;
+    };
+    let mut day = changed_day.take().unwrap_or_else(|| sensor.day.clone());
+    if !sensor.was_suspect {
+        day.distrust_hours();
+        // A baseline of one day may show the defect itself, unless the sensor has fallen below it since.
+        if !matches!(sign, Sign::TooLow) {
+            day.forget_first_day();
+        }
+    }
+    let finding = day.finding.get_or_insert_with(|| Finding { order: order.to_owned(), disagreeing: None });
+    if let Sign::Disagrees { measure } = sign {
+        finding.disagreeing = Some(*measure);
+    }
+    if scope.find::<WorkOrder>(order).is_some_and(|order| order.status() == Some(Status::Dismissed)) {
+        finding.disagreeing = None;
+        day.accept_low_level();
+    }
+    *changed_day = (day != *sensor.day).then_some(day);
+}
