@@ -134,7 +134,6 @@ impl Service for Congestion {
             }
             if twin.average_vehicle_speed().is_none() {
                 road.speed_steps = 0;
-                road.is_jammed = false;
             }
             jams.extend(classify(scope, twin, *road, detector).map(|state| (twin, state)));
             if let Some(ratio) = road.speed_ratio(twin).filter(|ratio| *ratio < CONGESTED) {
@@ -164,7 +163,8 @@ fn classify(
     if history.latest().is_some() {
         scope.derive(sensor, JAMS, &history.to_list());
     }
-    let Some(jam) = history.latest().filter(|_| road.is_jammed) else {
+    let is_seen_jammed = road.is_jammed && sensor.average_vehicle_speed().is_some();
+    let Some(jam) = history.latest().filter(|_| is_seen_jammed) else {
         let why = match sensor.average_vehicle_speed() {
             None => reason::unknown(),
             Some(_) if detector.is_road_empty() => reason::empty(),
@@ -241,13 +241,13 @@ fn steps(value: f64, step: f64) -> u32 {
 
 impl Road {
     #[expect(clippy::cast_possible_truncation, reason = "speeds need no more precision")]
-    fn learn_free_speed(&mut self, kmh: f64, weight: f64) {
+    fn learn_free_speed(&mut self, kmh: f64) {
         if kmh == 0.0 {
             return;
         }
         let free_kmh = f64::from(self.free_kmh);
         let step = if kmh > free_kmh { FREE_SHARE } else { FREE_SHARE - 1.0 };
-        self.free_kmh = if free_kmh == 0.0 { kmh } else { free_kmh + weight * step * FREE_STEP_KMH } as f32;
+        self.free_kmh = if free_kmh == 0.0 { kmh } else { free_kmh + step * FREE_STEP_KMH } as f32;
     }
 
     /// What a vehicle loses against the free road, seconds.

@@ -72,6 +72,12 @@ struct Observation {
     at: Time,
 }
 
+impl Traffic {
+    fn is_slow(self, road: Road) -> bool {
+        self.kmh < SLOW * f64::from(road.free_kmh)
+    }
+}
+
 impl Detector {
     pub(super) fn on_reading(&mut self, reading: &Reading<'_>, road: &mut Road) {
         let at = reading.observed;
@@ -94,14 +100,17 @@ impl Detector {
             // The service has restarted during a jam.
             self.was_slow = at;
         }
-        if at.since(self.was_slow) > JAM_END {
+        // A gap in the reports does not show that a jam is over.
+        let goes_on = road.is_jammed && !traffic.is_empty() && traffic.is_slow(*road);
+        if at.since(self.was_slow) > JAM_END && !goes_on {
             self.end_jam(road);
         }
         if !traffic.is_empty() {
             self.had_traffic = at;
-            // A sensor that reports every few seconds must not learn a jam's speed as the free one.
-            let weight = if road.is_jammed { self.new_share(at) } else { 1.0 };
-            road.learn_free_speed(kmh, weight);
+            // A long jam would otherwise end because its speed has become the free one.
+            if !road.is_jammed {
+                road.learn_free_speed(kmh);
+            }
             self.count(traffic, at, road);
         }
         if road.is_jammed && at.since(self.was_slow) >= JAM_END {
@@ -116,7 +125,7 @@ impl Detector {
 
     fn count(&mut self, traffic: Traffic, at: Time, road: &mut Road) {
         let free_kmh = f64::from(road.free_kmh);
-        let is_slow = traffic.kmh < SLOW * free_kmh;
+        let is_slow = traffic.is_slow(*road);
         let share = self.new_share(at);
         let slowdowns = self.learn_slowdowns(is_slow, share, road);
         if !is_slow {

@@ -241,3 +241,26 @@ fn the_jam_of_working_days_is_unusual_on_a_holiday_and_at_the_weekend() {
     });
     assert_eq!(states, [false, false, true, false, true, false, true]);
 }
+
+#[test]
+fn a_jam_that_lasts_all_day_is_not_learnt_as_the_free_speed() {
+    let mut city = city();
+    for _ in 0..144 {
+        drive(&mut city, &["a/ring"], 1, 15.0, 30);
+        drive(&mut city, &["a/ring"], 1, 16.0, 32);
+    }
+    assert_eq!(city.reported("a/ring", JAM), Some(Jam::Unusual));
+    drive(&mut city, &["a/ring"], 3, 45.0, 30);
+    assert_eq!(city.reported("a/ring", JAM), Some(Jam::None));
+}
+
+#[test]
+fn after_a_gap_the_first_report_shows_whether_a_jam_goes_on() {
+    for (kmh, jam) in [(10.0, Jam::Unusual), (45.0, Jam::None)] {
+        let mut city = city();
+        drive(&mut city, &["a/ring"], 2, 10.0, 30);
+        drive(&mut city, &["b/quay"], 6, 50.0, 30);
+        drive(&mut city, &["a/ring"], 1, kmh, 30);
+        assert_eq!(city.reported("a/ring", JAM), Some(jam));
+    }
+}
