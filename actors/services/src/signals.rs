@@ -119,6 +119,7 @@ impl Service for Signals {
                 }
                 Sight::Quiet => {
                     scope.fall_back(signal, text::NO_TRAFFIC);
+                    failed_detectors.extend(name_failed_detectors(signal, &junction));
                     leave_alone(scope, signal, reason::no_traffic());
                     junctions += 1;
                 }
@@ -132,7 +133,10 @@ impl Service for Signals {
                         _ if is_gridlocked => scope.leave_out(signal, text::GRIDLOCK),
                         Err(fault) => scope.leave_out(signal, &text::not_controlled(fault)),
                         Ok(crossings) => {
-                            failed_detectors.extend(report_doubts(scope, signal, &junction));
+                            for doubt in junction.doubts() {
+                                scope.fall_back(signal, &doubt);
+                            }
+                            failed_detectors.extend(name_failed_detectors(signal, &junction));
                             steer(scope, signal, &mut junction, &lanes, &crossings);
                         }
                     }
@@ -281,11 +285,8 @@ fn check(signal: Twin<'_, TrafficSignal>, junction: &Junction, lanes: &[Lane]) -
     junction.crossings(layout::crossings(&signal.cells(CROSSING_PHASES))?)
 }
 
-/// Reports how lanes with doubtful detectors are served, and returns the names of the detectors that have failed.
-fn report_doubts(scope: &mut Scope<'_, Signals>, signal: Twin<'_, TrafficSignal>, junction: &Junction) -> Vec<String> {
-    for doubt in junction.doubts() {
-        scope.fall_back(signal, &doubt);
-    }
+/// An empty junction does not show that they work again, so they are also named while there is no traffic.
+fn name_failed_detectors(signal: Twin<'_, TrafficSignal>, junction: &Junction) -> Vec<String> {
     let lanes = junction.failed_lanes().map(|lane| text::lane(signal.name(), lane));
     let loops = junction.loops.iter().flat_map(Loops::failed);
     lanes.chain(loops.map(|number| text::detector_loop(signal.name(), number))).collect()

@@ -293,7 +293,7 @@ impl Junction {
         });
         let elapsed_s = now_s - self.seen_s;
         if !(0.0..RATE_S).contains(&elapsed_s) {
-            loops = Loops::new(layout, states);
+            loops.resume(layout, states);
         } else if elapsed_s > 0.0 {
             loops.observe(layout, states, self.current_index(), elapsed_s);
         }

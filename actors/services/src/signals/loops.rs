@@ -122,6 +122,16 @@ impl Loops {
         Self { loops, queues: vec![Queue::default(); layout.len()] }
     }
 
+    /// Begins again with empty lanes after a gap in the readings. A failed loop stays so if it has not changed meanwhile.
+    pub(super) fn resume(&mut self, layout: &[LaneLayout], states: &[LoopState]) {
+        let before = std::mem::replace(self, Self::new(layout, states));
+        for ((new, known), state) in self.loops.iter_mut().zip(before.loops).zip(states) {
+            if known.has_failed() && known.count == state.count && known.is_occupied == state.is_occupied {
+                *new = known;
+            }
+        }
+    }
+
     /// Whether it has as many lanes and loops. The other methods need that.
     pub(super) fn fits(&self, layout: &[LaneLayout], states: &[LoopState]) -> bool {
         self.queues.len() == layout.len() && self.loops.len() == states.len()
@@ -249,12 +259,15 @@ impl Loops {
 
     /// The loops that have certainly failed, from 1.
     pub(super) fn failed(&self) -> impl Iterator<Item = usize> {
-        let has_failed = |known: &Loop| known.missed >= MISSED_FAILED || known.covered_s >= FAILED_AFTER_S;
-        (1..).zip(&self.loops).filter(move |(_, known)| has_failed(known)).map(|(number, _)| number)
+        (1..).zip(&self.loops).filter(|(_, known)| known.has_failed()).map(|(number, _)| number)
     }
 }
 
 impl Loop {
+    fn has_failed(self) -> bool {
+        self.missed >= MISSED_FAILED || self.covered_s >= FAILED_AFTER_S
+    }
+
     /// Returns the new vehicles. A count that began again, or rose by more than a vehicle a second, is ignored.
     fn observe(&mut self, state: LoopState, elapsed_s: f64) -> f64 {
         let rise = u32::try_from(state.count.saturating_sub(self.count)).map_or(f64::INFINITY, f64::from);

@@ -220,6 +220,19 @@ fn empty_lanes_that_are_reported_only_on_change_raise_no_alarm_while_the_signal_
 }
 
 #[test]
+fn a_failed_detector_stays_a_problem_while_the_junction_is_empty() {
+    let (mut town, mut crossing) = town_with(SIGNAL);
+    crossing.play(&mut town, Duration::from_mins(15));
+    crossing.roads[SIDE].is_dead = true;
+    crossing.play(&mut town, Duration::from_mins(30));
+    crossing.roads[MAIN].traffic = 0;
+    crossing.play(&mut town, Duration::from_mins(4));
+    cycle(&mut town);
+    assert!(town.fallback().contains("north reports no traffic"), "{}", town.fallback());
+    assert_eq!(town.problem(), "north lane 2: the detector misses its traffic; have it checked");
+}
+
+#[test]
 fn lanes_or_counts_that_fall_silent_in_traffic_raise_an_alarm() {
     let mut town = junction();
     after(&mut town, 4, r#"["", "0"]"#);

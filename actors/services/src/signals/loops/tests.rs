@@ -117,3 +117,14 @@ fn a_count_that_begins_again_or_jumps_adds_no_vehicles() {
     assert_eq!(approach.play(1, RED, &[]), [0, 0]);
     assert_eq!(approach.play(1, RED, &[2]), [1, 0]);
 }
+
+#[test]
+fn a_failed_loop_outlasts_a_gap_in_the_readings_unless_it_has_counted_meanwhile() {
+    let mut approach = Approach::new([1, 2], [3, 4]);
+    approach.play(50, GREEN, &[1]);
+    approach.loops.resume(&approach.layout, &approach.states);
+    assert_eq!(Vec::from_iter(approach.loops.failed()), [2]);
+    approach.states[1].count += 100;
+    approach.loops.resume(&approach.layout, &approach.states);
+    assert_eq!(approach.loops.failed().count(), 0);
+}
