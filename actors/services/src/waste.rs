@@ -7,6 +7,7 @@
 mod bin;
 mod explanation;
 mod ledger;
+mod orders;
 mod schedule;
 mod town;
 mod truck;
@@ -16,9 +17,9 @@ use std::time::Duration;
 
 use kvarter_control::kinds::fleet_vehicle::{NEXT_SHIFT, ServiceProvided};
 use kvarter_control::kinds::waste::{reason, text};
-use kvarter_control::kinds::waste_container::{FILLING_LEVEL, Status};
-use kvarter_control::kinds::{self, FleetVehicle, Tour, WasteContainer, WorkOrder, Zone, waste, work_order};
-use kvarter_control::{AttributeKey, Correction, Gains, Kind as _, Mode, Reach, Scope, Service, record_name};
+use kvarter_control::kinds::waste_container::FILLING_LEVEL;
+use kvarter_control::kinds::{self, FleetVehicle, Tour, WasteContainer, WorkOrder, Zone, waste};
+use kvarter_control::{AttributeKey, Correction, Gains, Kind as _, Mode, Reach, Scope, Service};
 use kvarter_conventions::time::as_f64::{DAY_S, HOUR_S};
 use kvarter_routing::{Action, Stop, StopId};
 use prost::Message;
@@ -27,7 +28,6 @@ use crate::dispatch::{
     Conditions, Crew, Dispatcher, Errand, Errands, Roster, STOPS_MAX, driving_saved, has_depot_and_shift,
 };
 use crate::names::key;
-use crate::work_orders::{order_work, withdraw_work};
 use bin::{Bin, Horizon, Rules, bit};
 use explanation::Explanation;
 use ledger::Ledger;
@@ -35,8 +35,6 @@ use schedule::Schedule;
 use town::Town;
 use truck::Truck;
 
-/// The names of this service's work orders begin with it.
-const ORDER_PREFIX: &str = "waste-";
 /// Open ones, since all records of the city share the capacity of one district.
 const ORDERS_MAX: usize = 200;
 
@@ -128,7 +126,7 @@ impl Service for Waste {
         };
         let has_sheets = self.schedule.plans().any(|plan| plan.binding_tours().next().is_some());
         if is_current && (roster.on_duty() > 0 || (has_sheets && is_planned)) {
-            self.orders_needed = keep_orders(scope, &town, &self.bins_on_tours(&town, &roster)) as u64;
+            self.orders_needed = orders::keep(scope, &town, &self.bins_on_tours(&town, &roster)) as u64;
         }
         if self.orders_needed > ORDERS_MAX as u64 {
             scope.report_problem(text::too_many_orders(ORDERS_MAX, self.orders_needed));
@@ -352,40 +350,6 @@ fn errands<'a>(roster: &Roster<'_>, bins: &[Bin<'a>], horizon: Horizon, rules: R
         errands.insert(name, Errand { stops: stops.collect(), prize_m: task.prize_m, carrier: None });
     }
     errands
-}
-
-/// Opens work orders for bins that need people, and withdraws those that are not needed any more. Returns the number
-/// of such bins, including those beyond [`ORDERS_MAX`].
-fn keep_orders(scope: &mut Scope<'_, Waste>, town: &Town<'_>, on_tours: &BTreeSet<u64>) -> usize {
-    let mut needed = 0;
-    let mut ordered = Vec::new();
-    for bin in &town.bins {
-        let name = bin.twin.full_name();
-        let task = match bin.twin.status() {
-            Some(Status::Dropped) => text::dropped(name),
-            Some(Status::Moved) => text::moved(name),
-            Some(Status::Vandalized) => text::vandalized(name),
-            // The portal has made a work order.
-            _ if bin.is_inaccessible => continue,
-            _ if bin.level(town.now_s) < 1.0 || on_tours.contains(&bin.id) => continue,
-            _ if bin.is_doubted() => text::doubted(name),
-            _ => text::full(name),
-        };
-        needed += 1;
-        if needed <= ORDERS_MAX {
-            let order = record_name(&format!("{ORDER_PREFIX}{}", bin.twin.stable_full_name()));
-            order_work(scope, &order, bin.twin, &task);
-            ordered.push(order);
-        }
-    }
-    for order in scope.twins::<WorkOrder>() {
-        let is_own = order.name().starts_with(ORDER_PREFIX);
-        let is_open = order.status() == Some(work_order::Status::Open);
-        if is_own && is_open && ordered.iter().all(|name| name != order.name()) {
-            withdraw_work(scope, order.name());
-        }
-    }
-    needed
 }
 
 #[cfg(test)]

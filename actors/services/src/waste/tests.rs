@@ -2,8 +2,8 @@
 
 use kvarter_control::STATE_BYTES_MAX;
 use kvarter_control::kinds::fleet_vehicle::{self, ServiceStatus};
-use kvarter_control::kinds::waste_container::{FILLING_DEVIATION, FILLING_RATE, FORECAST_AT, FULL_AT, STATUS};
-use kvarter_control::kinds::{RoadSegment, road_segment, tour};
+use kvarter_control::kinds::waste_container::{FILLING_DEVIATION, FILLING_RATE, FORECAST_AT, FULL_AT, STATUS, Status};
+use kvarter_control::kinds::{RoadSegment, road_segment, tour, work_order};
 use kvarter_control::test_harness::{Harness, START, at};
 use kvarter_conventions::time::DAY;
 use kvarter_conventions::time::as_f64::{DAY_S, HOUR_S};
@@ -308,6 +308,45 @@ fn a_full_bin_that_no_truck_can_take_is_a_work_order_until_it_is_empty() {
 }
 
 #[test]
+fn a_full_bin_keeps_its_work_order_when_its_level_is_lost() {
+    let mut city = city(&[(300.0, 1.0, 0.1)]);
+    city.report("a/truck", fleet_vehicle::CARGO_VOLUME_CAPACITY, 100.0);
+    plan(&mut city);
+    city.report("b/0", FILLING_LEVEL, 7.0);
+    plan(&mut city);
+    assert_eq!(city.in_force("city/waste-b-0", work_order::STATUS), Some(work_order::Status::Open));
+}
+
+#[test]
+fn a_bin_that_falls_again_after_its_order_is_done_gets_a_new_one() {
+    let mut city = city(&[(300.0, 0.3, 0.1)]);
+    city.report("b/0", STATUS, Status::Dropped);
+    plan(&mut city);
+    city.set("city/waste-b-0", work_order::STATUS, work_order::Status::Done);
+    let orders = [Status::Dropped, Status::Ok, Status::Dropped, Status::Dropped].map(|status| {
+        city.report("b/0", STATUS, status);
+        plan(&mut city);
+        city.names::<WorkOrder>().len()
+    });
+    assert_eq!(orders, [1, 1, 2, 2]);
+    assert_eq!(city.in_force("city/waste-b-0-again-1", work_order::STATUS), Some(work_order::Status::Open));
+}
+
+#[test]
+fn further_damaged_bins_displace_no_open_order() {
+    let mut city = city(&[(300.0, 0.0, 0.01); ORDERS_MAX + 1]);
+    for number in 1..=ORDERS_MAX {
+        city.report(&format!("b/{number}"), STATUS, Status::Dropped);
+    }
+    plan(&mut city);
+    city.report("b/0", STATUS, Status::Dropped);
+    plan(&mut city);
+    let last = format!("city/waste-b-{ORDERS_MAX}");
+    assert_eq!(city.in_force(&last, work_order::STATUS), Some(work_order::Status::Open));
+    assert_eq!(city.names::<WorkOrder>().len(), ORDERS_MAX);
+}
+
+#[test]
 fn a_fallen_bin_keeps_its_work_order_while_it_is_out_of_service() {
     let mut city = city(&[(300.0, 0.3, 0.1)]);
     city.report("b/0", STATUS, Status::Dropped);
@@ -332,8 +371,7 @@ fn a_work_order_refers_to_its_bin_with_the_district() {
     let mut city = city(&[(900.0, 0.0, 0.01)]);
     city.report("b/0", STATUS, Status::Vandalized);
     plan(&mut city);
-    let order = format!("city/{}", record_name(&format!("{ORDER_PREFIX}b/0")));
-    assert_eq!(city.in_force(&order, work_order::DEVICE), Some("b/0"));
+    assert_eq!(city.in_force("city/waste-b-0", work_order::DEVICE), Some("b/0"));
 }
 
 #[test]
