@@ -130,3 +130,10 @@ alarm_titles:
   episode: {en: Unusually polluted air}
   offline: {en: No contact with the device}
   suspect: {en: Suspected fault}
+texts:
+  rule_episode:
+    en: the air is much more polluted than usual for this place and time
+  rule_offline:
+    en: its network cannot reach it
+  rule_suspect:
+    en: its readings suggest that the sensor is defective

@@ -129,3 +129,6 @@ alarms:
   - 'open high: doorOpen = true for 15m'
 alarm_titles:
   open: {en: Door is open}
+texts:
+  rule_open:
+    en: the door of the cabinet has been left open

@@ -107,6 +107,8 @@ alarm_titles:
   connector_gone: {en: Connector is gone}
   source_failing: {en: Connector's source fails}
 texts:
+  rule_source_failing:
+    en: the connector cannot use its source
   former_sensor:
     en: '`{id:word}` is a former sensor of {device:name}'
   known_by_other_name:

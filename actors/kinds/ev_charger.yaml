@@ -235,3 +235,10 @@ alarm_titles:
   faulted: {en: Charger fault}
   warning: {en: Warning of the charger}
   station_offline: {en: No contact with the charging station}
+texts:
+  rule_faulted:
+    en: the charger reports a fault and cannot charge
+  rule_warning:
+    en: the charger reports an error but can still charge
+  rule_station_offline:
+    en: the central system has no connection to the charging station

@@ -257,3 +257,6 @@ alarms:
   - 'broken medium: serviceStatus = broken'
 alarm_titles:
   broken: {en: Vehicle breakdown}
+texts:
+  rule_broken:
+    en: the vehicle has broken down

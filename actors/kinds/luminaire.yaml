@@ -178,3 +178,8 @@ alarm_titles:
   defective: {en: Defective lamp}
   ignored: {en: Lamp ignores its light level}
   offline: {en: No contact with the device}
+texts:
+  rule_defective:
+    en: the lamp reports that its light source is defective
+  rule_offline:
+    en: its network cannot reach it

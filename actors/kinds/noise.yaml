@@ -79,3 +79,8 @@ alarms:
 alarm_titles:
   episode: {en: Unusually loud}
   suspect: {en: Suspected fault}
+texts:
+  rule_episode:
+    en: it is much louder than usual for this place and time
+  rule_suspect:
+    en: its readings suggest that the sensor is defective

@@ -27,3 +27,6 @@ alarms:
   - 'offline medium: offline = true for 30s'
 alarm_titles:
   offline: {en: No contact with the device}
+texts:
+  rule_offline:
+    en: its network cannot reach it

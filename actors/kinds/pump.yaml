@@ -86,3 +86,8 @@ alarms:
 alarm_titles:
   dry: {en: Pump is running dry}
   blocked: {en: Pump is blocked}
+texts:
+  rule_dry:
+    en: the pump reports that it is running dry
+  rule_blocked:
+    en: the pump reports a blockage

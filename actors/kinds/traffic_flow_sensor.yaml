@@ -117,3 +117,6 @@ alarms:
   - 'unusual_jam low: jam = unusual'
 alarm_titles:
   unusual_jam: {en: Unusual jam}
+texts:
+  rule_unusual_jam:
+    en: traffic is jammed at a time when it usually flows

@@ -241,3 +241,8 @@ alarms:
 alarm_titles:
   dark: {en: Signals are out}
   fault: {en: Critical fault}
+texts:
+  rule_dark:
+    en: the controller has failed and does not control the traffic
+  rule_fault:
+    en: the controller reports a critical fault

@@ -183,3 +183,6 @@ alarms:
   - 'burning critical: status = burning'
 alarm_titles:
   burning: {en: Container is on fire}
+texts:
+  rule_burning:
+    en: the container reports a fire

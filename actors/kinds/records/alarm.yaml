@@ -223,6 +223,8 @@ texts:
     en: '{attribute:attribute} is {value:value}'
   has_value_and_error:
     en: '{attribute:attribute} is {value:value}, with the error {code:word}'
+  with_error:
+    en: '{what:text}, with the error {code:word}'
   out_of_range:
     en: '{attribute:attribute} is outside the range of its kind'
   ignored:

@@ -151,6 +151,8 @@ safe_state:
   nightFrom: 22
   nightUntil: 7
 texts:
+  rule_widespread_episode:
+    en: at least half of the sensors measure much more noise or pollution than usual
   disagrees:
     en: Its readings have disagreed with its neighbours or its own past for hours.
 inputs:

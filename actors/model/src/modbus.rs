@@ -56,6 +56,11 @@ pub fn is_rule(rule: &str) -> bool {
     rule.split_whitespace().next().is_some_and(|name| definition().alarm_titles.contains_key(name))
 }
 
+/// For the code of one of a kind's texts.
+pub fn is_text(code: &str) -> bool {
+    definition().texts.contains_key(code)
+}
+
 /// Completes a built-in kind as its file has it.
 pub(crate) fn added_to(mut kind: Kind) -> Kind {
     if KINDS.contains(&kind.name.as_str()) {
@@ -63,6 +68,7 @@ pub(crate) fn added_to(mut kind: Kind) -> Kind {
         kind.attributes.extend(shared.attributes);
         kind.alarms.extend(shared.alarms);
         kind.alarm_titles.extend(shared.alarm_titles);
+        kind.texts.extend(shared.texts);
     }
     kind
 }

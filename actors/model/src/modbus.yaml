@@ -66,3 +66,10 @@ alarm_titles:
   modbus_unreachable: {en: No answer by Modbus}
   modbus_failing: {en: Modbus requests fail}
   write_budget_spent: {en: The day's Modbus writes are spent}
+texts:
+  rule_modbus_unreachable:
+    en: the device does not answer by Modbus
+  rule_modbus_failing:
+    en: Modbus requests to the device keep failing
+  rule_write_budget_spent:
+    en: the device has had as many Modbus writes as it may get in a day

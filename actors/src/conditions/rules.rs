@@ -152,9 +152,11 @@ pub(super) fn evaluate(rule: &AlarmRule, kind: &Kind, twin: TwinRef<'_>) -> Verd
         Trigger::Is { attribute, .. } if is_doubted_result(kind, twin, *attribute) => Verdict::Unknown,
         Trigger::Is { attribute, value: named } => match value(*attribute) {
             Some(value) if is_named(value, named) => {
-                let text = match error_code(kind, twin) {
-                    Some(code) => text::has_value_and_error(name(*attribute), named, code),
-                    None => text::has_value(name(*attribute), named),
+                let text = match (kind.rule_sentence(&rule.name), error_code(kind, twin)) {
+                    (Some(sentence), Some(code)) => text::with_error(sentence, code),
+                    (Some(sentence), None) => sentence.to_owned(),
+                    (None, Some(code)) => text::has_value_and_error(name(*attribute), named, code),
+                    (None, None) => text::has_value(name(*attribute), named),
                 };
                 Verdict::Met(Box::new(condition(&text)))
             }

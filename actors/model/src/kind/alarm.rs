@@ -145,6 +145,12 @@ impl Kind {
         self.alarms.iter().filter_map(|text| since(AlarmRule::parse(text, self).ok()?)).max()
     }
 
+    /// The English description of the alarms of an `=` rule: the text `rule_NAME`, unless that has placeholders.
+    pub fn rule_sentence(&self, rule: &str) -> Option<&str> {
+        let english = self.texts.get(&format!("rule_{rule}"))?.get("en")?;
+        (!english.contains('{')).then_some(english.as_str())
+    }
+
     /// Whether a value of `attribute` shows that a device works. Properties and what services derive do not, unless
     /// the kind has nothing else.
     pub fn is_sign_of_life(&self, attribute: &Attribute) -> bool {
@@ -220,6 +226,17 @@ mod tests {
         parse("luminaire", "ignored low: dimmingLevel ignored").unwrap();
         parse("luminaire", "hot high: temperature > 80").unwrap();
         parse("cabinet", "open high: doorOpen = true").unwrap();
+    }
+
+    #[test]
+    fn each_built_in_rule_about_an_enum_or_a_boolean_has_a_sentence() {
+        for kind in Catalog::built_in().kinds() {
+            for text in &kind.alarms {
+                let rule = AlarmRule::parse(text, kind).unwrap();
+                let needs_sentence = matches!(rule.trigger, Trigger::Is { .. });
+                assert_eq!(kind.rule_sentence(&rule.name).is_some(), needs_sentence, "{}: {text}", kind.name);
+            }
+        }
     }
 
     #[test]

@@ -96,7 +96,7 @@ fn rules_of_a_kind_apply_to_its_devices() {
     shard.submit(&[(0, STATUS, 0, ValueRef::Text("defectiveLamp")), (1, STATUS, 0, ValueRef::Text("ok"))]);
     assert_eq!(found(&shard), [("defective".to_owned(), "a/lamp-0".to_owned(), 0)]);
     let [defective] = &conditions(&shard)[..] else { panic!("one condition") };
-    assert_eq!(defective.text, "status is defectiveLamp");
+    assert_eq!(defective.text, "the lamp reports that its light source is defective");
 }
 
 #[test]

@@ -51,8 +51,10 @@ pub(super) fn slots(kind: &mut Kind) -> Vec<Slot<'_>> {
         let context = if modbus::is_rule(rule) { MODBUS } else { name };
         slots.push(title(context, format!("alarm {rule}"), texts));
     }
-    for (part, titles) in [("reason", &mut kind.reasons), ("text", &mut kind.texts)] {
-        slots.extend(titles.iter_mut().map(|(code, texts)| title(name, format!("{part} {code}"), texts)));
+    slots.extend(kind.reasons.iter_mut().map(|(code, texts)| title(name, format!("reason {code}"), texts)));
+    for (code, texts) in &mut kind.texts {
+        let context = if modbus::is_text(code) { MODBUS } else { name };
+        slots.push(title(context, format!("text {code}"), texts));
     }
     for input in &mut kind.inputs {
         let place = format!("what happens without the input {}.{}", input.kind, input.attribute);

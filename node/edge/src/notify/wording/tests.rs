@@ -111,6 +111,7 @@ fn no_kind_of_message_has_an_untranslated_word() {
     let alarms = [
         flood(),
         of_rule("blocked", "quay/pump-1", "status is blocked"),
+        of_rule("blocked", "quay/pump-1", "the pump reports a blockage, with the error 7"),
         of_rule(
             "service_problem",
             "quay/lighting",
