@@ -7,7 +7,7 @@ use csv::StringRecord;
 use kvarter_kit::time;
 
 use super::quality::QualityColumns;
-use super::{ReadingsOptions, units, values, zones};
+use super::{Devices, ReadingsOptions, units, values, zones};
 use crate::devices::{Heading, plain};
 use crate::sheet::Sheet;
 
@@ -140,6 +140,8 @@ pub(super) struct Columns {
     pub(super) qualities: QualityColumns,
     /// The headings of the columns with values are devices.
     pub(super) has_one_for_each_device: bool,
+    /// The columns whose whole heading is the name of their device, and so states no unit.
+    pub(super) whole_names: Vec<usize>,
     /// The only times are the ends of intervals.
     pub(super) are_times_ends: bool,
     /// By column of values.
@@ -154,9 +156,9 @@ pub(super) struct UnitColumn {
 }
 
 impl Columns {
-    pub(super) fn of(sheet: &Sheet, options: &ReadingsOptions) -> anyhow::Result<Self> {
+    pub(super) fn of(sheet: &Sheet, options: &ReadingsOptions, devices: &Devices) -> anyhow::Result<Self> {
         let map = options.mappings();
-        let headings: Vec<Heading> = sheet.header().iter().map(|text| Heading::new(text)).collect();
+        let (headings, mut whole_names) = headings(sheet, options, devices);
         let contents = contents(sheet)?;
         let is_mapped = |column: usize| map.iter().any(|(_, name)| headings[column].is_named(name));
         let with = |content: Content| {
@@ -193,6 +195,9 @@ impl Columns {
         check_fields(sheet, &headings, &fields, options)?;
 
         let has_device = fields.contains_key(&Field::Device) || options.device.is_some();
+        if fields.contains_key(&Field::Device) && options.device.is_none() {
+            whole_names.clear();
+        }
         let is_single = fields.contains_key(&Field::Attribute) || (has_device && options.attribute.is_some());
         let value = fields.remove(&Field::Value).filter(|_| is_single);
         let mut values: Vec<usize> =
@@ -232,7 +237,8 @@ impl Columns {
                 unused + 1
             );
         }
-        Ok(Self { fields, values, device_id, qualities, has_one_for_each_device: !has_device, are_times_ends, units })
+        let has_one_for_each_device = !has_device;
+        Ok(Self { fields, values, device_id, qualities, has_one_for_each_device, whole_names, are_times_ends, units })
     }
 
     pub(super) fn index(&self, field: Field) -> Option<usize> {
@@ -248,6 +254,21 @@ impl Columns {
     pub(super) fn units_of(&self, column: usize) -> Option<UnitColumn> {
         self.units.get(&column).copied()
     }
+}
+
+/// Returns the headings, and the columns whose whole heading names a device. `Sensor (North)` may be such a name, and is
+/// then neither the column `sensor` nor in the unit `North`.
+fn headings(sheet: &Sheet, options: &ReadingsOptions, devices: &Devices) -> (Vec<Heading>, Vec<usize>) {
+    let mut headings: Vec<Heading> = sheet.header().iter().map(|text| Heading::new(text)).collect();
+    let mut whole_names = Vec::new();
+    for (column, heading) in headings.iter_mut().enumerate() {
+        if options.attribute.is_some() && devices.is_whole_name(&heading.text, options.device.as_deref()) {
+            heading.name.clone_from(&heading.text);
+            heading.unit = None;
+            whole_names.push(column);
+        }
+    }
+    (headings, whole_names)
 }
 
 /// Fails if a column is missing that the options name, or that every file needs.

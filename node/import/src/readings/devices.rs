@@ -10,7 +10,7 @@ use kvarter_records::conversion::microseconds;
 
 use super::ALL_DISTRICTS;
 use super::series::Series;
-use crate::devices::DEV_EUI_LABEL;
+use crate::devices::{DEV_EUI_LABEL, Heading};
 
 const PAGE_SIZE: u32 = 1_000;
 
@@ -192,6 +192,16 @@ impl Devices {
             )),
             _ => Ok(found.pop()),
         }
+    }
+
+    /// Whether all of `heading` names a device, as `Bridge (North)` may, so that no part of it is a unit. With `only`, it
+    /// must name that device.
+    pub(super) fn is_whole_name(&self, heading: &str, only: Option<&str>) -> bool {
+        let name = |id: &str| self.find(id, "").ok().flatten().map(|device| &device.name);
+        // Names have no signs, so `north (%)` finds `north` too.
+        let parts = Heading::new(heading);
+        let has_sign_as_unit = parts.unit.is_some() && name_part(&parts.name) == name_part(heading);
+        !has_sign_as_unit && name(heading).is_some_and(|found| only.is_none_or(|only| name(only) == Some(found)))
     }
 
     /// Finds the device whose permanent id is `text`.

@@ -67,7 +67,8 @@ impl Statements {
         }
 
         let has_other_headings = columns.index(Field::Attribute).is_some() || options.attribute.is_some();
-        for column in columns.values.iter().filter(|_| has_other_headings) {
+        for column in columns.values.iter().filter(|column| has_other_headings && !columns.whole_names.contains(column))
+        {
             let text = &header[*column];
             // An id such as `pump-2-a` has no unit.
             let bracketed = Heading::new(text).unit.filter(|_| text.ends_with([')', ']']) || text.contains(' '));

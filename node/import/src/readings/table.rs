@@ -175,7 +175,7 @@ impl Table {
 
 impl<'a> Reader<'a> {
     fn new(sheet: &'a Sheet, options: &'a ReadingsOptions, devices: &'a Devices, now: &Zoned) -> anyhow::Result<Self> {
-        let columns = Columns::of(sheet, options)?;
+        let columns = Columns::of(sheet, options, devices)?;
         let mapped = options.mappings().into_iter().filter(|(name, _)| Field::named(name).is_none());
         for name in mapped.chain(options.given_units()).map(|(name, _)| name).chain(options.attribute.clone()) {
             let mut attributes = devices.kinds.iter().flat_map(|kind| &kind.attributes);

@@ -390,6 +390,28 @@ fn a_device_is_found_by_its_title() {
 }
 
 #[test]
+fn a_heading_that_is_the_whole_name_of_a_device_states_no_unit() {
+    let mut devices = Devices::new(kvarter_records::translation::test_harness::kinds(), None);
+    for name in ["bridge-north", "pump-a", "sensor-south"] {
+        let name = format!("districts/town/devices/{name}");
+        let device = Some(Device { name, kind: "water_gauge".to_owned(), ..Device::default() });
+        devices.add(&Twin { device, ..Twin::default() }).unwrap();
+    }
+    let numbers = |content: &str, options: &[&str]| {
+        let series = table_of(&devices, content, options).unwrap().series;
+        Vec::from_iter(series.iter().map(|series| series.readings[0].number()))
+    };
+    let content = "time,Bridge (North),Pump A,Sensor (South)\n2026-12-01,1,2,3";
+    assert_eq!(numbers(content, &["--attribute=inflow"]), [1.0, 2.0, 3.0]);
+    assert_eq!(numbers("time,Bridge (North)\n2026-12-01,1", &["--attribute=inflow", "--device=bridge-north"]), [1.0]);
+    assert_eq!(numbers("time,Bridge (North) (l/s)\n2026-12-01,10", &["--attribute=inflow"]), [36.0]);
+    assert_eq!(
+        read("time,bin-1 (%)\n2026-12-01T13:00Z,50", &["--attribute=fillingLevel"]),
+        ["town/bin-1 fillingLevel 12-01 13:00:00 0.5"]
+    );
+}
+
+#[test]
 fn a_sheet_with_a_list_of_devices_is_not_taken_for_readings() {
     assert_eq!(columns::score(&["Målernr", "Navn"], &[]), 0);
 }
