@@ -1,8 +1,9 @@
 //! `kvarter replay`: plays a town's own files through the services, and writes what they would have reported.
 //!
-//! A throw-away node takes the lists (`registry`). `play` then runs its devices on the recording's clock, and `page` and
-//! `sheet` show the `outcome`.
+//! A throw-away node takes the lists (`registry`) and the timetable (`transit`). `play` then runs its devices on the
+//! recording's clock, and `page` and `sheet` show the `outcome`. `lacks` says what the services were missing.
 
+mod lacks;
 mod outcome;
 mod page;
 mod play;
@@ -11,6 +12,7 @@ mod program;
 mod registry;
 mod settings;
 mod sheet;
+mod transit;
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
@@ -23,25 +25,31 @@ use kvarter_actors::Kind;
 use kvarter_actors::replay::ReplayTown;
 use kvarter_actors::town::TownSettings;
 use kvarter_import::devices::ReplayLists;
-use kvarter_import::readings::{ReadingsOptions, Recording};
+use kvarter_import::readings::{FileArgument, ReadingsOptions, RecordedFiles, Recording};
 use kvarter_kit::output::Output;
 use kvarter_kit::{text_file, time};
-use kvarter_languages::Source;
+use kvarter_languages::{Source, text};
 
+use self::lacks::Lack;
 use self::outcome::Outcome;
 use self::program::ServiceProcess;
 use self::registry::Registry;
 use self::settings::Setting;
+use self::transit::TimetableOptions;
 
 const HELP: &str = "\
 Examples:
-  kvarter replay --devices meters.csv inflow.xlsx --attribute inflow --unit inflow=l/s   a column for each meter
+  kvarter replay inflow.xlsx --attribute inflow --unit inflow=l/s   a column for each meter
+  kvarter replay north.csv south.csv --map inflow=Flow              a file for each meter
+  kvarter replay activePower=power.csv temperature=heat.csv --kind solar --unit activePower=W
+  kvarter replay --timetable gtfs.zip positions.csv
   kvarter replay --devices bins.csv --kind waste_container 2024.csv 2025.csv --language da
   kvarter replay --devices monitors.csv noise.csv --set hot_spots.noiseLimit=60 --out stricter.html
   kvarter replay --devices park.csv soil.csv --kind-file irrigation.yaml -- python -m kvarter.replay irrigation.py
 
-The smallest list has the columns `id` and `kind`, such as water_gauge, waste_container, noise or air_quality. Readings \
-have the columns device, time and one for each attribute, or any other form that `kvarter import readings` reads.
+Devices of one kind need no list. The smallest list has the columns `id` and `kind`, such as water_gauge, \
+waste_container, noise or air_quality. Readings have the columns device, time and one for each attribute, or any other \
+form that `kvarter import readings` reads. If no column names a device, the file's name does.
 
 It needs no running cluster, and calls none. It writes one HTML page, and beside it CSV files of all work orders, alarms \
 and doubted readings. Plants do not react in a recording, so services that steer only advise.";
@@ -52,9 +60,9 @@ const SHEETS: [&str; 3] = ["orders.csv", "alarms.csv", "doubts.csv"];
 #[derive(Debug, clap::Args)]
 #[command(after_help = HELP)]
 pub(crate) struct ReplayArguments {
-    /// CSV files or workbooks with the readings
+    /// CSV files or workbooks with the readings. ATTRIBUTE=FILE sets --attribute for one file
     #[arg(value_name = "READINGS", required = true)]
-    files: Vec<PathBuf>,
+    files: Vec<FileArgument>,
     /// File of the page; the CSV files begin with the same name. Earlier ones are replaced
     #[arg(long, value_name = "FILE", default_value = "replay.html")]
     out: PathBuf,
@@ -62,7 +70,7 @@ pub(crate) struct ReplayArguments {
     #[arg(long, default_value = "en")]
     language: String,
     /// Time zone of the town, by which services know nights and weekdays [default: --time-zone if that names a place, or
-    /// else Europe/Copenhagen]
+    /// else that of the timetable, or else Europe/Copenhagen]
     #[arg(long, value_name = "ZONE", value_parser = time::parse_zone)]
     town_zone: Option<TimeZone>,
     /// A setting of a service, e.g. hot_spots.noiseLimit=60; repeat it for more
@@ -73,7 +81,7 @@ pub(crate) struct ReplayArguments {
     #[arg(long, value_name = "COUNTRY,DAYS", value_delimiter = ',')]
     holidays: Vec<String>,
     /// Time between two runs of the services and alarms, 1s to 15m [default: the interval of the fastest sensor, within 1m
-    /// to 15m]
+    /// to 15m; 10s with a timetable]
     #[arg(long, value_name = "TIME", value_parser = play::parse_step)]
     step: Option<Duration>,
     /// A kind of your own, as for `kvarter kind put`; repeat it for more
@@ -88,6 +96,8 @@ pub(crate) struct ReplayArguments {
     json: bool,
     #[command(flatten, next_help_heading = "The list")]
     lists: ReplayLists,
+    #[command(flatten, next_help_heading = "The timetable")]
+    timetable: TimetableOptions,
     #[command(flatten, next_help_heading = "The readings")]
     readings: ReadingsOptions,
 }
@@ -95,20 +105,28 @@ pub(crate) struct ReplayArguments {
 impl ReplayArguments {
     pub(crate) fn run(self, languages: &Source) -> anyhow::Result<ExitCode> {
         self.check_paths()?;
-        let language = languages.load().find(&self.language)?;
+        let languages = languages.load();
+        let language = languages.find(&self.language)?;
         let own_kinds = self.kind_files.iter().map(|file| read_kind(file)).collect::<Result<Vec<_>, _>>()?;
         let calendar = kvarter_cli::parse_calendar(&self.holidays).context("--holidays")?;
         let catalog = settings::catalog(&self.settings, &own_kinds)?;
         let catalog = catalog.with_town(TownSettings { calendar, ..TownSettings::default() });
         let program = ServiceProcess::start(&self.program, &own_kinds)?;
-        let registered = Box::pin(Registry::read(&own_kinds, &self.lists, &self.readings, self.zone_name()?));
-        let Registry { kinds, zone, ids, devices, listed } = crate::arguments::runtime()?.block_on(registered)?;
-        let recording = Recording::read(&self.files, &self.readings, &ids, &time::now().to_zoned(zone.clone()))?;
+        let mut files = RecordedFiles::open(&self.files, &self.readings)?;
+        let transit = self.timetable.read(&mut files, !self.lists.devices.is_empty())?;
+        let zone_name = self.zone_name()?.or_else(|| transit.as_ref()?.zone.iana_name());
+        let registered =
+            Box::pin(Registry::read(&own_kinds, &self.lists, &mut files, &self.readings, transit.as_ref(), zone_name));
+        let Registry { kinds, zone, ids, devices, listed, buses } =
+            crate::arguments::runtime()?.block_on(registered)?;
+        let mut recording = Recording::read(files, &ids, &time::now().to_zoned(zone.clone()))?;
+        recording.add(buses.series, &buses.description);
 
-        let step = self.step.unwrap_or_else(|| play::default_step(&recording));
+        let default_step = if transit.is_some() { play::BUS_STEP } else { play::default_step(&recording) };
+        let step = self.step.unwrap_or(default_step);
         let services = settings::services();
         let town = ReplayTown { catalog, services, time_zone: zone.clone(), devices };
-        let (journal, twins) = play::play(town, program, &recording, step)?;
+        let (journal, twins) = play::play(town, &buses.names, program, &recording, step)?;
         let outcome = Outcome { recording, journal, twins, listed, kinds, zone, step, language };
 
         write(&self.out, page::html(&outcome, &self.settings).as_bytes())?;
@@ -121,7 +139,15 @@ impl ReplayArguments {
         let written: Vec<String> = self.outputs().map(|path| path.display().to_string()).collect();
         let mut json = outcome.to_json();
         json["written"] = written.clone().into();
-        Output::new(self.json).print(&json, format!("{outcome}\nwrote {}", written.join(", ")))?;
+        let lacks = lacks::find(&outcome);
+        json["missing"] = lacks.iter().map(Lack::to_json).collect();
+        let mut lines = vec![outcome.to_string()];
+        if outcome.services().next().is_none() {
+            lines.push(text!(languages.english(), "replay-no-service"));
+        }
+        lines.extend(lacks.iter().map(|lack| lack.sentence(languages.english())));
+        lines.push(format!("wrote {}", written.join(", ")));
+        Output::new(self.json).print(&json, lines.join("\n"))?;
         Ok(ExitCode::SUCCESS)
     }
 
@@ -138,7 +164,7 @@ impl ReplayArguments {
     fn check_paths(&self) -> anyhow::Result<()> {
         kvarter_cli::check_page_path(&self.out)?;
         let replaced: Vec<PathBuf> = self.outputs().filter_map(|path| path.canonicalize().ok()).collect();
-        for file in self.lists.devices.iter().chain(&self.files) {
+        for file in self.lists.devices.iter().chain(self.files.iter().map(|file| &file.path)) {
             file.metadata().with_context(|| format!("cannot read {}", file.display()))?;
             let is_replaced = file.canonicalize().is_ok_and(|path| replaced.contains(&path));
             ensure!(!is_replaced, "{} would be replaced: leave it out, or choose another --out", file.display());

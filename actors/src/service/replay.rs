@@ -48,6 +48,7 @@ pub struct ReplayTown {
     /// The services to run, without the alarm service, which is always added.
     pub services: Vec<Definition>,
     pub time_zone: TimeZone,
+    /// Also the records that services read, such as timetables.
     pub devices: Vec<message::DeviceRegistration>,
 }
 
@@ -101,6 +102,14 @@ impl Replay {
         Ok(())
     }
 
+    /// Registers a further device, as a connector does when it first hears of one. `first` is the time of its first
+    /// reading, which must be reported next.
+    pub fn add_device(&mut self, device: &message::DeviceRegistration, first: Time) -> Result<(), Failure> {
+        self.advance_to(first)?;
+        self.shard.now = first;
+        self.shard.add(std::slice::from_ref(device))
+    }
+
     /// Returns the device number and the attribute number for an attribute of `device`, which is named as
     /// `{district}/{device}`.
     pub fn find(&self, device: &str, attribute: &str) -> Option<(DeviceNumber, AttributeNumber)> {
@@ -117,14 +126,7 @@ impl Replay {
         observed: Time,
         value: ValueRef<'_>,
     ) -> Result<(), Failure> {
-        if !self.waiting.is_empty() && observed.since(Time(self.waiting.base_us)) >= self.step {
-            self.submit()?;
-            self.run()?;
-            self.wait_until(observed)?;
-        } else if self.waiting.len() == ENTRY_READINGS_MAX {
-            self.submit()?;
-            self.run()?;
-        }
+        self.advance_to(observed)?;
         if self.waiting.is_empty() {
             self.waiting.base_us = observed.0;
         }
@@ -143,6 +145,19 @@ impl Replay {
         self.submit()?;
         self.run()?;
         Ok((self.journal, self.shard.state))
+    }
+
+    /// Ends the current time step if a reading at `observed` belongs to a later one, or has no room in it.
+    fn advance_to(&mut self, observed: Time) -> Result<(), Failure> {
+        if !self.waiting.is_empty() && observed.since(Time(self.waiting.base_us)) >= self.step {
+            self.submit()?;
+            self.run()?;
+            self.wait_until(observed)?;
+        } else if self.waiting.len() == ENTRY_READINGS_MAX {
+            self.submit()?;
+            self.run()?;
+        }
+        Ok(())
     }
 
     fn submit(&mut self) -> Result<(), Failure> {

@@ -2,11 +2,13 @@
 //!
 //! This file calls the operator's server and the cluster. `fleet` decides which positions in a response are new and
 //! which twin each belongs to. `matching` finds the stop and the delay for a position on one of the `trips`. `lines`
-//! finds the cancellations. The protobuf messages are defined in `node/kit`.
+//! finds the cancellations. `recording` converts recorded positions for a replay.
+//! The protobuf messages are defined in `node/kit`.
 
 mod fleet;
 mod lines;
 mod matching;
+mod recording;
 mod source;
 #[cfg(test)]
 mod tests;
@@ -27,6 +29,7 @@ use tokio::time::{Instant, sleep};
 
 use self::fleet::Fleet;
 use self::lines::Lines;
+pub use self::recording::{BusReadings, RecordedBuses};
 use self::source::{Content, Feeds, SourceArguments, decode};
 use self::trips::Trips;
 use crate::arguments::grant;

@@ -54,6 +54,7 @@ use kvarter_kit::part::run_alone;
 
 use self::arguments::CommonArguments;
 use self::connector::Connector;
+pub use self::gtfs_realtime::{BusReadings, RecordedBuses};
 use self::key_error::TableKeys;
 pub use self::mqtt::{MqttClient, MqttMessage};
 use self::part::ConnectorPart;

@@ -3,13 +3,18 @@
 //! `table` reads and checks the whole file, with the help of `columns`, `devices`, `times`, `values`,
 //! `quality` and `statements`. `intervals` sums use into a counter, which `counters` joins to history. `exchanges` adds the
 //! offsets of exchanged meters. `upload` then sends the values that history lacks. A [`Recording`] keeps them for a
-//! replay instead.
+//! replay instead: `files` opens its files, `listing` finds their devices if there is no list, `overlap` joins them, and
+//! `positions` reads those of buses.
 
 mod columns;
 mod counters;
 mod devices;
 mod exchanges;
+mod files;
 mod intervals;
+mod listing;
+mod overlap;
+mod positions;
 mod quality;
 mod recording;
 mod report;
@@ -34,6 +39,8 @@ use serde_json::Value as Json;
 use crate::sheet::{Content, DecimalMark, Sheet};
 pub use devices::Devices;
 pub use exchanges::outdated_imports;
+pub use files::{FileArgument, RecordedFiles};
+pub use positions::Positions;
 pub use recording::Recording;
 use report::Report;
 pub use series::{Reading, Series};
@@ -42,7 +49,7 @@ use table::Table;
 /// The parent of the imports of all districts.
 pub const ALL_DISTRICTS: &str = "districts/-";
 
-#[derive(Debug, Default, clap::Args)]
+#[derive(Clone, Debug, Default, clap::Args)]
 pub struct ReadingsOptions {
     /// District of the devices [default: any, if only one has a device of that name]
     #[arg(long, value_parser = DistrictName::from_typed)]
@@ -89,6 +96,9 @@ pub struct ReadingsOptions {
     /// Leave out the rows that cannot be read, instead of refusing the file
     #[arg(long)]
     skip_invalid: bool,
+    /// In a replay without a list, the columns whose values have become properties of the devices.
+    #[arg(skip)]
+    listed_columns: Vec<usize>,
 }
 
 /// `name=value`, several times with commas between them. A value may have commas too.

@@ -20,6 +20,8 @@ mod twins;
 use std::path::Path;
 
 use anyhow::Context as _;
+use jiff::Timestamp;
+use jiff::tz::TimeZone;
 use kvarter_api::{Client, DistrictName};
 use kvarter_kit::calendar::Calendar;
 use serde_json::Value as Json;
@@ -42,6 +44,23 @@ pub async fn import(
     let status = client.cluster_status().await?;
     let calendar = Calendar::of(&status);
     let present = if status.calendar.is_some() { calendar.confirmed } else { calendar.now };
+    import_at(client, file, selection, name, present, dry_run).await
+}
+
+/// Reads the time zone of a feed's agency.
+pub fn time_zone(file: &Path, selection: &Selection) -> anyhow::Result<TimeZone> {
+    Ok(Feed::read_time_zone(file, selection)?)
+}
+
+/// Like [`import`], as if the time were `present`.
+pub async fn import_at(
+    client: &Client,
+    file: &Path,
+    selection: &Selection,
+    name: &DistrictName,
+    present: Timestamp,
+    dry_run: bool,
+) -> anyhow::Result<(Json, String)> {
     let feed = Feed::read(file, selection, present)?;
     let mut twins = Twins::new(feed, name).with_context(|| file.display().to_string())?;
     cluster::fit_to_kinds(client, &mut twins).await?;

@@ -13,6 +13,15 @@ pub const UNSCHEDULED: i32 = 2;
 pub const CANCELED: i32 = 3;
 pub const DUPLICATED: i32 = 6;
 pub const DELETED: i32 = 7;
+/// These values with their names.
+pub const TRIP_RELATIONSHIPS: [(i32, &str); 6] = [
+    (SCHEDULED, "SCHEDULED"),
+    (ADDED, "ADDED"),
+    (UNSCHEDULED, "UNSCHEDULED"),
+    (CANCELED, "CANCELED"),
+    (DUPLICATED, "DUPLICATED"),
+    (DELETED, "DELETED"),
+];
 /// Of the `schedule_relationship` of a stop in a trip.
 pub const SKIPPED: i32 = 1;
 /// Of `current_status`.

@@ -24,6 +24,11 @@ replay-longest = Længste periode
 replay-value = Værdi
 replay-services = Tjenester og mulig gevinst
 replay-no-service = Ingen tjeneste kører med disse enhedstyper. Kun deres alarmer og målinger er kontrolleret.
+replay-lack-device = Tjenesten { $service } ville køre, hvis listen også havde en enhed af typen { $kinds }.
+replay-lack-record = Tjenesten { $service } har ingen post af typen { $kind }. For busser angives GTFS-filen med --timetable.
+replay-lack-property = Tjenesten { $service } kræver egenskaben { $attribute } for hver { $kind }. Tilføj den til listen som en kolonne. Uden liste angives kolonnen med --map { $attribute }=KOLONNE.
+replay-lack-readings = Tjenesten { $service } kræver målinger af { $attribute } fra hver { $kind }. Hvis de står i en kolonne, angives den med --map { $attribute }=KOLONNE.
+replay-lack-devices = Enheder, hvor det mangler: { $count }, for eksempel { $first }.
 replay-no-gain = Denne tjeneste opgør ingen gevinst.
 replay-gain-not-shown = Denne optagelse viser ingen gevinst. Det udelukker den ikke: tjenesten kan mangle et input eller kræve et anlæg, der reagerer.
 replay-gain = Dette er et skøn for hele optagelsen, sammenlignet med { $baseline }.

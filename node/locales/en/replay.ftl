@@ -26,6 +26,11 @@ replay-longest = Longest doubt
 replay-value = Value
 replay-services = Services and possible gain
 replay-no-service = No service runs with these kinds of devices. Only their alarms and readings were checked.
+replay-lack-device = The service { $service } would run if the list also had a device of the kind { $kinds }.
+replay-lack-record = The service { $service } has no record of the kind { $kind }. For buses, give the GTFS file with --timetable.
+replay-lack-property = The service { $service } needs the property { $attribute } of each { $kind }. Add it to the list as a column. Without a list, name its column with --map { $attribute }=COLUMN.
+replay-lack-readings = The service { $service } needs readings of { $attribute } from each { $kind }. If a column has them, name it with --map { $attribute }=COLUMN.
+replay-lack-devices = Devices that lack it: { $count }, such as { $first }.
 replay-no-gain = This service counts no gain.
 replay-gain-not-shown = This recording shows no gain. That is no evidence against one: the service may lack an input, or need a plant that reacts.
 replay-gain = This is an estimate for the whole recording, compared with { $baseline }.

@@ -55,6 +55,7 @@ pub(super) fn html(outcome: &Outcome, settings: &[Setting]) -> String {
                     h2 { (text!(language, "replay-services")) }
                     @for twin in outcome.services() { (service(outcome, twin)) }
                     @if outcome.services().next().is_none() { p { (text!(language, "replay-no-service")) } }
+                    @for lack in super::lacks::find(outcome) { p.caution { (lack.sentence(language)) } }
                     h2 { (text!(language, "replay-limits")) }
                     ul {
                         li { (text!(language, "replay-limit-truth")) }

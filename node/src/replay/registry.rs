@@ -1,4 +1,4 @@
-//! Registers the lists of a replay on a throw-away node, which checks them as a town's cluster would.
+//! Registers the lists and the timetable of a replay on a throw-away node, which checks them as a town's cluster would.
 //!
 //! The node listens on loopback and has its own authority. It ends, and its directory is deleted, before the readings are read.
 
@@ -14,13 +14,16 @@ use kvarter_actors::{Class, Kind};
 use kvarter_api::v1::{KindClass, Twin};
 use kvarter_api::{Client, DeviceName, TwinSelection};
 use kvarter_cluster::Ports;
+use kvarter_control::Kind as _;
+use kvarter_control::kinds::{BusStop, Timetable};
 use kvarter_import::devices::ReplayLists;
-use kvarter_import::readings::{Devices, ReadingsOptions};
+use kvarter_import::readings::{Devices, ReadingsOptions, RecordedFiles};
 use kvarter_kit::{ConnectionArguments, time};
 use kvarter_records::catalog::Kinds;
 use kvarter_records::conversion::kind_to_public;
 use tokio::time::{Instant, sleep};
 
+use super::transit::{Buses, Transit};
 use crate::dev::{Home, HomeOptions};
 
 const START_TIMEOUT: Duration = Duration::from_secs(120);
@@ -34,9 +37,11 @@ pub(super) struct Registry {
     pub(super) kinds: Kinds,
     pub(super) zone: TimeZone,
     pub(super) ids: Devices,
+    /// Also the stops and the records of a timetable.
     pub(super) devices: Vec<DeviceRegistration>,
-    /// The same devices, for their titles in sentences.
+    /// The devices without those stops, which are no sensors. Sentences take their titles from here.
     pub(super) listed: BTreeMap<DeviceName, Option<Twin>>,
+    pub(super) buses: Buses,
 }
 
 /// Dropping it kills the process.
@@ -46,7 +51,9 @@ impl Registry {
     pub(super) async fn read(
         own_kinds: &[Kind],
         lists: &ReplayLists,
+        files: &mut RecordedFiles,
         readings: &ReadingsOptions,
+        transit: Option<&Transit<'_>>,
         zone: Option<&str>,
     ) -> anyhow::Result<Self> {
         let dir = tempfile::Builder::new()
@@ -62,9 +69,14 @@ impl Registry {
         for kind in others.into_iter().chain(services) {
             client.put_kind(kind_to_public(kind)).await.with_context(|| format!("the kind `{}`", kind.name))?;
         }
-        lists.register(&client, readings).await?;
-
+        lists.register(&client, files, readings).await?;
+        let mut buses = Buses::default();
         let mut devices = Vec::new();
+        if let Some(transit) = transit {
+            buses = Box::pin(transit.register(&client, readings.district.as_ref())).await?;
+            devices = timetables(&client).await?;
+        }
+
         let mut listed = BTreeMap::new();
         let district = readings.district.clone();
         let mut pages = client.twins(TwinSelection { district, class: KindClass::Device, ..TwinSelection::default() });
@@ -72,11 +84,13 @@ impl Registry {
             for twin in page {
                 let (name, device) =
                     kvarter_server::registration_from_public(twin.device.clone().unwrap_or_default(), "device")?;
+                if transit.is_none() || device.kind != BusStop::NAME {
+                    listed.insert(name, Some(twin));
+                }
                 devices.push(device);
-                listed.insert(name, Some(twin));
             }
         }
-        if devices.is_empty() {
+        if listed.is_empty() {
             bail!("the list has no device{}", if readings.district.is_some() { " in that --district" } else { "" });
         }
         devices.sort_by(|one, other| one.name.cmp(&other.name));
@@ -86,8 +100,24 @@ impl Registry {
             ids: Devices::list(&client, readings.district.clone()).await?,
             devices,
             listed,
+            buses,
         })
     }
+}
+
+/// Returns the records of the timetable as registrations that set all their values.
+async fn timetables(client: &Client) -> anyhow::Result<Vec<DeviceRegistration>> {
+    let mut records = Vec::new();
+    let mut pages = client.twins(TwinSelection { kind: Some(Timetable::NAME.to_owned()), ..TwinSelection::default() });
+    while let Some(page) = pages.next().await? {
+        for twin in page {
+            let mut record = twin.device.unwrap_or_default();
+            let values = twin.desired.into_iter().filter_map(|desired| Some((desired.attribute, desired.value?)));
+            record.properties.extend(values);
+            records.push(kvarter_server::registration_from_public(record, "device")?.1);
+        }
+    }
+    Ok(records)
 }
 
 impl ThrowAwayNode {

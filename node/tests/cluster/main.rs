@@ -38,6 +38,7 @@ mod properties;
 mod queries;
 mod released;
 mod replay;
+mod replay_inputs;
 mod replicas;
 mod restart;
 mod routing;

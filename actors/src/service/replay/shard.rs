@@ -10,7 +10,7 @@ use kvarter_control::{Forecast, Time};
 
 use crate::message::{self, Failure, ShardRequest, shard_reply::Reply, shard_request::Request};
 use crate::service::{FIRST_SHARD, ServiceContext};
-use crate::{Catalog, Decider, FeedEntry, Limits, ShardState, StreamId};
+use crate::{Catalog, Class, Decider, FeedEntry, Limits, ShardState, StreamId};
 
 const STREAM: StreamId = StreamId(1);
 
@@ -54,7 +54,7 @@ impl Shard {
         ServiceContext::new(&self.state, &self.catalog, &self.time_zone, &NO_FORECAST, self.now)
     }
 
-    /// Registers the devices, and attaches them to the gateway.
+    /// Opens the gateway's stream, and adds the devices.
     pub(super) fn connect(&mut self, devices: &[message::DeviceRegistration]) -> Result<(), Failure> {
         self.ask(Request::OpenStream(message::OpenStream {
             stream: STREAM.to_message(),
@@ -63,15 +63,30 @@ impl Shard {
             issued_us: self.now.0,
             ..Default::default()
         }))?;
+        self.add(devices)
+    }
+
+    /// Registers twins, and attaches those that are devices to the gateway.
+    pub(super) fn add(&mut self, twins: &[message::DeviceRegistration]) -> Result<(), Failure> {
+        let is_record = |twin: &message::DeviceRegistration| {
+            self.catalog.kind(&twin.kind).is_some_and(|kind| kind.class == Class::Record)
+        };
+        let (records, devices): (Vec<_>, Vec<_>) = twins.iter().cloned().partition(is_record);
         for part in devices.chunks(REQUEST_DEVICES_MAX) {
-            let request = message::RegisterDevices { devices: part.to_vec(), ..Default::default() };
-            if let Reply::DevicesRegistered(registered) = self.ask(Request::RegisterDevices(request))?
-                && let Some(refused) = registered.outcomes.iter().find(|outcome| !outcome.error.is_empty())
-            {
-                return Err(Failure::invalid("devices", &refused.error));
-            }
+            self.register(part.to_vec())?;
             let names = part.iter().map(|device| device.name.clone()).collect();
             self.ask(Request::AttachDevices(message::AttachDevices { stream: STREAM.to_message(), names }))?;
+        }
+        // Records may be large, so each has a log entry of its own.
+        records.into_iter().try_for_each(|record| self.register(vec![record]))
+    }
+
+    fn register(&mut self, devices: Vec<message::DeviceRegistration>) -> Result<(), Failure> {
+        let request = message::RegisterDevices { devices, ..Default::default() };
+        if let Reply::DevicesRegistered(registered) = self.ask(Request::RegisterDevices(request))?
+            && let Some(refused) = registered.outcomes.iter().find(|outcome| !outcome.error.is_empty())
+        {
+            return Err(Failure::invalid("devices", &refused.error));
         }
         Ok(())
     }

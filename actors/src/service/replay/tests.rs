@@ -62,6 +62,25 @@ fn a_reading_that_the_recording_marks_as_uncertain_is_doubted() {
 }
 
 #[test]
+fn a_device_that_is_added_later_is_not_silent_before() {
+    let devices = vec![samples::device("a/south", "water_gauge")];
+    let town = ReplayTown { catalog: Catalog::built_in(), services: Vec::new(), time_zone: TimeZone::UTC, devices };
+    let mut replay = Replay::new(town, hour(0), Duration::from_mins(15)).unwrap();
+    for count in 0..60 {
+        if count == 50 {
+            replay.add_device(&samples::device("a/north", "water_gauge"), hour(count)).unwrap();
+        }
+        for name in ["a/north", "a/south"] {
+            let Some((device, attribute)) = replay.find(name, "inflow") else { continue };
+            replay.report(device, attribute, hour(count), ValueRef::Number(healthy(count).unwrap())).unwrap();
+        }
+    }
+    let (journal, twins) = replay.finish().unwrap();
+    assert_eq!((journal.alarms, journal.rejected), (Vec::new(), 0));
+    assert!(twins.device_named("a/north").unwrap().reported().next().is_some());
+}
+
+#[test]
 fn a_gap_of_ten_years_raises_one_alarm() {
     let journal = replay((0..24).chain(87_600..87_602), healthy);
     let alarms: Vec<_> = journal.alarms.iter().map(|alarm| (alarm.cause.as_str(), alarm.end)).collect();

@@ -42,6 +42,8 @@ pub(super) struct Fleet {
     /// Whether vehicle ids become device names. If so, the names get the prefix `bus-`, so that a numeric vehicle id
     /// cannot collide with the name of a bus stop.
     pub(super) is_by_name: bool,
+    /// A bus that has been missing from the feed for longer has left its trip.
+    pub(super) absent_s: i64,
     /// The last report of each bus that is on a trip, by device id.
     tracks: BTreeMap<String, Track>,
 }
@@ -116,7 +118,7 @@ impl Cause {
 
 impl Fleet {
     pub(super) fn new(ignores_unknown_trips: bool) -> Self {
-        Self { ignores_unknown_trips, is_by_name: true, tracks: BTreeMap::new() }
+        Self { ignores_unknown_trips, is_by_name: true, absent_s: ABSENT_S, tracks: BTreeMap::new() }
     }
 
     /// Restores the last position of a bus from its twin after a restart, so that no position is reported twice.
@@ -163,7 +165,8 @@ impl Fleet {
                 Err(cause) => drop(refused.entry(cause).or_default().insert(entry.trip_id)),
             }
         }
-        let absent = self.tracks.extract_if(.., |_, track| now_s - track.listed_s > ABSENT_S);
+        let absent_s = self.absent_s;
+        let absent = self.tracks.extract_if(.., |_, track| now_s - track.listed_s > absent_s);
         messages.extend(absent.map(|(id, track)| message(track.end(id))));
         for (cause, ids) in &refused {
             let (origin, reason) = cause.texts();

@@ -73,6 +73,11 @@ impl Heading {
         Self { text: text.to_owned(), role, rest: rest.to_owned(), name: name.to_owned(), unit }
     }
 
+    /// Whether it begins with a prefix such as `quality:`.
+    pub(crate) fn has_role(&self) -> bool {
+        self.role.is_some()
+    }
+
     /// Whether the user means this column by `typed`, which may lack the unit.
     pub(crate) fn is_named(&self, typed: &str) -> bool {
         let typed = plain(typed);

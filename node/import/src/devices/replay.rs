@@ -1,8 +1,8 @@
 //! The lists of a replay, whose options stand beside those for its readings.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-use anyhow::ensure;
+use anyhow::{Context as _, ensure};
 use kvarter_api::{Client, DistrictName};
 use kvarter_geo::Crs;
 use kvarter_kit::counted;
@@ -10,7 +10,7 @@ use kvarter_kit::progress::note;
 
 use super::columns::Mapping;
 use super::{ListImport, ListOptions, Purpose};
-use crate::readings::ReadingsOptions;
+use crate::readings::{ReadingsOptions, RecordedFiles};
 use crate::value;
 
 /// The district of devices for which neither the list nor an option names one.
@@ -20,40 +20,51 @@ const OPTIONS: &str = "for the list, write --devices-map instead of --map, and -
 
 #[derive(Debug, clap::Args)]
 pub struct ReplayLists {
-    /// List of the devices, as for `kvarter twin import`; repeat it for more lists
-    #[arg(long, value_name = "LIST", required = true)]
+    /// List of the devices, as for `kvarter twin import`; repeat it for more lists [default: the devices that the readings
+    /// name, all of one kind]
+    #[arg(long, value_name = "LIST")]
     pub devices: Vec<PathBuf>,
-    /// Kind of the devices for which the list has none, e.g. water_gauge
+    /// Kind of the devices for which the list has none, e.g. water_gauge [default without a list: the only one that fits the
+    /// readings]
     #[arg(long, value_parser = value::parse_kind_name)]
     kind: Option<String>,
+    /// Without a list: when the devices may send nothing, e.g. 17:00..08:00
+    #[arg(long, value_name = "HOURS", value_parser = value::parse_silent_hours, conflicts_with = "devices")]
+    silent_hours: Option<String>,
     /// Coordinate system of the places, e.g. EPSG:25832
-    #[arg(long, value_name = "EPSG:CODE")]
+    #[arg(long, value_name = "EPSG:CODE", requires = "devices")]
     crs: Option<Crs>,
     /// Sheet of the workbook with the list
-    #[arg(long, value_name = "NAME")]
+    #[arg(long, value_name = "NAME", requires = "devices")]
     devices_sheet: Option<String>,
     /// Columns of the list, as --map of `kvarter twin import`
-    #[arg(long, value_name = "FIELD=COLUMN", value_delimiter = ',')]
+    #[arg(long, value_name = "FIELD=COLUMN", value_delimiter = ',', requires = "devices")]
     devices_map: Vec<Mapping>,
     /// Columns of the list to leave out
-    #[arg(long, value_name = "COLUMN", value_delimiter = ',')]
+    #[arg(long, value_name = "COLUMN", value_delimiter = ',', requires = "devices")]
     skip: Vec<String>,
 }
 
 impl ReplayLists {
-    /// Fails if a row is refused. The district and the decimal mark are those of the `readings`.
-    pub async fn register(&self, client: &Client, readings: &ReadingsOptions) -> anyhow::Result<()> {
+    /// Registers the devices of the lists, or without any list those that `files` name. Fails if a row is refused. The
+    /// district and the decimal mark are those of the `readings`.
+    pub async fn register(
+        &self,
+        client: &Client,
+        files: &mut RecordedFiles,
+        readings: &ReadingsOptions,
+    ) -> anyhow::Result<()> {
+        if self.devices.is_empty() && !files.is_empty() {
+            return Box::pin(self.register_unlisted(client, files, readings)).await;
+        }
         for file in &self.devices {
             let options = ListOptions {
-                file: file.clone(),
                 kind: self.kind.clone(),
-                district: Some(readings.district.clone().unwrap_or(DistrictName::from_typed(DISTRICT)?)),
                 crs: self.crs.clone(),
                 sheet: self.devices_sheet.clone(),
                 map: self.devices_map.clone(),
                 skip: self.skip.clone(),
-                decimal: readings.decimal,
-                ..ListOptions::default()
+                ..list_options(file, readings)?
             };
             let import = ListImport::check(client, &options).await.inspect_err(|_| note(OPTIONS))?;
             note(
@@ -68,4 +79,45 @@ impl ReplayLists {
         }
         Ok(())
     }
+
+    async fn register_unlisted(
+        &self,
+        client: &Client,
+        files: &mut RecordedFiles,
+        readings: &ReadingsOptions,
+    ) -> anyhow::Result<()> {
+        let kinds = client.kinds().await?;
+        let kind = match &self.kind {
+            Some(name) => {
+                let found = kinds.iter().find(|kind| kind.name == *name);
+                found.with_context(|| format!("--kind: there is no kind `{name}`"))?
+            }
+            None => files.infer_kind(&kinds)?,
+        };
+        note(format!("there is no list, so the files name the devices, and their kind is {}", kind.name));
+        for (name, list) in files.take_lists(kind, self.silent_hours.as_deref().unwrap_or_default())? {
+            let file = tempfile::NamedTempFile::new().context("cannot create a temporary file")?;
+            std::fs::write(file.path(), list).context("cannot write a temporary file")?;
+            let options = ListOptions { kind: Some(kind.name.clone()), ..list_options(file.path(), readings)? };
+            let checked = Box::pin(ListImport::check(client, &options)).await;
+            let import = checked.with_context(|| format!("the devices of {name} cannot be listed"))?;
+            let print_refusal = |_: u64, reason: &str| {
+                note(format!("a device is refused: {reason}"));
+                Ok(())
+            };
+            let (_, refused) = Box::pin(import.pass(Purpose::Register, print_refusal)).await?;
+            let refused_devices = counted(refused, "refused device");
+            ensure!(refused == 0, "{name} has {refused_devices}: correct the file, or give a list with --devices");
+        }
+        Ok(())
+    }
+}
+
+fn list_options(file: &Path, readings: &ReadingsOptions) -> anyhow::Result<ListOptions> {
+    Ok(ListOptions {
+        file: file.to_owned(),
+        district: Some(readings.district.clone().unwrap_or(DistrictName::from_typed(DISTRICT)?)),
+        decimal: readings.decimal,
+        ..ListOptions::default()
+    })
 }

@@ -205,6 +205,7 @@ impl Columns {
         let device_id = headings.iter().position(|heading| plain(&heading.name) == "deviceid");
         let qualities = QualityColumns::of(&headings, &map);
         values.retain(|column| Some(*column) != device_id && !qualities.contains(*column));
+        values.retain(|column| !options.listed_columns.contains(column));
         if is_single {
             values.retain(|column| contents[*column] == Content::Numbers && !headings[*column].text.is_empty());
             let only = values.first().copied().filter(|_| values.len() == 1 && options.attribute.is_some());
@@ -269,6 +270,15 @@ fn headings(sheet: &Sheet, options: &ReadingsOptions, devices: &Devices) -> (Vec
         }
     }
     (headings, whole_names)
+}
+
+/// Whether a column names the device of each row.
+pub(super) fn has_device_column(sheet: &Sheet, options: &ReadingsOptions) -> anyhow::Result<bool> {
+    let headings: Vec<Heading> = sheet.header().iter().map(|text| Heading::new(text)).collect();
+    let contents = contents(sheet)?;
+    let has_units = |column: &usize| contents[*column] == Content::Units && units::is_label(&headings[*column].text);
+    let reserved: Vec<usize> = (0..headings.len()).filter(has_units).collect();
+    Ok(find_fields(&headings, &options.mappings(), &reserved).contains_key(&Field::Device))
 }
 
 /// Fails if a column is missing that the options name, or that every file needs.

@@ -1,24 +1,26 @@
 //! The readings of several files, for a replay. It calls no cluster.
 
-use std::path::PathBuf;
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::ensure;
 use jiff::Zoned;
+use kvarter_api::DeviceName;
 use kvarter_conventions::time::DAY_US;
 use kvarter_kit::progress::note;
 
+use super::Devices;
+use super::files::{RecordedFile, RecordedFiles};
+use super::overlap::{self, Part};
 use super::report::Report;
 use super::series::{self, Reading, Series};
 use super::table::Table;
-use super::{Devices, ReadingsOptions};
-use crate::sheet::rounded;
 
 /// A meter may be read once a month.
 const GAP_DAYS_MIN: i64 = 31;
 
 pub struct Recording {
-    /// One for each device and attribute, in the order of their names. None is empty.
+    /// One for each device and attribute, in the order of the devices' names. None is empty.
     pub series: Vec<Series>,
     /// Lines that say how the files were read.
     pub description: String,
@@ -28,34 +30,54 @@ pub struct Recording {
 
 impl Recording {
     /// `now` is in the city's time zone.
-    pub fn read(files: &[PathBuf], options: &ReadingsOptions, devices: &Devices, now: &Zoned) -> anyhow::Result<Self> {
-        ensure!(options.start_reading.is_none(), "the counters of a replay start at 0: leave out --start-reading");
+    pub fn read(files: RecordedFiles, devices: &Devices, now: &Zoned) -> anyhow::Result<Self> {
         let mut recording = Self { series: Vec::new(), description: String::new(), reports: Vec::new() };
-        let mut parts = Vec::new();
-        for file in files {
-            let sheet = options.open(file)?;
-            let report = Report::new(&sheet, Table::read(&sheet, options, devices, now)?, true);
+        let mut parts: BTreeMap<(DeviceName, String), Vec<Part>> = BTreeMap::new();
+        for mut file in files.0 {
+            ensure!(
+                file.options.start_reading.is_none(),
+                "the counters of a replay start at 0: leave out --start-reading"
+            );
+            let is_named_by_file = file.name_device(devices)?;
+            let RecordedFile { sheet, options, stem } = file;
+            let mut table = Table::read(&sheet, &options, devices, now)?;
+            if is_named_by_file {
+                table.notes.push(format!("no column names a device, so the file's name does: `{stem}`"));
+            }
+            let report = Report::new(&sheet, table, true);
             let mut description = String::new();
             report.describe_file(&mut description)?;
-            note(description.trim_end());
-            recording.description += &description;
+            recording.describe(description.trim_end());
             recording.reports.push(report.to_json());
-            parts.extend(report.table.series);
+            for series in report.table.series {
+                let key = (series.device.clone(), series.attribute.clone());
+                parts.entry(key).or_default().push(Part { file: sheet.to_string(), series });
+            }
         }
-        parts.sort_by_cached_key(|part| (part.device.clone(), part.attribute.clone(), part.readings[0].time_us));
-        for part in parts {
-            match recording.series.last_mut() {
-                Some(last) if last.device == part.device && last.attribute == part.attribute => {
-                    last.continue_with(part)?
-                }
-                _ => recording.series.push(part),
+        for mut own in parts.into_values() {
+            own.sort_by_key(|part| part.series.readings[0].time_us);
+            let (series, warning) = overlap::join(own, now.time_zone())?;
+            recording.series.push(series);
+            if let Some(warning) = warning {
+                recording.describe(&warning);
             }
         }
         if let Some(warning) = recording.gap_warning() {
-            note(&warning);
-            recording.description += &format!("{warning}\n");
+            recording.describe(&warning);
         }
         Ok(recording)
+    }
+
+    /// Adds readings from another source than the files. `description` has lines that say how they were read.
+    pub fn add(&mut self, series: Vec<Series>, description: &str) {
+        self.series.extend(series);
+        self.series.sort_by(|one, other| one.device.cmp(&other.device));
+        self.description += description;
+    }
+
+    fn describe(&mut self, lines: &str) {
+        note(lines);
+        self.description += &format!("{lines}\n");
     }
 
     /// A mistyped year makes a gap that is longer than all the rest.
@@ -85,22 +107,5 @@ impl Series {
             self.readings.windows(2).map(|pair| pair[1].time_us.abs_diff(pair[0].time_us)).collect();
         gaps_us.sort_unstable();
         gaps_us.get(gaps_us.len() / 2).copied().map(Duration::from_micros)
-    }
-
-    fn continue_with(&mut self, mut later: Self) -> anyhow::Result<()> {
-        let name = format!("`{}` of {}", self.attribute, self.device.short());
-        if let Some(last) = self.readings.last()
-            && self.is_summed
-        {
-            ensure!(last.time_us <= later.readings[0].time_us, "two files overlap in the use for {name}");
-            for reading in &mut later.readings {
-                reading.value = rounded(last.number() + reading.number()).into();
-            }
-        }
-        self.repeated.clear();
-        self.readings.append(&mut later.readings);
-        self.sort();
-        ensure!(self.check_times().is_ok(), "two files have different values for the same times of {name}");
-        Ok(())
     }
 }

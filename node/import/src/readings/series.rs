@@ -70,6 +70,22 @@ impl Series {
         }
     }
 
+    /// A series of values that a connector has converted. Each has its time in microseconds since 1970, and they are in the
+    /// order of time.
+    pub fn reported(device: DeviceName, attribute: String, values: Vec<(i64, Value)>) -> Self {
+        Self {
+            device,
+            device_id: String::new(),
+            is_given_by_name: true,
+            attribute,
+            readings: values.into_iter().map(|(time_us, value)| Reading::new(time_us, value)).collect(),
+            is_counter: false,
+            is_summed: false,
+            ends_us: BTreeMap::new(),
+            repeated: Vec::new(),
+        }
+    }
+
     pub(super) fn has_same_device(&self, other: &Self) -> bool {
         self.device == other.device && self.device_id == other.device_id
     }

@@ -461,6 +461,6 @@ impl<'a> Reader<'a> {
 }
 
 /// The device and the attribute in a heading such as `zone-1:inflow (l/s)`.
-fn split_heading(text: &str) -> (&str, &str) {
+pub(super) fn split_heading(text: &str) -> (&str, &str) {
     text.rsplit_once(':').map_or((text, text), |(device, attribute)| (device.trim(), attribute.trim()))
 }

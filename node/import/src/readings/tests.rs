@@ -1,6 +1,7 @@
 //! How files are read, in a city with two bins, a second `bin-2` in another district, gauges, meters and a price.
 
 mod intervals;
+mod recordings;
 mod statements;
 
 use jiff::Timestamp;
@@ -414,28 +415,4 @@ fn a_heading_that_is_the_whole_name_of_a_device_states_no_unit() {
 #[test]
 fn a_sheet_with_a_list_of_devices_is_not_taken_for_readings() {
     assert_eq!(columns::score(&["Målernr", "Navn"], &[]), 0);
-}
-
-fn recorded(contents: [&str; 2], options: &ReadingsOptions) -> anyhow::Result<Vec<f64>> {
-    let dir = tempfile::tempdir().unwrap();
-    let files = ["a.csv", "b.csv"].map(|name| dir.path().join(name));
-    files.iter().zip(contents).for_each(|(file, content)| std::fs::write(file, content).unwrap());
-    let recording = Recording::read(&files, options, &devices(), &"2026-12-23T12:00Z[UTC]".parse().unwrap())?;
-    Ok(recording.by_time().map(|(_, reading)| reading.number()).collect())
-}
-
-#[test]
-fn the_files_of_a_recording_may_overlap_and_have_any_order() {
-    let later = "device,time,inflow\ngauge,2026-12-02,2\ngauge,2026-12-03,3";
-    let earlier = "device,time,inflow\ngauge,2026-12-01,1\ngauge,2026-12-02,2";
-    assert_eq!(recorded([later, earlier], &ReadingsOptions::default()).unwrap(), [1.0, 2.0, 3.0]);
-}
-
-#[test]
-fn a_summed_counter_continues_in_the_next_file_of_a_recording() {
-    let later = "device,time,totalActiveEnergyImport\nmeter,2026-12-03,4\nmeter,2026-12-04,3";
-    let earlier = "device,time,totalActiveEnergyImport\nmeter,2026-12-01,2\nmeter,2026-12-02,1";
-    let options = ReadingsOptions { per_interval: true, ..ReadingsOptions::default() };
-    assert_eq!(recorded([later, earlier], &options).unwrap(), [0.0, 2.0, 3.0, 7.0, 10.0]);
-    assert!(recorded([later, later], &options).unwrap_err().to_string().contains("overlap"));
 }

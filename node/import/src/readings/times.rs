@@ -98,12 +98,7 @@ impl<'a> Times<'a> {
         };
         let text = if self.has_ranges { joined(date, &start_of_range(clock)) } else { joined(date, clock) };
         let (time, repeated) = self.place(&text, columns.cell(row, Field::Zone))?;
-        if time < time::READING_MIN {
-            return Err(format!("`{text}` is before the year 2000"));
-        }
-        if time > self.now.timestamp() {
-            return Err(format!("`{text}` is in the future; if its time zone is wrong, set --time-zone"));
-        }
+        self.check_range(time, &text)?;
         let fraction_us = match columns.cell(row, Field::Microsecond) {
             "" => 0,
             text => text
@@ -118,6 +113,23 @@ impl<'a> Times<'a> {
             is_end_of_day: without_end_of_day(&text).is_some(),
             repeated_us: repeated.filter(|time| *time <= self.now.timestamp()).map(exact_us),
         })
+    }
+
+    /// Reads a time that one cell holds. Of a local time that occurs twice, it returns the first.
+    pub(super) fn read_text(&self, text: &str) -> Result<Timestamp, String> {
+        let (time, _) = self.place(text, "")?;
+        self.check_range(time, text)?;
+        Ok(time)
+    }
+
+    fn check_range(&self, time: Timestamp, text: &str) -> Result<(), String> {
+        if time < time::READING_MIN {
+            return Err(format!("`{text}` is before the year 2000"));
+        }
+        if time > self.now.timestamp() {
+            return Err(format!("`{text}` is in the future; if its time zone is wrong, set --time-zone"));
+        }
+        Ok(())
     }
 
     /// What local clocks showed at a past time.

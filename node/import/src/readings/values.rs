@@ -306,7 +306,7 @@ pub(super) struct Cell<'a> {
 }
 
 /// By `--map`, else by its name, else by one of its titles.
-fn find_attribute<'k>(heading: &Heading, kind: &'k Kind, map: &[(String, String)]) -> Option<&'k Attribute> {
+pub(super) fn find_attribute<'k>(heading: &Heading, kind: &'k Kind, map: &[(String, String)]) -> Option<&'k Attribute> {
     let attributes = || kind.attributes.iter();
     let mut mapped = map.iter().filter(|(_, column)| heading.is_named(column));
     if let Some(found) = mapped.find_map(|(name, _)| attributes().find(|known| known.name.eq_ignore_ascii_case(name))) {

@@ -24,6 +24,13 @@ pub struct Selection {
     pub(super) route_type: Vec<u32>,
 }
 
+impl Selection {
+    /// Whether no option narrows it.
+    pub fn is_everything(&self) -> bool {
+        self.agency.is_none() && self.route_type.is_empty()
+    }
+}
+
 pub(super) struct Feed {
     pub(super) time_zone: String,
     /// In the feed's time zone.
@@ -110,6 +117,11 @@ impl Table<String> {
 }
 
 impl Feed {
+    pub(super) fn read_time_zone(path: &Path, selection: &Selection) -> Result<TimeZone, FeedError> {
+        let mut files = Files::open(path)?;
+        Ok(Agencies::read(&mut files, selection.agency.as_deref())?.time_zone)
+    }
+
     /// Reads an archive or a directory.
     pub(super) fn read(path: &Path, selection: &Selection, now: Timestamp) -> Result<Self, FeedError> {
         let mut files = Files::open(path)?;
