@@ -11,7 +11,7 @@ const CRATES: &str = "\
 .cargo/features    | features    | ractor openraft tonic      | resolver
 cluster            | cluster     | ractor                     | features resolver
 cluster/resolver   | resolver    | prost tonic                |
-actors             | actors      | RAFT tonic hyper           | access cluster control conventions model schedule services trace trial
+actors             | actors      | RAFT tonic hyper           | access cluster control conventions model routing schedule services trace trial
 node/api           | api         | ractor RAFT                | conventions features resolver trace
 actors/control     | control     | ractor tokio tonic         | conventions
 actors/model       | model       | ractor tokio tonic         | control conventions

@@ -7,6 +7,7 @@
 mod city_service;
 mod journal;
 mod program;
+mod scores;
 mod shard;
 #[cfg(test)]
 mod tests;
@@ -20,6 +21,7 @@ use kvarter_control::{Definition, Reach, Time};
 
 use self::city_service::CityService;
 use self::program::ExternalService;
+use self::scores::Scorer;
 use self::shard::Shard;
 use crate::alarms::Alarms;
 use crate::message::{self, Failure};
@@ -29,6 +31,7 @@ use crate::service::router::{InstanceId, Router};
 use crate::{AttributeNumber, Catalog, DeviceNumber, ShardState, UNCERTAIN_OFFSET, ValueRef};
 pub use journal::{Episode, Journal};
 pub use program::{Advice, Program, Turn};
+pub use scores::{ForecastError, ForecastScore, ForecastSubject, ScoredForecast, ScoredPart};
 
 /// During a gap in the readings, the time step grows to this fraction of the gap so far. A long gap, such as one caused
 /// by a wrong date, is then replayed quickly.
@@ -65,12 +68,14 @@ pub struct Replay {
     /// step.
     waiting: message::Readings,
     journal: Journal,
+    scorer: Scorer,
 }
 
 impl Replay {
     /// Registers the devices at `begin`, and connects them through one gateway. Services and alarms run once in each
     /// `step`, which must not be zero.
     pub fn new(town: ReplayTown, begin: Time, step: Duration) -> Result<Self, Failure> {
+        let scorer = Scorer::new(town.time_zone.clone());
         let mut shard = Shard::new(town.catalog, town.time_zone, begin);
         let (of_districts, mut of_city): (Vec<_>, Vec<_>) =
             town.services.into_iter().partition(|service| service.reach == Reach::District);
@@ -92,6 +97,7 @@ impl Replay {
             step,
             waiting: message::Readings::default(),
             journal: Journal::default(),
+            scorer,
         })
     }
 
@@ -144,6 +150,8 @@ impl Replay {
     pub fn finish(mut self) -> Result<(Journal, ShardState), Failure> {
         self.submit()?;
         self.run()?;
+        self.journal.count_open_losses(self.shard.now);
+        self.journal.scores = self.scorer.finish();
         Ok((self.journal, self.shard.state))
     }
 
@@ -197,10 +205,12 @@ impl Replay {
                 self.run_in_district(id)?;
             }
         }
+        let mut desired = Vec::new();
         for service in &mut self.city_services {
-            service.run(&mut self.shard, &mut self.city_router)?;
+            desired.extend(service.run(&mut self.shard, &mut self.city_router)?);
         }
         self.read_entries();
+        self.scorer.open_cases(&self.shard, &desired);
         Ok(())
     }
 
@@ -218,6 +228,7 @@ impl Replay {
         for entry in &entries {
             self.router.read(entry.index, &entry.facts, state, catalog);
             self.journal.read(&entry.facts, state, catalog);
+            self.scorer.read(&entry.facts, &self.shard);
         }
         if let Some(external) = &mut self.external {
             external.unread.extend(entries);

@@ -36,7 +36,12 @@ impl CityService {
         Self { definition, memory, sources, read, decided: Time::default() }
     }
 
-    pub(super) fn run(&mut self, shard: &mut Shard, router: &mut CityRouter) -> Result<(), Failure> {
+    /// Returns the desired values for devices. They are not stored, since recorded devices cannot follow them.
+    pub(super) fn run(
+        &mut self,
+        shard: &mut Shard,
+        router: &mut CityRouter,
+    ) -> Result<Vec<message::PatchDesired>, Failure> {
         let batch = router.take(&self.definition, &self.sources, self.read);
         self.read = batch.position;
         self.memory.process(FIRST_SHARD, &batch, shard.catalog.calendar());
@@ -45,11 +50,10 @@ impl CityService {
         let (step, elsewhere) = self.decide(&name, shard.context(), shard.now);
         let expected = shard.state.service(&name).map(|record| record.cursor);
         let cursor = Some(LogPosition { index: shard.applied.0, ordinal: 0 });
-        // Desired values for devices are dropped, since recorded devices cannot follow them.
         let step = message::StepService { expected, cursor, derived: elsewhere.derived, ..step };
         shard.ask(Request::StepService(Box::new(step))).map_err(|failure| of_service(&name, failure))?;
         while self.memory.controller.compute() {}
-        Ok(())
+        Ok(elsewhere.wishes)
     }
 
     fn decide(

@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 
 use kvarter_control::kinds::{Alarm, WorkOrder, alarm, work_order};
 use kvarter_control::{AttributeKey, Kind as _, Time, Value, resolve};
+use kvarter_conventions::time::as_f64::HOUR_S;
 
-use super::Advice;
+use super::{Advice, ForecastScore, ScoredPart};
 use crate::message::{self, fact};
 use crate::{AttributeNumber, Catalog, DeviceNumber, Kind, ShardState, TwinRef, setting};
 
@@ -29,6 +30,30 @@ pub struct Episode {
     pub severity: String,
     /// For a run of readings of doubtful quality, the number of those readings.
     pub readings: usize,
+    /// A work order's `waterLoss`, integrated over the time that the order was open. `None` if it never stated one.
+    pub water_lost_m3: Option<f64>,
+    /// The same for its `powerLoss`.
+    pub energy_lost_kwh: Option<f64>,
+}
+
+/// The losses that an open work order has stated since its last change.
+#[derive(Debug)]
+struct LossRates {
+    since: Time,
+    water_m3_per_h: Option<f64>,
+    power_kw: Option<f64>,
+}
+
+impl LossRates {
+    fn add_to(&self, order: &mut Episode, until: Time) {
+        let hours = until.since(self.since).as_secs_f64() / HOUR_S;
+        if let Some(rate) = self.water_m3_per_h {
+            *order.water_lost_m3.get_or_insert_default() += rate * hours;
+        }
+        if let Some(rate) = self.power_kw {
+            *order.energy_lost_kwh.get_or_insert_default() += rate * hours;
+        }
+    }
 }
 
 /// What happened during a replay. Each list is in the order in which its episodes began.
@@ -41,6 +66,10 @@ pub struct Journal {
     pub advice: Vec<Advice>,
     /// Number of readings that the shard rejected, such as those dated before the year 2000.
     pub rejected: usize,
+    /// The errors of the forecasts that services have published.
+    pub scores: BTreeMap<ScoredPart, ForecastScore>,
+    /// By the index in `orders` of each open work order.
+    open_losses: BTreeMap<usize, LossRates>,
     /// For each record of an alarm or a work order, the index of its last episode in `alarms` or `orders`.
     last_of_record: BTreeMap<DeviceNumber, usize>,
     /// The index in `doubts` of each episode that has not ended, by device and attribute.
@@ -58,12 +87,36 @@ impl Journal {
                     let Some(kind) = catalog.kind(twin.kind()) else { continue };
                     match twin.kind() {
                         Alarm::NAME => self.note_alarm(twin, kind, now),
-                        WorkOrder::NAME => self.note_order(twin, kind, now),
+                        WorkOrder::NAME => {
+                            self.note_order(twin, kind, now);
+                            self.note_losses(twin, kind, now);
+                        }
                         _ => {}
                     }
                 }
                 _ => {}
             }
+        }
+    }
+
+    /// Counts the losses of the work orders that are still open at the `end` of the recording.
+    pub(super) fn count_open_losses(&mut self, end: Time) {
+        for (index, rates) in std::mem::take(&mut self.open_losses) {
+            rates.add_to(&mut self.orders[index], end);
+        }
+    }
+
+    fn note_losses(&mut self, record: TwinRef<'_>, kind: &Kind, now: Time) {
+        let Some(&index) = self.last_of_record.get(&record.number()) else { return };
+        let order = &mut self.orders[index];
+        if let Some(rates) = self.open_losses.remove(&index) {
+            rates.add_to(order, now);
+        }
+        if order.end.is_none() {
+            let rate = |key: AttributeKey| setting::value(kind, Some(record), key.name)?.as_ref().number();
+            let water_m3_per_h = rate(work_order::WATER_LOSS.key);
+            let power_kw = rate(work_order::POWER_LOSS.key);
+            self.open_losses.insert(index, LossRates { since: now, water_m3_per_h, power_kw });
         }
     }
 
