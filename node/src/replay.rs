@@ -3,7 +3,10 @@
 //! A throw-away node takes the lists (`registry`) and the timetable (`transit`). `play` then runs its devices on the
 //! recording's clock, and `page` and `sheet` show the `outcome`. `lacks` says what the services were missing.
 
+mod close_up;
+mod forecasts;
 mod lacks;
+mod orders;
 mod outcome;
 mod page;
 mod play;
@@ -12,6 +15,7 @@ mod program;
 mod registry;
 mod settings;
 mod sheet;
+mod summary;
 mod transit;
 
 use std::ffi::OsString;
@@ -51,11 +55,11 @@ Devices of one kind need no list. The smallest list has the columns `id` and `ki
 waste_container, noise or air_quality. Readings have the columns device, time and one for each attribute, or any other \
 form that `kvarter import readings` reads. If no column names a device, the file's name does.
 
-It needs no running cluster, and calls none. It writes one HTML page, and beside it CSV files of all work orders, alarms \
-and doubted readings. Plants do not react in a recording, so services that steer only advise.";
+It needs no running cluster, and calls none. It writes one HTML page, and beside it CSV files of all work orders, alarms, \
+doubted readings and forecast errors. Plants do not react in a recording, so services that steer only advise.";
 
-/// The ends of the names of the CSV files, in the order of [`Outcome::lists`].
-const SHEETS: [&str; 3] = ["orders.csv", "alarms.csv", "doubts.csv"];
+/// The ends of the names of the CSV files, in the order of [`sheet::all`].
+const SHEETS: [&str; 4] = ["orders.csv", "alarms.csv", "doubts.csv", "forecasts.csv"];
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = HELP)]
@@ -130,8 +134,8 @@ impl ReplayArguments {
         let outcome = Outcome { recording, journal, twins, listed, kinds, zone, step, language };
 
         write(&self.out, page::html(&outcome, &self.settings).as_bytes())?;
-        for (end, episodes) in SHEETS.into_iter().zip(outcome.lists()) {
-            write(&self.out.with_extension(end), &sheet::csv(&outcome, episodes)?)?;
+        for (end, content) in SHEETS.into_iter().zip(sheet::all(&outcome)?) {
+            write(&self.out.with_extension(end), &content)?;
         }
         if let Some(path) = self.advice_path() {
             write(&path, &sheet::advice_csv(&outcome)?)?;

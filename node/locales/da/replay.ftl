@@ -53,3 +53,72 @@ replay-days = { $count } døgn
 replay-hours = { $count } timer
 replay-minutes = { $count } minutter
 replay-seconds = { $count } sek.
+
+replay-gained = Hvad kommunen ville have vundet
+replay-gained-orders =
+    { $count ->
+        [one] Kvarter ville have oprettet én arbejdsordre.
+       *[other] Kvarter ville have oprettet { $count } arbejdsordrer.
+    }
+replay-gained-losses = Anslået { $lost } gik tabt, efter at arbejdet var bestilt. Hurtige reparationer kunne have sparet op til så meget.
+replay-gained-estimate = { $title }, anslået af { $service }: { $amount }.
+replay-gained-nothing = Denne optagelse viser ingen arbejdsordre, ingen prognose, der kan kontrolleres, og ingen gevinst.
+replay-to-do = Hvad I bør gøre
+replay-do-inspect =
+    { $count ->
+        [one] Efterse { $device }. Arbejdsordren var stadig åben ved optagelsens slutning.
+       *[other] Efterse enhederne i de { $count } arbejdsordrer, der stadig var åbne ved optagelsens slutning. Begynd med { $device }.
+    }
+replay-do-compare = Sammenlign arbejdsordrerne med jeres reparationslog, og begynd med { $device } den { $date }. Gevinsten er reel, hvor I fandt en fejl senere end Kvarter eller slet ikke.
+replay-do-trial = Kør et forsøg med { $service }, før I regner med skønnet.
+replay-do-check = Kontrollér måleren på { $device }. Den har flest usikre målinger: { $count }.
+replay-do-more = Læs nedenfor, hvad tjenesterne manglede, eller afspil en længere periode med en fejl, som I kender.
+
+replay-forecasts = Prognoser
+replay-forecasts-lead = Tabellerne viser, hvor meget hver prognose i gennemsnit ramte ved siden af, så mindre er bedre. Alle kolonner dækker de samme tilfælde og bruger kun tidligere målinger. Skævheden er gennemsnittet af prognosen minus den sande værdi.
+replay-ahead = Frem
+replay-cases = Tilfælde
+replay-kvarter = Kvarter
+replay-plain-rule = Enkel regel
+replay-no-change = Ingen ændring
+replay-timetable-alone = Kun køreplanen
+replay-bias = skævhed { $bias }
+replay-no-forecast = Kvarter udgav ingen prognose.
+replay-unanswered = Tilfælde, der er udeladt af alle kolonner, fordi Kvarter ikke havde en pålidelig prognose: { $count }.
+replay-forecast-result = { $title }: { $ahead } frem ramte Kvarter i gennemsnit { $service } ved siden af. Enkel regel: { $plain }. { $naive_title }: { $naive }.
+replay-advice-better = { $purpose } Den var mere præcis end begge de enklere metoder.
+replay-advice-equal = { $purpose } Den bedste af de to enklere metoder ville være omtrent lige så præcis.
+replay-advice-worse = { $title }: vælg ikke Kvarter for denne prognoses skyld. En enklere metode var mere præcis på denne optagelse.
+replay-advice-few = { $title }: afspil en længere periode, da der er for få tilfælde til at bedømme prognosen.
+replay-spaces = Ledige pladser i parkeringshuse
+replay-spaces-amount = { $amount } pladser
+replay-spaces-method = Den enkle regel er det aktuelle antal plus en blanding af ændringerne på samme tidspunkt på samme ugedag og på dage af samme type. Den sande værdi er interpoleret mellem to målinger. En positiv skævhed betyder, at der blev lovet for mange ledige pladser.
+replay-spaces-purpose = Brug prognosen for ledige pladser til at vise bilisterne vej.
+replay-first-arrivals = Busankomster i de første to timer
+replay-later-arrivals = Busankomster efter to timers læring
+replay-arrivals-amount = { $amount } sek.
+replay-arrivals-method = Den enkle regel er køreplanen plus forsinkelsen ved det seneste stoppested. Kun busser undervejs tæller. Den sande ankomst ligger midt mellem meldingerne før og efter stoppestedet. En negativ skævhed betyder, at busserne kom senere end forudsagt.
+replay-arrivals-purpose = Vis prognosen for ankomster ved stoppestederne.
+replay-levels = Fyldningsgrad i affaldsbeholdere
+replay-levels-amount = { $amount } point
+replay-levels-method = Fejlene er i procentpoint af beholderens rumfang på dage uden tømning. Kvarters prognose er den aktuelle fyldningsgrad plus den udgivne fyldningshastighed. Den enkle regel lægger i stedet beholderens hidtidige gennemsnitlige vækst til. En positiv skævhed betyder, at beholderne blev fyldt langsommere end forudsagt.
+replay-levels-purpose = Brug prognosen for fyldningsgrad til at planlægge tømninger.
+
+replay-orders-lead = Ordrerne er ordnet efter, hvad der står på spil: det vand eller den energi, som fejlen ifølge tjenestens skøn kostede, mens ordren var åben. Derefter følger ordrer uden et sådant skøn, de længste først.
+replay-orders-units = I rækkefølgen tæller 1 m³ vand som { $kwh } kWh, der antages at koste omtrent det samme.
+replay-at-stake = På spil
+replay-lost-water = { $water } vand
+replay-lost-energy = { $energy } energi
+replay-lost-both = { $water } vand og { $energy } energi
+replay-no-loss = ikke anslået
+replay-open-after = stadig åben efter { $time }
+replay-last-text = Seneste beskrivelse:
+replay-show-orders = Vis de øvrige arbejdsordrer ({ $count })
+replay-more-orders = Yderligere arbejdsordrer, som kun står i CSV-filen: { $count }.
+replay-close-up = { $attribute } for { $device } fra { $first } til { $last }
+replay-no-close-up = Filerne har ingen målinger fra denne enhed, som kan tegnes.
+replay-this-device = Denne enhed
+replay-peers = Median af de andre vekselrettere ({ $count })
+replay-order-open = Ordre åben
+replay-ordered = Bestilt
+replay-ended = Afsluttet

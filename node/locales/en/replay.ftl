@@ -55,3 +55,78 @@ replay-days = { $count } days
 replay-hours = { $count } hours
 replay-minutes = { $count } minutes
 replay-seconds = { $count } s
+
+## The summary.
+
+replay-gained = What the town would have gained
+replay-gained-orders =
+    { $count ->
+        [one] Kvarter would have opened one work order.
+       *[other] Kvarter would have opened { $count } work orders.
+    }
+replay-gained-losses = An estimated { $lost } went to waste after the work was ordered. Prompt repairs could have saved up to that much.
+replay-gained-estimate = { $title }, as estimated by { $service }: { $amount }.
+replay-gained-nothing = This recording shows no work order, no forecast that can be checked, and no gain.
+replay-to-do = What to do
+replay-do-inspect =
+    { $count ->
+        [one] Inspect { $device }. Its work order was still open at the end of the recording.
+       *[other] Inspect the devices of the { $count } work orders that were still open at the end of the recording. Begin with { $device }.
+    }
+replay-do-compare = Compare the work orders with your repair log, beginning with { $device } on { $date }. The gain is real where you found a fault later than Kvarter, or not at all.
+replay-do-trial = Run a trial of { $service } before you count on its estimate.
+replay-do-check = Check the sensor of { $device }. It has the most doubted readings: { $count }.
+replay-do-more = Read below what the services lacked, or replay a longer period with a fault that you know of.
+
+## Forecasts.
+
+replay-forecasts = Forecasts
+replay-forecasts-lead = The tables show by how much each forecast was off on average, so less is better. All columns cover the same cases, and use only earlier readings. The bias is the mean of the forecast minus the true value.
+replay-ahead = Ahead
+replay-cases = Cases
+replay-kvarter = Kvarter
+replay-plain-rule = Plain rule
+replay-no-change = No change
+replay-timetable-alone = Timetable alone
+replay-bias = bias { $bias }
+replay-no-forecast = Kvarter published no forecast.
+replay-unanswered = Cases that are left out of all columns, since Kvarter had no trusted forecast: { $count }.
+replay-forecast-result = { $title }: { $ahead } ahead, Kvarter was off by { $service } on average. Plain rule: { $plain }. { $naive_title }: { $naive }.
+replay-advice-better = { $purpose } It was more accurate than both simpler methods.
+replay-advice-equal = { $purpose } The better of the two simpler methods would be about as accurate.
+replay-advice-worse = { $title }: do not choose Kvarter for this forecast. A simpler method was more accurate on this recording.
+replay-advice-few = { $title }: replay a longer period, since there are too few cases to judge the forecast.
+replay-spaces = Free spaces in car parks
+replay-spaces-amount = { $amount } spaces
+replay-spaces-method = The plain rule is the present count, plus a blend of the changes at that time on the same weekday and on days of the same type. The true value is interpolated between two readings. A positive bias means that too many free spaces were promised.
+replay-spaces-purpose = Use the forecast of free spaces to guide drivers.
+replay-first-arrivals = Bus arrivals in the first two hours
+replay-later-arrivals = Bus arrivals after two hours of learning
+replay-arrivals-amount = { $amount } s
+replay-arrivals-method = The plain rule is the timetable plus the delay at the last stop. Only buses under way count. A true arrival is midway between the reports before and after the stop. A negative bias means that buses came later than predicted.
+replay-arrivals-purpose = Show the forecast of arrivals at the stops.
+replay-levels = Fill levels of bins
+replay-levels-amount = { $amount } points
+replay-levels-method = Errors are in percentage points of the bin's volume, on days without an emptying. Kvarter's forecast is the present level plus its published fill rate. The plain rule adds the bin's mean growth so far instead. A positive bias means that bins filled more slowly than predicted.
+replay-levels-purpose = Use the forecast of fill levels to plan emptyings.
+
+## Work orders.
+
+replay-orders-lead = The orders are ranked by what is at stake: the water or energy that the fault lost while its order was open, as estimated by the service. Orders without such an estimate follow, the longest first.
+replay-orders-units = In the ranking, 1 m³ of water counts as { $kwh } kWh, which is assumed to cost about the same.
+replay-at-stake = At stake
+replay-lost-water = { $water } of water
+replay-lost-energy = { $energy } of energy
+replay-lost-both = { $water } of water and { $energy } of energy
+replay-no-loss = not estimated
+replay-open-after = still open after { $time }
+replay-last-text = Last description:
+replay-show-orders = Show the other work orders ({ $count })
+replay-more-orders = Further work orders, which only the CSV file has: { $count }.
+replay-close-up = { $attribute } of { $device }, from { $first } to { $last }
+replay-no-close-up = The files have no readings of this device to plot.
+replay-this-device = This device
+replay-peers = Median of the other inverters ({ $count })
+replay-order-open = Order open
+replay-ordered = Ordered
+replay-ended = Ended

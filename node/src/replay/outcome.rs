@@ -23,6 +23,9 @@ use kvarter_records::sentences::Sentences;
 use kvarter_records::titles::Titles;
 use serde_json::json;
 
+use super::forecasts;
+use super::orders::{self, Stake};
+
 /// Services learn weekly profiles, and what a tank or a battery holds at the end is not valued.
 const GAIN_DAYS_MIN: f64 = 28.0;
 
@@ -78,6 +81,11 @@ impl Outcome {
 
     pub(super) fn doubted_percent(&self) -> f64 {
         100.0 * self.doubted_count() as f64 / self.recording.reading_count() as f64
+    }
+
+    /// Until the end of the recording, if it outlasted that.
+    pub(super) fn lasted(&self, episode: &Episode) -> Duration {
+        episode.end.unwrap_or_else(|| self.end()).since(episode.begin)
     }
 
     pub(super) fn local(&self, time: Time) -> Zoned {
@@ -148,6 +156,7 @@ impl Outcome {
             let [gain, eur, co2_kg] = POSSIBLE_GAIN_METRICS.map(|name| self.reported(twin, name)?.number());
             json!({ "name": twin.name(), "possible_gain": gain, "possible_eur": eur, "possible_co2_kg": co2_kg })
         };
+        let lost = Stake::of(&self.journal.orders);
         json!({
             "first_time": self.local(self.begin()).timestamp().to_string(),
             "last_time": self.local(self.end()).timestamp().to_string(),
@@ -156,6 +165,9 @@ impl Outcome {
             "doubted_readings": self.doubted_count(),
             "rejected_readings": self.journal.rejected,
             "work_orders": self.journal.orders.len(),
+            "water_lost_m3": lost.water_m3,
+            "energy_lost_kwh": lost.energy_kwh,
+            "forecasts": forecasts::to_json(self),
             "alarms": self.journal.alarms.len(),
             "alarms_by_rule": by_rule,
             "alarms_per_100_sensors_and_day": self.rate(self.journal.alarms.len()),
@@ -188,7 +200,9 @@ impl fmt::Display for Outcome {
         if !self.journal.advice.is_empty() {
             writeln!(f, "  {} that your service would have made", counted(self.journal.advice.len(), "change"))?;
         }
+        forecasts::describe(self, f)?;
         writeln!(f, "  {}", counted(orders.len(), "work order"))?;
+        orders::describe(self, f)?;
         writeln!(f, "  {}: {:.2} per 100 sensors and day", counted(alarms.len(), "alarm"), self.rate(alarms.len()))?;
         write!(f, "  {}: {:.2} %", counted(self.doubted_count(), "doubted reading"), self.doubted_percent())
     }

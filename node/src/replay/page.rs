@@ -16,13 +16,13 @@ use kvarter_languages::{Language, text};
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
 use super::outcome::Outcome;
-use super::plot;
 use super::settings::Setting;
+use super::{forecasts, orders, plot, summary};
 
 /// Rows of one table. The CSV files have all.
-const ROWS_MAX: usize = 500;
+pub(super) const ROWS_MAX: usize = 500;
 /// A longer list is folded.
-const UNFOLDED_ROWS_MAX: usize = 20;
+pub(super) const UNFOLDED_ROWS_MAX: usize = 20;
 
 pub(super) fn html(outcome: &Outcome, settings: &[Setting]) -> String {
     let language = outcome.language;
@@ -43,10 +43,12 @@ pub(super) fn html(outcome: &Outcome, settings: &[Setting]) -> String {
                     h1 { (text!(language, "replay-title")) }
                 }
                 main {
+                    (summary::section(outcome))
                     (totals(outcome))
+                    (forecasts::section(outcome))
                     h2 { (text!(language, "replay-orders")) }
                     @for remark in outcome.services().filter_map(|twin| remark(outcome, twin, "learning")) { p.caution { (remark) } }
-                    (episodes(outcome, &outcome.journal.orders))
+                    (orders::section(outcome))
                     h2 { (text!(language, "replay-alarms")) }
                     (alarms_by_rule(outcome))
                     (episodes(outcome, &outcome.journal.alarms))
@@ -93,11 +95,10 @@ fn totals(outcome: &Outcome) -> Markup {
     }
 }
 
-/// Lists work orders or alarms.
+/// Lists alarms.
 fn episodes(outcome: &Outcome, episodes: &[Episode]) -> Markup {
     let language = outcome.language;
     let rows = episodes.iter().map(|episode| {
-        let latest = if episode.last_text.is_empty() { &episode.text } else { &episode.last_text };
         let lasted = episode.end.map(|end| duration(end.since(episode.begin), language));
         html! {
             td { (moment(outcome, episode.begin)) }
@@ -105,7 +106,7 @@ fn episodes(outcome: &Outcome, episodes: &[Episode]) -> Markup {
             td { (outcome.title(&episode.device)) }
             td {
                 @if !episode.severity.is_empty() { strong { (outcome.rule_title(episode)) } ": " }
-                (outcome.sentences(&episode.device).translate(latest))
+                (outcome.sentences(&episode.device).translate(&episode.text))
             }
         }
     });
@@ -244,7 +245,7 @@ fn slow_inputs(outcome: &Outcome, service: TwinRef<'_>, kind: &Kind) -> Vec<Stri
 }
 
 /// `headings` are ids of texts, and each of the `rows` has its cells.
-fn table(language: Language, headings: &[&str], rows: impl ExactSizeIterator<Item = Markup>) -> Markup {
+pub(super) fn table(language: Language, headings: &[&str], rows: impl ExactSizeIterator<Item = Markup>) -> Markup {
     let count = rows.len();
     html! {
         @if count == 0 {
@@ -259,13 +260,13 @@ fn table(language: Language, headings: &[&str], rows: impl ExactSizeIterator<Ite
     }
 }
 
-fn moment(outcome: &Outcome, time: Time) -> Markup {
+pub(super) fn moment(outcome: &Outcome, time: Time) -> Markup {
     let local = outcome.local(time);
     html! { time { (local.date()) } " " small { (outcome.language.time(local.time())) } }
 }
 
 /// In the largest unit of which it has at least two.
-fn duration(time: Duration, language: Language) -> String {
+pub(super) fn duration(time: Duration, language: Language) -> String {
     let seconds = time.as_secs_f64();
     let units = [("replay-days", DAY_S), ("replay-hours", HOUR_S), ("replay-minutes", 60.0)];
     let (id, unit_s) = units.into_iter().find(|(_, unit_s)| seconds >= 2.0 * unit_s).unwrap_or(("replay-seconds", 1.0));

@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use kvarter_actors::replay::Episode;
 use kvarter_control::Time;
@@ -71,19 +72,8 @@ fn plot(outcome: &Outcome, series: &Series, marks: &Marks<'_>) -> Markup {
     let unit = attribute.map_or("", |attribute| unit_symbol(&attribute.unit));
     let (values, tick_step) = Scale::of(without_outliers(series).into_iter()).rounded();
     let y = |value: f64| tenths(TOP + HEIGHT * (1.0 - values.share(value).clamp(0.0, 1.0)));
-    let column = |reading: &Reading| (COLUMNS * times.share(Time(reading.time_us).seconds())).floor();
-    let gap_min = GAP_INTERVALS * series.median_interval().unwrap_or_default();
-    let mut ranges = String::new();
-    let mut previous = None;
-    for readings in series.readings.chunk_by(|one, other| column(one) == column(other)) {
-        let numbers = readings.iter().filter_map(|reading| reading.value.number());
-        let low = numbers.clone().fold(f64::INFINITY, f64::min);
-        let high = numbers.fold(f64::NEG_INFINITY, f64::max);
-        let is_joined = previous.is_some_and(|previous| Time(readings[0].time_us).since(previous) < gap_min);
-        let left = tenths(LEFT + 1.0 + column(&readings[0]) * WIDTH / COLUMNS);
-        ranges += &format!("{}{left} {}V{}", if is_joined { 'L' } else { 'M' }, y(low), y(high));
-        previous = readings.last().map(|last| Time(last.time_us));
-    }
+    let column_x = |time: Time| tenths(LEFT + 1.0 + (COLUMNS * times.share(time.seconds())).floor() * WIDTH / COLUMNS);
+    let ranges = trace(&points(&series.readings), column_x, y, series.median_interval().unwrap_or_default());
 
     let places = [(0.0, "first"), (0.25, ""), (0.5, ""), (0.75, ""), (1.0, "last")];
     let mut dates =
@@ -118,6 +108,31 @@ fn plot(outcome: &Outcome, series: &Series, marks: &Marks<'_>) -> Markup {
     }
 }
 
+/// The times and values of those readings that are numbers.
+pub(super) fn points(readings: &[Reading]) -> Vec<(Time, f64)> {
+    readings.iter().filter_map(|reading| Some((Time(reading.time_us), reading.value.number()?))).collect()
+}
+
+/// An SVG path through `points`, which usually come once in an `interval`. Those with the same `x` become a range.
+pub(super) fn trace(
+    points: &[(Time, f64)],
+    x: impl Fn(Time) -> f64,
+    y: impl Fn(f64) -> f64,
+    interval: Duration,
+) -> String {
+    let mut path = String::new();
+    let mut previous = None;
+    for column in points.chunk_by(|(one, _), (other, _)| x(*one) == x(*other)) {
+        let (first, _) = column[0];
+        let low = column.iter().map(|(_, value)| *value).fold(f64::INFINITY, f64::min);
+        let high = column.iter().map(|(_, value)| *value).fold(f64::NEG_INFINITY, f64::max);
+        let is_joined = previous.is_some_and(|previous| first.since(previous) < GAP_INTERVALS * interval);
+        path += &format!("{}{} {}V{}", if is_joined { 'L' } else { 'M' }, x(first), y(low), y(high));
+        previous = column.last().map(|(time, _)| *time);
+    }
+    path
+}
+
 /// The lowest and the highest number, without the outermost thousandth. A sensor's error code would flatten the plot.
 fn without_outliers(series: &Series) -> [f64; 2] {
     let mut numbers: Vec<f64> = series.readings.iter().filter_map(|reading| reading.value.number()).collect();
@@ -126,6 +141,6 @@ fn without_outliers(series: &Series) -> [f64; 2] {
     [numbers[outliers], numbers[numbers.len() - 1 - outliers]]
 }
 
-fn tenths(number: f64) -> f64 {
+pub(super) fn tenths(number: f64) -> f64 {
     (number * 10.0).round() / 10.0
 }

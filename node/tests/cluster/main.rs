@@ -39,6 +39,7 @@ mod queries;
 mod released;
 mod replay;
 mod replay_inputs;
+mod replay_page;
 mod replicas;
 mod restart;
 mod routing;
