@@ -172,7 +172,7 @@ impl Layout {
                 "if `{text}` says how often the devices report, add --map 'expected_interval={text}'"
             )));
         }
-        if resembles_silent_hours(&plain(&heading.name)) && !columns.has(Field::SilentHours) {
+        if resembles_silent_hours(&plain(text)) && !columns.has(Field::SilentHours) {
             return Some(remark::needs_mapping(format!(
                 "if `{text}` says when the devices may send nothing, add --map 'silent_hours={text}'"
             )));
