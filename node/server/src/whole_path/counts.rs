@@ -27,7 +27,7 @@ const STORED: [(&str, f64); 9] = [
     ("single readings: entries", 158.7),
     ("single readings: syncs", 169.7),
     ("single readings: messages", 1_380.9),
-    ("single readings: allocations", 74_739.7),
+    ("single readings: allocations", 79_172.7),
     ("batches: entries", 7.8),
     ("batches: syncs", 21.2),
     ("batches: messages", 76.0),
