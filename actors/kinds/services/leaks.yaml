@@ -120,6 +120,9 @@ texts:
     en: 'About {excess:1} m³/h more than before has been flowing through {meter:name} since {since:time}. Look for a leak in its zone.'
   located:
     en: '{leak:text} It is in the zone of {meter:name}, and was first seen at {since:time}.'
+  still_lost:
+    en: '{leak:text} About {loss:1} m³/h is still being lost.'
+  # Work orders of earlier versions have this text.
   now_usual:
     en: '{leak:text} No repair was seen within {days} days, so this flow now counts as usual. It may still be a leak.'
   leak:

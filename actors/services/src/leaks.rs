@@ -3,7 +3,8 @@
 //! Each hour, `comparison` evaluates the last day of each gauge. A zone's inflow that stays above its recent days is a
 //! `burst`. Where a zone follows its weekly baseline (`series`, `regularity`), a far smaller rise of its night flow is
 //! a leak (`alarm`, `night`, `steady`). With a map of the pipes (`survey`, `network`), the pattern of all gauges finds
-//! and places it (`fit`), without their `drift`. `suspicion` turns these findings into work orders.
+//! and places it (`fit`), without their `drift`. `suspicion` turns these findings into work orders, and
+//! `quiet` measures what a burst is still losing.
 
 mod alarm;
 mod burst;
@@ -16,6 +17,7 @@ mod imported;
 mod network;
 mod night;
 mod noise;
+mod quiet;
 mod regularity;
 mod series;
 mod steady;
@@ -37,7 +39,7 @@ use imported::Imported;
 use network::Network;
 use series::{DAY_SLOTS, Hour, Series};
 use survey::Survey;
-use suspicion::{ACCEPTED_H, Location, Suspicion};
+use suspicion::{Location, Suspicion};
 
 /// Further gauges are not used, nor further pumps and tanks: the effort grows with their square.
 const GAUGES_MAX: usize = 100;
@@ -55,9 +57,10 @@ pub(crate) struct Leaks {
     /// Local hours since 1970, as are the next two: the last one that was evaluated.
     #[prost(int64, tag = "1")]
     hour: i64,
-    /// The first and the last one with the latest leak on the map, during which its gauges do not learn.
+    /// Only in states of earlier versions: the one in which their work order was opened.
     #[prost(int64, tag = "2")]
     first_hour: i64,
+    /// The last one with a leak on the map, during which its gauges do not learn.
     #[prost(int64, tag = "3")]
     last_hour: i64,
     /// Only in states of earlier versions: the pipe or gauge of their one work order, and its text.
@@ -70,6 +73,9 @@ pub(crate) struct Leaks {
     /// The newest is the last.
     #[prost(message, repeated, tag = "7")]
     suspicions: Vec<Suspicion>,
+    /// People have closed the orders of all leaks on the map, so its gauges learn their flow as a new use.
+    #[prost(bool, tag = "8")]
+    is_new_use: bool,
 }
 
 impl Service for Leaks {
@@ -117,6 +123,9 @@ impl Service for Leaks {
         self.network.0.update(&survey.pipes, &survey.gauges, survey.nodes.len());
         self.adopt_earlier_order(&survey, &gauges);
         let hour = self.begin_hour(scope.local_hour(scope.now) - 1);
+        for suspicion in &mut self.suspicions {
+            suspicion.read_status(scope, hour.number);
+        }
         let mut comparison = comparison::compare(scope, &gauges, &self.network.0, &self.suspicions, hour);
         let score_min = if was_leaking { OVER_SCORE } else { FOUND_SCORE };
         let deviations = std::mem::take(&mut comparison.deviations);
@@ -132,17 +141,14 @@ impl Service for Leaks {
             let location = self.locate(leak, &survey, &gauges);
             suspicion::follow_location(&mut self.suspicions, location, self.hour, scope);
         }
-        self.suspicions.retain(|suspicion| {
-            suspicion.awaits_repair(&comparison, hour, scope) || suspicion.keep_work_order(scope, hour.number)
-        });
+        self.suspicions.retain_mut(|suspicion| suspicion.keep_work_order(&comparison, scope, hour.number));
         self.report_suspicions(scope);
 
         let is_on_map = |meter: &str| comparison.zones.iter().all(|zone| zone.meter != meter || zone.is_on_map);
-        if self.suspicions.iter().any(|suspicion| is_on_map(&suspicion.meter)) {
+        let on_map: Vec<&Suspicion> = self.suspicions.iter().filter(|suspicion| is_on_map(&suspicion.meter)).collect();
+        self.is_new_use = !on_map.is_empty() && on_map.iter().all(|suspicion| suspicion.is_accepted(hour.number));
+        if !on_map.is_empty() {
             self.last_hour = self.hour;
-            if !was_leaking {
-                self.first_hour = self.hour;
-            }
         }
     }
 
@@ -191,8 +197,7 @@ impl Leaks {
             self.suspicions.iter_mut().for_each(|suspicion| suspicion.turn_back(self.hour - number));
         }
         let had_no_leak = number - DAY_H > self.last_hour;
-        let is_new_use = self.last_hour > self.first_hour + ACCEPTED_H;
-        let hour = Hour { number, previous: self.hour, learns: had_no_leak || is_new_use };
+        let hour = Hour { number, previous: self.hour, learns: had_no_leak || self.is_new_use };
         self.hour = number;
         hour
     }
@@ -225,12 +230,14 @@ impl Leaks {
         if !valves.is_empty() {
             task = text::with_valves(&task, first_of(&valves, NAMES_MAX));
         }
-        Location { meter, pipe: survey.twins[network.pipe_at(leak.node)].name(), task, score: leak.score }
+        let pipe = survey.twins[network.pipe_at(leak.node)].name();
+        Location { meter, pipe, task, flow_m3_h: leak.flow_m3_h, score: leak.score }
     }
 
     fn report_suspicions(&self, scope: &mut Scope<'_, Self>) {
-        let newest = self.suspicions.last();
-        scope.report_count(leaks::SUSPICIONS, self.suspicions.len());
+        let open: Vec<&Suspicion> = self.suspicions.iter().filter(|one| one.closed_hour.is_none()).collect();
+        let newest = open.last();
+        scope.report_count(leaks::SUSPICIONS, open.len());
         scope.report(leaks::LEAKS, newest.is_some().into());
         scope.report(leaks::WORK_ORDER, newest.map_or("", |newest| &newest.order));
         scope.report(leaks::HOURS_KNOWN, newest.map_or(0, |newest| self.hour - newest.first_hour));

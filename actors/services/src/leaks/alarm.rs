@@ -10,7 +10,7 @@ use prost::Message;
 use super::night::{DEVIATION_MIN_M3_H, Excess, of_weekday};
 
 /// One night with this score is a leak.
-const LEAK_SCORE: f64 = 3.0;
+pub(super) const LEAK_SCORE: f64 = 3.0;
 
 /// The reference has so many nights of each weekday. From the lesser number on, it counts with a limit that is higher by
 /// their ratio.
@@ -37,7 +37,13 @@ impl NightAlarm {
     }
 
     /// Returns the excess of a night above the limit, unless it was also high a week before.
-    pub(super) fn evaluate(&mut self, today: i64, flow_m3_h: f64, recent_m3_h: &BTreeMap<i64, f64>) -> Option<Excess> {
+    pub(super) fn evaluate(
+        &mut self,
+        today: i64,
+        flow_m3_h: f64,
+        recent_m3_h: &BTreeMap<i64, f64>,
+        learns: bool,
+    ) -> Option<Excess> {
         let scores = recent_m3_h.iter().filter_map(|(day, flow_m3_h)| Some(self.excess(*day, *flow_m3_h)?.score));
         if median(scores).is_some_and(|score| score.abs() > OUTDATED_SCORE) {
             self.reference_m3_h.clone_from(recent_m3_h);
@@ -48,7 +54,7 @@ impl NightAlarm {
         let high = self.excess(today, flow_m3_h).filter(|excess| excess.score > limit);
         if high.is_some() {
             self.high_days.push(today);
-        } else if weeks < WEEKS {
+        } else if learns && weeks < WEEKS {
             self.reference_m3_h.insert(today, flow_m3_h);
         }
         if self.high_days.contains(&(today - 7)) { None } else { high }
@@ -80,14 +86,14 @@ mod tests {
     fn learnt() -> NightAlarm {
         let mut alarm = NightAlarm::default();
         for day in 0..42 {
-            assert!(alarm.evaluate(day, if day % 2 == 0 { 9.0 } else { 11.0 }, &BTreeMap::new()).is_none());
+            assert!(alarm.evaluate(day, if day % 2 == 0 { 9.0 } else { 11.0 }, &BTreeMap::new(), true).is_none());
         }
         alarm
     }
 
     #[test]
     fn a_night_three_deviations_above_the_first_six_weeks_is_a_leak() {
-        let is_leak = |flow_m3_h| learnt().evaluate(42, flow_m3_h, &BTreeMap::new()).is_some();
+        let is_leak = |flow_m3_h| learnt().evaluate(42, flow_m3_h, &BTreeMap::new(), true).is_some();
         assert_eq!([13.2, 13.4].map(is_leak), [false, true]);
     }
 
@@ -96,7 +102,7 @@ mod tests {
         let is_leak = |baseline_m3_h: f64| {
             let recent_m3_h =
                 (42..84).map(|day| (day, baseline_m3_h + if day % 2 == 0 { -1.0 } else { 1.0 })).collect();
-            learnt().evaluate(84, 13.4, &recent_m3_h).is_some()
+            learnt().evaluate(84, 13.4, &recent_m3_h, true).is_some()
         };
         assert_eq!([10.05, 12.5].map(is_leak), [true, false]);
     }

@@ -4,7 +4,7 @@
 //! and wrong readings raise only some hours, while a burst raises all.
 
 use kvarter_control::{LocalDays, mean, median};
-use kvarter_conventions::time::WEEK_H;
+use kvarter_conventions::time::{DAY_H, WEEK_H};
 use prost::Message;
 
 use super::night::DEVIATION_MIN_M3_H;
@@ -14,17 +14,17 @@ use super::series::{DAY_SLOTS, Day, WEEK_SLOTS};
 const KEPT_HOURS: usize = DAY_SLOTS + 2 * WEEK_SLOTS;
 
 /// The baseline flow of an hour is the median of so many days. With the lesser number, one of them may be unusual.
-const DAYS: usize = 7;
+pub(super) const DAYS: usize = 7;
 const DAYS_MIN: usize = 3;
 
-/// The base flow of a day needs so many of its hours, so that they include quiet ones.
-const BASE_HOURS_MIN: usize = 18;
+/// A smaller share of the zone's mean flow is no burst, since the weather moves its use by as much.
+pub(super) const FLOW_SHARE_MIN: f64 = 0.06;
 
 /// The flow of a known leak needs so many hours, before a further one can be distinguished from it.
 const KNOWN_HOURS_MIN: usize = 3;
 
 /// A further burst adds at least this share to that flow, which varies with the pressure.
-const FURTHER_SHARE_MIN: f64 = 1.0 / 3.0;
+pub(super) const FURTHER_SHARE_MIN: f64 = 1.0 / 3.0;
 
 /// The last hours are a burst if their excess is above both limits.
 struct Window {
@@ -40,8 +40,8 @@ struct Window {
 /// The larger a burst, the sooner it is found. Tuned on the year 2021 of ten real zones; see the service's page.
 const WINDOWS: [Window; 3] = [
     Window { hours: 4, exceptions: 0, share_min: 0.25, score_min: 5.0 },
-    Window { hours: 12, exceptions: 1, share_min: 0.06, score_min: 2.0 },
-    Window { hours: 24, exceptions: 5, share_min: 0.06, score_min: 1.5 },
+    Window { hours: 12, exceptions: 1, share_min: FLOW_SHARE_MIN, score_min: 2.0 },
+    Window { hours: 24, exceptions: 5, share_min: FLOW_SHARE_MIN, score_min: 1.5 },
 ];
 
 #[derive(Clone, Copy, PartialEq, Message)]
@@ -51,9 +51,7 @@ pub(super) struct Burst {
     pub(super) first_hour: i64,
     #[prost(double, tag = "2")]
     pub(super) flow_m3_h: f64,
-    /// The zone's base flow without it.
-    #[prost(double, tag = "3")]
-    pub(super) base_m3_h: f64,
+    // Earlier versions have used tag 3.
     /// The excess of earlier leaks, to which it adds.
     #[prost(double, tag = "4")]
     pub(super) known_m3_h: f64,
@@ -108,7 +106,7 @@ impl RecentFlows {
         days: LocalDays<'_>,
     ) -> Option<Burst> {
         let latest_m3_h = self.excess_m3_h(0, days).filter(|excess_m3_h| *excess_m3_h > 0.0)?;
-        let mean_m3_h = mean((DAY_SLOTS..KEPT_HOURS).filter_map(|ago| self.flow_m3_h(ago)))?.abs();
+        let mean_m3_h = self.mean_m3_h()?;
         let has_whole_week = (WEEK_SLOTS + DAY_SLOTS..KEPT_HOURS).any(|ago| self.flow_m3_h(ago).is_some());
         if !has_whole_week || WINDOWS.iter().all(|window| latest_m3_h <= window.share_min * mean_m3_h) {
             return None;
@@ -127,20 +125,28 @@ impl RecentFlows {
             if inside.iter().filter(|excess| !is_high(excess)).count() > window.exceptions {
                 return None;
             }
-            let baseline_m3_h = (0..DAY_SLOTS).filter_map(|ago| self.baseline_m3_h(ago, days));
             let flow_m3_h = median(inside.iter().flatten().copied())? - known_m3_h;
             Some(Burst {
                 first_hour: self.hour - hours_since_rise(&excesses_m3_h, known_m3_h + flow_m3_h / 2.0),
                 flow_m3_h,
-                base_m3_h: lower_quartile(baseline_m3_h)? + known_m3_h,
                 known_m3_h,
             })
         })
     }
 
-    /// The flow in the quiet hours of the last day, which depends little on the weekday and the weather.
-    pub(super) fn base_m3_h(&self) -> Option<f64> {
-        lower_quartile((0..DAY_SLOTS).filter_map(|ago| self.flow_m3_h(ago)))
+    /// Of the two weeks before the last day, without its sign.
+    pub(super) fn mean_m3_h(&self) -> Option<f64> {
+        mean((DAY_SLOTS..KEPT_HOURS).filter_map(|ago| self.flow_m3_h(ago))).map(f64::abs)
+    }
+
+    /// The flow in a local hour, m³/h.
+    pub(super) fn at(&self, hour: i64) -> Option<f64> {
+        self.flow_m3_h(usize::try_from(self.hour - hour).ok()?)
+    }
+
+    /// The known flows in a local hour and at the same time on earlier days, the latest first, m³/h.
+    pub(super) fn daily_from(&self, hour: i64) -> impl Iterator<Item = f64> {
+        (0..).take(KEPT_HOURS / DAY_SLOTS).filter_map(move |days| self.at(hour - days * DAY_H))
     }
 
     /// Of the last half day. It fades within days, as a lasting flow enters the medians.
@@ -189,10 +195,4 @@ fn hours_since_rise(excesses_m3_h: &[Option<f64>], level_m3_h: f64) -> i64 {
         Some(*sum)
     });
     (0..).zip(sums).min_by_key(|(_, sum)| -*sum).map_or(0, |(ago, _)| ago)
-}
-
-fn lower_quartile(hours: impl Iterator<Item = f64>) -> Option<f64> {
-    let mut flows: Vec<f64> = hours.collect();
-    flows.sort_by(f64::total_cmp);
-    (flows.len() >= BASE_HOURS_MIN).then(|| flows[flows.len() / 4])
 }

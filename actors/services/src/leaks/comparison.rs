@@ -6,6 +6,7 @@ use kvarter_control::{LocalDays, Scope, Twin, mean, median};
 use kvarter_conventions::time::DAY_H;
 use prost::Message;
 
+use super::alarm::LEAK_SCORE;
 use super::burst::{Burst, RecentFlows};
 use super::drift::{self, Drift};
 use super::fit::Deviation;
@@ -16,7 +17,7 @@ use super::noise::{self, Noise};
 use super::regularity::Regularity;
 use super::series::{self, Day, Hour, Series};
 use super::steady::{self, SteadyFlow};
-use super::suspicion::{self, ACCEPTED_H, REPAIRED_SHARE, Suspicion};
+use super::suspicion::{self, REPAIRED_SHARE, Suspicion};
 use super::{INFLUENCES_MAX, Leaks, days_to_learn, hour_of, is_inflow};
 use crate::change::{Means, Rise};
 use crate::rate::Rate;
@@ -126,8 +127,8 @@ pub(super) struct Comparison<'a> {
     pub(super) zones: Vec<Zone<'a>>,
     /// A pump or a tank is out of service, or a gauge on the map that has measured within the last day.
     pub(super) has_repair: bool,
-    /// A gauge on the map has too few readings to be evaluated.
-    pub(super) lacks_gauge: bool,
+    /// The gauges on the map that have too few readings to be evaluated.
+    pub(super) missing_gauges: u32,
 }
 
 /// What the inflow of a zone shows in an hour.
@@ -136,8 +137,7 @@ pub(super) struct Zone<'a> {
     pub(super) is_on_map: bool,
     /// One that is not known yet.
     pub(super) burst: Option<Burst>,
-    /// See [`RecentFlows::base_m3_h`].
-    pub(super) base_m3_h: Option<f64>,
+    pub(super) recent: RecentFlows,
     /// See [`RecentFlows::median_excess_m3_h`].
     pub(super) excess_m3_h: Option<f64>,
     /// For as long as the night flow of a regular zone is too high.
@@ -180,7 +180,7 @@ pub(super) fn compare<'a>(
         let deviation = noise::of(index, &days, network).and_then(|noise| record.deviation(index, day, &noise));
         if is_on_map {
             comparison.has_repair |= gauge.is_out_of_service() && day.hours.iter().any(Option::is_some);
-            comparison.lacks_gauge |= deviation.is_none();
+            comparison.missing_gauges += u32::from(deviation.is_none());
         }
         match deviation {
             Some(deviation) if is_on_map => comparison.deviations.push(deviation),
@@ -319,15 +319,16 @@ impl Record {
         hour: Hour,
         days: LocalDays<'_>,
     ) -> Zone<'a> {
-        let oldest = suspicions.iter().find(|suspicion| suspicion.meter == meter);
-        self.suspected_h = if oldest.is_some() { DAY_H } else { (self.suspected_h - 1).max(0) };
-        if self.night_flow.is_found() && oldest.is_some_and(|oldest| hour.number >= oldest.first_hour + ACCEPTED_H) {
+        let is_followed_in = |hour| suspicions.iter().any(|one| one.meter == meter && !one.is_accepted(hour));
+        let has_leak = is_followed_in(hour.number);
+        self.suspected_h = if has_leak { DAY_H } else { (self.suspected_h - 1).max(0) };
+        if self.night_flow.is_found() && !has_leak && is_followed_in(hour.previous) {
             self.accept_flow(day);
         } else if hour.number > hour.previous {
-            self.evaluate_inflow(day, hour, days);
+            self.evaluate_inflow(day, hour, has_leak, days);
         }
         // A leak in another zone moves pumps and tanks beyond what was learnt, so their correction alone proves nothing.
-        let has_leak_elsewhere = oldest.is_none() && !suspicions.is_empty();
+        let has_leak_elsewhere = !has_leak && !suspicions.is_empty();
         let is_within_correction = day.explained.iter().any(|explained| -explained > self.night_excess_m3_h);
         // In the first days after an upgrade, only the night flow can show a leak.
         let finds_bursts = self.recent_flows.as_ref().is_some_and(RecentFlows::has_learnt);
@@ -336,7 +337,7 @@ impl Record {
         {
             self.night_flow = Rise::default();
         }
-        if hour.learns && oldest.is_none() && !self.night_flow.is_found() && hour.number % DAY_H == steady::LAST_HOUR {
+        if hour.learns && !has_leak && !self.night_flow.is_found() && hour.number % DAY_H == steady::LAST_HOUR {
             self.regularity.get_or_insert_default().learn(day);
         }
         let recent = self.recent_flows.get_or_insert_default();
@@ -346,8 +347,8 @@ impl Record {
             meter,
             is_on_map,
             burst: recent.until_newest().burst(known_since, day.unobserved_variance, days),
-            base_m3_h: oldest.and_then(|_| recent.base_m3_h()),
-            excess_m3_h: oldest.and_then(|_| recent.median_excess_m3_h(days)),
+            recent: recent.clone(),
+            excess_m3_h: if has_leak { recent.median_excess_m3_h(days) } else { None },
             night_excess_m3_h: self.night_flow.is_found().then_some(self.night_excess_m3_h),
         }
     }
@@ -359,9 +360,9 @@ impl Record {
         self.night_flow = Rise::default();
     }
 
-    fn evaluate_inflow(&mut self, day: &Day, hour: Hour, days: LocalDays<'_>) {
+    fn evaluate_inflow(&mut self, day: &Day, hour: Hour, has_leak: bool, days: LocalDays<'_>) {
         if hour.number % DAY_H == night::END_HOUR {
-            self.evaluate_night(day, hour, days);
+            self.evaluate_night(day, Hour { learns: !has_leak, ..hour }, days);
         }
         if let Some(excess) = self.steady_flow.get_or_insert_default().evaluate(day, hour) {
             self.night_excess_m3_h = excess.flow_m3_h;
@@ -376,10 +377,10 @@ impl Record {
         let mut copy = (!days.is_regular_hour(hour.number)).then(|| learnt.clone());
         let nights = copy.as_mut().unwrap_or(learnt);
         let today = days.pattern_day(hour.number.div_euclid(DAY_H));
-        let alarm = nights.alarm(day, today);
-        let Some(excess) = nights.evaluate(day, today).or(alarm) else { return };
-        let was_found = self.night_flow.is_found();
-        let is_repaired = was_found && excess.flow_m3_h < REPAIRED_SHARE * self.night_excess_m3_h;
+        let alarm = nights.alarm(day, today, hour.learns);
+        let Some(excess) = nights.evaluate(day, today, hour.learns).or(alarm) else { return };
+        let has_fallen = excess.flow_m3_h < REPAIRED_SHARE * self.night_excess_m3_h;
+        let is_repaired = self.night_flow.is_found() && has_fallen && excess.score < LEAK_SCORE;
         self.night_flow.observe(if is_repaired && alarm.is_none() { 0.0 } else { excess.score });
         if !is_repaired {
             self.night_excess_m3_h = excess.flow_m3_h;

@@ -52,9 +52,9 @@ pub(super) struct Nights {
 
 impl Nights {
     /// The excess of a night that raises the alarm, unless pumps and tanks explain it, or only one of its hours has it.
-    pub(super) fn alarm(&mut self, day: &Day, today: i64) -> Option<Excess> {
+    pub(super) fn alarm(&mut self, day: &Day, today: i64, learns: bool) -> Option<Excess> {
         let alarm = self.alarm.get_or_insert_with(|| NightAlarm::with_reference(self.flows_m3_h.clone()));
-        let excess = alarm.evaluate(today, night_flow_m3_h(day)?, &self.flows_m3_h)?;
+        let excess = alarm.evaluate(today, night_flow_m3_h(day)?, &self.flows_m3_h, learns)?;
         let unexplained_m3_h = mean(night(&day.hours))?;
         let dip_m3_h = unexplained_m3_h - night(&day.hours).reduce(f64::min)?;
         let confirmed_m3_h = unexplained_m3_h.min(excess.flow_m3_h - dip_m3_h);
@@ -62,22 +62,23 @@ impl Nights {
     }
 
     /// Also learns the night, unless it is an outlier. A night that is high for the second week is a new use, and has
-    /// no excess.
-    pub(super) fn evaluate(&mut self, day: &Day, today: i64) -> Option<Excess> {
-        self.flows_m3_h.retain(|known, _| *known > today - KEPT_DAYS);
+    /// no excess. Without `learns`, as during a leak, the usual nights stay as they are.
+    pub(super) fn evaluate(&mut self, day: &Day, today: i64, learns: bool) -> Option<Excess> {
+        if learns {
+            self.flows_m3_h.retain(|known, _| *known > today - KEPT_DAYS);
+        }
         self.outlier_days.retain(|outlier| *outlier >= today - 7);
         let measured_m3_h = night_flow_m3_h(day)?;
         let excess = self.excess(today, measured_m3_h, day.influence_variance);
-        if excess.is_none_or(|excess| excess.score < LEARNT_SCORE_MAX) {
-            self.flows_m3_h.insert(today, measured_m3_h);
-            return excess;
+        let is_outlier = excess.is_some_and(|excess| excess.score >= LEARNT_SCORE_MAX);
+        if is_outlier {
+            self.outlier_days.push(today);
         }
-        self.outlier_days.push(today);
-        if self.outlier_days.contains(&(today - 7)) {
+        let is_new_use = learns && is_outlier && self.outlier_days.contains(&(today - 7));
+        if is_new_use || learns && !is_outlier {
             self.flows_m3_h.insert(today, measured_m3_h);
-            return None;
         }
-        excess
+        if is_new_use { None } else { excess }
     }
 
     fn excess(&self, today: i64, measured_m3_h: f64, influence_variance: f64) -> Option<Excess> {
@@ -125,11 +126,11 @@ mod tests {
         for (week, extra_m3_h) in (0..).zip([0.0, 1.0, 50.0, -1.0, 0.0]) {
             for weekday in 0..7 {
                 let baseline_m3_h = if weekday < 5 { 100.0 } else { 130.0 };
-                let excess = nights.evaluate(&day(baseline_m3_h + extra_m3_h), 7 * week + weekday);
+                let excess = nights.evaluate(&day(baseline_m3_h + extra_m3_h), 7 * week + weekday, true);
                 assert_eq!(excess.is_some(), week >= 3);
             }
         }
-        let excess = nights.evaluate(&day(110.0), 35).unwrap();
+        let excess = nights.evaluate(&day(110.0), 35, true).unwrap();
         assert_eq!(excess.flow_m3_h, 10.0);
         assert!(excess.score > 4.0, "{}", excess.score);
     }
@@ -141,8 +142,8 @@ mod tests {
             let flow_m3_h = if *today >= 28 && today % 7 == 1 { 20.0 } else { 10.0 };
             let hours = vec![Some(flow_m3_h - 10.0); 24];
             let day = Day { readings: vec![Some(flow_m3_h); 24], hours, ..Day::default() };
-            let has_alarm = nights.alarm(&day, *today).is_some();
-            nights.evaluate(&day, *today).is_some_and(|excess| excess.score > 4.0) || has_alarm
+            let has_alarm = nights.alarm(&day, *today, true).is_some();
+            nights.evaluate(&day, *today, true).is_some_and(|excess| excess.score > 4.0) || has_alarm
         };
         assert_eq!((0..140).filter(is_high).collect::<Vec<_>>(), [29]);
     }
@@ -153,8 +154,8 @@ mod tests {
             let hours = vec![Some(unexplained_m3_h); 24];
             let day = |flow_m3_h| Day { readings: vec![Some(flow_m3_h); 24], hours: hours.clone(), ..Day::default() };
             let mut nights = Nights::default();
-            assert!((0..42).all(|today| nights.alarm(&day(10.0), today).is_none()));
-            nights.alarm(&day(16.0), 42).is_some()
+            assert!((0..42).all(|today| nights.alarm(&day(10.0), today, true).is_none()));
+            nights.alarm(&day(16.0), 42, true).is_some()
         };
         assert_eq!([6.0, 0.1].map(has_alarm), [true, false]);
     }
@@ -163,6 +164,6 @@ mod tests {
     fn nights_stored_by_a_version_without_the_alarm_can_raise_it_at_once() {
         let mut nights = Nights { flows_m3_h: (0..42).map(|day| (day, 10.0)).collect(), ..Nights::default() };
         let day = Day { readings: vec![Some(16.0); 24], hours: vec![Some(6.0); 24], ..Day::default() };
-        assert!(nights.alarm(&day, 42).is_some());
+        assert!(nights.alarm(&day, 42, true).is_some());
     }
 }

@@ -2,35 +2,38 @@
 //!
 //! The inflow of a zone and the pressures may show the same leak, which then has one order. A further burst gets an order
 //! of its own, since people may have closed the first.
+//!
+//! No order ends because it is old. Measurements must show that the flow is back, or a person must close the order.
+//! Only a closed order's flow is accepted as a new use.
 
 use jiff::Timestamp;
 use kvarter_control::kinds::leaks::text;
-use kvarter_control::kinds::{WaterGauge, WaterPipe, WorkOrder, work_order};
-use kvarter_control::{Scope, Twin, record_name};
-use kvarter_conventions::time::DAY_H;
+use kvarter_control::kinds::work_order::{self, Status};
+use kvarter_control::kinds::{WaterGauge, WaterPipe, WorkOrder};
+use kvarter_control::{Kind, Scope, Twin, record_name};
+use kvarter_conventions::time::{DAY_H, WEEK_H};
 use prost::Message;
 
 use super::burst::Burst;
 use super::comparison::{Comparison, Zone};
-use super::series::Hour;
+use super::quiet::QuietHours;
 use super::{FOUND_SCORE, Leaks};
-use crate::work_orders::{order_work, withdraw_work};
+use crate::work_orders::withdraw_work;
 
 /// For so many hours, what another method finds is the same leak, and its place is corrected.
 const REFINED_H: i64 = DAY_H;
 
-/// A flow that lasts for so many hours counts as a new use. Seasons often add a small one, so that takes less time.
-pub(super) const ACCEPTED_H: i64 = 14 * DAY_H;
-const SMALL_ACCEPTED_H: i64 = 7 * DAY_H;
+/// After so many hours, a flow is part of the medians with which bursts are found.
+const ABSORBED_H: i64 = WEEK_H;
 
-/// A burst is small below this share of the zone's base flow.
-const SMALL_SHARE: f64 = 0.5;
+/// A flow is accepted as a new use so many hours after its order was closed. A repair has shown by then.
+const ACCEPTED_H: i64 = WEEK_H;
 
-/// A leak is repaired once its flow has fallen to this share.
+/// From this age on, a burst needs two usual nights to end, so that one night of low use does not end it.
+const LASTING_H: i64 = 3 * DAY_H;
+
+/// A leak is not repaired while it has more than this share of its flow.
 pub(super) const REPAIRED_SHARE: f64 = 1.0 / 3.0;
-
-/// The flow in a work order is raised once it has grown by this factor.
-const RAISED_FACTOR: f64 = 1.5;
 
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct Suspicion {
@@ -53,6 +56,18 @@ pub(super) struct Suspicion {
     pub(super) task: String,
     #[prost(message, optional, tag = "7")]
     pub(super) burst: Option<Burst>,
+    /// As they were before its burst.
+    #[prost(message, optional, tag = "8")]
+    pub(super) quiet_hours: Option<QuietHours>,
+    /// From the latest measurement that has shown it.
+    #[prost(double, optional, tag = "9")]
+    pub(super) loss_m3_h: Option<f64>,
+    /// The local hour in which a person closed its work order.
+    #[prost(int64, optional, tag = "10")]
+    pub(super) closed_hour: Option<i64>,
+    /// [`Comparison::missing_gauges`] in the last hour that has shown it.
+    #[prost(uint32, tag = "11")]
+    pub(super) missing_gauges: u32,
 }
 
 /// A leak that the map of the pipes shows. The texts are as in [`Suspicion`].
@@ -60,39 +75,41 @@ pub(super) struct Location<'a> {
     pub(super) meter: &'a str,
     pub(super) pipe: &'a str,
     pub(super) task: String,
+    pub(super) flow_m3_h: f64,
     pub(super) score: f64,
 }
 
 /// The hour since which a zone has a leak that a burst must add to. All lists of suspicions have the newest last.
 pub(super) fn known_since(all: &[Suspicion], meter: &str, hour: i64) -> Option<i64> {
     let newest = all.iter().rfind(|one| one.meter == meter && !one.awaits_burst(hour))?;
-    Some(newest.burst.map_or(newest.first_hour, |burst| burst.first_hour))
+    let first_hour = newest.burst.map_or(newest.first_hour, |burst| burst.first_hour);
+    // The hours before an order was closed may have a flow that is repaired by now.
+    (hour < first_hour + ABSORBED_H).then_some(newest.closed_hour.unwrap_or(first_hour))
 }
 
 /// Takes what the inflow of a zone shows in an hour.
 pub(super) fn follow_zone(all: &mut Vec<Suspicion>, zone: &Zone<'_>, hour: i64, scope: &Scope<'_, Leaks>) {
-    let mut newest = all.iter().rposition(|one| one.meter == zone.meter);
+    let is_followed = |one: &Suspicion| one.meter == zone.meter && !one.is_accepted(hour);
     if let Some(burst) = zone.burst {
-        let same = newest.filter(|index| all[*index].awaits_burst(hour));
+        let same = all.iter().rposition(is_followed).filter(|index| all[*index].awaits_burst(hour));
         let index = same.unwrap_or_else(|| open(all, zone.meter, hour));
-        all[index].describe(burst, scope);
-        newest = Some(index);
+        all[index].begin_burst(burst, scope);
     }
-    let mut base_m3_h = zone.base_m3_h;
-    for suspicion in all.iter_mut().rev().filter(|one| one.meter == zone.meter) {
-        suspicion.follow_burst(base_m3_h, zone.excess_m3_h, hour, scope);
-        if let Some(burst) = suspicion.burst {
-            // The flow above its base does not belong to earlier ones.
-            base_m3_h = base_m3_h.map(|base_m3_h| base_m3_h.min(burst.base_m3_h));
-        }
+    let mut later = None;
+    for suspicion in all.iter_mut().rev().filter(|one| is_followed(one)) {
+        suspicion.follow_burst(zone, later, hour);
+        later = suspicion.quiet_hours.as_ref().or(later);
     }
     let Some(excess_m3_h) = zone.night_excess_m3_h else { return };
-    if newest.is_none() {
+    let oldest = all.iter().position(is_followed).unwrap_or_else(|| {
         let index = open(all, zone.meter, hour);
         all[index].task = text::night_rise(zone.meter, excess_m3_h, start_of(hour + 1, scope));
-    }
-    if let Some(oldest) = all.iter_mut().find(|one| one.meter == zone.meter) {
-        oldest.last_hour = hour;
+        index
+    });
+    all[oldest].last_hour = hour;
+    // Bursts measure their own loss, which is part of the night's excess.
+    if !all.iter().any(|one| is_followed(one) && one.burst.is_some()) {
+        all[oldest].loss_m3_h = Some(excess_m3_h);
     }
 }
 
@@ -107,7 +124,13 @@ pub(super) fn follow_location(all: &mut Vec<Suspicion>, location: Location<'_>, 
     let suspicion = &mut all[index];
     let is_shown_elsewhere = in_zone.is_none() && suspicion.last_hour == hour;
     suspicion.last_hour = hour;
-    if hour <= suspicion.first_hour + REFINED_H && !is_shown_elsewhere {
+    if is_shown_elsewhere {
+        return;
+    }
+    if suspicion.burst.is_none() {
+        suspicion.loss_m3_h = Some(location.flow_m3_h);
+    }
+    if hour <= suspicion.first_hour + REFINED_H {
         location.meter.clone_into(&mut suspicion.meter);
         location.pipe.clone_into(&mut suspicion.pipe);
         suspicion.task = match location.meter {
@@ -131,30 +154,45 @@ fn start_of(hour: i64, scope: &Scope<'_, Leaks>) -> Timestamp {
 }
 
 impl Suspicion {
-    /// Whether a repair may be the reason why the hour has not shown it. Its work order then stays as it is. A located
-    /// leak also waits after the repair, until the gauges have enough readings again, but not beyond [`ACCEPTED_H`].
-    pub(super) fn awaits_repair(&self, comparison: &Comparison<'_>, hour: Hour, scope: &Scope<'_, Leaks>) -> bool {
-        if self.last_hour == hour.number {
-            return false;
-        }
-        let pipe = scope.find::<WaterPipe>(&self.pipe);
-        let meter = scope.find::<WaterGauge>(&self.meter);
-        if pipe.is_some_and(Twin::is_out_of_service) || meter.is_some_and(Twin::is_out_of_service) {
-            return true;
-        }
-        let was_waiting = self.last_hour < hour.previous;
-        let is_hidden = comparison.has_repair || was_waiting && comparison.lacks_gauge;
-        pipe.is_some() && is_hidden && hour.number < self.first_hour + ACCEPTED_H
+    /// Notes whether a person has closed its work order, or has opened it again.
+    pub(super) fn read_status(&mut self, scope: &Scope<'_, Leaks>, hour: i64) {
+        // A closed order is retired after some weeks, and must not come back then.
+        let Some(order) = scope.find::<WorkOrder>(&self.order) else { return };
+        let is_closed = matches!(order.status(), Some(Status::Done | Status::Dismissed | Status::Withdrawn));
+        self.closed_hour = is_closed.then_some(self.closed_hour.unwrap_or(hour));
     }
 
-    /// Keeps its work order open if the hour has shown it, and otherwise withdraws it. Returns whether it is open.
-    pub(super) fn keep_work_order(&self, scope: &mut Scope<'_, Leaks>, hour: i64) -> bool {
-        let is_shown = self.last_hour == hour;
-        match (scope.find::<WaterPipe>(&self.pipe), scope.find::<WaterGauge>(&self.meter)) {
-            (Some(pipe), _) if is_shown => order_work(scope, &self.order, pipe, &self.task),
-            (_, Some(meter)) if is_shown => order_work(scope, &self.order, meter, &self.task),
+    /// Whether its flow counts as a new use, and may be learnt.
+    pub(super) fn is_accepted(&self, hour: i64) -> bool {
+        self.closed_hour.is_some_and(|closed_hour| hour >= closed_hour + ACCEPTED_H)
+    }
+
+    /// Updates its work order, or withdraws it if the hour shows that the leak is over. Returns whether it goes on.
+    /// The order stays as it is while the gauges that could show the leak are silent or out of service.
+    pub(super) fn keep_work_order(
+        &mut self,
+        comparison: &Comparison<'_>,
+        scope: &mut Scope<'_, Leaks>,
+        hour: i64,
+    ) -> bool {
+        let pipe = scope.find::<WaterPipe>(&self.pipe);
+        let meter = scope.find::<WaterGauge>(&self.meter);
+        if self.last_hour == hour {
+            self.missing_gauges = comparison.missing_gauges;
+        } else {
+            let is_out_of_service =
+                pipe.is_some_and(Twin::is_out_of_service) || meter.is_some_and(Twin::is_out_of_service);
+            let lacks_gauges = comparison.has_repair || comparison.missing_gauges > self.missing_gauges;
+            let may_be_hidden = is_out_of_service || pipe.is_some() && lacks_gauges;
+            if may_be_hidden && !self.is_accepted(hour) {
+                return true;
+            }
+        }
+        match (pipe, meter) {
+            (Some(pipe), _) if self.last_hour == hour => self.order_work(scope, pipe, hour),
+            (_, Some(meter)) if self.last_hour == hour => self.order_work(scope, meter, hour),
             _ => {
-                self.withdraw(scope, hour);
+                withdraw_work(scope, &self.order);
                 return false;
             }
         }
@@ -165,54 +203,69 @@ impl Suspicion {
     pub(super) fn turn_back(&mut self, hours: i64) {
         self.first_hour -= hours;
         self.last_hour -= hours;
+        self.closed_hour = self.closed_hour.map(|closed_hour| closed_hour - hours);
         if let Some(burst) = &mut self.burst {
             burst.first_hour -= hours;
         }
     }
 
-    fn withdraw(&self, scope: &mut Scope<'_, Leaks>, hour: i64) {
-        withdraw_work(scope, &self.order);
-        let passed = self.last_hour + 1..=hour;
-        let is_accepted =
-            [self.accepted_h(), ACCEPTED_H].iter().any(|age_h| passed.contains(&(self.first_hour + age_h)));
-        if is_accepted && let Some(order) = scope.find::<WorkOrder>(&self.order) {
-            let days = (hour - self.first_hour) / DAY_H;
-            scope.set(order, work_order::DESCRIPTION, &text::now_usual(&self.task, days));
+    /// A closed order stays as the person has left it.
+    fn order_work<K: Kind>(&self, scope: &mut Scope<'_, Leaks>, device: Twin<'_, K>, hour: i64) {
+        if self.closed_hour.is_some() {
+            return;
         }
-    }
-
-    /// The age at which its burst counts as a new use. Other methods may show it for longer.
-    fn accepted_h(&self) -> i64 {
-        let is_small = self.burst.is_some_and(|burst| burst.flow_m3_h < SMALL_SHARE * burst.base_m3_h);
-        if is_small { SMALL_ACCEPTED_H } else { ACCEPTED_H }
+        let description = match self.loss_m3_h {
+            Some(loss_m3_h) if hour > self.first_hour + REFINED_H => text::still_lost(&self.task, loss_m3_h),
+            _ => self.task.clone(),
+        };
+        let mut content = vec![
+            work_order::STATUS.with(Status::Open),
+            work_order::DESCRIPTION.with(&description),
+            work_order::DEVICE.with(device.name()),
+        ];
+        content.extend(self.loss_m3_h.map(|loss_m3_h| work_order::WATER_LOSS.with(rounded_m3_h(loss_m3_h))));
+        scope.keep_record::<WorkOrder>(&self.order, device.place(), &content);
     }
 
     fn awaits_burst(&self, hour: i64) -> bool {
-        self.burst.is_none() && hour <= self.first_hour + REFINED_H
+        self.burst.is_none() && self.closed_hour.is_none() && hour <= self.first_hour + REFINED_H
     }
 
-    /// The flows are as in [`Zone`]. Without readings, the burst is taken to go on.
-    fn follow_burst(&mut self, base_m3_h: Option<f64>, excess_m3_h: Option<f64>, hour: i64, scope: &Scope<'_, Leaks>) {
-        let Some(burst) = self.burst else { return };
-        let flow_m3_h = match base_m3_h {
-            Some(base_m3_h) if hour >= burst.first_hour + DAY_H => base_m3_h - burst.base_m3_h,
-            _ => burst.flow_m3_h,
-        };
-        let own_excess_m3_h = excess_m3_h.unwrap_or_default() - burst.known_m3_h;
-        let is_repaired = flow_m3_h.max(own_excess_m3_h) < REPAIRED_SHARE * burst.flow_m3_h;
-        if is_repaired || hour >= self.first_hour + self.accepted_h() {
-            return;
-        }
-        self.last_hour = hour;
-        if flow_m3_h > RAISED_FACTOR * burst.flow_m3_h {
-            self.describe(Burst { flow_m3_h, ..burst }, scope);
-        }
-    }
-
-    fn describe(&mut self, burst: Burst, scope: &Scope<'_, Leaks>) {
+    fn begin_burst(&mut self, burst: Burst, scope: &Scope<'_, Leaks>) {
         self.burst = Some(burst);
+        self.loss_m3_h = Some(burst.flow_m3_h);
         if self.pipe.is_empty() {
             self.task = text::burst(burst.flow_m3_h, &self.meter, start_of(burst.first_hour, scope));
         }
     }
+
+    /// `later` is as in [`QuietHours::loss_m3_h`]. Without readings, the burst is taken to go on.
+    fn follow_burst(&mut self, zone: &Zone<'_>, later: Option<&QuietHours>, hour: i64) {
+        let Some(burst) = self.burst else { return };
+        if self.quiet_hours.is_none() {
+            self.quiet_hours = QuietHours::before(burst, &zone.recent);
+        }
+        let age_h = hour - burst.first_hour;
+        if let Some(quiet) = &self.quiet_hours
+            && age_h >= DAY_H
+            && let Some(loss_m3_h) = quiet.loss_m3_h(&zone.recent, hour, later)
+        {
+            let repaired_m3_h = REPAIRED_SHARE * burst.flow_m3_h;
+            let is_usual = |loss_m3_h: f64| loss_m3_h < repaired_m3_h.min(quiet.tolerance_m3_h);
+            let was_usual =
+                age_h < LASTING_H || quiet.loss_m3_h(&zone.recent, hour - DAY_H, later).is_none_or(is_usual);
+            let own_excess_m3_h = zone.excess_m3_h.unwrap_or_default() - burst.known_m3_h;
+            if !is_usual(loss_m3_h) {
+                self.loss_m3_h = Some(loss_m3_h);
+            } else if was_usual && own_excess_m3_h < repaired_m3_h {
+                return;
+            }
+        }
+        self.last_hour = hour;
+    }
+}
+
+/// To the one decimal that the text of a work order has.
+fn rounded_m3_h(flow_m3_h: f64) -> f64 {
+    (10.0 * flow_m3_h).round() / 10.0
 }

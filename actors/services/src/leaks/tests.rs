@@ -119,6 +119,39 @@ fn a_located_leak_keeps_its_work_order_while_the_gauges_that_showed_it_are_out_o
 }
 
 #[test]
+fn a_located_leak_keeps_its_work_order_until_silent_gauges_can_show_its_repair() {
+    let without_meter = |scene| Scene { silent: Some("meter"), ..scene };
+    let mut town = town(28, without_meter(HEALTHY));
+    pass(&mut town, 2, without_meter(LEAK)).unwrap();
+    for _ in 0..20 * DAY_H {
+        town.run_after(HOUR);
+    }
+    assert!(pass(&mut town, 2, without_meter(LEAK)).is_some());
+    assert_eq!(town.names::<kinds::WorkOrder>().len(), 1);
+    assert_eq!(pass(&mut town, 3, without_meter(HEALTHY)), None);
+}
+
+#[test]
+fn a_located_leak_is_not_learnt_while_its_work_order_is_open() {
+    let mut town = town(28, HEALTHY);
+    let task = pass(&mut town, 60, LEAK).unwrap();
+    assert!(task.ends_with("m³/h is still being lost."), "{task}");
+    assert_eq!(pass(&mut town, 3, HEALTHY), None);
+    assert_eq!(town.names::<kinds::WorkOrder>().len(), 1);
+}
+
+#[test]
+fn a_located_leak_is_learnt_after_a_person_has_closed_its_work_order() {
+    let mut town = town(28, HEALTHY);
+    pass(&mut town, 2, LEAK).unwrap();
+    let order = town.metric(leaks::WORK_ORDER).unwrap().to_owned();
+    town.set(&order, work_order::STATUS, work_order::Status::Dismissed);
+    assert_eq!(pass(&mut town, 40, LEAK), None);
+    assert_eq!(town.names::<kinds::WorkOrder>().len(), 1);
+    assert!(town.service::<Leaks>().suspicions.is_empty());
+}
+
+#[test]
 fn a_silent_pump_or_gauge_is_named_and_the_others_still_find_a_leak() {
     for (silent, attribute) in [("pump", "flow"), ("meter", "inflow"), ("east", "pressure")] {
         let mut town = town(28, Scene { has_pump: true, ..HEALTHY });
@@ -222,6 +255,31 @@ fn without_a_map_the_night_flow_finds_a_leak_in_one_night() {
 }
 
 #[test]
+fn a_raised_night_flow_keeps_its_work_order_for_months_even_after_a_partial_repair() {
+    let mut town = town_without_map();
+    pass(&mut town, 28, HEALTHY);
+    pass(&mut town, 10, Scene { leak_m3_h: 0.9, ..HEALTHY }).unwrap();
+    pass(&mut town, 80, Scene { leak_m3_h: 0.6, ..HEALTHY }).unwrap();
+    let loss_m3_h = town.in_force(town.metric(leaks::WORK_ORDER).unwrap(), work_order::WATER_LOSS).unwrap();
+    assert!((loss_m3_h - 0.6).abs() < 0.2, "{loss_m3_h}");
+    assert_eq!(pass(&mut town, 4, HEALTHY), None);
+    assert_eq!(town.names::<kinds::WorkOrder>().len(), 1);
+}
+
+#[test]
+fn a_raised_night_flow_is_learnt_after_a_person_has_closed_its_work_order() {
+    let mut town = town_without_map();
+    let small_leak = Scene { leak_m3_h: 0.8, ..HEALTHY };
+    pass(&mut town, 28, HEALTHY);
+    pass(&mut town, 2, small_leak).unwrap();
+    let order = town.metric(leaks::WORK_ORDER).unwrap().to_owned();
+    town.set(&order, work_order::STATUS, work_order::Status::Dismissed);
+    pass(&mut town, 21, small_leak);
+    assert_eq!(town.names::<kinds::WorkOrder>().len(), 1);
+    assert!(town.service::<Leaks>().suspicions.is_empty());
+}
+
+#[test]
 fn one_wrong_reading_at_night_is_no_leak_and_hides_none() {
     // Pressures in such wide mains cannot contradict the meter.
     let mut town = town_without_map();
@@ -319,9 +377,11 @@ fn the_open_work_order_of_an_earlier_version_stays_the_only_one() {
     let mut town = town(28, HEALTHY);
     pass(&mut town, 2, LEAK).unwrap();
     let service = town.service::<Leaks>();
-    service.device = service.suspicions.remove(0).pipe;
+    let suspicion = service.suspicions.remove(0);
+    service.first_hour = suspicion.first_hour;
+    service.device = suspicion.pipe;
     service.task = "earlier".to_owned();
     let order = format!("leak-{}", service.first_hour);
-    assert_eq!(pass(&mut town, 1, LEAK).as_deref(), Some("earlier"));
+    assert!(pass(&mut town, 1, LEAK).unwrap().starts_with("earlier"));
     assert_eq!(town.metric(leaks::WORK_ORDER), Some(&*order));
 }

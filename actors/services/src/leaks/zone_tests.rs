@@ -42,6 +42,19 @@ fn town(meters: &[&str]) -> Harness {
     town
 }
 
+fn newest_order(town: &Harness) -> String {
+    town.metric(leaks::WORK_ORDER).unwrap().to_owned()
+}
+
+#[track_caller]
+fn assert_loses(town: &Harness, order: &str, expected_m3_h: f64) {
+    assert_eq!(town.in_force(order, work_order::STATUS), Some(work_order::Status::Open));
+    let loss_m3_h = town.in_force(order, work_order::WATER_LOSS).unwrap();
+    assert!((loss_m3_h - expected_m3_h).abs() < 2.0, "{loss_m3_h}");
+    let text = town.in_force(order, work_order::DESCRIPTION).unwrap();
+    assert!(text.contains(&format!("About {loss_m3_h:.1} m³/h")), "{text}");
+}
+
 #[test]
 fn each_burst_has_its_own_work_order_until_it_is_repaired() {
     let mut town = town(&["east", "west"]);
@@ -54,28 +67,78 @@ fn each_burst_has_its_own_work_order_until_it_is_repaired() {
     assert!(town.metric(leaks::WORK_ORDER).unwrap().ends_with("-west"));
     assert_eq!(pass(&mut town, DAY_H, leaking(40.0, 20.0)).len(), 3);
     assert!(town.metric(leaks::WORK_ORDER).unwrap().ends_with("-east"));
-    assert_eq!(pass(&mut town, 2 * DAY_H, leaking(20.0, 0.0)), first);
-    assert_eq!(pass(&mut town, DAY_H, leaking(0.0, 0.0)), [""; 0]);
+    let left = pass(&mut town, 2 * DAY_H, leaking(20.0, 0.0));
+    assert!(left.len() == 1 && left[0].starts_with(&first[0]), "{left:?}");
+    assert_eq!(pass(&mut town, 2 * DAY_H, leaking(0.0, 0.0)), [""; 0]);
     assert_eq!(town.names::<WorkOrder>().len(), 3);
 }
 
 #[test]
 fn a_work_order_stays_open_for_as_long_as_its_meter_is_out_of_service() {
     let mut town = town(&["east"]);
-    let open = pass(&mut town, 4, leaking(20.0, 0.0));
-    assert_eq!(open.len(), 1);
+    assert_eq!(pass(&mut town, 4, leaking(20.0, 0.0)).len(), 1);
     town.take_out_of_service("east");
-    assert_eq!(pass(&mut town, 16 * DAY_H, leaking(0.0, 0.0)), open);
+    assert_eq!(pass(&mut town, 16 * DAY_H, leaking(0.0, 0.0)).len(), 1);
 }
 
 #[test]
-fn a_lasting_step_becomes_the_baseline_and_its_work_order_reports_it() {
+fn a_leak_that_a_repair_has_left_keeps_the_work_order_open_and_hides_no_burst() {
     let mut town = town(&["east"]);
-    assert_eq!(pass(&mut town, 14 * DAY_H, leaking(30.0, 0.0)).len(), 1);
-    let order = town.metric(leaks::WORK_ORDER).unwrap().to_owned();
-    assert_eq!(pass(&mut town, DAY_H, leaking(30.0, 0.0)), [""; 0]);
-    assert!(town.in_force(&order, work_order::DESCRIPTION).unwrap().contains("No repair was seen within 14 days"));
+    pass(&mut town, 4, leaking(60.0, 0.0));
+    let first = newest_order(&town);
+    pass(&mut town, 2 * DAY_H, leaking(60.0, 0.0));
+    assert_loses(&town, &first, 60.0);
+    assert_eq!(pass(&mut town, 30 * DAY_H, leaking(8.0, 0.0)).len(), 1);
+    assert_loses(&town, &first, 8.0);
+
+    assert_eq!(pass(&mut town, 4, leaking(38.0, 0.0)).len(), 2);
+    assert_eq!(pass(&mut town, 2 * DAY_H, leaking(38.0, 0.0)).len(), 2);
+    assert_loses(&town, &first, 8.0);
+    assert_loses(&town, &newest_order(&town), 30.0);
+    assert_eq!(pass(&mut town, 3 * DAY_H, leaking(0.0, 0.0)), [""; 0]);
+    assert_eq!(town.names::<WorkOrder>().len(), 2);
+}
+
+#[test]
+fn an_old_work_order_outlasts_a_night_without_supply_and_hides_no_burst_that_began_in_a_gap() {
+    let mut town = town(&["east"]);
+    assert_eq!(pass(&mut town, 10 * DAY_H, leaking(20.0, 0.0)).len(), 1);
+    pass(&mut town, 6, |_, _, _| Some(1.0));
+    assert_eq!(pass(&mut town, 2 * DAY_H, leaking(20.0, 0.0)).len(), 1);
+    pass(&mut town, 2 * DAY_H, |_, _, _| None);
+    assert_eq!(pass(&mut town, 4, leaking(60.0, 0.0)).len(), 2);
+}
+
+#[test]
+fn a_flow_is_learnt_after_a_person_has_closed_its_work_order() {
+    let mut town = town(&["east"]);
+    pass(&mut town, DAY_H, leaking(30.0, 0.0));
+    town.set(&newest_order(&town), work_order::STATUS, work_order::Status::Dismissed);
+    pass(&mut town, 1, leaking(30.0, 0.0));
+    assert_eq!(town.metric(leaks::SUSPICIONS), Some(0));
+    pass(&mut town, 20 * DAY_H, leaking(30.0, 0.0));
+    assert_eq!(town.names::<WorkOrder>().len(), 1);
+    assert!(town.service::<Leaks>().suspicions.is_empty());
     assert_eq!(pass(&mut town, DAY_H, leaking(60.0, 0.0)).len(), 1);
+}
+
+#[test]
+fn a_pipe_that_bursts_again_hours_after_its_repair_gets_a_new_work_order() {
+    let mut town = town(&["east"]);
+    pass(&mut town, DAY_H + 8, leaking(30.0, 0.0));
+    town.set(&newest_order(&town), work_order::STATUS, work_order::Status::Done);
+    assert_eq!(pass(&mut town, 6, leaking(0.0, 0.0)), [""; 0]);
+    assert_eq!(pass(&mut town, 4, leaking(30.0, 0.0)).len(), 1);
+}
+
+#[test]
+fn the_burst_of_an_earlier_version_is_measured_against_the_days_before_it() {
+    let mut town = town(&["east"]);
+    pass(&mut town, 10 * DAY_H, leaking(30.0, 0.0));
+    town.service::<Leaks>().suspicions[0].quiet_hours = None;
+    pass(&mut town, DAY_H, leaking(15.0, 0.0));
+    assert_loses(&town, &newest_order(&town), 15.0);
+    assert_eq!(pass(&mut town, 2 * DAY_H, leaking(0.0, 0.0)), [""; 0]);
 }
 
 #[test]
@@ -97,9 +160,8 @@ fn a_season_irrigation_a_gap_and_a_dead_meter_are_no_leak_and_hide_none() {
 #[test]
 fn a_silent_meter_keeps_its_work_order_and_a_retired_one_does_not() {
     let mut town = town(&["east"]);
-    let open = pass(&mut town, DAY_H, leaking(20.0, 0.0));
-    assert_eq!(open.len(), 1);
-    assert_eq!(pass(&mut town, 3 * DAY_H, |_, _, _| None), open);
+    assert_eq!(pass(&mut town, DAY_H, leaking(20.0, 0.0)).len(), 1);
+    assert_eq!(pass(&mut town, 3 * DAY_H, |_, _, _| None).len(), 1);
     town.retire("east");
     assert_eq!(pass(&mut town, 1, |_, _, _| None), [""; 0]);
 }
