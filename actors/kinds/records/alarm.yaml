@@ -217,6 +217,13 @@ texts:
     en: its stored state was reset, since it has the format of the first release
   items_reset:
     en: its stored state about {twins:name} was reset, since it does not decode
+  above_limit:
+    en: '{attribute:attribute} is {value:value}, which is above the limit of {limit:value}'
+  below_limit:
+    en: '{attribute:attribute} is {value:value}, which is below the limit of {limit:value}'
+  near_limit:
+    en: '{attribute:attribute} is {value:value}, which is near the limit of {limit:value}'
+  # Earlier releases stored this text. It stays so that their alarms are still translated.
   beyond_limit:
     en: '{attribute:attribute} is {value:value}, and the limit {limit:value}'
   has_value:

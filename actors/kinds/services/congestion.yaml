@@ -68,6 +68,8 @@ alarm_titles:
   widespread_jams: {en: Many unusual jams}
 # The service checks ages itself, against the latest reading, so that it also works in a replay.
 texts:
+  rule_widespread_jams:
+    en: traffic is unusually slow on {count} of the roads
   same_key:
     en: it cannot distinguish the roads {one:name} and {other:name}; register one under another name
   too_many_roads:

@@ -97,6 +97,10 @@ alarm_titles:
   overdue: {en: The answer to a citizen's idea is overdue}
   key_missing: {en: The key of a vote is missing; run kvarter vote unseal}
 texts:
+  rule_overdue:
+    en: the answer is overdue for {count} of the ideas
+  rule_key_missing:
+    en: the key is missing for {count} of the voting rounds
   not_automatic:
     en: moves no idea on and opens no round until its `mode` is `automatic`
   empty_round:

@@ -31,5 +31,7 @@ alarms:
 alarm_titles:
   stale: {en: A published data set is out of date}
 texts:
+  rule_stale:
+    en: an update is overdue for {count} of the data sets
   too_many_districts:
     en: publishes no counts of {kind:name}, since there are too many districts

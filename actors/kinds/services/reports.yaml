@@ -53,6 +53,8 @@ alarms:
 alarm_titles:
   overdue: {en: A promise to a citizen is broken}
 texts:
+  rule_overdue:
+    en: the promised time has passed for {count} of the open reports
   reported:
     en: 'A citizen has reported: {category:text}'
   reported_under:

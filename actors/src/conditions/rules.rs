@@ -2,7 +2,7 @@
 
 use kvarter_model::interval::{Expectation, SilenceRules};
 
-use crate::kind::{AlarmRule, Attribute, Kind, Limit, Trigger, is_named};
+use crate::kind::{AlarmRule, Attribute, Kind, Limit, Side, Trigger, is_named};
 use crate::message::Condition;
 use crate::state::TwinRef;
 use crate::{AttributeNumber, Catalog, Priority, ReportedValue, TwinValue};
@@ -142,11 +142,19 @@ pub(super) fn evaluate(rule: &AlarmRule, kind: &Kind, twin: TwinRef<'_>) -> Verd
             }
             let name = name(*attribute);
             let shown_limit = if is_measured(limit, kind) { "*".to_owned() } else { limit_number.to_string() };
+            let is_easing = !side.has(number, limit_number, 0.0);
+            let sentence = kind.rule_count_sentence(&rule.name);
+            let text = match (sentence, side) {
+                (Some(sentence), _) => sentence.replace(Kind::RULE_COUNT, &number.to_string()),
+                (None, _) if is_easing => text::near_limit(name, number, limit_number),
+                (None, Side::Above) => text::above_limit(name, number, limit_number),
+                (None, Side::Below) => text::below_limit(name, number, limit_number),
+            };
             Verdict::Met(Box::new(Condition {
-                is_easing: !side.has(number, limit_number, 0.0),
+                is_easing,
                 case_counts: case_counts(kind, name, twin),
-                text_pattern: format!("{name} is * and the limit {shown_limit}"),
-                ..condition(&text::beyond_limit(name, number, limit_number))
+                text_pattern: sentence.map_or_else(|| limit_pattern(name, &shown_limit), count_pattern),
+                ..condition(&text)
             }))
         }
         Trigger::Is { attribute, .. } if is_doubted_result(kind, twin, *attribute) => Verdict::Unknown,
@@ -187,6 +195,18 @@ pub(super) fn evaluate(rule: &AlarmRule, kind: &Kind, twin: TwinRef<'_>) -> Verd
         },
         Trigger::Silent => Verdict::Unknown,
     }
+}
+
+/// Matches the description with any reading, and on either side of the limit. A reading that wavers around the limit
+/// thus causes no writes.
+fn limit_pattern(attribute: &str, limit: &str) -> String {
+    text::above_limit(attribute, "*", limit).replace("*,", "*").replace(" above ", " * ")
+}
+
+/// Matches a rule's own sentence with any count.
+fn count_pattern(sentence: &str) -> String {
+    let words = sentence.split_whitespace().map(|word| if word.contains(Kind::RULE_COUNT) { "*" } else { word });
+    words.collect::<Vec<_>>().join(" ")
 }
 
 /// The current values of the counters that increase when `metric` gets a new case, such as another overdue report.

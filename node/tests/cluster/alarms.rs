@@ -113,10 +113,10 @@ async fn alarms_follow_the_limits_and_rules_that_operators_set() {
         enter_reading(&mut device.stdin.take().unwrap(), "level=3").await;
         assert!(device.wait().await.unwrap().success());
     }
-    has_alarms(&sumps.map(|sump| (sump, "low", "level is 3, and the limit 2"))).await;
+    has_alarms(&sumps.map(|sump| (sump, "low", "level is 3, which is above the limit of 2"))).await;
     has_alarms(&[("west/never", "medium", "has never reported")]).await;
 
     let stricter = SUMP.replace("low: level > levelMax", "critical: level > 2.5");
     cluster.succeed(&["kind", "put", &cluster.file("sump.yaml", &stricter)]).await;
-    has_alarms(&sumps.map(|sump| (sump, "critical", "level is 3, and the limit 2.5"))).await;
+    has_alarms(&sumps.map(|sump| (sump, "critical", "level is 3, which is above the limit of 2.5"))).await;
 }

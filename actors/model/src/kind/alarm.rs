@@ -136,6 +136,9 @@ impl AlarmRule {
 }
 
 impl Kind {
+    /// Stands for the reported number in the sentence of a rule.
+    pub const RULE_COUNT: &str = "{count}";
+
     /// The first cluster version in which all programs can read its rules; `None`: any.
     pub(super) fn alarms_since(&self) -> Option<u32> {
         let since = |rule: AlarmRule| match rule.trigger {
@@ -149,6 +152,13 @@ impl Kind {
     pub fn rule_sentence(&self, rule: &str) -> Option<&str> {
         let english = self.texts.get(&format!("rule_{rule}"))?.get("en")?;
         (!english.contains('{')).then_some(english.as_str())
+    }
+
+    /// The English description of the alarms of a `>` or `<` rule: the text `rule_NAME`, if its only placeholder is
+    /// [`Kind::RULE_COUNT`].
+    pub fn rule_count_sentence(&self, rule: &str) -> Option<&str> {
+        let english = self.texts.get(&format!("rule_{rule}"))?.get("en")?;
+        (english.contains(Self::RULE_COUNT) && english.matches('{').count() == 1).then_some(english.as_str())
     }
 
     /// Whether a value of `attribute` shows that a device works. Properties and what services derive do not, unless
@@ -235,6 +245,16 @@ mod tests {
                 let rule = AlarmRule::parse(text, kind).unwrap();
                 let needs_sentence = matches!(rule.trigger, Trigger::Is { .. });
                 assert_eq!(kind.rule_sentence(&rule.name).is_some(), needs_sentence, "{}: {text}", kind.name);
+            }
+        }
+    }
+
+    #[test]
+    fn each_built_in_rule_that_counts_cases_has_a_sentence() {
+        for kind in Catalog::built_in().kinds() {
+            for text in kind.alarms.iter().filter(|text| text.ends_with(" > 0")) {
+                let rule = AlarmRule::parse(text, kind).unwrap();
+                assert!(kind.rule_count_sentence(&rule.name).is_some(), "{}: {text}", kind.name);
             }
         }
     }

@@ -108,9 +108,10 @@ fn a_limit_that_an_operator_holds_wins_over_that_of_the_device() {
     shard.ask(patch("a/gauge", "dangerLevel", ValueRef::Number(2.0), 0));
     let [flood, high] = &conditions(&shard)[..] else { panic!("two conditions") };
     assert_eq!((&*flood.rule, &*high.rule), ("flood", "high_water"));
-    assert_eq!(flood.text, "currentLevel is 2.5, and the limit 2");
-    assert!(flood.is_described_by("currentLevel is 7, and the limit 2"));
-    assert!(!flood.is_described_by("currentLevel is 2.5, and the limit 2.2"));
+    assert_eq!(flood.text, "currentLevel is 2.5, which is above the limit of 2");
+    assert!(flood.is_described_by("currentLevel is 7, which is above the limit of 2"));
+    assert!(flood.is_described_by("currentLevel is 1.98, which is near the limit of 2"));
+    assert!(!flood.is_described_by("currentLevel is 2.5, which is above the limit of 2.2"));
 
     let flood = alarm("flood", "a/gauge", "");
     shard.submit(&[(0, 1, 1, ValueRef::Number(-999.0))]);

@@ -119,7 +119,7 @@ test("an assignment has the lifetime of personal data; a closed work order and t
 
 test("a device that reports and has an alarm does not say Normal", async () => {
   await show(page, "/device/park/fountain-0", ".state .alarm");
-  await page.getByText("Hot: Heat is 95, and the limit 90").waitFor();
+  await page.getByText("Hot: Heat is 95, which is above the limit of 90").waitFor();
   await until("it only says Alarm", async () => (await page.locator(".state").innerText()).trim() === "◆ Alarm");
   await show(page, "/devices?state=alarm&kind=fountain", "td .state .alarm");
   assert.deepEqual(await listedDevices(page), ["park/fountain-0"]);

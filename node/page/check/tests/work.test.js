@@ -240,7 +240,7 @@ test("26 alarms are acknowledged in two clicks, and others see who shelved one a
   await show(danish, "/alarms?show=shelved", '.alarm:nth-child(2):has-text("Valve")');
   await danish.locator(".alarm").first().getByText("Varme er").waitFor();
   const day = new Date(Date.now() + TOWN.aheadMs + 7 * 24 * HOUR_MS).getUTCDate();
-  assert.match(await danish.locator(".alarm").first().innerText(), new RegExp(`^For varm: Varme er 95,5 °C, og grænsen er 90 °C[^]*Udsat af dig til ${day}\\. `));
+  assert.match(await danish.locator(".alarm").first().innerText(), new RegExp(`^For varm: Varme er 95,5 °C, hvilket er over grænsen på 90 °C[^]*Udsat af dig til ${day}\\. `));
   assert.equal(await danish.locator(".alarms :is(button, input)").count(), 0);
 
   // The link of a notification.

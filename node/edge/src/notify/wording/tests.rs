@@ -50,7 +50,10 @@ fn of_rule(rule: &str, source: &str, description: &str) -> Alarm {
 }
 
 fn flood() -> Alarm {
-    Alarm { name: "a".to_owned(), ..of_rule("high_water", "quay/gauge", "currentLevel is 1.25, and the limit 0.8") }
+    Alarm {
+        name: "a".to_owned(),
+        ..of_rule("high_water", "quay/gauge", "currentLevel is 1.25, which is above the limit of 0.8")
+    }
 }
 
 #[test]
@@ -59,14 +62,17 @@ fn a_message_has_titles_units_local_time_and_a_link() {
     let text = |tag| Wording { language: language(tag), glossary: &town }.complete(raised([flood()])).text;
     let english = "\
 Alarm (high): High water – Æø, Åvå
-  Water level is 1.25 m, and the limit 0.8 m
+  Water level is 1.25 m, which is above the limit of 0.8 m
   District: Øå
   Since 18 December 2026 at 17:49
   https://kvarter.example/alarms/a
 ";
     assert_eq!(text("en"), english);
     let danish = text("da");
-    assert!(danish.contains(" er 1,25 m, og grænsen er 0,8 m\n") && danish.contains("2026 kl. 17.49\n"), "{danish}");
+    assert!(
+        danish.contains(" er 1,25 m, hvilket er over grænsen på 0,8 m\n") && danish.contains("2026 kl. 17.49\n"),
+        "{danish}"
+    );
 }
 
 #[test]
@@ -110,6 +116,7 @@ fn no_kind_of_message_has_an_untranslated_word() {
     };
     let alarms = [
         flood(),
+        of_rule("high_water", "quay/gauge", "currentLevel is 1.25, and the limit 0.8"),
         of_rule("blocked", "quay/pump-1", "status is blocked"),
         of_rule("blocked", "quay/pump-1", "the pump reports a blockage, with the error 7"),
         of_rule(

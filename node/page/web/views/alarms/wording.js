@@ -23,8 +23,9 @@ function meaningOf(text) {
   const parts = partsOf(text);
   if (!parts) return null;
   const [sentence] = allIn(parts);
-  // A rule's own sentence is in the kind of its device, and takes the place of `has_value`.
-  if (parts.length === 1 && sentence?.template.code.startsWith("rule_")) return { code: "has_value", values: sentence.values };
+  // A rule's own sentence is in the kind of its device, and takes the place of `has_value`. One with a count adds to the title.
+  const isOfRule = sentence?.template.code.startsWith("rule_") && sentence.template.slots.length === 0;
+  if (parts.length === 1 && isOfRule) return { code: "has_value", values: sentence.values };
   return parts.length === 1 && sentence?.template.kind === "alarm" ? { code: sentence.template.code, values: sentence.values } : { code: "", values: {} };
 }
 
