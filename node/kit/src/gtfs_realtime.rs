@@ -11,16 +11,20 @@ pub const SCHEDULED: i32 = 0;
 pub const ADDED: i32 = 1;
 pub const UNSCHEDULED: i32 = 2;
 pub const CANCELED: i32 = 3;
+pub const REPLACEMENT: i32 = 5;
 pub const DUPLICATED: i32 = 6;
 pub const DELETED: i32 = 7;
+pub const NEW: i32 = 8;
 /// These values with their names.
-pub const TRIP_RELATIONSHIPS: [(i32, &str); 6] = [
+pub const TRIP_RELATIONSHIPS: [(i32, &str); 8] = [
     (SCHEDULED, "SCHEDULED"),
     (ADDED, "ADDED"),
     (UNSCHEDULED, "UNSCHEDULED"),
     (CANCELED, "CANCELED"),
+    (REPLACEMENT, "REPLACEMENT"),
     (DUPLICATED, "DUPLICATED"),
     (DELETED, "DELETED"),
+    (NEW, "NEW"),
 ];
 /// Of the `schedule_relationship` of a stop in a trip.
 pub const SKIPPED: i32 = 1;
