@@ -61,6 +61,9 @@ pub(super) struct Dispatcher {
     /// Errands for which the last search had no capacity.
     #[prost(uint64, tag = "3")]
     left_out: u64,
+    /// The stable full names of the vehicles that have stalled, and have served no stop since.
+    #[prost(string, repeated, tag = "4")]
+    stalled: Vec<String>,
 }
 
 /// What a node keeps between runs, and builds again after a failover.
@@ -135,6 +138,7 @@ impl Dispatcher {
         let mut roster = Roster::read(scope, purpose);
         if roster.vehicles.is_empty() || scope.mode() == Mode::Off {
             *session = Session { period: session.period, ..Session::default() };
+            self.stalled.clear();
             return None;
         }
         session.previous_run_s = session.run_s;
@@ -145,16 +149,15 @@ impl Dispatcher {
             session.streets.read(&scope.twins(), clock_s);
         }
         session.needed = if session.streets.is_old(clock_s) { Needed::All } else { Needed::AllButStreets };
-        if seen == Needed::Vehicles {
-            return None;
-        }
         // In a playback, hours of the vehicles' time may pass before they get their stops.
-        if scope.mode() == Mode::Automatic && !roster.is_playback {
-            session.stalls.check(scope, &mut roster);
-        } else {
+        if scope.mode() != Mode::Automatic || roster.is_playback {
             session.stalls = Stalls::default();
+            self.stalled.clear();
+        } else if seen != Needed::Vehicles {
+            session.stalls.check(&mut roster, &mut self.stalled);
         }
-        Some(roster)
+        stalls::report(scope, &roster, &self.stalled);
+        (seen != Needed::Vehicles).then_some(roster)
     }
 
     /// For the searches of this run.

@@ -67,6 +67,9 @@ pub(crate) struct Grid {
     stations: BTreeMap<String, Station>,
     #[prost(message, required, tag = "9")]
     gains: Gains,
+    /// The stable names of the devices that were left out for deviating, and have not followed an order since.
+    #[prost(string, repeated, tag = "10")]
+    failed_devices: Vec<String>,
 }
 
 stored_times!(Grid { deviating_since_us: restart, stations: nested });
@@ -130,7 +133,7 @@ impl Service for Grid {
 
     fn decide(&mut self, scope: &mut Scope<'_, Self>) {
         let areas = Area::all(scope);
-        self.deviating_since_us = response::check(scope, &self.deviating_since_us);
+        response::check(self, scope);
         area::report_unconnected(scope, &areas);
         outlook::report_missing_forecasts(scope);
 

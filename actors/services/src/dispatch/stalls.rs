@@ -1,4 +1,6 @@
 //! Notices vehicles that keep reporting but do not serve their stops, so that other vehicles get these.
+//!
+//! Such a vehicle gets stops again after some hours, but stays a problem until it has served one.
 
 use std::collections::BTreeMap;
 
@@ -24,8 +26,12 @@ pub(super) struct Stalls {
 }
 
 impl Stalls {
-    /// Reports the crews that have stalled, and takes them off duty if another crew can take their stops.
-    pub(super) fn check<S: Service>(&mut self, scope: &mut Scope<'_, S>, roster: &mut Roster<'_>) {
+    /// Takes the crews that have stalled off duty, if another crew can take their stops. `failed` has the stable full
+    /// names of the vehicles that have stalled at some time, and have served no stop since.
+    pub(super) fn check(&mut self, roster: &mut Roster<'_>, failed: &mut Vec<String>) {
+        let is_idle =
+            |crew: &Crew<'_>, name: &str| crew.vehicle.stable_full_name() == name && crew.just_served.is_empty();
+        failed.retain(|name| roster.crews.iter().any(|crew| is_idle(crew, name)));
         let before = std::mem::take(&mut self.due_since_s);
         let mut stalled = Vec::new();
         for crew in roster.crews.iter().filter(|crew| crew.is_on_duty && crew.just_served.is_empty()) {
@@ -35,21 +41,30 @@ impl Stalls {
             let has_stalled = waited_s >= STALLED_AFTER_S;
             if has_due_stop(crew, roster.now_s) || (has_stalled && waited_s < RETRY_AFTER_S) {
                 self.due_since_s.insert(name.to_owned(), since_s);
-                stalled.extend(has_stalled.then_some(crew.vehicle.full_name()));
+                stalled.extend(has_stalled.then_some(name));
             }
         }
-        if stalled.is_empty() {
-            return;
-        }
-        let has_relief = roster.on_duty() > stalled.len();
-        if has_relief {
-            for crew in roster.crews.iter_mut().filter(|crew| stalled.contains(&crew.vehicle.full_name())) {
+        if roster.on_duty() > stalled.len() {
+            for crew in roster.crews.iter_mut().filter(|crew| stalled.contains(&crew.vehicle.stable_full_name())) {
                 crew.is_on_duty = false;
             }
         }
-        let outcome = if has_relief { text::RELIEVED } else { text::NOT_RELIEVED };
-        scope.report_problem(text::stalled(first_few(&stalled), outcome));
+        failed.extend(stalled.into_iter().map(str::to_owned));
+        failed.sort();
+        failed.dedup();
     }
+}
+
+/// `failed` is as in [`Stalls::check`].
+pub(super) fn report<S: Service>(scope: &mut Scope<'_, S>, roster: &Roster<'_>, failed: &[String]) {
+    let has_failed = |crew: &&Crew<'_>| failed.iter().any(|name| name == crew.vehicle.stable_full_name());
+    let (stalled, others): (Vec<_>, Vec<_>) = roster.crews.iter().partition(has_failed);
+    if stalled.is_empty() {
+        return;
+    }
+    let names: Vec<&str> = stalled.iter().map(|crew| crew.vehicle.full_name()).collect();
+    let outcome = if others.iter().any(|crew| crew.is_on_duty) { text::RELIEVED } else { text::NOT_RELIEVED };
+    scope.report_problem(text::stalled(first_few(&names), outcome));
 }
 
 /// A parked vehicle that reports no shift may be waiting for the morning, so nothing is due for it.

@@ -190,6 +190,30 @@ fn a_heat_pump_that_ignores_its_limit_is_left_out_and_tried_again_later() {
 }
 
 #[test]
+fn a_device_that_is_tried_again_stays_a_problem_until_it_follows_or_is_under_repair() {
+    let pass = |city: &mut Harness, minutes: u32, load_kw: f64, heat_pump_kw: f64| {
+        for count in 0..minutes {
+            city.report("hall", building::HEAT_PUMP_POWER, heat_pump_kw);
+            minute(city, load_kw + f64::from(count % 2) / 10.0, 10.0);
+        }
+        city.restart();
+        city.problem().contains("hall is left out")
+    };
+    for is_under_repair in [false, true] {
+        let mut city = city();
+        assert!(pass(&mut city, 365, 110.0, 40.0));
+        assert_eq!(city.ordered("hall", HEAT_PUMP_LIMIT), Some(50.0));
+        if is_under_repair {
+            city.take_out_of_service("hall");
+        }
+        assert!(!pass(&mut city, 2, 90.0, 20.0));
+    }
+    let mut city = city();
+    assert!(pass(&mut city, 15, 110.0, 40.0));
+    assert!(pass(&mut city, 400, 50.0, 40.0), "without a limit, it shows nothing");
+}
+
+#[test]
 fn each_transformer_is_guarded_with_the_devices_that_name_it() {
     let mut city = city();
     city.register::<Transformer>("other", None);
