@@ -33,6 +33,8 @@ use kvarter_conventions::time::{DAY_H, HOUR_US};
 use prost::Message;
 
 use crate::names::first_few;
+use crate::work_orders::{is_open, withdraw_work};
+use comparison::Comparison;
 use comparison::Record;
 use fit::Leak;
 use imported::Imported;
@@ -76,6 +78,9 @@ pub(crate) struct Leaks {
     /// People have closed the orders of all leaks on the map, so its gauges learn their flow as a new use.
     #[prost(bool, tag = "8")]
     is_new_use: bool,
+    /// The work orders of leaks that are over, until they are withdrawn.
+    #[prost(string, repeated, tag = "9")]
+    ended_orders: Vec<String>,
 }
 
 impl Service for Leaks {
@@ -141,7 +146,7 @@ impl Service for Leaks {
             let location = self.locate(leak, &survey, &gauges);
             suspicion::follow_location(&mut self.suspicions, location, self.hour, scope);
         }
-        self.suspicions.retain_mut(|suspicion| suspicion.keep_work_order(&comparison, scope, hour.number));
+        self.keep_work_orders(&comparison, scope);
         self.report_suspicions(scope);
 
         let is_on_map = |meter: &str| comparison.zones.iter().all(|zone| zone.meter != meter || zone.is_on_map);
@@ -232,6 +237,15 @@ impl Leaks {
         }
         let pipe = survey.twins[network.pipe_at(leak.node)].name();
         Location { meter, pipe, task, flow_m3_h: leak.flow_m3_h, score: leak.score }
+    }
+
+    fn keep_work_orders(&mut self, comparison: &Comparison<'_>, scope: &mut Scope<'_, Self>) {
+        self.ended_orders.retain(|order| is_open(scope, order));
+        let is_over = |suspicion: &mut Suspicion| !suspicion.keep_work_order(comparison, scope, self.hour);
+        self.ended_orders.extend(self.suspicions.extract_if(.., is_over).map(|suspicion| suspicion.order));
+        for order in &self.ended_orders {
+            withdraw_work(scope, order);
+        }
     }
 
     fn report_suspicions(&self, scope: &mut Scope<'_, Self>) {

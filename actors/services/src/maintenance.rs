@@ -16,15 +16,14 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use kvarter_control::kinds::maintenance::text;
-use kvarter_control::kinds::work_order::{self, Status};
-use kvarter_control::kinds::{self, Battery, Luminaire, Solar, WorkOrder, battery, luminaire, maintenance, solar};
+use kvarter_control::kinds::{self, Battery, Luminaire, Solar, battery, luminaire, maintenance, solar};
 use kvarter_control::{
     Attribute, AttributeKey, Correction, Kind, Reading, Scope, Service, Text, Twin, first_of, median, record_name,
 };
 use kvarter_conventions::Point;
 use prost::Message;
 
-use crate::work_orders::{order_work_at, withdraw_work};
+use crate::work_orders::{closed_as, name_new_order, order_work_at, withdraw_work};
 use generation::Generation;
 use health::{Finding, Health, day_of};
 use inverters::INVERTERS_MIN;
@@ -206,7 +205,8 @@ impl<'a> Survey<'a> {
                 let mut order = health.order.clone();
                 if order.is_empty() {
                     let feeder = twin.get(upstream).map(|name| scope.stable_name(name));
-                    order = order_name(scope, feeder.or(twin.label("street")).unwrap_or(twin.stable_name()));
+                    let cause = feeder.or(twin.label("street")).unwrap_or(twin.stable_name());
+                    order = name_new_order(scope, &record_name(&format!("wear {cause}")));
                 }
                 if finding.is_some() {
                     health.order.clone_from(&order);
@@ -250,23 +250,6 @@ fn evaluate_day<K>(group: &mut [Device<'_, K>], signal: Signal, day: i64) {
         trend.observe(signal, value - common, spread);
         health.set_trend(signal, trend);
     }
-}
-
-/// The status of a work order that people have closed.
-fn closed_as(scope: &Scope<'_, Maintenance>, order: &str) -> Option<Status> {
-    let status = scope.find::<WorkOrder>(order)?.get(work_order::STATUS)?;
-    matches!(status, Status::Done | Status::Dismissed).then_some(status)
-}
-
-/// An order that people have closed stays so until it is retired, so the next one for its cause gets a number.
-fn order_name(scope: &Scope<'_, Maintenance>, cause: &str) -> String {
-    let mut order = record_name(&format!("wear {cause}"));
-    let mut number = 1;
-    while closed_as(scope, &order).is_some() {
-        number += 1;
-        order = record_name(&format!("wear {cause} {number}"));
-    }
-    order
 }
 
 fn keep_order(scope: &mut Scope<'_, Maintenance>, order: &str, mut drifting: Vec<Drifting<'_>>) {

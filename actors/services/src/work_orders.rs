@@ -2,19 +2,32 @@
 
 use kvarter_control::kinds::WorkOrder;
 use kvarter_control::kinds::work_order::{self, Status};
-use kvarter_control::{Kind, Reach, Scope, Service, Twin, record_name};
+use kvarter_control::{Attribute, Kind, Reach, Scope, Service, Twin, record_name};
 use kvarter_conventions::Point;
 
-/// The name for the order of a fault that has just begun: `name`, or else `name-again-1`, `name-again-2` and so on. An
-/// order that a person has closed stays closed, so it would hide the next fault of its device.
+/// `Done` or `Dismissed` if a person has closed the work order `name`. A person's withdrawal counts as a dismissal.
+pub(crate) fn closed_as<S: Service>(scope: &Scope<'_, S>, name: &str) -> Option<Status> {
+    let order = scope.find::<WorkOrder>(name)?;
+    match order.status()? {
+        status @ (Status::Done | Status::Dismissed) => Some(status),
+        Status::Withdrawn if order.overridden(work_order::STATUS).is_some() => Some(Status::Dismissed),
+        _ => None,
+    }
+}
+
+/// Whether the service has opened the work order `name`, and nobody has ended it. A service that only advises cannot
+/// withdraw an order, so it must remember the name for as long as this is true.
+pub(crate) fn is_open<S: Service>(scope: &Scope<'_, S>, name: &str) -> bool {
+    let ordered = scope.find::<WorkOrder>(name).and_then(|order| order.ordered(work_order::STATUS));
+    ordered == Some(Status::Open) && closed_as(scope, name).is_none()
+}
+
+/// The name for the order of a new fault: `name`, or else `name-again-1`, `name-again-2` and so on. An order that a
+/// person has closed stays closed, so it would hide the next fault of its device.
 pub(crate) fn name_new_order<S: Service>(scope: &Scope<'_, S>, name: &str) -> String {
-    let is_closed_by_person = |name: &str| {
-        let status = scope.find::<WorkOrder>(name).and_then(|order| order.overridden(work_order::STATUS));
-        matches!(status, Some(Status::Done | Status::Dismissed | Status::Withdrawn))
-    };
     let mut candidate = name.to_owned();
     let mut repeats = 0;
-    while is_closed_by_person(&candidate) {
+    while closed_as(scope, &candidate).is_some() {
         repeats += 1;
         candidate = record_name(&format!("{name}-again-{repeats}"));
     }
@@ -51,13 +64,14 @@ pub(crate) fn withdraw_work<S: Service>(scope: &mut Scope<'_, S>, name: &str) {
     }
 }
 
-/// Like [`order_work`] in a district, for a fault that costs `loss_kw` as a mean over day and night.
-pub(crate) fn order_work_for_power_loss<S: Service, K: Kind>(
+/// Like [`order_work`] in a district, with what the fault is losing as a value of `loss_attribute`.
+pub(crate) fn order_work_with_loss<S: Service, K: Kind>(
     scope: &mut Scope<'_, S>,
     name: &str,
     device: Twin<'_, K>,
     task: &str,
-    loss_kw: f64,
+    loss_attribute: Attribute<WorkOrder, f64>,
+    loss: Option<f64>,
 ) {
     let mut content = vec![
         work_order::STATUS.with(Status::Open),
@@ -65,8 +79,8 @@ pub(crate) fn order_work_for_power_loss<S: Service, K: Kind>(
         work_order::DEVICE.with(device.name()),
     ];
     // A cluster that is being upgraded may still have the kinds of the older program.
-    if scope.has_attribute(work_order::POWER_LOSS.key) {
-        content.push(work_order::POWER_LOSS.with((loss_kw * 1_000.0).round() / 1_000.0));
+    if scope.has_attribute(loss_attribute.key) {
+        content.extend(loss.map(|loss| loss_attribute.with(loss)));
     }
     scope.keep_record::<WorkOrder>(name, device.place(), &content);
 }

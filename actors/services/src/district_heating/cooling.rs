@@ -11,7 +11,7 @@ use prost::Message;
 
 use super::DistrictHeating;
 use crate::rate::Rate;
-use crate::work_orders::{order_work, withdraw_work};
+use crate::work_orders::{closed_as, name_new_order, order_work, withdraw_work};
 
 /// An installation cools badly if its return is this much warmer than the median of the sound ones, kelvin.
 const BAD_K: f64 = 9.0;
@@ -40,7 +40,7 @@ const ORDERS_MAX: usize = 10;
 type Meter<'a> = Twin<'a, HeatMeter>;
 
 /// What a meter has shown while its installation drew heat.
-#[derive(Clone, Copy, PartialEq, Message)]
+#[derive(Clone, PartialEq, Message)]
 pub(crate) struct Installation {
     #[prost(message, required, tag = "1")]
     return_c: Rate,
@@ -55,6 +55,9 @@ pub(crate) struct Installation {
     /// Identifies the last reading, so that none counts twice. Microseconds since 1970.
     #[prost(sint64, tag = "5")]
     observed_us: i64,
+    /// The name of its present or next work order. Empty until a person has closed the first one.
+    #[prost(string, tag = "6")]
+    order: String,
 }
 
 impl Installation {
@@ -78,11 +81,11 @@ impl Installation {
     }
 
     /// `None` until it has enough readings.
-    fn settled_excess_k(self) -> Option<f64> {
+    fn settled_excess_k(&self) -> Option<f64> {
         if self.readings >= READINGS_MIN { self.excess_k?.known() } else { None }
     }
 
-    fn is_bad(self) -> bool {
+    fn is_bad(&self) -> bool {
         self.bad_return_c.is_some()
     }
 }
@@ -109,10 +112,20 @@ struct Customer<'a> {
     sample: Option<Sample>,
 }
 
+impl Customer<'_> {
+    fn first_order(&self) -> String {
+        record_name(&format!("cooling {}", self.meter.stable_name()))
+    }
+
+    fn order(&self) -> String {
+        if self.installation.order.is_empty() { self.first_order() } else { self.installation.order.clone() }
+    }
+}
+
 pub(super) fn check(scope: &mut Scope<'_, DistrictHeating>) {
     let mut customers = Vec::new();
     for meter in scope.twins::<HeatMeter>() {
-        let installation = scope.item(meter).copied().unwrap_or_default();
+        let installation = scope.item(meter).cloned().unwrap_or_default();
         customers.push(Customer { meter, installation, sample: Sample::of(meter) });
     }
     compare_returns(scope, &mut customers);
@@ -129,7 +142,7 @@ fn compare_returns(scope: &mut Scope<'_, DistrictHeating>, customers: &mut [Cust
         let is_alone = sound_c.len() == 1 && !installation.is_bad();
         if !is_alone && sample.observed.0 != installation.observed_us {
             installation.observe(sample, median_c);
-            scope.store(*meter, *installation);
+            scope.store(*meter, installation.clone());
         }
     }
 }
@@ -141,13 +154,21 @@ fn order_repairs(scope: &mut Scope<'_, DistrictHeating>, customers: &[Customer<'
         return;
     }
     evaluated.sort_by(|(_, one_k), (_, other_k)| other_k.total_cmp(one_k));
-    let due = evaluated.iter().filter(|(_, excess_k)| *excess_k > BAD_K).count();
-    for (rank, (customer, excess_k)) in evaluated.into_iter().enumerate() {
-        let name = record_name(&format!("cooling {}", customer.meter.stable_name()));
-        if rank < due.min(ORDERS_MAX) {
-            order_work(scope, &name, customer.meter, &text::poor_cooling(excess_k));
+    let mut due = 0;
+    for (customer, excess_k) in evaluated {
+        let order = customer.order();
+        let is_closed = closed_as(scope, &order).is_some();
+        if excess_k > BAD_K && !is_closed {
+            due += 1;
+            if due <= ORDERS_MAX {
+                order_work(scope, &order, customer.meter, &text::poor_cooling(excess_k));
+            }
         } else if excess_k < SOUND_K && !customer.installation.is_bad() {
-            withdraw_work(scope, &name);
+            withdraw_work(scope, &order);
+            if is_closed {
+                let order = name_new_order(scope, &customer.first_order());
+                scope.store(customer.meter, Installation { order, ..customer.installation.clone() });
+            }
         }
     }
     if due > ORDERS_MAX {

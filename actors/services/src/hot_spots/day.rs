@@ -37,7 +37,7 @@ pub(crate) struct Day {
     /// The numbers of the measures in which this sensor takes part in an episode of the district.
     #[prost(uint32, repeated, tag = "5")]
     pub(super) widespread_episodes: Vec<u32>,
-    /// `None` unless the sensor is suspect.
+    /// `None` unless the sensor is suspect, or its work order has yet to be withdrawn.
     #[prost(message, optional, tag = "6")]
     pub(super) finding: Option<Finding>,
 }

@@ -3,7 +3,6 @@
 //! A suspect sensor learns nothing, so time alone never clears it. Only a person can tell that its place has changed
 //! for good, for example because a road was closed.
 
-use kvarter_control::kinds::WorkOrder;
 use kvarter_control::kinds::work_order::Status;
 use kvarter_control::{Kind, Scope};
 use prost::Message;
@@ -11,7 +10,7 @@ use prost::Message;
 use super::day::Day;
 use super::suspects::{Sign, Suspicion};
 use super::{HotSpots, Sensor};
-use crate::work_orders::name_new_order;
+use crate::work_orders::{closed_as, is_open, name_new_order};
 
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct Finding {
@@ -41,8 +40,10 @@ pub(super) fn update<K>(
     changed_day: &mut Option<Day>,
 ) {
     let Some(Suspicion { sign, .. }) = suspicion else {
-        if sensor.day.finding.is_some() {
-            changed_day.get_or_insert_with(|| sensor.day.clone()).finding = None;
+        let is_order_left = sensor.day.finding.is_some() && is_open(scope, order);
+        let finding = is_order_left.then(|| Finding { order: order.to_owned(), disagreeing: None });
+        if finding != sensor.day.finding {
+            changed_day.get_or_insert_with(|| sensor.day.clone()).finding = finding;
         }
         return;
     };
@@ -58,7 +59,7 @@ pub(super) fn update<K>(
     if let Sign::Disagrees { measure } = sign {
         finding.disagreeing = Some(*measure);
     }
-    if scope.find::<WorkOrder>(order).is_some_and(|order| order.status() == Some(Status::Dismissed)) {
+    if closed_as(scope, order) == Some(Status::Dismissed) {
         finding.disagreeing = None;
         day.accept_low_level();
     }

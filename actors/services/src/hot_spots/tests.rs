@@ -323,6 +323,20 @@ fn an_order_that_is_done_stays_closed_and_the_next_defect_gets_its_own() {
 }
 
 #[test]
+fn an_order_whose_meter_recovers_while_the_service_advises_is_withdrawn_afterwards() {
+    let mut street = street(LAEQ, &QUIET);
+    play(&mut street, LAEQ, &QUIET, 25..100);
+    street.set("check-quiet", STATUS, Status::Done);
+    play(&mut street, LAEQ, &[("quiet", road)], 100..130);
+    play(&mut street, LAEQ, &QUIET, 130..160);
+    street.set_mode("hot-spots", kvarter_control::Mode::Advise);
+    play(&mut street, LAEQ, &[("quiet", road)], 160..190);
+    street.set_mode("hot-spots", kvarter_control::Mode::Automatic);
+    play(&mut street, LAEQ, &[("quiet", road)], 190..192);
+    assert_eq!(street.in_force("check-quiet-again-1", STATUS), Some(Status::Withdrawn));
+}
+
+#[test]
 fn a_suspect_meter_learns_nothing_while_the_service_is_off() {
     let mut street = street(LAEQ, &QUIET);
     play(&mut street, LAEQ, &QUIET, 25..100);

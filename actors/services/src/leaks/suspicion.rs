@@ -8,7 +8,7 @@
 
 use jiff::Timestamp;
 use kvarter_control::kinds::leaks::text;
-use kvarter_control::kinds::work_order::{self, Status};
+use kvarter_control::kinds::work_order::WATER_LOSS;
 use kvarter_control::kinds::{WaterGauge, WaterPipe, WorkOrder};
 use kvarter_control::{Kind, Scope, Twin, record_name};
 use kvarter_conventions::time::{DAY_H, WEEK_H};
@@ -18,7 +18,7 @@ use super::burst::Burst;
 use super::comparison::{Comparison, Zone};
 use super::quiet::QuietHours;
 use super::{FOUND_SCORE, Leaks};
-use crate::work_orders::withdraw_work;
+use crate::work_orders::{closed_as, order_work_with_loss};
 
 /// For so many hours, what another method finds is the same leak, and its place is corrected.
 const REFINED_H: i64 = DAY_H;
@@ -157,9 +157,10 @@ impl Suspicion {
     /// Notes whether a person has closed its work order, or has opened it again.
     pub(super) fn read_status(&mut self, scope: &Scope<'_, Leaks>, hour: i64) {
         // A closed order is retired after some weeks, and must not come back then.
-        let Some(order) = scope.find::<WorkOrder>(&self.order) else { return };
-        let is_closed = matches!(order.status(), Some(Status::Done | Status::Dismissed | Status::Withdrawn));
-        self.closed_hour = is_closed.then_some(self.closed_hour.unwrap_or(hour));
+        if scope.find::<WorkOrder>(&self.order).is_some() {
+            let is_closed = closed_as(scope, &self.order).is_some();
+            self.closed_hour = is_closed.then_some(self.closed_hour.unwrap_or(hour));
+        }
     }
 
     /// Whether its flow counts as a new use, and may be learnt.
@@ -167,7 +168,7 @@ impl Suspicion {
         self.closed_hour.is_some_and(|closed_hour| hour >= closed_hour + ACCEPTED_H)
     }
 
-    /// Updates its work order, or withdraws it if the hour shows that the leak is over. Returns whether it goes on.
+    /// Updates its work order. Returns `false` instead if the hour shows that the leak is over.
     /// The order stays as it is while the gauges that could show the leak are silent or out of service.
     pub(super) fn keep_work_order(
         &mut self,
@@ -191,10 +192,7 @@ impl Suspicion {
         match (pipe, meter) {
             (Some(pipe), _) if self.last_hour == hour => self.order_work(scope, pipe, hour),
             (_, Some(meter)) if self.last_hour == hour => self.order_work(scope, meter, hour),
-            _ => {
-                withdraw_work(scope, &self.order);
-                return false;
-            }
+            _ => return false,
         }
         true
     }
@@ -218,13 +216,7 @@ impl Suspicion {
             Some(loss_m3_h) if hour > self.first_hour + REFINED_H => text::still_lost(&self.task, loss_m3_h),
             _ => self.task.clone(),
         };
-        let mut content = vec![
-            work_order::STATUS.with(Status::Open),
-            work_order::DESCRIPTION.with(&description),
-            work_order::DEVICE.with(device.name()),
-        ];
-        content.extend(self.loss_m3_h.map(|loss_m3_h| work_order::WATER_LOSS.with(rounded_m3_h(loss_m3_h))));
-        scope.keep_record::<WorkOrder>(&self.order, device.place(), &content);
+        order_work_with_loss(scope, &self.order, device, &description, WATER_LOSS, self.loss_m3_h.map(rounded_m3_h));
     }
 
     fn awaits_burst(&self, hour: i64) -> bool {

@@ -1,5 +1,6 @@
 //! Zones with one meter each and no map. They draw 20 m³/h at night and 50 by day, and the weather moves that by 5 %.
 
+use kvarter_control::Mode;
 use kvarter_control::kinds::water_gauge::INFLOW;
 use kvarter_control::kinds::{WaterGauge, WorkOrder, leaks, work_order};
 use kvarter_control::test_harness::{Harness, START};
@@ -187,5 +188,30 @@ fn a_logger_that_delivers_its_hours_late_shows_a_burst_once() {
             assert!(burst_m3_h > 0.0 || town.names::<WorkOrder>().is_empty());
         }
         assert_eq!(town.names::<WorkOrder>().len(), 1, "batches of {batch_h} h");
+    }
+}
+
+#[test]
+fn an_order_whose_leak_ends_while_the_service_advises_is_withdrawn_afterwards() {
+    let mut town = town(&["east"]);
+    assert_eq!(pass(&mut town, DAY_H, leaking(30.0, 0.0)).len(), 1);
+    town.set_mode("leaks", Mode::Advise);
+    pass(&mut town, 4 * DAY_H, leaking(0.0, 0.0));
+    town.set_mode("leaks", Mode::Automatic);
+    assert_eq!(pass(&mut town, 1, leaking(0.0, 0.0)), [""; 0]);
+}
+
+#[test]
+fn an_order_from_an_earlier_version_ends_when_the_flow_is_back() {
+    for days in [2, 12] {
+        let mut town = town(&["east"]);
+        pass(&mut town, days * DAY_H, leaking(30.0, 0.0));
+        for suspicion in &mut town.service::<Leaks>().suspicions {
+            suspicion.quiet_hours = None;
+            suspicion.loss_m3_h = None;
+        }
+        assert_eq!(pass(&mut town, 2 * DAY_H, leaking(30.0, 0.0)).len(), 1);
+        assert_loses(&town, &newest_order(&town), 30.0);
+        assert_eq!(pass(&mut town, 4 * DAY_H, leaking(0.0, 0.0)), [""; 0], "after {days} days");
     }
 }

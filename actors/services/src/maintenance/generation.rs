@@ -67,6 +67,9 @@ pub(super) struct Generation {
     /// A person has dismissed its order, and it has not produced since.
     #[prost(bool, tag = "8")]
     is_dismissed: bool,
+    /// The name of its latest work order; empty if it has had none.
+    #[prost(string, tag = "9")]
+    pub(super) order: String,
 }
 
 stored_times!(Generation { observed_us: forget });
@@ -186,10 +189,7 @@ impl Generation {
         }
         let is_lasting = shortfall.low_days >= LOW_DAYS && shortfall.bright_low_days >= BRIGHT_LOW_DAYS;
         let has_lost_a_best_day = shortfall.lost_kwh >= share * best_reference_kwh;
-        if is_low && is_lasting && has_lost_a_best_day && !shortfall.has_order {
-            shortfall.has_order = true;
-            self.orders += 1;
-        }
+        shortfall.has_order |= is_low && is_lasting && has_lost_a_best_day;
         self.shortfall = (shortfall.sound_days < SOUND_DAYS).then_some(shortfall);
     }
 

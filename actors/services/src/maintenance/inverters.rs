@@ -2,14 +2,14 @@
 //!
 //! All of them have the same weather, so they are peers whatever their model. `generation` evaluates a single inverter.
 
-use kvarter_control::kinds::work_order::Status;
+use kvarter_control::kinds::work_order::{POWER_LOSS, Status};
 use kvarter_control::kinds::{Solar, solar};
 use kvarter_control::{Scope, Twin, mean, record_name};
 
 use super::generation::{Generation, LOW};
 use super::health::day_of;
-use super::{Device, Maintenance, closed_as};
-use crate::work_orders::{order_work_for_power_loss, withdraw_work};
+use super::{Device, Maintenance};
+use crate::work_orders::{closed_as, is_open, name_new_order, order_work_with_loss, withdraw_work};
 
 /// Of two inverters that differ, either may be the odd one.
 pub(super) const INVERTERS_MIN: usize = 3;
@@ -25,14 +25,18 @@ pub(super) fn compare(scope: &mut Scope<'_, Maintenance>, plants: &mut [Device<'
         let Some(generation) = &mut health.generation else { continue };
         *is_compared = has_peers && twin.active_power().is_some();
         if generation.has_order() {
-            match closed_as(scope, &order_name(*twin, generation)) {
+            match closed_as(scope, &generation.order) {
                 Some(Status::Dismissed) => generation.dismiss_order(),
                 Some(_) => generation.finish_order(),
                 None => {}
             }
         }
+        let had_order = generation.has_order();
         if let Some(day) = ended_day {
             generation.evaluate(day, reference_kwh);
+        }
+        if generation.has_order() && !had_order {
+            name_order(scope, *twin, generation);
         }
         generation.excuse(excused_fraction(*twin, day_of(scope.now)));
         keep_order(scope, *twin, generation);
@@ -72,18 +76,23 @@ fn excused_fraction(inverter: Twin<'_, Solar>, today: i64) -> f64 {
     1.0 - limits.into_iter().flatten().fold(100.0, f64::min) / 100.0
 }
 
-/// The name of its latest work order. Each failure has its own.
-fn order_name(inverter: Twin<'_, Solar>, generation: &Generation) -> String {
-    record_name(&format!("generation {} {}", inverter.stable_name(), generation.orders))
+/// Each failure has a work order of its own, unless that of the last one is still open.
+fn name_order(scope: &Scope<'_, Maintenance>, inverter: Twin<'_, Solar>, generation: &mut Generation) {
+    if generation.order.is_empty() || !is_open(scope, &generation.order) {
+        generation.orders += 1;
+        let name = record_name(&format!("generation {} {}", inverter.stable_name(), generation.orders));
+        generation.order = name_new_order(scope, &name);
+    }
 }
 
 fn keep_order(scope: &mut Scope<'_, Maintenance>, inverter: Twin<'_, Solar>, generation: &Generation) {
-    if generation.orders == 0 {
+    let order = &generation.order;
+    if order.is_empty() {
         return;
     }
-    let order = order_name(inverter, generation);
-    let Some(loss) = generation.loss(inverter.name()) else { return withdraw_work(scope, &order) };
-    order_work_for_power_loss(scope, &order, inverter, &loss.text, loss.power_kw);
+    let Some(loss) = generation.loss(inverter.name()) else { return withdraw_work(scope, order) };
+    let power_kw = (1_000.0 * loss.power_kw).round() / 1_000.0;
+    order_work_with_loss(scope, order, inverter, &loss.text, POWER_LOSS, Some(power_kw));
 }
 
 #[cfg(test)]

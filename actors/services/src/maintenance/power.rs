@@ -112,6 +112,9 @@ impl Power {
             return None;
         }
         self.sampled_us = sample.at.0;
+        if !self.accepts_any && self.has_only_dark_references(sample) {
+            self.references.clear();
+        }
         let w_per_level = sample.power_w / sample.level;
         let step = (sample.level / LEVEL_STEP).round() as u32;
         // A reference of another level is good enough to see that the lamp is dark.
@@ -137,6 +140,15 @@ impl Power {
             reference.samples.push(w_per_level as f32);
         }
         None
+    }
+
+    /// Earlier versions learnt the power of a dark lamp, and so does this one if the lamp's rating is not set yet.
+    fn has_only_dark_references(&self, sample: Sample) -> bool {
+        self.references.iter().all(|(step, reference)| {
+            let level = f64::from(*step) * LEVEL_STEP;
+            let is_dark = |w_per_level| Sample { level, power_w: w_per_level * level, ..sample }.is_far_below_rating();
+            reference.samples.iter().copied().map(f64::from).all(is_dark)
+        })
     }
 
     /// Whether the lamp was dark in the last sample.

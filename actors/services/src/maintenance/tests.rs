@@ -1,5 +1,7 @@
 //! Lamps that wear out in different ways, changes that are no wear, and repairs.
 
+use kvarter_control::kinds::WorkOrder;
+use kvarter_control::kinds::work_order::{self, Status};
 use kvarter_control::test_harness::Harness;
 
 use super::*;
@@ -140,7 +142,10 @@ fn a_dark_lamp_gets_an_order_in_its_first_night_and_a_new_one_if_its_replacement
     nights(&mut street, 4, 0.3);
     assert_eq!(street.metric(maintenance::DRIFTING_DEVICES), Some(0));
     nights(&mut street, 1, 0.03);
-    assert_eq!(task(&street, "wear-box-2"), "Wearing out or failed: lamp-3 (dark, draws 10 % of its usual power).");
+    assert_eq!(
+        task(&street, "wear-box-again-1"),
+        "Wearing out or failed: lamp-3 (dark, draws 10 % of its usual power)."
+    );
 }
 
 fn nights(street: &mut Harness, count: usize, level: f64, share_of_lamp_3: f64) {
@@ -181,4 +186,17 @@ fn a_worn_lamp_keeps_its_order_at_a_level_that_it_has_not_had_before() {
     nights(&mut street, 10, 100.0, 0.8);
     nights(&mut street, 30, 50.0, 0.8);
     assert_eq!(street.in_force("wear-box", work_order::STATUS), Some(Status::Open));
+}
+
+#[test]
+fn a_lamp_whose_darkness_was_learnt_as_its_usual_power_gets_an_order() {
+    // Without its rating, its power looks plausible. Earlier versions learnt any power.
+    let mut street = street(12);
+    nights(&mut street, 5, 100.0, 0.2);
+    assert_eq!(street.names::<WorkOrder>(), [""; 0]);
+    street.set("lamp-3", luminaire::POWER_RATING, 43.0);
+    nights(&mut street, 1, 100.0, 0.2);
+    assert_eq!(task(&street, "wear-box"), "Wearing out or failed: lamp-3 (dark, draws only 8.6 W).");
+    nights(&mut street, 30, 100.0, 1.0);
+    assert_eq!(street.in_force("wear-box", work_order::STATUS), Some(Status::Withdrawn));
 }

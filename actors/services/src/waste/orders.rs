@@ -10,7 +10,7 @@ use kvarter_control::{Scope, record_name};
 use super::bin::Bin;
 use super::town::Town;
 use super::{ORDERS_MAX, Waste};
-use crate::work_orders::{name_new_order, order_work, withdraw_work};
+use crate::work_orders::{is_open, name_new_order, order_work, withdraw_work};
 
 /// The names of this service's work orders begin with it.
 const ORDER_PREFIX: &str = "waste-";
@@ -23,24 +23,29 @@ enum Need {
 }
 
 /// Opens work orders for bins that need people, and withdraws those that are not needed any more. Returns the number
-/// of such bins, including those that wait because [`ORDERS_MAX`] orders are open.
+/// of such bins, including those that wait because [`ORDERS_MAX`] orders are open, but not those whose order a
+/// person has closed.
 pub(super) fn keep(scope: &mut Scope<'_, Waste>, town: &Town<'_>, on_tours: &BTreeSet<u64>) -> usize {
     let mut unneeded = own_orders(scope);
-    let mut room = ORDERS_MAX.saturating_sub(unneeded.len());
+    let open = unneeded.values().filter(|order| is_open(scope, order)).count();
+    let mut room = ORDERS_MAX.saturating_sub(open);
     let mut needed = 0;
     for bin in &town.bins {
         let task = match need(bin, town.now_s, on_tours) {
             Need::Work(task) => task,
             Need::Unknown => {
-                needed += usize::from(unneeded.remove(bin.twin.full_name()).is_some());
+                needed += usize::from(unneeded.remove(bin.twin.full_name()).is_some_and(|order| is_open(scope, order)));
                 continue;
             }
             Need::Nothing => continue,
         };
-        needed += 1;
         if let Some(order) = unneeded.remove(bin.twin.full_name()) {
+            needed += usize::from(is_open(scope, order));
             order_work(scope, order, bin.twin, &task);
-        } else if room > 0 {
+            continue;
+        }
+        needed += 1;
+        if room > 0 {
             room -= 1;
             let order = name_new_order(scope, &record_name(&format!("{ORDER_PREFIX}{}", bin.twin.stable_full_name())));
             order_work(scope, &order, bin.twin, &task);

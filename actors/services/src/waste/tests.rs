@@ -220,6 +220,31 @@ fn a_truck_that_serves_no_stops_loses_them_unless_it_is_parked_without_a_shift()
 }
 
 #[test]
+fn a_stalled_truck_stays_a_problem_until_it_serves_a_stop() {
+    let mut city = city(&[(300.0, 0.9, 0.5)]);
+    add_vehicle(&mut city, "c/spare", ServiceProvided::GarbageCollection, -900.0);
+    city.report("a/truck", fleet_vehicle::SERVICE_STATUS, ServiceStatus::OnRoute);
+    plan(&mut city);
+    for hours in [2, 4] {
+        city.advance(Duration::from_hours(hours));
+        drive(&mut city, "a/truck", 0.0);
+        drive(&mut city, "c/spare", -900.0);
+        city.report("b/0", FILLING_LEVEL, 0.9);
+        plan(&mut city);
+        assert!(city.problem().starts_with("a/truck: no new stop"), "{}", city.problem());
+    }
+    city.restart();
+    city.run();
+    assert!(city.problem().starts_with("a/truck: no new stop"), "{}", city.problem());
+    city.take_out_of_service("c/spare");
+    plan(&mut city);
+    assert_eq!(bins(&city, "a/truck"), ["b/0"]);
+    serve(&mut city, "a/truck", 1);
+    plan(&mut city);
+    assert!(!city.problem().contains("no new stop"), "{}", city.problem());
+}
+
+#[test]
 fn the_next_leader_continues_the_same_tour() {
     let mut city = city(&[(300.0, 0.9, 0.5), (-600.0, 0.9, 0.5), (900.0, 0.9, 0.5)]);
     plan(&mut city);
@@ -333,7 +358,7 @@ fn a_bin_that_falls_again_after_its_order_is_done_gets_a_new_one() {
 }
 
 #[test]
-fn further_damaged_bins_displace_no_open_order() {
+fn a_further_damaged_bin_displaces_no_open_order_but_a_closed_one() {
     let mut city = city(&[(300.0, 0.0, 0.01); ORDERS_MAX + 1]);
     for number in 1..=ORDERS_MAX {
         city.report(&format!("b/{number}"), STATUS, Status::Dropped);
@@ -344,6 +369,11 @@ fn further_damaged_bins_displace_no_open_order() {
     let last = format!("city/waste-b-{ORDERS_MAX}");
     assert_eq!(city.in_force(&last, work_order::STATUS), Some(work_order::Status::Open));
     assert_eq!(city.names::<WorkOrder>().len(), ORDERS_MAX);
+
+    city.set(&last, work_order::STATUS, work_order::Status::Dismissed);
+    plan(&mut city);
+    assert_eq!(city.in_force("city/waste-b-0", work_order::STATUS), Some(work_order::Status::Open));
+    assert_eq!(city.problem(), "");
 }
 
 #[test]

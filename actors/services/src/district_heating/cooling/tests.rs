@@ -127,3 +127,40 @@ fn a_temperature_may_rest_for_three_days_while_the_heat_is_off_and_for_six_hours
     assert_eq!([21.5, 70.0, 0.0].map(|value_c| trusted_hours(FORWARD_TEMPERATURE, value_c)), [72, 6, 0]);
     assert_eq!([21.5, 40.0, 0.0].map(|value_c| trusted_hours(RETURN_TEMPERATURE, value_c)), [72, 72, 0]);
 }
+
+#[test]
+fn a_closed_order_stays_closed_and_the_next_defect_gets_its_own() {
+    for status in [Status::Done, Status::Dismissed] {
+        let mut town = town_with_an_order();
+        town.set("cooling-school", STATUS, status);
+        play(&mut town, 2, 70.0, &BAD_SCHOOL);
+        assert_eq!(town.names::<WorkOrder>(), ["a/cooling-school"]);
+        play(&mut town, 4, 70.0, &SOUND);
+        play(&mut town, 4, 70.0, &BAD_SCHOOL);
+        assert_eq!(town.in_force("cooling-school-again-1", STATUS), Some(Status::Open));
+        town.retire("cooling-school");
+        town.restart();
+        play(&mut town, 4, 70.0, &SOUND);
+        assert_eq!(town.in_force("cooling-school-again-1", STATUS), Some(Status::Withdrawn));
+    }
+}
+
+#[test]
+fn a_dismissed_order_makes_room_for_the_next_worst_installation() {
+    let mut town = Harness::new::<DistrictHeating>();
+    (0..25).for_each(|number| town.register::<HeatMeter>(&format!("meter-{number}"), None));
+    for hour in 0..48 {
+        if hour == 47 {
+            assert_eq!(town.problem(), "only the worst 10 of 11 bad installations get a work order");
+            town.set("cooling-meter-0", STATUS, Status::Dismissed);
+        }
+        town.advance(Duration::from_hours(1));
+        for number in 0..25 {
+            let return_c = if number < 11 { 60.0 - f64::from(number) } else { 35.0 };
+            town.report(&format!("meter-{number}"), RETURN_TEMPERATURE, return_c);
+        }
+        town.run();
+    }
+    assert_eq!(town.in_force("cooling-meter-10", STATUS), Some(Status::Open));
+    assert_eq!(town.problem(), "");
+}

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use kvarter_control::Mode;
 use kvarter_control::kinds::{WorkOrder, maintenance, work_order};
 use kvarter_control::test_harness::Harness;
 
@@ -128,7 +129,7 @@ fn snow_on_all_panels_gets_no_order_although_it_melts_unevenly() {
 #[test]
 fn an_inverter_that_stays_faulty_gets_another_order_unless_the_first_was_dismissed() {
     for output in [0.0, 0.5] {
-        for (status, orders) in [(Status::Done, 2), (Status::Dismissed, 1)] {
+        for (status, orders) in [(Status::Done, 2), (Status::Dismissed, 1), (Status::Withdrawn, 1)] {
             let mut roof = Roof::learnt(3);
             roof.run_with_first_at(7, output);
             roof.harness.set(FIRST, work_order::STATUS, status);
@@ -140,7 +141,7 @@ fn an_inverter_that_stays_faulty_gets_another_order_unless_the_first_was_dismiss
 
 #[test]
 fn a_failure_after_a_closed_order_gets_a_new_one() {
-    for status in [Status::Done, Status::Dismissed] {
+    for status in [Status::Done, Status::Dismissed, Status::Withdrawn] {
         let mut roof = Roof::learnt(3);
         roof.run_with_first_at(5, 0.0);
         roof.harness.set(FIRST, work_order::STATUS, status);
@@ -175,4 +176,28 @@ fn an_inverter_that_is_out_of_service_gets_no_order() {
     roof.harness.take_out_of_service("inverter-0");
     roof.run(14, |index| (index > 0).then_some(1.0));
     assert_eq!(roof.orders(), 0);
+}
+
+#[test]
+fn the_dismissed_order_of_its_predecessor_hides_no_failure_of_an_inverter() {
+    let mut roof = Roof::learnt(3);
+    roof.run_with_first_at(5, 0.0);
+    roof.harness.set(FIRST, work_order::STATUS, Status::Dismissed);
+    roof.harness.retire("inverter-0");
+    roof.harness.register::<Solar>("inverter-0", None);
+    roof.run_with_first_at(2, 1.0);
+    roof.run_with_first_at(7, 0.0);
+    assert_eq!(roof.status("generation-inverter-0-1-again-1"), Some(Status::Open));
+}
+
+#[test]
+fn no_order_is_left_behind_while_the_service_only_advises() {
+    let mut roof = Roof::learnt(3);
+    roof.run_with_first_at(5, 0.0);
+    roof.harness.set_mode("maintenance", Mode::Advise);
+    roof.run_with_first_at(14, 1.0);
+    roof.run_with_first_at(7, 0.0);
+    roof.harness.set_mode("maintenance", Mode::Automatic);
+    roof.run_with_first_at(14, 1.0);
+    assert_eq!((roof.status(FIRST), roof.orders()), (Some(Status::Withdrawn), 1));
 }
