@@ -7,11 +7,12 @@ import { NOON_ZONE, PATIENCE_MS, fullName, twin, until } from "./cluster.js";
 import { assertNoProblems, browser, cluster, problems, start, stop } from "./harness.js";
 import { openPage, violations } from "./page.js";
 
-/** Writes its record as a notifier does. @param {string} name */
-async function addReceiver(name) {
+/** Writes its record as a notifier does. @param {string} name @param {object} [wants] */
+async function addReceiver(name, wants) {
   const record = `city/receiver-${name}`;
   await cluster.register([twin(record, "receiver")]);
   const set = [{ attribute: "receiver", value: { text: `${name} (${name}@example.org)` } }, { attribute: "delivered", value: { text: "1f" } }];
+  if (wants) set.push({ attribute: "wants", value: { text: JSON.stringify(wants) } });
   await cluster.call("TwinService/PatchDesired", { name: fullName(record), set, ifVersion: (await cluster.twin(record)).version });
 }
 
@@ -171,12 +172,7 @@ test("a rota selects a city system, and the page says who would be told", async 
 
 test("the page warns if the rest is only taken from a higher severity than an owner's", async () => {
   const settings = { room: { severity: "medium", selection: { rest: true } }, lamps: { severity: "low", selection: { systems: ["lighting"] } } };
-  for (const [name, wants] of Object.entries(settings)) {
-    await addReceiver(name);
-    const record = `city/receiver-${name}`;
-    const set = [{ attribute: "wants", value: { text: JSON.stringify(wants) } }];
-    await cluster.call("TwinService/PatchDesired", { name: fullName(record), set, ifVersion: (await cluster.twin(record)).version });
-  }
+  for (const [name, wants] of Object.entries(settings)) await addReceiver(name, wants);
   const page = await openPage(browser, cluster, "/on-call", { problems });
   await page.getByText("can therefore go to lamps").waitFor();
   assert.match(await cluster.run("rota", "list"), /warning: room gets the rest only from the severity medium/);
