@@ -14,8 +14,7 @@ const INPUTS: &str = "<!-- generated: inputs and settings -->\n";
 const RESULTS: &str = "<!-- generated: results -->\n";
 const END: &str = "<!-- end of generated -->\n";
 const KINDS_PAGE: &str = "../reference/kinds.md";
-const IN_README: [&str; 7] =
-    ["buildings", "fleet", "leaks", "maintenance", "parking_guidance", "public_transport", "waste"];
+const IN_README: [&str; 5] = ["leaks", "maintenance", "parking_guidance", "public_transport", "waste"];
 const DIRECTORY: &str = "node/docs/services";
 
 /// The path of each page that has a generated block, and its text with a current block.
