@@ -96,12 +96,15 @@ struct Shortfall {
     is_silent: bool,
     #[prost(uint32, tag = "8")]
     bright_low_days: u32,
+    /// The part of `lost_kwh` that the last evaluated day has added.
+    #[prost(double, tag = "9")]
+    last_day_lost_kwh: f64,
 }
 
 /// The content of a work order.
 pub(super) struct Loss {
     pub(super) text: String,
-    /// The mean over day and night.
+    /// The mean over the last day and night, so that its integral over time is the lost energy.
     pub(super) power_kw: f64,
 }
 
@@ -146,6 +149,9 @@ impl Generation {
     /// Evaluates a day that has ended. A day without a reference, on which no peer has produced, shows nothing.
     pub(super) fn evaluate(&mut self, day: i64, reference_kwh: Option<f64>) {
         let excused = std::mem::take(&mut self.excused);
+        if let Some(shortfall) = &mut self.shortfall {
+            shortfall.last_day_lost_kwh = 0.0;
+        }
         let Some(reference_kwh) = reference_kwh else { return };
         push_keeping(&mut self.references_kwh, reference_kwh, REFERENCE_DAYS);
         let best_reference_kwh = self.references_kwh.iter().copied().fold(0.0, f64::max);
@@ -179,7 +185,8 @@ impl Generation {
         } else {
             shortfall.days += 1;
             shortfall.expected_kwh += due_kwh;
-            shortfall.lost_kwh += (due_kwh - energy_kwh).max(0.0);
+            shortfall.last_day_lost_kwh = (due_kwh - energy_kwh).max(0.0);
+            shortfall.lost_kwh += shortfall.last_day_lost_kwh;
             shortfall.low_days += u32::from(is_low);
             shortfall.bright_low_days += u32::from(is_low && is_bright);
             shortfall.is_silent = self.energy_kwh(day).is_none();
@@ -209,7 +216,8 @@ impl Generation {
 
     /// `None` while it needs no work order.
     pub(super) fn loss(&self, device: &str) -> Option<Loss> {
-        let Shortfall { days, expected_kwh, lost_kwh, is_silent, .. } = self.shortfall.filter(|it| it.has_order)?;
+        let shortfall = self.shortfall.filter(|it| it.has_order)?;
+        let Shortfall { days, expected_kwh, lost_kwh, last_day_lost_kwh, is_silent, .. } = shortfall;
         let days = f64::from(days);
         let text = if self.shares.is_empty() {
             text::never_produced(device, days, lost_kwh)
@@ -218,7 +226,7 @@ impl Generation {
         } else {
             text::low_generation(device, 100.0 * (1.0 - lost_kwh / expected_kwh), days, lost_kwh)
         };
-        Some(Loss { text, power_kw: lost_kwh / (days * DAY_H as f64) })
+        Some(Loss { text, power_kw: last_day_lost_kwh / DAY_H as f64 })
     }
 }
 

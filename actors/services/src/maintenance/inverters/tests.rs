@@ -85,13 +85,31 @@ fn each_failure_gets_an_order_with_its_loss_and_a_repair_gets_none() {
             "inverter-0 has produced 0 % of its usual energy for 3 days, judging by the other inverters. \
              It has lost about 60 kWh so far."
         );
-        assert_eq!(roof.harness.in_force(FIRST, work_order::POWER_LOSS), Some(0.833));
+        assert_eq!(roof.harness.in_force(FIRST, work_order::POWER_LOSS), Some(0.9));
         assert_eq!(roof.harness.metric(maintenance::DRIFTING_DEVICES), Some(1));
         roof.run_with_first_at(60, 0.0);
         roof.run_with_first_at(30, 1.0);
         assert_eq!((roof.status(FIRST), roof.orders()), (Some(Status::Withdrawn), 1));
         roof.run_with_first_at(6, 0.0);
         assert_eq!(roof.status(SECOND), Some(Status::Open));
+    }
+}
+
+#[test]
+fn the_power_loss_follows_the_light_and_is_zero_after_a_recovery() {
+    for output in [Some(0.0), None] {
+        let mut roof = Roof::learnt(3);
+        roof.run_with_first_at(7, 0.0);
+        for season in [1.0, 0.5] {
+            for sky in SKIES {
+                roof.run(1, |index| if index == 0 { output } else { Some(season) });
+                let loss_kw = roof.harness.in_force(FIRST, work_order::POWER_LOSS).unwrap();
+                assert!((loss_kw - season * sky).abs() < 0.001, "{loss_kw} kW at {season} times {sky}");
+            }
+        }
+        roof.run_with_first_at(1, 1.0);
+        assert_eq!(roof.status(FIRST), Some(Status::Open));
+        assert_eq!(roof.harness.in_force(FIRST, work_order::POWER_LOSS), Some(0.0));
     }
 }
 
