@@ -17,9 +17,10 @@ const FORGETTING_PERIODS: u64 = 2;
 const GRADE_MAX: u8 = 31;
 /// This bit is set for a sensor that has changed by less than `coarse_step`.
 const FINE: u8 = 32;
-/// If readings are at least this far apart, a value counts as frozen only after three equal ones. That delays no
-/// fallback, since no plant is steered by such rare readings.
-const DAILY_MIN_S: u64 = 20 * HOUR.as_secs();
+/// If readings are at least this far apart, a value counts as frozen only after three equal ones. It is shorter than a
+/// summer night, after which an inverter often wakes with the power that it last reported. No plant is steered by such
+/// rare readings, and a stuck sensor that returns from a silence is doubted one reading later.
+const SILENCE_MIN_S: u64 = 4 * HOUR.as_secs();
 
 /// How long one attribute of one device may rest, and whether it changes in fine steps. These six bits are stored in the
 /// log and in pages.
@@ -71,8 +72,8 @@ impl Plausibility {
     pub(super) fn rest_max_s(&self, previous: Previous, observed: Time) -> u64 {
         // Two readings are often equal by chance, however far they are apart.
         let is_first_repeat = previous.unchanged_since == previous.observed;
-        let is_daily = observed.since(previous.observed).as_secs() >= DAILY_MIN_S;
-        if is_first_repeat && (is_daily || self.extension_max_s() > 0) {
+        let follows_silence = observed.since(previous.observed).as_secs() >= SILENCE_MIN_S;
+        if is_first_repeat && (follows_silence || self.extension_max_s() > 0) {
             return u64::MAX;
         }
         self.allowance_s(if self.is_undetectable(previous.value) { GRADE_MAX.into() } else { previous.pace.grade() })
@@ -185,6 +186,17 @@ mod tests {
     fn a_constant_period_at_an_exempt_value_does_not_extend_the_allowance() {
         let rule = Plausibility { detection_limit: 2.0, may_rest_at: vec![100.0], ..bin() };
         assert_eq!(trusted(&rule, &[(2, 8), (100, 8), (50, 30), (2, 30)]), [8, 8, 3, 10]);
+    }
+
+    #[test]
+    fn one_equal_reading_after_a_silent_night_is_not_frozen() {
+        let rule = Plausibility { unchanged_max_s: 7_200, ..Plausibility::default() };
+        let at = |hour: i64| Time(hour * DAY_US / 24);
+        let pace = SensorPace::default();
+        let dusk = Previous { value: 0.006, observed: at(0), unchanged_since: at(0), is_uncertain: false, pace };
+        let is_doubted = |hour, previous| rule.doubts(0.006, at(hour), Some(previous));
+        assert_eq!([2, 5, 14].map(|hour| is_doubted(hour, dusk)), [true, false, false]);
+        assert!(is_doubted(15, Previous { observed: at(14), ..dusk }));
     }
 
     #[test]
