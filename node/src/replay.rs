@@ -131,7 +131,8 @@ impl ReplayArguments {
         let services = settings::services();
         let town = ReplayTown { catalog, services, time_zone: zone.clone(), devices };
         let (journal, twins) = play::play(town, &buses.names, program, &recording, step)?;
-        let outcome = Outcome { recording, journal, twins, listed, kinds, zone, step, language };
+        let outcome =
+            Outcome { recording, journal, twins, listed, kinds, zone, step, language }.without_lone_district();
 
         write(&self.out, page::html(&outcome, &self.settings).as_bytes())?;
         for (end, content) in SHEETS.into_iter().zip(sheet::all(&outcome)?) {

@@ -25,6 +25,8 @@ pub(super) struct Wording {
     pub(super) unit: &'static str,
     title: &'static str,
     method: &'static str,
+    /// The plain rule in a few words.
+    rule: &'static str,
     /// An error with its unit.
     amount: &'static str,
     decimals: usize,
@@ -48,6 +50,7 @@ impl Wording {
                 unit: "spaces",
                 title: "replay-spaces",
                 method: "replay-spaces-method",
+                rule: "replay-spaces-rule",
                 amount: "replay-spaces-amount",
                 decimals: 1,
                 naive: "replay-no-change",
@@ -63,6 +66,7 @@ impl Wording {
                 unit: "seconds",
                 title: "replay-later-arrivals",
                 method: "replay-arrivals-method",
+                rule: "replay-arrivals-rule",
                 amount: "replay-arrivals-amount",
                 decimals: 0,
                 naive: "replay-timetable-alone",
@@ -73,6 +77,7 @@ impl Wording {
                 unit: "percentage_points",
                 title: "replay-levels",
                 method: "replay-levels-method",
+                rule: "replay-levels-rule",
                 amount: "replay-levels-amount",
                 decimals: 1,
                 naive: "replay-no-change",
@@ -121,26 +126,29 @@ fn verdict(forecast: ScoredForecast, score: ForecastScore, language: Language) -
     let wording = Wording::of(forecast.subject);
     let [service, plain, naive] = score.means()?;
     let title = text!(language, wording.title);
+    let simpler = plain.absolute.min(naive.absolute);
+    let (comparison, advice) = if score.cases < CASES_MIN {
+        (text!(language, "replay-compared-few"), "replay-advice-few")
+    } else if service.absolute < simpler * (1.0 - EQUAL_SHARE) {
+        let percent = language.number(100.0 * (1.0 - service.absolute / simpler), 0);
+        (text!(language, "replay-compared-better", percent = percent), "replay-advice-better")
+    } else if service.absolute <= simpler * (1.0 + EQUAL_SHARE) {
+        (text!(language, "replay-compared-equal"), "replay-advice-equal")
+    } else {
+        (text!(language, "replay-compared-worse"), "replay-advice-worse")
+    };
     let result = text!(
         language,
         "replay-forecast-result",
         title = &title,
+        comparison = comparison,
         ahead = ahead(forecast, language),
         service = wording.error(service, language),
+        rule = text!(language, wording.rule),
         plain = wording.error(plain, language),
         naive = wording.error(naive, language),
         naive_title = text!(language, wording.naive),
     );
-    let simpler = plain.absolute.min(naive.absolute);
-    let advice = if score.cases < CASES_MIN {
-        "replay-advice-few"
-    } else if service.absolute < simpler * (1.0 - EQUAL_SHARE) {
-        "replay-advice-better"
-    } else if service.absolute <= simpler * (1.0 + EQUAL_SHARE) {
-        "replay-advice-equal"
-    } else {
-        "replay-advice-worse"
-    };
     Some(Verdict { result, advice: text!(language, advice, title = title, purpose = text!(language, wording.purpose)) })
 }
 

@@ -1,6 +1,6 @@
 //! What a replay has found, with the numbers and words that its page, its CSV and its summary share. Pure.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::time::Duration;
 
@@ -23,11 +23,16 @@ use kvarter_records::sentences::Sentences;
 use kvarter_records::titles::Titles;
 use serde_json::json;
 
-use super::forecasts;
 use super::orders::{self, Stake};
+use super::{forecasts, page, summary};
 
 /// Services learn weekly profiles, and what a tank or a battery holds at the end is not valued.
 const GAIN_DAYS_MIN: f64 = 28.0;
+
+/// The rule of the alarm for one sensor that reports nothing.
+pub(super) const SILENT_RULE: &str = "silent";
+/// The rule of the alarm for a gateway that sends nothing. In a replay, the files take the gateway's place.
+pub(super) const GAP_RULE: &str = "gateway_silent";
 
 pub(super) struct Outcome {
     pub(super) recording: Recording,
@@ -42,6 +47,28 @@ pub(super) struct Outcome {
 }
 
 impl Outcome {
+    /// If all devices are in one district, sentences say "Solar plant INV02" instead of "Solar plant INV02, Town".
+    pub(super) fn without_lone_district(mut self) -> Self {
+        let district_count = self.listed.keys().map(DeviceName::district).collect::<BTreeSet<_>>().len();
+        if district_count > 1 {
+            return self;
+        }
+        let short_title = |name: &DeviceName| {
+            let place = self.titles().district(name.district());
+            let ending = text!(self.language, "title-twin", title = "", place = place);
+            self.titles().twin(&name.short())?.strip_suffix(ending.as_str()).map(str::to_owned)
+        };
+        let short_titles: Vec<Option<String>> = self.listed.keys().map(short_title).collect();
+        for (twin, title) in self.listed.values_mut().zip(short_titles) {
+            if let Some(device) = twin.as_mut().and_then(|twin| twin.device.as_mut())
+                && device.title.as_ref().is_none_or(String::is_empty)
+            {
+                device.title = title;
+            }
+        }
+        self
+    }
+
     pub(super) fn lists(&self) -> [&[Episode]; 3] {
         [&self.journal.orders, &self.journal.alarms, &self.journal.doubts]
     }
@@ -62,6 +89,11 @@ impl Outcome {
     /// Whether a gain over its days says little about a year.
     pub(super) fn is_short(&self) -> bool {
         self.days() < GAIN_DAYS_MIN
+    }
+
+    /// Such a recording is shown with clock times, and without rates per day.
+    pub(super) fn is_under_a_day(&self) -> bool {
+        self.days() < 1.0
     }
 
     /// Devices with readings.
@@ -103,6 +135,27 @@ impl Outcome {
         Some(twin.reported_attribute(number)?.value.as_ref())
     }
 
+    /// A text of a service at the end of the recording, such as its `fallback`. `None` if it is empty.
+    pub(super) fn remark(&self, service: TwinRef<'_>, attribute: &str, language: Language) -> Option<String> {
+        let ValueRef::Text(stored) = self.reported(service, attribute)? else { return None };
+        let mut sentences = self.sentences(service.name());
+        sentences.titles.language = language;
+        (!stored.is_empty()).then(|| sentences.translate(stored))
+    }
+
+    /// A sentence for each service that had a problem at the end of the recording, and for each that was still learning.
+    pub(super) fn problems(&self, language: Language) -> Vec<String> {
+        let mut problems = Vec::new();
+        for service in self.services() {
+            for (attribute, id) in [("fallback", "replay-problem"), ("learning", "replay-learning")] {
+                if let Some(remark) = self.remark(service, attribute, language) {
+                    problems.push(text!(language, id, service = service.name(), remark = remark));
+                }
+            }
+        }
+        problems
+    }
+
     /// One of the [`POSSIBLE_GAIN_METRICS`] with its unit. `None`: the service has counted nothing.
     pub(super) fn possible(&self, service: TwinRef<'_>, metric: &str) -> Option<String> {
         let amount = self.reported(service, metric)?.number().filter(|amount| *amount != 0.0)?;
@@ -123,7 +176,18 @@ impl Outcome {
     }
 
     pub(super) fn rule_title(&self, alarm: &Episode) -> String {
+        if alarm.cause == GAP_RULE {
+            return text!(self.language, "replay-gap");
+        }
         self.titles().alarm_rule(self.kind_of(&alarm.device), &alarm.cause)
+    }
+
+    /// The first description of an alarm or a work order.
+    pub(super) fn description(&self, episode: &Episode) -> String {
+        if episode.cause == GAP_RULE {
+            return text!(self.language, "replay-gap-text");
+        }
+        self.sentences(&episode.device).translate(&episode.text)
     }
 
     pub(super) fn attribute_title<'a>(&'a self, twin: &str, name: &'a str) -> &'a str {
@@ -154,7 +218,13 @@ impl Outcome {
         self.journal.alarms.iter().for_each(|alarm| *by_rule.entry(&alarm.cause).or_default() += 1);
         let service = |twin: TwinRef<'_>| {
             let [gain, eur, co2_kg] = POSSIBLE_GAIN_METRICS.map(|name| self.reported(twin, name)?.number());
-            json!({ "name": twin.name(), "possible_gain": gain, "possible_eur": eur, "possible_co2_kg": co2_kg })
+            json!({
+                "name": twin.name(),
+                "possible_gain": gain,
+                "possible_eur": eur,
+                "possible_co2_kg": co2_kg,
+                "problem": self.remark(twin, "fallback", self.language.all().english()),
+            })
         };
         let lost = Stake::of(&self.journal.orders);
         json!({
@@ -182,8 +252,13 @@ impl fmt::Display for Outcome {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Journal { alarms, orders, rejected, .. } = &self.journal;
         let readings = counted(self.recording.reading_count(), "reading");
-        let days = counted(self.days().ceil(), "day");
-        writeln!(f, "played {readings} of {} over {days}", counted(self.sensor_count(), "sensor"))?;
+        let english = self.language.all().english();
+        let length = if self.is_under_a_day() {
+            page::duration(self.end().since(self.begin()), english).replace('\u{a0}', " ")
+        } else {
+            counted(self.days().ceil(), "day")
+        };
+        writeln!(f, "played {readings} of {} over {length}", counted(self.sensor_count(), "sensor"))?;
         if self.listed.len() > self.sensor_count() {
             writeln!(f, "  {} without readings", counted(self.listed.len() - self.sensor_count(), "listed device"))?;
         }
@@ -203,7 +278,14 @@ impl fmt::Display for Outcome {
         forecasts::describe(self, f)?;
         writeln!(f, "  {}", counted(orders.len(), "work order"))?;
         orders::describe(self, f)?;
-        writeln!(f, "  {}: {:.2} per 100 sensors and day", counted(alarms.len(), "alarm"), self.rate(alarms.len()))?;
-        write!(f, "  {}: {:.2} %", counted(self.doubted_count(), "doubted reading"), self.doubted_percent())
+        write!(f, "  {}", counted(alarms.len(), "alarm"))?;
+        if !self.is_under_a_day() {
+            write!(f, ": {:.2} per 100 sensors and day", self.rate(alarms.len()))?;
+        }
+        write!(f, "\n  {}: {:.2} %", counted(self.doubted_count(), "doubted reading"), self.doubted_percent())?;
+        for sentence in self.problems(english).into_iter().chain(summary::silence_hint(self, english)) {
+            write!(f, "\n{sentence}")?;
+        }
+        Ok(())
     }
 }

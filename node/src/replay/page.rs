@@ -26,7 +26,7 @@ pub(super) const UNFOLDED_ROWS_MAX: usize = 20;
 
 pub(super) fn html(outcome: &Outcome, settings: &[Setting]) -> String {
     let language = outcome.language;
-    let [first, last] = [outcome.begin(), outcome.end()].map(|time| language.date(outcome.local(time).date()));
+    let [first, last] = period(outcome);
     let zone = outcome.zone.iana_name().unwrap_or_default();
     render(html! {
         (DOCTYPE)
@@ -77,12 +77,30 @@ pub(super) fn html(outcome: &Outcome, settings: &[Setting]) -> String {
     })
 }
 
+/// The beginning and the end of the recording, in words.
+fn period(outcome: &Outcome) -> [String; 2] {
+    let language = outcome.language;
+    let [first, last] = [outcome.begin(), outcome.end()].map(|time| outcome.local(time).datetime());
+    if !outcome.is_under_a_day() {
+        return [first, last].map(|moment| language.date(moment.date()));
+    }
+    let [begin, end] = [first, last].map(|moment| {
+        text!(language, "title-time", date = language.date(moment.date()), time = language.time(moment.time()))
+    });
+    [begin, if first.date() == last.date() { language.time(last.time()) } else { end }]
+}
+
 fn totals(outcome: &Outcome) -> Markup {
     let Outcome { journal, language, .. } = outcome;
     let tile = |label: &str, count: usize, remark: String| {
         html! { div { dt { (text!(language, label)) } dd { strong { (language.number(count as f64, 0)) } small { (remark) } } } }
     };
-    let rate = |count| text!(language, "replay-rate", rate = language.number(outcome.rate(count), 2));
+    let rate = |count| {
+        if outcome.is_under_a_day() {
+            return text!(language, "replay-within", time = duration(outcome.end().since(outcome.begin()), *language));
+        }
+        text!(language, "replay-rate", rate = language.number(outcome.rate(count), 2))
+    };
     let percent = language.number(outcome.doubted_percent(), 2);
     let readings = language.number(outcome.recording.reading_count() as f64, 0);
     html! {
@@ -106,7 +124,7 @@ fn episodes(outcome: &Outcome, episodes: &[Episode]) -> Markup {
             td { (outcome.title(&episode.device)) }
             td {
                 @if !episode.severity.is_empty() { strong { (outcome.rule_title(episode)) } ": " }
-                (outcome.sentences(&episode.device).translate(&episode.text))
+                (outcome.description(episode))
             }
         }
     });
@@ -131,10 +149,14 @@ fn alarms_by_rule(outcome: &Outcome) -> Markup {
             th scope="row" { (rule) }
             td { (sources.len()) }
             td { (BTreeSet::from_iter(sources).len()) }
-            td { (language.number(outcome.rate(sources.len()), 2)) }
+            @if !outcome.is_under_a_day() { td { (language.number(outcome.rate(sources.len()), 2)) } }
         }
     });
-    html! { @if !by_rule.is_empty() { (table(language, &["replay-rule", "replay-alarms", "replay-sources", "replay-rate-heading"], rows)) } }
+    let mut headings = vec!["replay-rule", "replay-alarms", "replay-sources"];
+    if !outcome.is_under_a_day() {
+        headings.push("replay-rate-heading");
+    }
+    html! { @if !by_rule.is_empty() { (table(language, &headings, rows)) } }
 }
 
 /// A row for each sensor and attribute, the most doubted first.
@@ -179,9 +201,8 @@ fn service(outcome: &Outcome, twin: TwinRef<'_>) -> Markup {
 
 /// The value of an attribute of a service at the end of the recording.
 fn remark(outcome: &Outcome, service: TwinRef<'_>, attribute: &str) -> Option<String> {
-    let ValueRef::Text(text) = outcome.reported(service, attribute)? else { return None };
-    let remark = format!("{}: {}", service.name(), outcome.sentences(service.name()).translate(text));
-    (!text.is_empty()).then(|| text!(outcome.language, "replay-at-end", remark = remark))
+    let remark = format!("{}: {}", service.name(), outcome.remark(service, attribute, outcome.language)?);
+    Some(text!(outcome.language, "replay-at-end", remark = remark))
 }
 
 fn gain(outcome: &Outcome, twin: TwinRef<'_>, kind: &Kind) -> Markup {
@@ -251,9 +272,11 @@ pub(super) fn table(language: Language, headings: &[&str], rows: impl ExactSizeI
         @if count == 0 {
             p { (text!(language, "replay-none")) }
         } @else {
-            table {
-                thead { tr { @for heading in headings { th scope="col" { (text!(language, heading)) } } } }
-                tbody { @for row in rows.take(ROWS_MAX) { tr { (row) } } }
+            div.scroll {
+                table {
+                    thead { tr { @for heading in headings { th scope="col" { (text!(language, heading)) } } } }
+                    tbody { @for row in rows.take(ROWS_MAX) { tr { (row) } } }
+                }
             }
         }
         @if count > ROWS_MAX { p.caution { (text!(language, "replay-more-rows", count = count - ROWS_MAX)) } }

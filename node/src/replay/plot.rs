@@ -16,6 +16,11 @@ use super::outcome::Outcome;
 
 /// Each takes about 8 kB.
 const PLOTS_MAX: usize = 100;
+/// Further plots are folded, so that the page stays short.
+const UNFOLDED_PLOTS_MAX: usize = 6;
+
+/// These say where a vehicle is or goes. Their range over time shows no fault.
+const NOT_PLOTTED: [&str; 2] = ["heading", "currentStopSequence"];
 
 /// These are in the units of the picture, which is 720 wide and 150 high.
 const LEFT: f64 = 50.0;
@@ -46,15 +51,24 @@ pub(super) fn all(outcome: &Outcome) -> Markup {
     }
     let none = Marks::default();
     let numeric = outcome.recording.series.iter().filter(|series| series.readings[0].value.number().is_some());
+    let plotted = numeric.filter(|series| !NOT_PLOTTED.contains(&series.attribute.as_str()));
     let mut plots: Vec<_> =
-        numeric.map(|it| (it, by_device.get(it.device.short().as_str()).unwrap_or(&none))).collect();
+        plotted.map(|it| (it, by_device.get(it.device.short().as_str()).unwrap_or(&none))).collect();
     plots.sort_by_key(|(_, marks)| Reverse(marks.each_ref().map(Vec::len)));
+    let shown = &plots[..plots.len().min(PLOTS_MAX)];
+    let (first, folded) = shown.split_at(shown.len().min(UNFOLDED_PLOTS_MAX));
     html! {
         p.lead {
             (text!(outcome.language, "replay-plots-lead"))
             @for (class, label) in LANES { " " span.legend { span.key.(class) {} (text!(outcome.language, label)) } }
         }
-        @for (series, marks) in plots.iter().take(PLOTS_MAX) { (plot(outcome, series, marks)) }
+        @for (series, marks) in first { (plot(outcome, series, marks)) }
+        @if !folded.is_empty() {
+            details {
+                summary { (text!(outcome.language, "replay-show-plots", count = folded.len())) }
+                @for (series, marks) in folded { (plot(outcome, series, marks)) }
+            }
+        }
         @if plots.len() > PLOTS_MAX {
             p.caution { (text!(outcome.language, "replay-more-plots", count = plots.len() - PLOTS_MAX)) }
         }
@@ -78,7 +92,12 @@ fn plot(outcome: &Outcome, series: &Series, marks: &Marks<'_>) -> Markup {
     let places = [(0.0, "first"), (0.25, ""), (0.5, ""), (0.75, ""), (1.0, "last")];
     let mut dates =
         places.map(|(share, class)| (Time::from_seconds(times.low + share * (times.high - times.low)), class)).to_vec();
-    if !dates.iter().map(|(time, _)| outcome.local(*time).date()).is_sorted_by(|one, next| one < next) {
+    let has_clock_times = outcome.is_under_a_day();
+    let time_label = |time: Time| {
+        let local = outcome.local(time);
+        if has_clock_times { language.time(local.time()) } else { language.date(local.date()) }
+    };
+    if dates.windows(2).any(|pair| time_label(pair[0].0) == time_label(pair[1].0)) {
         dates.drain(1..places.len() - 1);
     }
 
@@ -101,7 +120,7 @@ fn plot(outcome: &Outcome, series: &Series, marks: &Marks<'_>) -> Markup {
                     }
                 }
                 @for (time, class) in dates {
-                    text.(class) x=(x(time)) y=(LABELS_Y) { (language.date(outcome.local(time).date())) }
+                    text.(class) x=(x(time)) y=(LABELS_Y) { (time_label(time)) }
                 }
             }
         }

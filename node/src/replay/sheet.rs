@@ -89,7 +89,7 @@ fn write_episode(sheet: &mut Sheet<'_>, outcome: &Outcome, episode: &Episode) ->
         sheet.number(&episode.text)?;
     } else {
         sheet.text("")?;
-        sheet.text(&outcome.sentences(&episode.device).translate(&episode.text))?;
+        sheet.text(&outcome.description(episode))?;
     }
     sheet.text(&outcome.sentences(&episode.device).translate(&episode.last_text))
 }

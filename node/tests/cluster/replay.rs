@@ -46,5 +46,6 @@ fn a_replay_finds_a_burst_and_a_dead_meter_and_ignores_the_cluster_of_its_enviro
     );
     let page = read("replay.html");
     assert!(page.contains("&lt;b&gt;North (north)") && !page.contains("replay-"));
+    assert!(page.contains("Check the sensor of South (south). It was silent for"));
     assert_eq!(std::fs::read_dir(&dir).unwrap().count(), 7, "the node's directory is deleted");
 }

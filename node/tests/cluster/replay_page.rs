@@ -85,3 +85,38 @@ fn the_work_order_with_the_largest_loss_is_first_and_has_a_close_up() {
     assert!(cards[0].contains("1. &lt;i&gt;South (south)") && cards[0].contains("<path class=\"own\""));
     assert!(!page.contains("<i>") && !page.contains("replay-"));
 }
+
+#[test]
+fn the_advice_names_a_silent_car_park_and_never_a_service() {
+    // During the gap of ten hours, the service's total of free spaces is uncertain. `west` dies after three days.
+    let mut readings = "device,time,occupiedSpotNumber\n".to_owned();
+    for hour in (0..30).chain(40..7 * 24) {
+        writeln!(readings, "east,{},{}", time(hour), 50 + hour % 24).unwrap();
+        if hour < 3 * 24 {
+            writeln!(readings, "west,{},{}", time(hour), 80 + hour % 24).unwrap();
+        }
+    }
+    let replayed = Replayed::run("id,kind,totalSpotNumber\neast,garage,500\nwest,garage,500\n", &readings);
+
+    assert!(!replayed.read("replay.doubts.csv").contains("parking-guidance"));
+    let page = replayed.read("replay.html");
+    assert!(page.contains("Check the sensor of west. It was silent for"));
+    assert_eq!(page.matches("Check the sensor").count(), 1);
+    assert!(page.contains("Gap in the files") && !page.contains("the gateway is connected"));
+}
+
+#[test]
+fn a_recording_of_five_hours_has_clock_times_and_shows_the_problem_of_its_service() {
+    let mut readings = "device,time,temperature\n".to_owned();
+    for hour in 10..=15 {
+        writeln!(readings, "roof,{},{}", time(hour), 20 + hour).unwrap();
+    }
+    let replayed = Replayed::run("id,kind\nroof,solar\n", &readings);
+
+    let printed = &replayed.printed;
+    assert!(printed.contains("over 5 hours") && !printed.contains("sensors and day"), "{printed}");
+    assert!(printed.contains("the service town/maintenance reported a problem: has neither"), "{printed}");
+    let page = replayed.read("replay.html");
+    assert!(page.contains("at 10:00 to 15:00") && page.contains(">12:30</text>"));
+    assert!(!page.contains("sensors and day") && !page.contains("replay-"));
+}

@@ -9,7 +9,7 @@ use kvarter_conventions::time::as_f64::HOUR_S;
 
 use super::{Advice, ForecastScore, ScoredPart};
 use crate::message::{self, fact};
-use crate::{AttributeNumber, Catalog, DeviceNumber, Kind, ShardState, TwinRef, setting};
+use crate::{AttributeNumber, Catalog, Class, DeviceNumber, Kind, ShardState, TwinRef, setting};
 
 /// An alarm, a work order, or an unbroken series of readings whose quality is doubted.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -186,12 +186,13 @@ impl Journal {
 }
 
 /// Starts the record of a run of doubtful readings, with `reading` as its first. Returns `None` if the value is not a
-/// number or was derived by a service.
+/// number, or if no sensor measured it: a service derived it, or reported it about itself.
 fn new_doubt(reading: &crate::Reading<'_>, state: &ShardState, catalog: &Catalog) -> Option<Episode> {
     let (device, kind) = state.identity(reading.device)?;
-    let attribute = catalog.kind(kind)?.attribute(AttributeNumber::from_message(reading.attribute)?)?;
+    let kind = catalog.kind(kind)?;
+    let attribute = kind.attribute(AttributeNumber::from_message(reading.attribute)?)?;
     let value = reading.value?.number()?;
-    (!attribute.derived).then(|| Episode {
+    (kind.class == Class::Device && !attribute.derived).then(|| Episode {
         begin: Time(reading.observed_us),
         device: device.to_owned(),
         cause: attribute.name.clone(),
