@@ -53,6 +53,7 @@ use crate::message::{self, ActiveAlarm, Condition};
 use crate::state::{ShardState, TwinRef};
 use crate::{Catalog, DeviceNumber, LABEL_KEY_BYTES_MAX, LABELS_MAX, StreamId};
 
+pub(crate) use gateways::first_gateway_timeout_us;
 pub use health::{CountsByName, TownHealth};
 pub(crate) use moves::follows_device;
 pub(crate) use notes::Notes;

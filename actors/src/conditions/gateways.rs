@@ -16,13 +16,14 @@ use kvarter_control::kinds::alarm::text;
 use kvarter_control::{Kind as _, kinds};
 use kvarter_conventions::district_of_short;
 
+use super::Scan;
 use super::moves::Memberships;
 use super::rules::KindRules;
 use super::silence;
 use super::sources::StreamContact;
-use crate::StreamId;
 use crate::message::Condition;
 use crate::state::{ShardState, Stream, TwinRef};
+use crate::{Catalog, DeviceNumber, StreamId};
 use kvarter_control::TEXT_BYTES_MAX;
 use kvarter_control::truncate;
 
@@ -246,6 +247,17 @@ impl<'a> Gateways<'a> {
     fn of(&self, twin: TwinRef<'_>) -> Option<&Gateway<'a>> {
         self.by_stream.get(&twin.session()?)
     }
+}
+
+/// If the shard's gateways send nothing from `since_us` on, returns the time after which the first of them is silent.
+pub(crate) fn first_gateway_timeout_us(state: &ShardState, catalog: &Catalog, since_us: i64) -> Option<i64> {
+    let kinds = Scan::empty(state, catalog, Timestamp(since_us)).kinds;
+    let attached = state.devices(DeviceNumber(0)).filter(|twin| twin.session().is_some());
+    let timeouts_us = attached.filter_map(|twin| {
+        let rules = kinds.get(twin.kind())?;
+        Some(rules.overdue_at_us(twin, since_us, rules.silent_after_us(twin)?))
+    });
+    timeouts_us.min()
 }
 
 /// Whether `twin` is the one in which a connector reports its own status.

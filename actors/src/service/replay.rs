@@ -24,6 +24,7 @@ use self::program::ExternalService;
 use self::scores::Scorer;
 use self::shard::Shard;
 use crate::alarms::Alarms;
+use crate::conditions::first_gateway_timeout_us;
 use crate::message::{self, Failure};
 use crate::service::city_router::CityRouter;
 use crate::service::instance::Instance;
@@ -178,13 +179,33 @@ impl Replay {
     fn wait_until(&mut self, next: Time) -> Result<(), Failure> {
         let gap_begin = self.shard.now;
         let end = Time(next.0 - 1);
+        let mut silent_from = if next.since(gap_begin) > self.step { self.gateway_silent_from() } else { None };
         while next.since(self.shard.now) > self.step / 2 {
             let step = self.step.max(self.shard.now.since(gap_begin).mul_f64(GAP_SHARE));
-            self.shard.now = self.shard.now.plus_seconds(step.as_secs_f64()).min(end);
+            let step_end = self.shard.now.plus_seconds(step.as_secs_f64()).min(end);
+            // A cluster checks its alarms all the time, so the alarm for the gap does not wait for the end of the step.
+            if let Some(time) = silent_from.take_if(|time| *time < step_end) {
+                self.shard.now = time;
+                self.run_alarms()?;
+            }
+            self.shard.now = step_end;
             // The last run of the gap is just before the next reading. Skip the external service in that run, since it
             // would otherwise run twice at almost the same time.
             if self.shard.now == end { self.run_built_in()? } else { self.run()? }
         }
+        Ok(())
+    }
+
+    /// The first moment at which the gateway counts as silent, if it sends nothing from now on.
+    fn gateway_silent_from(&self) -> Option<Time> {
+        let Shard { state, catalog, now, .. } = &self.shard;
+        first_gateway_timeout_us(state, catalog, now.0).map(|timeout_us| Time(timeout_us.saturating_add(1)))
+    }
+
+    fn run_alarms(&mut self) -> Result<(), Failure> {
+        let alarms = self.city_services.last_mut().expect("the alarm service always runs");
+        alarms.run(&mut self.shard, &mut self.city_router)?;
+        self.read_entries();
         Ok(())
     }
 

@@ -88,6 +88,21 @@ fn a_gap_of_ten_years_raises_one_alarm() {
 }
 
 #[test]
+fn the_alarm_for_a_gap_begins_at_the_same_time_with_any_step() {
+    let begins = [15, 13, 1].map(|minutes| {
+        let devices = vec![samples::device("a/north", "water_gauge")];
+        let town = ReplayTown { catalog: Catalog::built_in(), services: Vec::new(), time_zone: TimeZone::UTC, devices };
+        let mut replay = Replay::new(town, hour(0), Duration::from_mins(minutes)).unwrap();
+        let (device, attribute) = replay.find("a/north", "inflow").unwrap();
+        for count in (0..24).chain([30]) {
+            replay.report(device, attribute, hour(count), ValueRef::Number(healthy(count).unwrap())).unwrap();
+        }
+        replay.finish().unwrap().0.alarms[0].begin
+    });
+    assert_eq!(begins, [begins[0]; 3]);
+}
+
+#[test]
 fn a_stuck_meter_raises_one_alarm_even_if_it_is_stuck_at_zero() {
     for (inflow, rule) in [(0.0, "no_inflow"), (21.5, "uncertain")] {
         let journal = replay(0..40, |count| if count < 12 { healthy(count) } else { Some(inflow) });
