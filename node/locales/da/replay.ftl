@@ -27,7 +27,7 @@ replay-longest = Længste periode
 replay-value = Værdi
 replay-services = Tjenester og mulig gevinst
 replay-no-service = Ingen tjeneste kører med disse enhedstyper. Kun deres alarmer og målinger er kontrolleret.
-replay-lack-device = Tjenesten { $service } ville køre, hvis listen også havde en enhed af typen { $kinds }.
+replay-lack-device = Tjenesten { $service } kører kun, hvis der også er en enhed af typen { $kinds }. Hvis du har en, så skriv alle enheder i en fil, og angiv den med --devices.
 replay-lack-record = Tjenesten { $service } har ingen post af typen { $kind }. For busser angives GTFS-filen med --timetable.
 replay-lack-property = Tjenesten { $service } kræver egenskaben { $attribute } for hver { $kind }. Tilføj den til listen som en kolonne. Uden liste angives kolonnen med --map { $attribute }=KOLONNE.
 replay-lack-readings = Tjenesten { $service } kræver målinger af { $attribute } fra hver { $kind }. Hvis de står i en kolonne, angives den med --map { $attribute }=KOLONNE.

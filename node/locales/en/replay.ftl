@@ -29,7 +29,7 @@ replay-longest = Longest doubt
 replay-value = Value
 replay-services = Services and possible gain
 replay-no-service = No service runs with these kinds of devices. Only their alarms and readings were checked.
-replay-lack-device = The service { $service } would run if the list also had a device of the kind { $kinds }.
+replay-lack-device = The service { $service } runs only if there is also a device of the kind { $kinds }. If you have one, list all devices in a file, and give it with --devices.
 replay-lack-record = The service { $service } has no record of the kind { $kind }. For buses, give the GTFS file with --timetable.
 replay-lack-property = The service { $service } needs the property { $attribute } of each { $kind }. Add it to the list as a column. Without a list, name its column with --map { $attribute }=COLUMN.
 replay-lack-readings = The service { $service } needs readings of { $attribute } from each { $kind }. If a column has them, name it with --map { $attribute }=COLUMN.

@@ -25,7 +25,7 @@ enum Missing {
     Device(Vec<&'static str>),
     /// The service runs, but without any record of this kind, such as a timetable.
     Record(&'static str),
-    /// `devices` lack the property. It is empty if there is no device of the input's kind.
+    /// `devices`, of which there is at least one, lack the property.
     Property { input: Input, devices: Vec<DeviceName> },
     /// Likewise, for an attribute that devices report.
     Readings { input: Input, devices: Vec<DeviceName> },
@@ -77,15 +77,8 @@ impl<'a> Stock<'a> {
         if starters.is_empty() || !service.sees.iter().any(|kind| self.has_kind(kind)) {
             return Vec::new();
         }
-        let mut missing = vec![Missing::Device(starters.clone())];
-        for input in service.inputs.iter().filter(|input| is_needed(input)) {
-            if self.has_kind(&input.kind) {
-                missing.extend(self.missing_input(input));
-            } else if starters.contains(&input.kind.as_str()) {
-                missing.push(self.missing(input, Vec::new()));
-            }
-        }
-        missing
+        let needed = service.inputs.iter().filter(|input| is_needed(input));
+        std::iter::once(Missing::Device(starters)).chain(needed.filter_map(|input| self.missing_input(input))).collect()
     }
 
     fn missing_to_work(&self, service: &Definition) -> Vec<Missing> {
@@ -161,15 +154,8 @@ impl Lack {
         };
         let need =
             text!(language, id, service = service, kind = input.kind.as_str(), attribute = input.attribute.as_str());
-        match devices.first() {
-            Some(first) => {
-                format!(
-                    "{need} {}",
-                    text!(language, "replay-lack-devices", count = devices.len(), first = first.short())
-                )
-            }
-            None => need,
-        }
+        let lacking = text!(language, "replay-lack-devices", count = devices.len(), first = devices[0].short());
+        format!("{need} {lacking}")
     }
 
     pub(super) fn to_json(&self) -> serde_json::Value {

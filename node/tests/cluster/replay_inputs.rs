@@ -54,7 +54,8 @@ fn without_a_service_the_missing_device_is_named() {
     let (figures, page) = replay(&[file], "school.csv --kind electricity_meter");
     assert_eq!(figures["services"], json!([]));
     assert!(figures["missing"].as_array().unwrap().contains(&json!({ "service": "grid", "kinds": ["transformer"] })));
-    assert!(page.contains("needs the property powerRating of each transformer"));
+    assert!(page.contains("runs only if there is also a device of the kind transformer"));
+    assert!(!page.contains("of each transformer"));
 }
 
 #[test]
