@@ -47,6 +47,12 @@ pub async fn import(
     import_at(client, file, selection, name, present, dry_run).await
 }
 
+/// Whether `path` is an archive or a directory with the files of a GTFS feed.
+pub(crate) fn is_feed(path: &Path) -> bool {
+    // Opening a pipe again could block.
+    (path.is_file() || path.is_dir()) && files::Files::open(path).is_ok()
+}
+
 /// Reads the time zone of a feed's agency.
 pub fn time_zone(file: &Path, selection: &Selection) -> anyhow::Result<TimeZone> {
     Ok(Feed::read_time_zone(file, selection)?)

@@ -3,10 +3,11 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, ensure};
+use kvarter_api::v1::{Kind, KindClass};
 use kvarter_api::{Client, DistrictName};
 use kvarter_geo::Crs;
-use kvarter_kit::counted;
 use kvarter_kit::progress::note;
+use kvarter_kit::{counted, similar};
 
 use super::columns::Mapping;
 use super::{ListImport, ListOptions, Purpose};
@@ -90,7 +91,7 @@ impl ReplayLists {
         let kind = match &self.kind {
             Some(name) => {
                 let found = kinds.iter().find(|kind| kind.name == *name);
-                found.with_context(|| format!("--kind: there is no kind `{name}`"))?
+                found.with_context(|| unknown_kind(name, &kinds))?
             }
             None => files.infer_kind(&kinds)?,
         };
@@ -113,6 +114,20 @@ impl ReplayLists {
     }
 }
 
+/// The error for a `--kind` that does not exist. It suggests a kind with a similar name, or those whose description has
+/// the word, and then lists all kinds of devices.
+fn unknown_kind(typed: &str, kinds: &[Kind]) -> String {
+    let of_devices = || kinds.iter().filter(|kind| !matches!(kind.class(), KindClass::Service | KindClass::Record));
+    let all: Vec<&str> = of_devices().map(|kind| kind.name.as_str()).collect();
+    let described = of_devices().filter(|kind| kind.description.to_lowercase().contains(typed));
+    let likely: Vec<&str> = match similar::closest(typed, all.iter().copied()) {
+        Some(name) => vec![name],
+        None => described.map(|kind| kind.name.as_str()).collect(),
+    };
+    let hint = if likely.is_empty() { String::new() } else { format!(" Did you mean {}?", likely.join(" or ")) };
+    format!("--kind: there is no kind `{typed}`.{hint} The kinds of devices are {}", all.join(", "))
+}
+
 fn list_options(file: &Path, readings: &ReadingsOptions) -> anyhow::Result<ListOptions> {
     Ok(ListOptions {
         file: file.to_owned(),
@@ -120,4 +135,15 @@ fn list_options(file: &Path, readings: &ReadingsOptions) -> anyhow::Result<ListO
         decimal: readings.decimal,
         ..ListOptions::default()
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_unknown_kind_is_answered_with_the_known_ones() {
+        let error = unknown_kind("solr", &kvarter_records::translation::test_harness::kinds());
+        assert!(error.contains("Did you mean solar?") && error.contains("water_gauge"), "{error}");
+    }
 }

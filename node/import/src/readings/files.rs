@@ -4,11 +4,14 @@
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
+use anyhow::ensure;
+
 use super::columns;
 use super::table::split_heading;
 use super::{Devices, ReadingsOptions};
 use crate::devices::Heading;
 use crate::sheet::Sheet;
+use crate::timetable;
 
 /// An argument `FILE` or `ATTRIBUTE=FILE`.
 #[derive(Clone, Debug)]
@@ -46,6 +49,7 @@ impl RecordedFiles {
     pub fn open(arguments: &[FileArgument], options: &ReadingsOptions) -> anyhow::Result<Self> {
         let mut files = Vec::new();
         for FileArgument { path, attribute } in arguments {
+            ensure!(!timetable::is_feed(path), "{} is a GTFS timetable: write --timetable before it", path.display());
             let attribute = attribute.clone().or_else(|| options.attribute.clone());
             let options = ReadingsOptions { attribute, ..options.clone() };
             let stem = path.file_stem().unwrap_or_default().to_string_lossy().into_owned();

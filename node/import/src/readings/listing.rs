@@ -28,8 +28,29 @@ struct Property {
     heading: String,
 }
 
+/// How well a kind fits the files. Earlier fields weigh more.
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+struct Fit {
+    /// Whether any of its attributes in the files is not a property.
+    has_readings: bool,
+    /// How many of them `--map` names.
+    mapped: usize,
+    attributes: usize,
+}
+
+impl Fit {
+    /// `found` has the attributes of `kind` that the files have.
+    fn of(kind: &Kind, found: &BTreeSet<&str>, map: &[(String, String)]) -> Self {
+        Self {
+            has_readings: kind.attributes.iter().any(|it| !it.property && found.contains(it.name.as_str())),
+            mapped: found.iter().filter(|name| map.iter().any(|(given, _)| given.eq_ignore_ascii_case(name))).count(),
+            attributes: found.len(),
+        }
+    }
+}
+
 impl RecordedFiles {
-    /// Returns the kind of device that has more of the files' attributes than any other.
+    /// Returns the kind of device that fits the files' attributes better than any other.
     pub(crate) fn infer_kind<'k>(&self, kinds: &'k [Kind]) -> anyhow::Result<&'k Kind> {
         let kinds: Vec<&Kind> =
             kinds.iter().filter(|kind| !matches!(kind.class(), KindClass::Service | KindClass::Record)).collect();
@@ -49,13 +70,15 @@ impl RecordedFiles {
                 }
             }
         }
-        let most = found.iter().map(BTreeSet::len).max().unwrap_or_default();
-        let best = kinds.iter().copied().zip(&found).filter(|(_, names)| names.len() == most);
+        let map = self.0.first().map(|file| file.options.mappings()).unwrap_or_default();
+        let fits: Vec<Fit> = kinds.iter().zip(&found).map(|(kind, names)| Fit::of(kind, names, &map)).collect();
+        let best_fit = fits.iter().copied().max().unwrap_or_default();
+        let best = kinds.iter().copied().zip(fits).filter(|(_, fit)| *fit == best_fit);
         let best: Vec<&Kind> = best.map(|(kind, _)| kind).collect();
         match best[..] {
-            _ if most == 0 => bail!(
-                "no heading of the files is an attribute of a device: name one with --map ATTRIBUTE=COLUMN. If each \
-                 device has a column, set --attribute ATTRIBUTE"
+            _ if !best_fit.has_readings => bail!(
+                "no heading of the files is an attribute that a device reports: name one with --map ATTRIBUTE=COLUMN. \
+                 If each device has a column, set --attribute ATTRIBUTE"
             ),
             [only] => Ok(only),
             _ => {

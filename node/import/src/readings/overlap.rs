@@ -7,6 +7,7 @@ use kvarter_kit::{counted, time};
 
 use super::series::{Reading, Series};
 use crate::sheet::rounded;
+use crate::value;
 
 /// The use in an interval is the difference of two rounded counts, so it is exact only to this share of the count.
 const ROUNDING_SHARE: f64 = 1e-12;
@@ -22,6 +23,8 @@ struct Conflict {
     time_us: i64,
     /// Indexes of the parts.
     parts: [usize; 2],
+    /// What each of them has, in the unit of the attribute.
+    values: [String; 2],
 }
 
 /// The use between two readings of a summed counter.
@@ -49,9 +52,10 @@ pub(super) fn join(mut parts: Vec<Part>, zone: &TimeZone) -> anyhow::Result<(Ser
         let Series { attribute, device, .. } = &parts[0].series;
         let [one, other] = first.parts.map(|part| &parts[part].file);
         let difference = format!(
-            "{one} and {other} have different values for `{attribute}` of {} at {}",
+            "{one} and {other} have different values for `{attribute}` of {} at {}, namely {}",
             device.short(),
-            time::show(Timestamp::from_microsecond(first.time_us)?, zone)
+            time::show(Timestamp::from_microsecond(first.time_us)?, zone),
+            first.values.join(" and ")
         );
         let count = counted(conflicts.len(), "value");
         if is_summed {
@@ -85,7 +89,8 @@ fn join_readings(all: Vec<Vec<Reading>>) -> (Vec<Reading>, Vec<Conflict>) {
         if part == owner {
             joined.push(reading);
         } else if !is_known {
-            conflicts.push(Conflict { time_us: reading.time_us, parts: [owner, part] });
+            let values = [joined.last(), Some(&reading)].map(|it| value::display(it.map(|it| &it.value)));
+            conflicts.push(Conflict { time_us: reading.time_us, parts: [owner, part], values });
         }
     }
     (joined, conflicts)
@@ -109,7 +114,8 @@ fn join_use(all: &[Vec<Reading>]) -> (Vec<Reading>, Vec<Conflict>) {
     for interval in &intervals {
         if let Some(previous) = previous.filter(|previous| interval.start_us < previous.end_us) {
             if !interval.repeats(previous) {
-                conflicts.push(Conflict { time_us: interval.start_us, parts: [previous.part, interval.part] });
+                let values = [previous.used, interval.used].map(|used| rounded(used).to_string());
+                conflicts.push(Conflict { time_us: interval.start_us, parts: [previous.part, interval.part], values });
             }
             continue;
         }

@@ -33,6 +33,9 @@ impl Recording {
     pub fn read(files: RecordedFiles, devices: &Devices, now: &Zoned) -> anyhow::Result<Self> {
         let mut recording = Self { series: Vec::new(), description: String::new(), reports: Vec::new() };
         let mut parts: BTreeMap<(DeviceName, String), Vec<Part>> = BTreeMap::new();
+        // Messages give times as the files do.
+        let given_zone = files.0.first().and_then(|file| file.options.time_zone.clone());
+        let zone = given_zone.unwrap_or_else(|| now.time_zone().clone());
         for mut file in files.0 {
             ensure!(
                 file.options.start_reading.is_none(),
@@ -56,7 +59,7 @@ impl Recording {
         }
         for mut own in parts.into_values() {
             own.sort_by_key(|part| part.series.readings[0].time_us);
-            let (series, warning) = overlap::join(own, now.time_zone())?;
+            let (series, warning) = overlap::join(own, &zone)?;
             recording.series.push(series);
             if let Some(warning) = warning {
                 recording.describe(&warning);

@@ -56,6 +56,10 @@ fn a_value_that_differs_is_named_with_its_files_and_its_time() {
         recording.description.contains("a.csv have different values for `inflow` of town/gauge at 2026-12-02 00:00")
     );
 
+    let time_zone = Some(jiff::tz::offset(1).to_time_zone());
+    let recording = recorded(&[later, earlier], &ReadingsOptions { time_zone, ..ReadingsOptions::default() }).unwrap();
+    assert!(recording.description.contains("at 2026-12-02 00:00:00+01:00, namely 2 and 5"));
+
     let other = ("c.csv", "device,time,inflow\ngauge,2026-12-02,6\ngauge,2026-12-03,7");
     let error = recorded(&[later, other], &ReadingsOptions::default()).err().unwrap().to_string();
     assert!(error.contains("a.csv and ") && error.contains("c.csv") && error.contains("2 values in all"), "{error}");
@@ -106,6 +110,24 @@ fn an_attribute_of_several_kinds_needs_the_kind() {
     let files = open(&[("activePower=all.csv", "time,a,b\n2026-12-01,1,2")], &ReadingsOptions::default());
     let error = files.infer_kind(&kinds).unwrap_err().to_string();
     assert!(error.contains("--kind") && error.contains("solar"), "{error}");
+}
+
+#[test]
+fn a_mapped_attribute_says_more_about_the_kind_than_a_heading_does() {
+    let map = vec![Pairs::parse("device=Code,occupiedSpotNumber=Occupancy").unwrap()];
+    let file = ("parks.csv", "Code,Capacity,Occupancy,time\nQuay,50,9,2026-12-01");
+    assert_eq!(listed(file, &ReadingsOptions { map, ..ReadingsOptions::default() }).0, "garage");
+}
+
+#[test]
+fn a_timetable_among_the_readings_is_recognised() {
+    let dir = tempfile::tempdir().unwrap();
+    for name in ["agency.txt", "routes.txt", "stops.txt", "trips.txt", "stop_times.txt"] {
+        std::fs::write(dir.path().join(name), "").unwrap();
+    }
+    let arguments = [FileArgument::from(dir.path().as_os_str().to_owned())];
+    let error = RecordedFiles::open(&arguments, &ReadingsOptions::default()).err().unwrap().to_string();
+    assert!(error.ends_with("write --timetable before it"), "{error}");
 }
 
 #[test]
