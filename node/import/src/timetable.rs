@@ -28,7 +28,7 @@ use serde_json::Value as Json;
 
 use feed::Feed;
 pub use feed::Selection;
-use plan::TimetablePlan;
+use plan::{District, TimetablePlan};
 use report::Report;
 use twins::Twins;
 
@@ -44,7 +44,25 @@ pub async fn import(
     let status = client.cluster_status().await?;
     let calendar = Calendar::of(&status);
     let present = if status.calendar.is_some() { calendar.confirmed } else { calendar.now };
-    import_at(client, file, selection, name, present, dry_run).await
+    let (twins, district, plan) = prepare(client, file, selection, name, present).await?;
+    if !dry_run {
+        cluster::apply(client, &plan, &district).await?;
+    }
+    let report = Report { twins: &twins, district: &district, plan: &plan };
+    Ok((report.json(), report.text(dry_run)))
+}
+
+/// Like [`import`], into an empty district, and as if the time were `present`. Returns what the feed has, for people.
+pub async fn import_for_replay(
+    client: &Client,
+    file: &Path,
+    selection: &Selection,
+    name: &DistrictName,
+    present: Timestamp,
+) -> anyhow::Result<String> {
+    let (twins, district, plan) = prepare(client, file, selection, name, present).await?;
+    cluster::apply(client, &plan, &district).await?;
+    Ok(Report { twins: &twins, district: &district, plan: &plan }.contents())
 }
 
 /// Whether `path` is an archive or a directory with the files of a GTFS feed.
@@ -58,23 +76,18 @@ pub fn time_zone(file: &Path, selection: &Selection) -> anyhow::Result<TimeZone>
     Ok(Feed::read_time_zone(file, selection)?)
 }
 
-/// Like [`import`], as if the time were `present`.
-pub async fn import_at(
+/// Reads the feed and the district, and plans the changes as if the time were `present`.
+async fn prepare(
     client: &Client,
     file: &Path,
     selection: &Selection,
     name: &DistrictName,
     present: Timestamp,
-    dry_run: bool,
-) -> anyhow::Result<(Json, String)> {
+) -> anyhow::Result<(Twins, District, TimetablePlan)> {
     let feed = Feed::read(file, selection, present)?;
     let mut twins = Twins::new(feed, name).with_context(|| file.display().to_string())?;
     cluster::fit_to_kinds(client, &mut twins).await?;
     let district = cluster::read_district(client, name).await?;
     let plan = TimetablePlan::new(&twins, &district).context("nothing was changed")?;
-    if !dry_run {
-        cluster::apply(client, &plan, &district).await?;
-    }
-    let report = Report { twins: &twins, district: &district, plan: &plan };
-    Ok((report.json(), report.text(dry_run)))
+    Ok((twins, district, plan))
 }

@@ -71,15 +71,15 @@ impl Transit<'_> {
         // Of a very long calendar, an import keeps only the days from its own time on.
         let first_s = self.positions.all.first().and_then(|position| position.timestamp);
         let begin = first_s.map_or_else(|| Ok(time::now()), Timestamp::from_second)?;
-        let (_, report) =
-            Box::pin(timetable::import_at(client, self.feed, self.selection, &district, begin, false)).await?;
+        let report =
+            Box::pin(timetable::import_for_replay(client, self.feed, self.selection, &district, begin)).await?;
         let RecordedBuses { readings, refusals } =
             Box::pin(RecordedBuses::read(client, &district, &self.positions.all)).await?;
 
         let description = format!("{}: {report}\n{}", self.feed.display(), self.positions.description);
         let mut buses = Buses { description, ..Buses::default() };
         for (cause, (count, first)) in refusals {
-            buses.description += &format!("warning: {cause}, {}; the first time: {first}\n", counted(count, "time"));
+            buses.description += &format!("warning: {cause} ({}). For example, {first}\n", counted(count, "time"));
         }
         note(buses.description.trim_end());
         ensure!(

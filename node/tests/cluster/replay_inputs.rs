@@ -96,4 +96,5 @@ fn positions_of_buses_run_on_their_timetable() {
     assert_eq!(figures["rejected_readings"], 0);
     assert_eq!(figures["alarms"], 0);
     assert!(page.contains("America/New_York"));
+    assert!(page.contains("6 stops and 1 trip, for ") && !page.contains("the district has room"));
 }

@@ -109,9 +109,12 @@ impl Cause {
             Self::UnknownTrip => ("unknown trips", "import the operator's current GTFS feed; the timetable lacks"),
             Self::Old => ("old positions", "they are older than ten minutes, on the trips"),
             Self::Future => ("positions from the future", "the operator's clock or this one is wrong, on the trips"),
-            Self::NotRunning => ("trips out of their time", "by the timetable, these do not run around this time"),
-            Self::OffRoute => ("positions off the route", "they have no place near the stops of the trips"),
-            Self::FarStop => ("stops far from their bus", "the place counts instead, on the trips"),
+            Self::NotRunning => ("trips out of their time", "by the timetable, these trips do not run at that time"),
+            Self::OffRoute => ("positions off the route", "a bus is far from the route of these trips"),
+            Self::FarStop => (
+                "stops far from their bus",
+                "the position of the bus is used instead of the stated stop on these trips",
+            ),
         }
     }
 }

@@ -51,6 +51,19 @@ impl Report<'_> {
         [summary, period, changes, capacity].into_iter().chain(self.notes()).collect::<Vec<_>>().join("\n")
     }
 
+    /// What the feed has, without what changes in the district.
+    pub(super) fn contents(&self) -> String {
+        let Twins { stops, trips, period, .. } = self.twins;
+        let summary = format!(
+            "{} and {}, for {} to {}",
+            counted(stops.len(), "stop"),
+            counted(*trips, "trip"),
+            period.first,
+            period.last
+        );
+        std::iter::once(summary).chain(self.notes()).collect::<Vec<_>>().join("\n")
+    }
+
     pub(super) fn json(&self) -> Json {
         let Self { twins, district, plan } = self;
         let left_out = twins.remarks.left_out.iter().map(|(omission, trips)| (omission, trips.len()));
