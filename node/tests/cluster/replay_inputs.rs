@@ -35,6 +35,7 @@ fn car_parks_need_no_list_and_one_without_a_capacity_is_named() {
     });
     assert_eq!(figures["missing"], json!([lack]));
     assert!(page.contains("needs the property totalSpotNumber of each garage"));
+    assert!(page.contains("Bull Ring"));
 }
 
 #[test]

@@ -103,9 +103,11 @@ impl RecordedFiles {
             let mut list = Vec::new();
             let mut writer = Writer::new(&mut list, file.sheet.dialect())?;
             let headings = properties.iter().map(|property| property.heading.as_str());
-            write_row(&mut writer, ["silent_hours", "district", "id"].into_iter().chain(headings))?;
+            write_row(&mut writer, ["silent_hours", "title", "district", "id"].into_iter().chain(headings))?;
             for row in rows.values() {
-                write_row(&mut writer, std::iter::once(silent_hours).chain(row.iter().map(String::as_str)))?;
+                // The id becomes a name such as `bull-ring`, and the title keeps its spelling.
+                let title = row[1].as_str();
+                write_row(&mut writer, [silent_hours, title].into_iter().chain(row.iter().map(String::as_str)))?;
             }
             writer.finish()?;
             file.options.listed_columns = properties.iter().map(|property| property.column).collect();

@@ -95,13 +95,13 @@ fn files_without_a_list_give_the_kind_the_devices_and_their_properties() {
     let rows = "Code,Capacity,Occupancy,time\nRing,,7,2026-12-01\nRing,90,8,2026-12-02\nQuay,50,9,2026-12-01";
     let (kind, rows) = listed(("parks.csv", rows), &ReadingsOptions { map, ..ReadingsOptions::default() });
     assert_eq!(kind, "garage");
-    assert_eq!(rows, [",,Quay,50", ",,Ring,90"]);
+    assert_eq!(rows, [",Quay,,Quay,50", ",Ring,,Ring,90"]);
 
     let options = ReadingsOptions::default();
     let (kind, rows) = listed(("inflow=all.csv", "time,north (l/s),Bridge (South),Pump A\n2026-12-01,1,2,3"), &options);
     assert_eq!(kind, "water_gauge");
-    assert_eq!(rows, [",,Bridge (South)", ",,north", ",,Pump A"]);
-    assert_eq!(listed(("inflow=north.csv", "time,value\n2026-12-01,1"), &options).1, [",,north"]);
+    assert_eq!(rows, [",Bridge (South),,Bridge (South)", ",north,,north", ",Pump A,,Pump A"]);
+    assert_eq!(listed(("inflow=north.csv", "time,value\n2026-12-01,1"), &options).1, [",north,,north"]);
 }
 
 #[test]
