@@ -172,7 +172,8 @@ impl Outcome {
         let Some(twin) = self.twins.device_named(name) else { return text!(self.language, "replay-several") };
         let districts = self.twins.districts().filter(|(district, _)| *district != kvarter_actors::CITY);
         let name = if districts.count() > 1 { name } else { last_part(name) };
-        twin.title().map_or_else(|| name.to_owned(), |title| format!("{title} ({name})"))
+        let title = twin.title().filter(|title| *title != name);
+        title.map_or_else(|| name.to_owned(), |title| format!("{title} ({name})"))
     }
 
     pub(super) fn rule_title(&self, alarm: &Episode) -> String {
