@@ -113,8 +113,8 @@ impl ReplayArguments {
         let language = languages.find(&self.language)?;
         let own_kinds = self.kind_files.iter().map(|file| read_kind(file)).collect::<Result<Vec<_>, _>>()?;
         let calendar = kvarter_cli::parse_calendar(&self.holidays).context("--holidays")?;
-        let catalog = settings::catalog(&self.settings, &own_kinds)?;
-        let catalog = catalog.with_town(TownSettings { calendar, ..TownSettings::default() });
+        // A wrong setting is refused before the files are read, which can take long.
+        settings::catalog(&self.settings, &own_kinds, &[])?;
         let program = ServiceProcess::start(&self.program, &own_kinds)?;
         let mut files = RecordedFiles::open(&self.files, &self.readings)?;
         let transit = self.timetable.read(&mut files, !self.lists.devices.is_empty())?;
@@ -129,6 +129,8 @@ impl ReplayArguments {
         let default_step = if transit.is_some() { play::BUS_STEP } else { play::default_step(&recording) };
         let step = self.step.unwrap_or(default_step);
         let services = settings::services();
+        let catalog = settings::catalog(&self.settings, &own_kinds, &devices)?;
+        let catalog = catalog.with_town(TownSettings { calendar, ..TownSettings::default() });
         let town = ReplayTown { catalog, services, time_zone: zone.clone(), devices };
         let (journal, twins) = play::play(town, &buses.names, program, &recording, step)?;
         let outcome =

@@ -5,13 +5,20 @@ use std::str::FromStr;
 
 use anyhow::{Context as _, anyhow, ensure};
 use jiff::tz::TimeZone;
+use kvarter_actors::message::DeviceRegistration;
 use kvarter_actors::{Catalog, Class, Definition, Kind, Mode};
 use kvarter_control::Kind as _;
-use kvarter_control::kinds::{CityFigures, HotSpots, Leaks, Maintenance};
+use kvarter_control::kinds::{CityFigures, DistrictHeating, HeatPlant, HotSpots, Leaks, Maintenance};
 use kvarter_records::conversion::{kind_to_public, value};
 
-/// These steer no device, and order work only when they are automatic.
-const DETECTORS: [&str; 3] = [HotSpots::NAME, Leaks::NAME, Maintenance::NAME];
+/// The services that steer none of these devices. They order work only when they are automatic.
+fn detectors(devices: &[DeviceRegistration]) -> Vec<&'static str> {
+    let mut detectors = vec![HotSpots::NAME, Leaks::NAME, Maintenance::NAME];
+    if !devices.iter().any(|device| device.kind == HeatPlant::NAME) {
+        detectors.push(DistrictHeating::NAME);
+    }
+    detectors
+}
 
 /// `hot_spots.noiseLimit=60`
 #[derive(Clone, Debug)]
@@ -27,7 +34,11 @@ pub(super) fn services() -> Vec<Definition> {
 }
 
 /// The built-in kinds and the town's own, whose defaults are the modes and `settings` of the replay.
-pub(super) fn catalog(settings: &[Setting], own_kinds: &[Kind]) -> anyhow::Result<Catalog> {
+pub(super) fn catalog(
+    settings: &[Setting],
+    own_kinds: &[Kind],
+    devices: &[DeviceRegistration],
+) -> anyhow::Result<Catalog> {
     let mut kinds: Vec<Kind> = Catalog::built_in().kinds().map(|kind| Kind::clone(kind)).collect();
     for mut own in own_kinds.iter().cloned() {
         if own.class == Class::Service {
@@ -36,7 +47,8 @@ pub(super) fn catalog(settings: &[Setting], own_kinds: &[Kind]) -> anyhow::Resul
         kinds.retain(|kind| kind.name != own.name);
         kinds.push(own);
     }
-    for detector in kinds.iter_mut().filter(|kind| DETECTORS.contains(&kind.name.as_str())) {
+    let detectors = detectors(devices);
+    for detector in kinds.iter_mut().filter(|kind| detectors.contains(&kind.name.as_str())) {
         detector.safe_state.insert(Mode::ATTRIBUTE.into(), Mode::Automatic.name().into());
     }
     for setting in settings {
@@ -90,11 +102,22 @@ mod tests {
 
     #[test]
     fn a_setting_becomes_the_default_and_a_wrong_one_is_named() {
-        let with = |text: &str| catalog(&[text.parse().unwrap()], &[]).map_err(|error| format!("{error:#}"));
+        let with = |text: &str| catalog(&[text.parse().unwrap()], &[], &[]).map_err(|error| format!("{error:#}"));
         let catalog = with("hot-spots.noiseLimit=60,5").unwrap();
         assert_eq!(catalog.kind("hot_spots").unwrap().safe_state["noiseLimit"].as_ref().number(), Some(60.5));
         assert!(with("hot_spots.noise=60").unwrap_err().contains("noiseLimit"));
         assert!(with("hot_spots.noiseLimit=loud").unwrap_err().contains("`noiseLimit`"));
         assert!(with("lighting.mode=automatic").unwrap_err().contains("chooses the mode"));
+    }
+
+    #[test]
+    fn district_heating_orders_work_unless_it_would_steer_a_plant() {
+        let mode_with = |kind: &str| {
+            let devices = [DeviceRegistration { kind: kind.to_owned(), ..DeviceRegistration::default() }];
+            let catalog = catalog(&[], &[], &devices).unwrap();
+            catalog.kind(DistrictHeating::NAME).unwrap().safe_state[Mode::ATTRIBUTE].clone()
+        };
+        assert_eq!(mode_with("heat_meter"), Mode::Automatic.name().into());
+        assert_eq!(mode_with("heat_plant"), Mode::Advise.name().into());
     }
 }

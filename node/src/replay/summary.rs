@@ -25,6 +25,8 @@ const DOUBTED_SHARE_MIN: f64 = 0.05;
 const DOUBTED_READINGS_MIN: usize = 10;
 /// Fewer alarms for silence do not suggest a regular pause.
 const SILENCE_ALARMS_MIN: usize = 10;
+/// A regular pause raises an alarm at least once in so many days, for example every weekend.
+const PAUSE_DAYS_MAX: f64 = 7.0;
 
 /// The sentences of the two lists.
 #[derive(Default)]
@@ -165,5 +167,6 @@ pub(super) fn silence_hint(outcome: &Outcome, language: Language) -> Option<Stri
     let alarms = &outcome.journal.alarms;
     let count = alarms.iter().filter(|alarm| [SILENT_RULE, GAP_RULE].contains(&alarm.cause.as_str())).count();
     let is_most = count >= SILENCE_ALARMS_MIN && 2 * count > alarms.len();
-    is_most.then(|| text!(language, "replay-do-silent-hours", count = count))
+    let is_regular = count as f64 * PAUSE_DAYS_MAX >= outcome.days();
+    (is_most && is_regular).then(|| text!(language, "replay-do-silent-hours", count = count))
 }

@@ -115,7 +115,7 @@ fn a_recording_of_five_hours_has_clock_times_and_shows_the_problem_of_its_servic
 
     let printed = &replayed.printed;
     assert!(printed.contains("over 5 hours") && !printed.contains("sensors and day"), "{printed}");
-    assert!(printed.contains("the service town/maintenance reported a problem: has neither"), "{printed}");
+    assert!(printed.contains("the service town/maintenance was still learning: has neither"), "{printed}");
     let page = replayed.read("replay.html");
     assert!(page.contains("at 10:00 to 15:00") && page.contains(">12:30</text>"));
     assert!(!page.contains("sensors and day") && !page.contains("replay-"));

@@ -84,7 +84,8 @@ impl PublicTransport {
         }
         let arrived_s = if did.is_standing { did.since_s } else { until_s };
         let ran_s = arrived_s.saturating_sub(did.left_s()) as f32;
-        let was_held = is_punctual && did.is_standing && i64::from(until_s) <= journey.departure_s(place) + HELD_S;
+        let was_early = i64::from(until_s) <= journey.departure_s(place) + HELD_S;
+        let was_held = is_punctual && did.is_standing && (was_early || did.held_stop == did.stop);
         let stood_s = if was_held || has_ended {
             self.stretch(journey, place).stand_s
         } else {

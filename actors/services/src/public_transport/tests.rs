@@ -219,6 +219,22 @@ fn waiting_for_the_desired_departure_is_not_learnt_as_a_stand() {
 }
 
 #[test]
+fn waiting_for_a_connection_is_not_learnt_as_a_stand() {
+    let mut town = Town::new();
+    town.city.report("a/bus-1", DEPARTURES, &json!(["1-ten", TEN_S]).to_string());
+    town.report("1", "ten", 2, StoppedAt, 110);
+    town.report("1", "ten", 3, InTransitTo, 130);
+    town.report("2", "ten", 2, InTransitTo, 190);
+    let leaves_s = town.departures_s("a/bus-1")[2];
+    assert!(leaves_s >= 300, "it waits for line 2 until {leaves_s}");
+    town.report("1", "ten", 3, StoppedAt, 235);
+    town.report("1", "ten", 4, InTransitTo, leaves_s + 5);
+    town.city.run();
+    let stretch = stretch::Stretch::unpack(town.service().stretches[&crc32fast::hash(b"a/2 a/3")]);
+    assert!(stretch.stand_s < 20.0, "{stretch:?}");
+}
+
+#[test]
 fn a_breakdown_hardly_delays_the_prediction_for_the_next_bus() {
     let mut town = Town::new();
     town.report("1", "ten", 1, StoppedAt, -10);
