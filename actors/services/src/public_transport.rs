@@ -112,9 +112,6 @@ struct Bus {
     /// The last gap after which it had nothing new to report; 0 for a bus that reports only changes.
     #[prost(uint32, tag = "11")]
     interval_s: u32,
-    /// The stop of this trip at which it was last told to wait for a connection; 0 if there is none.
-    #[prost(uint32, tag = "12")]
-    held_stop: u32,
 }
 
 /// What a bus did until it did something else.
@@ -162,7 +159,6 @@ impl Service for PublicTransport {
         }
         if next.trip != bus.trip || next.stop < bus.stop {
             next.start_s = 0;
-            next.held_stop = 0;
         }
         let has_moved_on = next.trip != bus.trip || next.stop != bus.stop;
         if has_moved_on || bus.stop_since_s == 0 {
@@ -197,7 +193,6 @@ impl Service for PublicTransport {
         }
         let holds = connections::holds(scope, &tours, self.now_s.into());
         for (index, hold) in &holds {
-            self.note_hold(&tours[*index], hold.place);
             tours[*index].hold = Some(hold.clone());
             tours[*index].visits = self.forecast(&tours[*index], &timetable);
             tours[*index].drop_cancelled_visits(&timetable, &cancellations);
@@ -234,15 +229,6 @@ impl PublicTransport {
         self.buses.retain(|_, bus| !is_silent(bus.seen_s));
         if self.buses.len() >= BUSES_MAX && twins.len() > BUSES_MAX {
             scope.report_problem(text::too_many_buses(BUSES_MAX, twins.len()));
-        }
-    }
-
-    /// Notes that a bus will wait at the stop at `place`, so that the wait is not learnt as that stop's usual stand.
-    fn note_hold(&mut self, tour: &Tour<'_>, place: usize) {
-        let Some(bus) = self.buses.get_mut(&key(tour.bus.stable_full_name())) else { return };
-        // A wait at its present stop is still needed when the bus reports its departure.
-        if bus.held_stop != bus.stop {
-            bus.held_stop = tour.journey.pattern.sequences[place];
         }
     }
 

@@ -10,7 +10,7 @@ use std::ops::Range;
 use kvarter_control::Scope;
 use kvarter_control::kinds::public_transport::text;
 
-use super::stretch::{STAND_MAX_S, STAND_S, Stretch};
+use super::stretch::{Passage, STAND_MAX_S, STAND_S, Stretch};
 use super::timetable::{Journey, Timetable, stretch_key};
 use super::{Bus, BusTwins, PHASES_MAX, Phase, PublicTransport, STRETCHES_MAX, is_punctual};
 
@@ -84,25 +84,25 @@ impl PublicTransport {
         }
         let arrived_s = if did.is_standing { did.since_s } else { until_s };
         let ran_s = arrived_s.saturating_sub(did.left_s()) as f32;
-        let was_early = i64::from(until_s) <= journey.departure_s(place) + HELD_S;
-        let was_held = is_punctual && did.is_standing && (was_early || did.held_stop == did.stop);
+        let was_held = is_punctual && did.is_standing && i64::from(until_s) <= journey.departure_s(place) + HELD_S;
         let stood_s = if was_held || has_ended {
             self.stretch(journey, place).stand_s
         } else {
             until_s.saturating_sub(arrived_s) as f32
         };
         self.extra_stand_s += STAND_GAIN * (stood_s.min(STAND_MAX_S) - STAND_S - self.extra_stand_s);
-        self.observe(journey, passed, ran_s + stood_s, stood_s, until_s.into());
+        let passage = Passage { lasted_s: ran_s + stood_s, stood_s, may_have_waited: is_punctual };
+        self.observe(journey, passed, passage, until_s.into());
     }
 
     /// Divides a time among the stretches to the `passed` stops, in proportion to their expected times. The bus was
     /// seen standing only at the first of these stops.
-    fn observe(&mut self, journey: &Journey<'_>, passed: Range<usize>, lasted_s: f32, stood_s: f32, at_s: i64) {
+    fn observe(&mut self, journey: &Journey<'_>, passed: Range<usize>, passage: Passage, at_s: i64) {
         let slowness = self.slowness;
         // A timetable in whole minutes has stretches without any time.
         let weight_s = |stretch: Stretch| stretch.expected_s(slowness, at_s).max(1.0);
         let expected_s: f32 = passed.clone().map(|place| weight_s(self.stretch(journey, place))).sum();
-        let lasted_s = lasted_s.min(expected_s + expected_s.max(EXCESS_S));
+        let lasted_s = passage.lasted_s.min(expected_s + expected_s.max(EXCESS_S));
         for place in passed.clone() {
             let key = stretch_key(journey.pattern, place);
             if !self.stretches.contains_key(&key) && self.stretches.len() >= STRETCHES_MAX {
@@ -110,8 +110,8 @@ impl PublicTransport {
             }
             let mut stretch = self.stretch(journey, place);
             let share_s = lasted_s * weight_s(stretch) / expected_s;
-            let stand_s = if place == passed.start { stood_s } else { 0.0 };
-            let surprise = stretch.observe(share_s, stand_s, slowness, at_s);
+            let stood_s = if place == passed.start { passage.stood_s } else { 0.0 };
+            let surprise = stretch.observe(Passage { lasted_s: share_s, stood_s, ..passage }, slowness, at_s);
             self.slowness += SLOWNESS_GAIN * (surprise - SLOWNESS_LOSS * self.slowness);
             self.stretches.insert(key, stretch.pack());
         }

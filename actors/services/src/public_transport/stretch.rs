@@ -32,6 +32,16 @@ pub(super) struct Stretch {
     count: u8,
 }
 
+/// The time of one bus from a departure to the next.
+#[derive(Clone, Copy)]
+pub(super) struct Passage {
+    pub(super) lasted_s: f32,
+    /// The part of that time for which it stood.
+    pub(super) stood_s: f32,
+    /// The bus follows desired departures, so its stand may include a wait for a connection.
+    pub(super) may_have_waited: bool,
+}
+
 impl Stretch {
     /// As the timetable has it, with the stand that is typical of other stops.
     #[expect(clippy::cast_precision_loss, reason = "minutes")]
@@ -60,9 +70,11 @@ impl Stretch {
         (-60.0 * f32::from(minutes) / RECENT_S).exp()
     }
 
-    /// Takes the time of a bus on the whole stretch, of which it stood for `stood_s`. Returns by which part that time
-    /// was longer than expected.
-    pub(super) fn observe(&mut self, lasted_s: f32, stood_s: f32, slowness: f32, at_s: i64) -> f32 {
+    /// Takes the time of a bus on the whole stretch. Returns by which part that time was longer than expected.
+    pub(super) fn observe(&mut self, passage: Passage, slowness: f32, at_s: i64) -> f32 {
+        let Passage { lasted_s, stood_s, may_have_waited } = passage;
+        // Waits recur at some stops, and so belong in the baseline. But one wait says nothing about the next bus.
+        let telling_s = if may_have_waited { lasted_s - stood_s + self.stand_s } else { lasted_s };
         let surprise = excess(lasted_s, self.expected_s(slowness, at_s));
         self.count = self.count.saturating_add(1);
         // The timetable counts as one bus.
@@ -72,7 +84,7 @@ impl Stretch {
         self.run_s += gain * (whole_s - stand_s - self.run_s);
         self.stand_s += gain * (stand_s - self.stand_s);
         // What has entered the baseline is not recent.
-        let off = excess(lasted_s, self.baseline_s(slowness));
+        let off = excess(telling_s, self.baseline_s(slowness));
         let kept = self.kept(at_s);
         let before = self.recent * kept;
         // The longer ago the last bus was, the more this one counts.

@@ -219,19 +219,24 @@ fn waiting_for_the_desired_departure_is_not_learnt_as_a_stand() {
 }
 
 #[test]
-fn waiting_for_a_connection_is_not_learnt_as_a_stand() {
-    let mut town = Town::new();
-    town.city.report("a/bus-1", DEPARTURES, &json!(["1-ten", TEN_S]).to_string());
-    town.report("1", "ten", 2, StoppedAt, 110);
-    town.report("1", "ten", 3, InTransitTo, 130);
-    town.report("2", "ten", 2, InTransitTo, 190);
-    let leaves_s = town.departures_s("a/bus-1")[2];
-    assert!(leaves_s >= 300, "it waits for line 2 until {leaves_s}");
-    town.report("1", "ten", 3, StoppedAt, 235);
-    town.report("1", "ten", 4, InTransitTo, leaves_s + 5);
-    town.city.run();
-    let stretch = stretch::Stretch::unpack(town.service().stretches[&crc32fast::hash(b"a/2 a/3")]);
-    assert!(stretch.stand_s < 20.0, "{stretch:?}");
+fn a_long_stand_of_a_bus_that_can_be_told_to_wait_hardly_delays_the_next_bus() {
+    let expected_s = |stand_s: i64| {
+        let mut town = Town::new();
+        town.city.report("a/bus-1", DEPARTURES, &json!(["1-ten", TEN_S]).to_string());
+        for _ in 0..20 {
+            town.drive(200);
+            town.city.run();
+        }
+        town.report("1", "ten", 1, StoppedAt, 0);
+        town.report("1", "ten", 2, InTransitTo, 1);
+        town.report("1", "ten", 2, StoppedAt, 201);
+        town.report("1", "ten", 3, InTransitTo, 201 + stand_s);
+        town.city.run();
+        town.report("1", "ten", 2, InTransitTo, 500);
+        town.expected_s("a/3", "1-ten").unwrap()
+    };
+    let later_s = expected_s(114) - expected_s(14);
+    assert!((1..15).contains(&later_s), "{later_s} s after a wait of 100 s");
 }
 
 #[test]
