@@ -83,7 +83,7 @@ impl Outcome {
     }
 
     pub(super) fn days(&self) -> f64 {
-        self.end().since(self.begin()).as_secs_f64() / DAY_S
+        self.length().as_secs_f64() / DAY_S
     }
 
     /// Whether a gain over its days says little about a year.
@@ -91,7 +91,12 @@ impl Outcome {
         self.days() < GAIN_DAYS_MIN
     }
 
-    /// Such a recording is shown with clock times, and without rates per day.
+    /// The time from the beginning of the recording to its end.
+    pub(super) fn length(&self) -> Duration {
+        self.end().since(self.begin())
+    }
+
+    /// A recording of less than a day is shown with clock times, and without rates per day.
     pub(super) fn is_under_a_day(&self) -> bool {
         self.days() < 1.0
     }
@@ -255,7 +260,7 @@ impl fmt::Display for Outcome {
         let readings = counted(self.recording.reading_count(), "reading");
         let english = self.language.all().english();
         let length = if self.is_under_a_day() {
-            page::duration(self.end().since(self.begin()), english).replace('\u{a0}', " ")
+            page::duration(self.length(), english).replace('\u{a0}', " ")
         } else {
             counted(self.days().ceil(), "day")
         };

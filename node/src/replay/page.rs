@@ -97,7 +97,7 @@ fn totals(outcome: &Outcome) -> Markup {
     };
     let rate = |count| {
         if outcome.is_under_a_day() {
-            return text!(language, "replay-within", time = duration(outcome.end().since(outcome.begin()), *language));
+            return text!(language, "replay-within", time = duration(outcome.length(), *language));
         }
         text!(language, "replay-rate", rate = language.number(outcome.rate(count), 2))
     };

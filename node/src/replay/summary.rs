@@ -124,7 +124,7 @@ impl Conclusions {
             *silence += outcome.lasted(alarm);
             *is_open |= alarm.end.is_none();
         }
-        let long_silence = outcome.end().since(outcome.begin()).mul_f64(SILENT_SHARE_MIN);
+        let long_silence = outcome.length().mul_f64(SILENT_SHARE_MIN);
         by_device.retain(|_, (silence, is_open)| *silence >= SILENCE_MIN && (*is_open || *silence >= long_silence));
         let mut sensors: Vec<_> = by_device.into_iter().collect();
         sensors.sort_by_key(|(_, (silence, _))| Reverse(*silence));
