@@ -16,10 +16,10 @@ use crate::work_orders::{closed_as, name_new_order, order_work, withdraw_work};
 /// An installation cools badly if its return is this much warmer than the median of the sound ones, kelvin.
 const BAD_K: f64 = 9.0;
 
-/// It is sound again when the excess is below this, kelvin. The margin keeps an order from coming and going.
+/// An installation is sound again when its excess is below this, kelvin. The margin keeps its order from coming and going.
 const SOUND_K: f64 = BAD_K / 2.0;
 
-/// Its own return must also have fallen by this much, kelvin: warmer neighbours do not show a repair. Assumed.
+/// The installation's own return must also fall by this much, kelvin: warmer neighbours do not show a repair. Assumed.
 const FALL_MIN_K: f64 = 3.0;
 
 /// A colder supply is water that stands in the pipe, °C. Even low-temperature networks deliver more.

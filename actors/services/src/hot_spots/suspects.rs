@@ -43,11 +43,11 @@ pub(super) struct Suspicion {
 
 pub(super) enum Sign {
     TooLow,
-    /// It is far from its neighbours in the measure with this number.
+    /// The sensor is far from its neighbours in the measure with this number.
     Disagrees {
         measure: u32,
     },
-    /// It was suspect, and the readings that could clear it are missing.
+    /// The sensor was suspect, and the readings that could clear it are missing.
     Unresolved,
 }
 

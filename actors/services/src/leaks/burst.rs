@@ -134,7 +134,7 @@ impl RecentFlows {
         })
     }
 
-    /// Of the two weeks before the last day, without its sign.
+    /// The mean flow in the two weeks before the last day, without its sign.
     pub(super) fn mean_m3_h(&self) -> Option<f64> {
         mean((DAY_SLOTS..KEPT_HOURS).filter_map(|ago| self.flow_m3_h(ago))).map(f64::abs)
     }

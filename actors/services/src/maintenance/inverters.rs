@@ -11,7 +11,7 @@ use super::health::day_of;
 use super::{Device, Maintenance};
 use crate::work_orders::{closed_as, is_open, name_new_order, order_work_with_loss, withdraw_work};
 
-/// Of two inverters that differ, either may be the odd one.
+/// The comparison needs this many inverters. If there are only two and they differ, either may have failed.
 pub(super) const INVERTERS_MIN: usize = 3;
 /// An inverter whose power is frozen below this is not at its limit, but produces nothing.
 const CLIPPED_MIN_KW: f64 = 0.05;

@@ -59,7 +59,7 @@ pub struct ForecastScore {
     pub cases: usize,
     /// Further cases, for which the service had no trusted forecast. They count for none of the three.
     pub unanswered: usize,
-    /// Of the service, the plain rule and the naive forecast, in this order.
+    /// The summed errors of the service, the plain rule and the naive forecast, in this order.
     sums: [ForecastError; 3],
 }
 
