@@ -8,6 +8,7 @@ mod b6e6a86c;
 mod hold;
 mod moves_and_repairs;
 mod schedules_and_trials;
+mod town_and_bindings;
 mod unbound_devices;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -5,6 +5,7 @@
 #![expect(dead_code, reason = "it only has to compile")]
 mod additions;
 mod release_0_2_0;
+mod release_0_3_0;
 
 use std::fmt::{Debug, Display};
 use std::hash::Hash;
