@@ -29,7 +29,7 @@ pub(crate) use encoding::{node_from_wire, node_to_wire};
 /// The highest cluster version that this release supports. Increase it for data that earlier releases cannot read, and
 /// write such data only if [`MetaView::version`] allows it: the cluster's version rises once every member supports the
 /// new one.
-pub const VERSION_MAX: u32 = 12;
+pub const VERSION_MAX: u32 = 13;
 /// From this cluster version on, nodes may have names, and their records may change.
 pub(crate) const VERSION_NAMES: u32 = 7;
 /// From this cluster version on, nodes periodically rewrite their files to remove deleted data.

@@ -79,4 +79,5 @@ versions! {
     EMERGENCY_VERSION = 12: "emergency values that do not wait",
     COPIED_LABELS_VERSION = 12: "alarms and bulk commands that keep all labels of their devices",
     REGISTRATION_CHECKS_VERSION = 12: "checking roles against registered devices before an import",
+    SAFE_DEFAULTS_VERSION = 13: "what the safe defaults store",
 }

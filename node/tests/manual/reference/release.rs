@@ -45,5 +45,6 @@ fn the_program_the_rust_client_and_the_changelog_have_the_release_number() {
         assert!(repository::read(manifest).contains("\nversion.workspace = true\n"), "{manifest}");
     }
     let changelog = repository::read("node/docs/changelog.md");
-    assert_eq!(changelog.lines().find_map(|line| line.strip_prefix("## ")), Some(VERSION));
+    let mut sections = changelog.lines().filter_map(|line| line.strip_prefix("## "));
+    assert_eq!(sections.find(|section| *section != "Unreleased"), Some(VERSION));
 }
