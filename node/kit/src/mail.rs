@@ -39,6 +39,7 @@ const CONNECTIONS_MAX: usize = 3;
 const LOGIN_REQUIRED: u16 = 530;
 const PASSWORD_ADVICE: &str = "check `user` and `password_file`; if the server takes no passwords, as Microsoft 365 by \
     default, log in with [mail_server.oauth] or send through a relay";
+const UNENCRYPTED_ADVICE: &str = "to send without encryption instead, add ?tls=none to `server`";
 const TOKEN_ADVICE: &str =
     "check `oauth.scope`, that the server offers XOAUTH2, and that the application may send as the mailbox in `user`";
 
@@ -193,7 +194,11 @@ impl MailServer {
         step("STARTTLS", connection.command(Starttls)).await?;
         // This also discards whatever else has arrived before the encryption.
         drop(connection);
-        let secured = SmtpSocket::after_starttls(self.secure("STARTTLS", Box::new(socket)).await?);
+        let secured = match self.secure("STARTTLS", Box::new(socket)).await {
+            Ok(secured) => SmtpSocket::after_starttls(secured),
+            Err(error) if self.encryption == Encryption::Opportunistic => bail!("{error:#}; {UNENCRYPTED_ADVICE}"),
+            Err(error) => return Err(error),
+        };
         step("STARTTLS", AsyncSmtpConnection::connect_with_transport(Box::new(secured), &hello)).await
     }
 
@@ -238,19 +243,19 @@ pub fn host_name() -> String {
 /// `has_password` is also true for a login by OAuth, whose token is as secret.
 fn encryption_and_port(url: &Url, has_password: bool) -> anyhow::Result<(Encryption, u16)> {
     let tls = url.query_pairs().find(|(key, _)| key == "tls").map(|(_, value)| value);
+    let offered = if has_password { Encryption::StartTls } else { Encryption::Opportunistic };
     let (encryption, default_port) = match tls.as_deref() {
         _ if url.scheme() == "smtps" => (Encryption::Implicit, SUBMISSIONS_PORT),
         Some("required") => (Encryption::StartTls, SUBMISSION_PORT),
-        Some("opportunistic") if has_password => (Encryption::StartTls, SUBMISSION_PORT),
-        Some("opportunistic") => (Encryption::Opportunistic, SUBMISSION_PORT),
+        Some("opportunistic") => (offered, SUBMISSION_PORT),
         None if url.port() == Some(SUBMISSION_PORT) => (Encryption::StartTls, SUBMISSION_PORT),
-        None | Some("none") => (Encryption::None, SMTP_PORT),
+        None => (offered, SMTP_PORT),
+        Some("none") => (Encryption::None, SMTP_PORT),
         Some(_) => bail!("`tls` must be required, opportunistic or none"),
     };
     ensure!(
         encryption != Encryption::None || !has_password,
-        "the password would travel unencrypted: use smtp://HOST:587 or smtp://HOST:PORT?tls=required for STARTTLS, or \
-         smtps://HOST for TLS"
+        "the password would travel unencrypted: remove ?tls=none from `server`"
     );
     Ok((encryption, url.port().unwrap_or(default_port)))
 }
@@ -273,7 +278,7 @@ async fn step<T>(name: &str, step: impl Future<Output = Result<T, smtp::Error>>)
     // The library's message already includes its cause.
     in_time(name, step).await?.map_err(|error| match error.status().map(u16::from) {
         Some(LOGIN_REQUIRED) => {
-            anyhow!("{name}: {error}; add ?tls=required to `server`, and log in with `password_file` or `oauth`")
+            anyhow!("{name}: {error}; log in with `password_file` or `oauth`")
         }
         _ => anyhow!("{name}: {error}"),
     })

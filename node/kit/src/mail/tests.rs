@@ -55,8 +55,9 @@ impl SmtpServer {
         let serve = async {
             let (mut stream, _) = listener.accept().await.unwrap();
             self.answer(&mut stream, "CONNECT", "220 test").await;
-            if self.converse(&mut stream).await {
-                let stream = self.tls.take().unwrap().accept(stream).await.unwrap();
+            if self.converse(&mut stream).await
+                && let Ok(stream) = self.tls.take().unwrap().accept(stream).await
+            {
                 self.converse(stream).await;
             }
             std::future::pending().await
@@ -230,6 +231,19 @@ async fn a_password_is_sent_only_after_starttls() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn an_offered_starttls_is_used_on_any_port_and_its_certificate_is_checked() {
+    let dir = tempfile::tempdir().unwrap();
+    let tls = self_signed(dir.path());
+    let mut server = SmtpServer { tls: Some(tls.clone()), ..SmtpServer::default() };
+    server.receive(&format!("'\nca_file = '{}/ca'", dir.path().display()), "a@example.org").await.unwrap();
+    assert_eq!([server.position("STARTTLS"), server.position("MAIL")], [Some(1), Some(3)]);
+
+    let mut server = SmtpServer { tls: Some(tls), ..SmtpServer::default() };
+    let error = server.receive("'", "a@example.org").await.unwrap_err();
+    assert!(error.contains("`ca_file`") && error.contains("?tls=none") && server.position("MAIL").is_none(), "{error}");
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_refused_password_names_the_way_out() {
     let dir = tempfile::tempdir().unwrap();
     let mut server = SmtpServer { tls: Some(self_signed(dir.path())), refuses_logins: true, ..SmtpServer::default() };
@@ -304,7 +318,7 @@ fn port_587_means_starttls() {
         ("smtp://mail.example:587?tls=none", Encryption::None, 587),
         ("smtp://mail.example?tls=required", Encryption::StartTls, 587),
         ("smtp://mail.example:25?tls=opportunistic", Encryption::Opportunistic, 25),
-        ("smtp://mail.example", Encryption::None, 25),
+        ("smtp://mail.example", Encryption::Opportunistic, 25),
         ("smtps://mail.example", Encryption::Implicit, 465),
     ];
     for (url, encryption, port) in cases {

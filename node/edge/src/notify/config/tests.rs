@@ -31,9 +31,9 @@ fn a_wrong_configuration_is_explained_without_its_secrets() {
         (format!("{hook}\nmail = ['duty@example.org']"), "both `webhook` and `mail`"),
         (format!("{hook}\n[[receiver]]\nname = 'a'\n{hook}"), "receiver `a` is defined twice"),
         ("mail = ['duty@example.org']".to_owned(), "it needs a [mail_server]"),
-        (format!("{mail}\nserver = 'smtp://me:s3cret@mail.example'"), "password would travel unencrypted"),
+        (format!("{mail}\nserver = 'smtp://me:s3cret@mail.example?tls=none'"), "password would travel unencrypted"),
         (format!("{mail}\nserver = 'smtp://mail.example:587?tls=none'\npassword_file = 'x'"), "unencrypted"),
-        (format!("{mail}\nserver = 'smtp://mail.example'\n{oauth}\noauth.tenant = 't'"), "unencrypted"),
+        (format!("{mail}\nserver = 'smtp://mail.example?tls=none'\n{oauth}\noauth.tenant = 't'"), "unencrypted"),
         (format!("{mail}\nserver = 'smtps://mail.example'\n{oauth}"), "needs either `tenant`"),
         (
             format!("{mail}\nserver = 'smtps://mail.example'\n{oauth}\noauth.token_url = 'http://id.example'"),
