@@ -10,6 +10,8 @@ pub type CalendarDate = (i16, i8, i8);
 pub struct Calendar {
     /// The country whose public holidays apply.
     pub country: Option<&'static Country>,
+    /// Whether the town has chosen to have the public holidays of no country, not even that of its time zone.
+    pub declines_country: bool,
     pub own_days: Vec<OwnDays>,
 }
 
@@ -23,14 +25,14 @@ pub enum OwnDays {
 
 impl Calendar {
     /// A calendar without any holidays.
-    pub const NONE: &'static Self = &Self { country: None, own_days: Vec::new() };
+    pub const NONE: &'static Self = &Self { country: None, declines_country: false, own_days: Vec::new() };
 
     /// The public holidays of the country with this code, such as `DK`. An unknown country has none.
     pub fn of_country(code: &str) -> Self {
-        Self { country: Country::with_code(code), own_days: Vec::new() }
+        Self { country: Country::with_code(code), ..Self::default() }
     }
 
-    /// Whether the town has entered no holidays.
+    /// Whether the town has decided nothing about its holidays.
     pub fn is_empty(&self) -> bool {
         self == Self::NONE
     }
@@ -40,7 +42,7 @@ impl Calendar {
     #[must_use]
     pub fn or_of_time_zone(&self, name: Option<&str>) -> Self {
         if self.is_empty() {
-            return Self { country: name.and_then(Country::with_time_zone), own_days: Vec::new() };
+            return Self { country: name.and_then(Country::with_time_zone), ..Self::default() };
         }
         self.clone()
     }

@@ -126,7 +126,9 @@ impl TownSettings {
                 if own_days.len() > OWN_DAYS_MAX {
                     return Err(format!("a calendar has at most {OWN_DAYS_MAX} days and periods: remove past ones"));
                 }
-                let calendar = Calendar { country: country.unwrap_or(self.calendar.country), own_days };
+                let is_decided = country.is_some() || !self.calendar.is_empty();
+                let country = country.unwrap_or(self.calendar.country);
+                let calendar = Calendar { country, declines_country: is_decided && country.is_none(), own_days };
                 Ok((CALENDAR_KEY.to_owned(), encode_calendar(&calendar)))
             }
         }
@@ -197,12 +199,13 @@ fn encode_calendar(calendar: &Calendar) -> Bytes {
     };
     let country = calendar.country.map_or("", |country| country.code).to_owned();
     let own_days = calendar.own_days.iter().map(period).collect();
-    message::CalendarDocument { country, own_days }.encode_to_vec().into()
+    message::CalendarDocument { country, own_days, declines_country: calendar.declines_country }.encode_to_vec().into()
 }
 
 fn decode_calendar(document: &[u8]) -> Result<Calendar, String> {
     let document = message::CalendarDocument::decode(document).map_err(|error| error.to_string())?;
-    let mut calendar = Calendar::of_country(&document.country);
+    let mut calendar =
+        Calendar { declines_country: document.declines_country, ..Calendar::of_country(&document.country) };
     for period in document.own_days {
         let (first, last) = decode_date(period.first).zip(decode_date(period.last)).ok_or("a date is out of range")?;
         calendar.own_days.push(match (first, last) {
@@ -239,6 +242,20 @@ mod tests {
     }
 
     #[test]
+    fn a_town_that_has_chosen_no_country_never_gets_that_of_its_time_zone() {
+        let day = vec![OwnDays::Yearly((12, 24), (12, 24))];
+        let mut town = TownSettings::default();
+        for change in [
+            TownChange::Calendar { country: Some(None), add: Vec::new(), remove: Vec::new() },
+            TownChange::Calendar { country: None, add: day.clone(), remove: Vec::new() },
+            TownChange::Calendar { country: None, add: Vec::new(), remove: day },
+        ] {
+            town = after(&town, &change).unwrap();
+            assert_eq!(town.calendar.or_of_time_zone(Some("Europe/Copenhagen")).country, None);
+        }
+    }
+
+    #[test]
     fn the_calendar_is_stored_in_order_and_without_repeats() {
         let christmas = OwnDays::Yearly((12, 24), (1, 2));
         let jubilee = OwnDays::Dates((2027, 6, 7), (2027, 6, 8));
@@ -246,10 +263,13 @@ mod tests {
         let add = vec![jubilee, christmas, jubilee];
         let first = TownChange::Calendar { country: Some(sweden), add, remove: Vec::new() };
         let town = after(&TownSettings::default(), &first).unwrap();
-        assert_eq!(town.calendar, Calendar { country: sweden, own_days: vec![christmas, jubilee] });
+        assert_eq!(town.calendar, Calendar { own_days: vec![christmas, jubilee], ..Calendar::of_country("SE") });
 
         let second = TownChange::Calendar { country: None, add: Vec::new(), remove: vec![christmas] };
-        assert_eq!(after(&town, &second).unwrap().calendar, Calendar { country: sweden, own_days: vec![jubilee] });
+        assert_eq!(
+            after(&town, &second).unwrap().calendar,
+            Calendar { own_days: vec![jubilee], ..Calendar::of_country("SE") }
+        );
     }
 
     #[test]

@@ -10,7 +10,7 @@ use crate::call::Call;
 use crate::json;
 
 /// The word for a calendar without the public holidays of any country.
-const NO_COUNTRY: &str = "none";
+pub(crate) const NO_COUNTRY: &str = "none";
 /// The text lists this many of the next holidays. JSON has those of a whole year.
 const UPCOMING_SHOWN: usize = 10;
 
@@ -92,7 +92,7 @@ impl Call for CalendarCommand {
 }
 
 fn text(calendar: &TownCalendar) -> String {
-    if calendar.country.is_empty() && calendar.days.is_empty() {
+    if !calendar.entered {
         return EMPTY.to_owned();
     }
     let listed = |texts: &[String]| if texts.is_empty() { "none".to_owned() } else { texts.join(", ") };

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use anyhow::Context as _;
 use jiff::tz::TimeZone;
 use kvarter_api::Client;
-use kvarter_api::v1::{Kind, TownSettings, UpdateCalendarRequest, UpdateTownSettingsRequest, Value};
+use kvarter_api::v1::{Kind, TownCalendar, TownSettings, UpdateCalendarRequest, UpdateTownSettingsRequest, Value};
 use kvarter_import::value;
 use kvarter_kit::output::Output;
 use kvarter_schedule::{own_days_text, parse_own_days};
@@ -13,11 +13,12 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
 use super::written;
+use crate::calendar::NO_COUNTRY;
 
 #[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(super) struct PortableTown {
-    /// The code of the country whose public holidays apply; may be empty.
+    /// The code of the country whose public holidays apply, or `none`. Empty if the town has not chosen.
     country: String,
     days: Vec<String>,
     /// The value of each setting, by the kind of the service.
@@ -28,7 +29,7 @@ impl PortableTown {
     pub(super) fn of(town: TownSettings) -> Self {
         let calendar = town.calendar.unwrap_or_default();
         let services = town.services.into_iter().map(|service| (service.kind, values_json(&service.values))).collect();
-        Self { country: calendar.country, days: calendar.days, services }
+        Self { country: chosen_country(&calendar), days: calendar.days, services }
     }
 
     /// The section `town` of the file. It is empty if the town has no settings.
@@ -86,8 +87,13 @@ impl PortableTown {
             add_days.push(own_days_text(days));
         }
         add_days.retain(|days| !present.days.contains(days));
-        let country = if self.country.is_empty() { present.country.clone() } else { self.country.to_uppercase() };
-        let is_changed = country != present.country || !add_days.is_empty();
+        let is_changed = !self.country.is_empty() && !self.country.eq_ignore_ascii_case(&chosen_country(&present));
+        let country = match self.country.as_str() {
+            "" => present.country,
+            code if code.eq_ignore_ascii_case(NO_COUNTRY) => String::new(),
+            code => code.to_uppercase(),
+        };
+        let is_changed = is_changed || !add_days.is_empty();
         Ok(is_changed.then_some(UpdateCalendarRequest { country: Some(country), add_days, remove_days: Vec::new() }))
     }
 
@@ -119,6 +125,10 @@ impl PortableTown {
         }
         Ok(changes)
     }
+}
+
+fn chosen_country(calendar: &TownCalendar) -> String {
+    if calendar.entered && calendar.country.is_empty() { NO_COUNTRY.to_owned() } else { calendar.country.clone() }
 }
 
 fn values_json(values: &BTreeMap<String, Value>) -> BTreeMap<String, Json> {

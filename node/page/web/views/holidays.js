@@ -6,7 +6,7 @@ import { Card, Row } from "../parts/layout.js";
 import { html, useId, useState } from "../vendor/preact.js";
 import { locale, t } from "../words.js";
 
-/** @typedef {{country?: string, days?: string[], upcomingDates?: string[], countries?: string[]}} Calendar As `TownCalendar` in `town.proto`. */
+/** @typedef {{country?: string, days?: string[], upcomingDates?: string[], countries?: string[], entered?: boolean}} Calendar As `TownCalendar` in `town.proto`. */
 /** @typedef {{calendar: Calendar, update: ((request: object) => Promise<void>) | null}} Props `update` is `null` if the user may only read. */
 
 const EVERY_MS = 10_000;
@@ -81,7 +81,7 @@ export function HolidaysView() {
   return html`<section class="page holidays">
     <${Heading}>${t("holidays-title")}<//>
     <${ReadStatus} error=${error} isLoading=${!data} />
-    ${calendar && html`<p class="quiet">${calendar.country || calendar.days ? t("holidays-about") : t("holidays-empty")}</p>
+    ${calendar && html`<p class="quiet">${calendar.entered ? t("holidays-about") : t("holidays-empty")}</p>
       <${CountryChoice} calendar=${calendar} update=${update} />
       <${OwnDays} calendar=${calendar} update=${update} />`}
     ${calendar?.upcomingDates && html`<${Card} title=${t("holidays-upcoming")} isFlush>

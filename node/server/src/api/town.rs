@@ -108,6 +108,7 @@ fn town_calendar(caller: &Caller) -> TownCalendar {
         country: calendar.country.map_or("", |country| country.code).to_owned(),
         days: calendar.own_days.iter().copied().map(own_days_text).collect(),
         upcoming_dates,
+        entered: !calendar.is_empty(),
         countries: Country::all().iter().map(|country| country.code.to_owned()).collect(),
     }
 }
