@@ -2,12 +2,14 @@
 //!
 //! Start at [`watcher`], which has the order of the steps. [`inbox`] decides when a file is complete, [`copy`] reads it
 //! from the [`folder`] and gives it its id, and [`delivery`] stores its values. [`records`] lists the files in the
-//! cluster, [`punctuality`] decides whether one is missing, and [`coverage`] whether it lacks devices.
+//! cluster, [`punctuality`] decides whether one is missing, and [`coverage`] whether it lacks devices. [`expiry`]
+//! deletes old files.
 //! The reader of the files is in `node/import`.
 
 mod copy;
 mod coverage;
 mod delivery;
+mod expiry;
 mod folder;
 mod inbox;
 mod names;
@@ -76,7 +78,7 @@ pub(crate) struct FilesArguments {
     /// How long a file must stay unchanged before it is read
     #[arg(long, value_name = "TIME", default_value = "1m", value_parser = positive_duration)]
     settle: Duration,
-    /// Delete the files in done/ after this time, such as 30d [default: keep them]
+    /// Delete the files in done/ after this time, such as 30d [default: when their readings expire from history]
     #[arg(long, value_name = "TIME", value_parser = positive_duration)]
     keep_done: Option<Duration>,
     #[command(flatten)]

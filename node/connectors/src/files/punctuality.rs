@@ -9,11 +9,13 @@ use kvarter_conventions::time::{HOUR, MINUTE};
 use kvarter_kit::{counted, printable};
 use kvarter_records::kinds::connector::{Delivery, text};
 
-use super::names::with_id;
+use super::names::id_in;
 use super::records::DeliveryRecord;
 
-/// Files that arrive within this time belong to one batch, so a good one does not make up for a refused one.
+/// Files that arrive within this time belong to one batch.
 const BATCH_TIME: SignedDuration = SignedDuration::from_hours(1);
+/// Stands in for the reason of a refusal whose record has expired.
+const FORGOTTEN_REASON: &str = "the reason is beside it in refused/";
 /// With a name and a reason of these lengths, the problem fits its attribute.
 const NAME_BYTES: usize = 120;
 const REASON_BYTES: usize = 400;
@@ -32,7 +34,7 @@ pub(super) struct Punctuality {
     cadence: Option<Cadence>,
     /// When the last file with new values was stored, or else when the connector first ran.
     supplied_at: Timestamp,
-    /// The refused files that no later file has made up for, the oldest first.
+    /// The records of refused files, the oldest first.
     refused: Vec<DeliveryRecord>,
 }
 
@@ -48,38 +50,53 @@ impl Punctuality {
             self.refused.push(record.clone());
         } else if record.has_new_values {
             self.supplied_at = record.received_at;
-            let is_of_batch = |at: Timestamp| record.received_at.duration_since(at) < BATCH_TIME;
-            self.refused.retain(|refused| refused.file != record.file && is_of_batch(refused.received_at));
         }
     }
 
-    pub(super) fn has_refusals(&self) -> bool {
-        !self.refused.is_empty()
-    }
-
-    /// Returns the state of the deliveries, and what is wrong. `is_present` says whether the folder or `refused/` has a
-    /// file of that name: a refusal is over once a person has removed its file.
-    pub(super) fn state(&self, now: Timestamp, is_present: impl Fn(&str) -> bool) -> (Delivery, String) {
-        let stands =
-            |refused: &&DeliveryRecord| is_present(&with_id(&refused.file, &refused.id)) || is_present(&refused.file);
-        let standing: Vec<&DeliveryRecord> = self.refused.iter().filter(stands).collect();
-        if let Some((refused, earlier)) = standing.split_last() {
-            let others = others_text(earlier);
-            let reason = printable(refused.short_refusal().unwrap_or_default(), REASON_BYTES - others.len()) + &others;
-            return (Delivery::Refused, text::file_refused(printable(&refused.file, NAME_BYTES), reason));
-        }
+    /// Returns the state of the deliveries, and what is wrong. `waiting` are the names, with their ids, of the refused
+    /// files that a person has not yet removed. No other file ends a refusal, since it may be that of another day.
+    pub(super) fn state(&self, now: Timestamp, waiting: &[String]) -> (Delivery, String) {
+        let mut standing: Vec<DeliveryRecord> = waiting.iter().filter_map(|name| self.refusal_of(name)).collect();
+        standing.sort_by_key(|refused| refused.received_at);
+        standing.dedup_by(|one, other| one.id == other.id);
         let waited = Duration::try_from(now.duration_since(self.supplied_at)).unwrap_or(Duration::ZERO);
-        match self.cadence {
-            Some(Cadence { every, grace }) if waited > every.saturating_add(grace) => {
+        let missed = self.cadence.filter(|cadence| waited > cadence.every.saturating_add(cadence.grace));
+        match (standing.split_last(), missed) {
+            // An old refusal must not hide that files have stopped coming since.
+            (Some((refused, earlier)), _) if missed.is_none() || self.explains_wait(refused) => {
+                let others = others_text(earlier);
+                let reason = printable(refused.short_refusal().unwrap_or_default(), REASON_BYTES - others.len());
+                (Delivery::Refused, text::file_refused(printable(&refused.file, NAME_BYTES), reason + &others))
+            }
+            (_, Some(Cadence { every, .. })) => {
                 (Delivery::Missing, text::file_missing(format!("{:.0}", self.supplied_at), interval_text(every)))
             }
             _ => (Delivery::OnTime, String::new()),
         }
     }
+
+    fn explains_wait(&self, refused: &DeliveryRecord) -> bool {
+        self.supplied_at.duration_since(refused.received_at) < BATCH_TIME
+    }
+
+    fn refusal_of(&self, name: &str) -> Option<DeliveryRecord> {
+        let id = id_in(name)?;
+        Some(self.refused.iter().find(|refused| refused.id == id).cloned().unwrap_or_else(|| DeliveryRecord {
+            id: id.to_owned(),
+            file: name.to_owned(),
+            refusal: Some(FORGOTTEN_REASON.to_owned()),
+            ..DeliveryRecord::default()
+        }))
+    }
+
+    /// Whether the file with this name was refused, and has been put back into the folder.
+    pub(super) fn was_refused(&self, name: &str) -> bool {
+        self.refused.iter().any(|refused| id_in(name) == Some(&refused.id))
+    }
 }
 
 /// Follows the reason for the last refusal, and names the `earlier` files that are still refused.
-fn others_text(earlier: &[&DeliveryRecord]) -> String {
+fn others_text(earlier: &[DeliveryRecord]) -> String {
     if earlier.is_empty() {
         return String::new();
     }
@@ -100,6 +117,7 @@ fn interval_text(interval: Duration) -> String {
 mod tests {
     use kvarter_conventions::time::DAY;
 
+    use super::super::names::with_id;
     use super::*;
 
     const NIGHTLY: Cadence = Cadence { every: DAY, grace: HOUR };
@@ -115,13 +133,14 @@ mod tests {
 
     fn refused(file: &str, hour: i64) -> DeliveryRecord {
         let refusal = Some("rows cannot be read\nline 2: meter 571313".to_owned());
-        DeliveryRecord { id: "refused".to_owned(), refusal, has_new_values: false, ..stored(file, hour) }
+        DeliveryRecord { id: format!("{hour:016}"), refusal, has_new_values: false, ..stored(file, hour) }
     }
 
     fn state_after(records: &[DeliveryRecord], hour: i64) -> (Delivery, String) {
         let mut punctuality = Punctuality::new(Some(NIGHTLY), at(0));
         records.iter().for_each(|record| punctuality.note(record));
-        punctuality.state(at(hour), |_| true)
+        let refused = records.iter().filter(|record| record.refusal.is_some());
+        punctuality.state(at(hour), &Vec::from_iter(refused.map(|record| with_id(&record.file, &record.id))))
     }
 
     #[test]
@@ -131,7 +150,7 @@ mod tests {
         let nothing_new = DeliveryRecord { has_new_values: false, ..stored("b", 26) };
         let problem = "no file with new values has come since 1970-01-01T02:00:00Z, but one is expected every 24 h";
         assert_eq!(state_after(&[stored("a", 2), nothing_new], 28), (Delivery::Missing, problem.to_owned()));
-        assert_eq!(Punctuality::new(None, at(0)).state(at(1_000), |_| true).0, Delivery::OnTime);
+        assert_eq!(Punctuality::new(None, at(0)).state(at(1_000), &[]).0, Delivery::OnTime);
     }
 
     #[test]
@@ -142,19 +161,24 @@ mod tests {
 
     #[test]
     fn the_problem_names_each_refused_file() {
-        let second = DeliveryRecord { id: "second".to_owned(), ..refused("b", 2) };
         let problem = "the file `b` was refused: rows cannot be read (also refused: 1 earlier file, a)";
-        assert_eq!(state_after(&[refused("a", 2), second], 3).1, problem);
+        assert_eq!(state_after(&[refused("a", 2), refused("b", 3)], 3).1, problem);
     }
 
     #[test]
-    fn a_refusal_ends_with_a_replacement_a_later_batch_or_the_removal_of_its_file() {
-        for later in [stored("a", 2), stored("b", 3)] {
-            assert_eq!(state_after(&[refused("a", 2), later], 4).0, Delivery::OnTime);
+    fn a_refusal_lasts_as_long_as_its_file_whatever_the_next_night_brings() {
+        for later in [stored("a", 26), stored("b", 26)] {
+            assert_eq!(state_after(&[refused("a", 2), later], 27).0, Delivery::Refused);
         }
         let mut punctuality = Punctuality::new(Some(NIGHTLY), at(0));
+        let waiting = ["a.0000000000000002.csv".to_owned()];
+        assert_eq!(punctuality.state(at(3), &waiting).0, Delivery::Refused, "even if its record has expired");
         punctuality.note(&refused("a.csv", 2));
-        assert_eq!(punctuality.state(at(3), |name| name == "a.refused.csv").0, Delivery::Refused);
-        assert_eq!(punctuality.state(at(3), |_| false).0, Delivery::OnTime);
+        assert_eq!(punctuality.state(at(3), &[]).0, Delivery::OnTime);
+    }
+
+    #[test]
+    fn an_old_refusal_does_not_hide_a_missing_file() {
+        assert_eq!(state_after(&[refused("a", 2), stored("b", 26)], 60).0, Delivery::Missing);
     }
 }

@@ -102,6 +102,12 @@ impl DeliveryRecords<'_> {
         Ok(listed.imports.iter().any(|import| import.undo_time.is_some()))
     }
 
+    /// Returns how many days history keeps the readings of a delivery, or `None` if the node is too old to say.
+    pub(super) async fn history_days(&self) -> anyhow::Result<Option<u32>> {
+        let request = ListImportsRequest { parent: ALL_DISTRICTS.to_owned(), id: String::new() };
+        Ok(through_outages(|| self.client.imports(request.clone())).await?.history_days)
+    }
+
     pub(super) async fn find(&self, id: &str) -> anyhow::Result<Option<DeliveryRecord>> {
         let names = [self.name(id)?];
         let twins = through_outages(|| self.client.twins_following_all(&names)).await?;

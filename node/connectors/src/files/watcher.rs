@@ -27,9 +27,10 @@ use super::Files;
 use super::copy::{self, DeliveryIds, FetchedFile};
 use super::coverage::Coverage;
 use super::delivery::Courier;
+use super::expiry::{self, Keep};
 use super::folder::FolderEntry;
 use super::inbox::Inbox;
-use super::names::{DONE, REFUSED, id_in, is_ignored, reason_beside};
+use super::names::{DONE, REFUSED, id_in, is_ignored, reason_beside, with_id};
 use super::punctuality::Punctuality;
 use super::records::{DeliveryRecord, DeliveryRecords};
 use crate::directory::Directory;
@@ -143,6 +144,7 @@ impl<'a> Watcher<'a> {
         let Files { folder, options, .. } = self.files;
         self.take_back_grown().await;
         let mut listed = folder.list("").await.with_context(|| format!("{folder} cannot be listed"))?;
+        self.sweep().await?;
         listed.retain(|entry| !is_ignored(&entry.name()));
         let (files, others): (Vec<_>, Vec<_>) = listed.into_iter().partition(|entry| entry.is_file);
         self.note_passed_over(&others);
@@ -159,7 +161,6 @@ impl<'a> Watcher<'a> {
                 Attempt::Postponed => break,
             }
         }
-        self.sweep().await;
         self.report_punctuality().await
     }
 
@@ -356,37 +357,31 @@ impl<'a> Watcher<'a> {
         self.passed_over = names;
     }
 
-    /// Applies `--keep-done` from time to time.
-    async fn sweep(&mut self) {
-        let Some(keep) = self.files.keep_done else { return };
-        if self.swept_at.is_none_or(|at| at.elapsed() >= keep.min(SWEEP_PAUSE)) {
-            self.swept_at = Some(Instant::now());
-            let failure = Box::pin(self.delete_older_than(keep)).await.err();
-            self.sweep_problem = failure.map(|error| format!("old files in {DONE}/ cannot be deleted: {error:#}"));
+    /// Deletes old files in `done/` from time to time.
+    async fn sweep(&mut self) -> anyhow::Result<()> {
+        let pause = self.files.keep_done.map_or(SWEEP_PAUSE, |keep| keep.min(SWEEP_PAUSE));
+        if self.swept_at.is_some_and(|at| at.elapsed() < pause) {
+            return Ok(());
         }
-    }
-
-    async fn delete_older_than(&self, keep: Duration) -> anyhow::Result<()> {
-        let folder = &self.files.folder;
+        let keep = match self.files.keep_done {
+            Some(time) => Keep::Chosen(time),
+            None => Keep::AsHistory(self.records.history_days().await?),
+        };
         // A file is old only if this machine's clock and the cluster's agree on that.
-        let now_us = self.now().min(time::now()).as_microsecond();
-        let oldest_kept_us = now_us.saturating_sub(i64::try_from(keep.as_micros()).unwrap_or(i64::MAX));
-        for entry in folder.list(DONE).await? {
-            if entry.is_file && id_in(&entry.name()).is_some() && entry.placed_us < oldest_kept_us {
-                self.lease.held().await;
-                folder.delete(&entry.path).await?;
-            }
-        }
+        let now = self.now().min(time::now());
+        let failure = Box::pin(expiry::sweep(&self.files.folder, keep, now, self.lease)).await.err();
+        self.sweep_problem = failure.map(|error| format!("{error:#}"));
+        self.swept_at = Some(Instant::now());
         Ok(())
     }
 
     async fn report_punctuality(&self) -> anyhow::Result<()> {
-        let mut present: BTreeSet<String> = self.inbox.files().map(FolderEntry::name).collect();
-        if self.punctuality.has_refusals() {
-            let refused = self.files.folder.list(REFUSED).await.with_context(|| format!("{REFUSED}/ cannot be listed"));
-            present.extend(refused?.iter().map(FolderEntry::name));
-        }
-        let (delivery, problem) = self.punctuality.state(self.now(), |name| present.contains(name));
+        let refused = self.files.folder.list(REFUSED).await.with_context(|| format!("{REFUSED}/ cannot be listed"))?;
+        let mut waiting: Vec<String> = refused.iter().map(FolderEntry::name).filter(|name| !is_ignored(name)).collect();
+        let unmoved = self.unmoved.values().map(|file| with_id(&file.record.file, &file.record.id));
+        let in_folder = self.inbox.files().map(FolderEntry::name).chain(unmoved);
+        waiting.extend(in_folder.filter(|name| self.punctuality.was_refused(name)));
+        let (delivery, problem) = self.punctuality.state(self.now(), &waiting);
         // The awaited file may have come while the connector was stopped. Until it is read, the twin keeps its state.
         let may_have_come =
             self.inbox.files().next().is_some() && self.started_at.elapsed() < self.inbox.longest_wait();

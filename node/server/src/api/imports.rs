@@ -91,7 +91,8 @@ impl ImportService for Imports {
         let omitted_count = u32::try_from(imports.len().saturating_sub(LISTED_MAX)).unwrap_or(u32::MAX);
         let mut imports = newest_first(imports);
         imports.truncate(LISTED_MAX);
-        Ok(Response::new(ListImportsResponse { imports, omitted_count }))
+        let history_days = Some(u32::try_from(caller.history_days()).unwrap_or(u32::MAX));
+        Ok(Response::new(ListImportsResponse { imports, omitted_count, history_days }))
     }
 
     async fn undo_import(&self, request: Request<UndoImportRequest>) -> Result<Response<UndoImportResponse>, Status> {

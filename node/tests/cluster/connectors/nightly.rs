@@ -192,7 +192,7 @@ async fn a_missing_or_refused_file_is_one_alarm_that_outlasts_a_restart() {
     let refused = format!("refused/broken.{}.csv", town.delivery("broken.csv").await["id"].as_str().unwrap());
     assert!(fs::read_to_string(town.path(&format!("{refused}.reason.txt"))).unwrap().contains("has no column"));
 
-    // The new process finds the refusal in its records, so the next good file does not end it.
+    // The new process finds the refused file and its reason, and the next good file does not end the alarm.
     connector.kill().await.unwrap();
     let _restarted = town.connect(&[]);
     town.deliver("wednesday.csv", &town.night(2)).await;
