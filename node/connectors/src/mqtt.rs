@@ -5,6 +5,7 @@
 //! instance of the connector has taken over while the cluster is unreachable. `client.rs` is a plain client for
 //! simulated devices, and `sender.rs` one for `kvarter publish`.
 
+mod backlog;
 mod broker;
 mod client;
 mod holds;
@@ -15,7 +16,7 @@ mod sender;
 mod session;
 mod succession;
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::time::Duration;
 
 use anyhow::Context as _;
@@ -128,8 +129,14 @@ impl Connector for Mqtt {
             log(NO_RELEASE);
         }
         let publisher = Publisher::new(&self.mapping, directory);
-        let session =
-            Session { mapping: &self.mapping, publisher: &publisher, intake: &intake, health: &health, stop: &stop };
+        let session = Session {
+            mapping: &self.mapping,
+            publisher: &publisher,
+            intake: &intake,
+            health: &health,
+            stop: &stop,
+            backlog: RefCell::default(),
+        };
         let broker_point = broker.point();
         let point_of = |(name, address)| {
             let order = self.mapping.envelope(&address)?;

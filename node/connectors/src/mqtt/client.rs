@@ -52,7 +52,7 @@ impl MqttClient {
             biased;
             Err(error) = connection.read(BufReader::new(reading), version, keep_alive * 3 / 2, received) => Err(error),
             Err(error) = connection.publish(messages) => Err(error),
-            written = session::write(writing, outgoing_rx, version, keep_alive) => written.context("cannot send"),
+            written = session::write(writing, outgoing_rx, version, keep_alive, |_| {}) => written.context("cannot send"),
         }
     }
 }

@@ -2,6 +2,7 @@
 //! committed its readings. An acknowledgement is never sent on a later connection; instead, the broker redelivers the
 //! message.
 
+use std::cell::RefCell;
 use std::convert::Infallible;
 use std::time::Duration;
 
@@ -9,9 +10,10 @@ use anyhow::{Context as _, anyhow, bail, ensure};
 use futures::future::try_join;
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt as _, BufReader};
 use tokio::sync::mpsc;
-use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
+use tokio::time::{Instant, MissedTickBehavior, interval, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
+use super::backlog::Backlog;
 use super::broker::{Link, described};
 use super::orders::Publisher;
 use super::outbox::Outbox;
@@ -21,7 +23,7 @@ use crate::clock;
 use crate::health::Health;
 use crate::intake::{Intake, Receipt};
 use crate::mapping::{Converted, Mapping};
-use crate::observation::Message;
+use crate::observation::{Message, Observation};
 
 /// Maximum number of packets that wait for the socket and are then written in one batch.
 pub(super) const OUTGOING_MAX: usize = 1_024;
@@ -41,6 +43,7 @@ pub(super) struct Session<'a> {
     pub(super) intake: &'a Intake,
     pub(super) health: &'a Health,
     pub(super) stop: &'a CancellationToken,
+    pub(super) backlog: RefCell<Backlog>,
 }
 
 /// What happens to incoming messages.
@@ -85,7 +88,9 @@ pub(super) async fn run(
     session: &Session<'_>,
     may_publish: impl Future<Output = ()>,
 ) -> anyhow::Result<()> {
-    let Link { socket, version, keep_alive, receive_maximum, .. } = link;
+    let Link { socket, version, keep_alive, receive_maximum, lacks_session } = link;
+    session.backlog.borrow_mut().connect(!lacks_session, Instant::now());
+    let on_writing = |packets: &mut Vec<Outgoing>| session.backlog.borrow_mut().on_writing(packets, Instant::now());
     let Session { mapping, publisher, health, .. } = *session;
     let (reading, writing) = tokio::io::split(socket);
     let mut reading = BufReader::with_capacity(READ_BUFFER_BYTES, reading);
@@ -111,7 +116,7 @@ pub(super) async fn run(
         Err(error) = receiving => return Err(error),
         never = warn_of_silence(health, mapping) => match never {},
         Err(error) = publishing => return Err(error),
-        written = write(writing, outgoing_rx, version, keep_alive) => written.context("cannot send")?,
+        written = write(writing, outgoing_rx, version, keep_alive, on_writing) => written.context("cannot send")?,
     }
     // Drain the socket first. Closing it with unread data would reset it, and the broker could miss our last packets.
     drop(timeout(CLOSE_TIMEOUT, tokio::io::copy(&mut reading, &mut tokio::io::sink())).await);
@@ -132,6 +137,7 @@ impl Session<'_> {
             let mut inflow = Inflow::Submitted;
             while inflow != Inflow::Left || !self.intake.is_idle() {
                 let packet = next_packet(socket, version, silence_max).await?;
+                self.backlog.borrow_mut().on_read(&packet);
                 self.handle(packet, &mut inflow, &receipts).await?;
             }
             anyhow::Ok(())
@@ -224,10 +230,17 @@ impl Session<'_> {
         };
         if !publish.is_retained {
             wrong_clock = clock::correct(&mut message, now).or(wrong_clock);
-        } else if self.mapping.availability_of(topic).is_none() {
+        }
+        let may_be_old = publish.is_retained || (publish.id.is_some() && self.backlog.borrow().lasts(Instant::now()));
+        if may_be_old && self.mapping.availability_of(topic).is_none() {
             for observation in &mut message.observations {
-                if observation.as_ref().is_ok_and(|observation| observation.time.is_none()) {
-                    *observation = Err("it is a retained message without a time, so it may be of any age".to_owned());
+                match observation {
+                    Ok(Observation { time: None, .. }) if publish.is_retained => {
+                        *observation =
+                            Err("it is a retained message without a time, so it may be of any age".to_owned());
+                    }
+                    Ok(untimed @ Observation { time: None, .. }) => untimed.is_uncertain = true,
+                    _ => {}
                 }
             }
         }
@@ -283,12 +296,13 @@ async fn acknowledge(
     Ok(())
 }
 
-/// Writes packets and pings until it has written a `Disconnect`.
+/// Writes packets and pings until it has written a `Disconnect`. `on_writing` sees each batch first, and may add to it.
 pub(super) async fn write(
     mut socket: impl AsyncWrite + Unpin,
     mut outgoing: mpsc::Receiver<Outgoing>,
     version: Version,
     keep_alive: Duration,
+    on_writing: impl Fn(&mut Vec<Outgoing>),
 ) -> std::io::Result<()> {
     let mut pings = interval(keep_alive / 2);
     pings.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -299,6 +313,7 @@ pub(super) async fn write(
             _ = outgoing.recv_many(&mut packets, OUTGOING_MAX) => {}
             _ = pings.tick() => packets.push(Outgoing::Ping),
         }
+        on_writing(&mut packets);
         let end = packets.iter().position(|packet| matches!(packet, Outgoing::Disconnect));
         packets.truncate(end.map_or(usize::MAX, |index| index + 1));
         bytes.clear();

@@ -1,0 +1,179 @@
+//! Finds out whether the messages that now arrive may have waited long in the broker's queue. Pure.
+//!
+//! A broker queues messages while the connector is away, or while too many are unacknowledged. MQTT marks neither a
+//! queued message nor the end of the queue. But as long as a broker has a queue, it answers each acknowledgement with
+//! the next message, so the number of unacknowledged messages stays at the broker's limit. A ping measures that number,
+//! since the broker answers it after all earlier acknowledgements. If the number is 0, or lower than at another time,
+//! the queue was empty when the ping was sent.
+
+use std::collections::VecDeque;
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+use super::packet::{Incoming, Outgoing};
+
+/// A message that has waited for less than this may be dated at its arrival. It is four times the pause between pings.
+const NEGLIGIBLE_WAIT: Duration = Duration::from_secs(60);
+
+#[derive(Default)]
+pub(super) struct Backlog {
+    /// The last time at which the broker's queue is known to have been empty. No later message is older than this.
+    empty_at: Option<Instant>,
+    /// The counts of this connection's messages with QoS 1.
+    received: u64,
+    acknowledged: u64,
+    /// For each ping without an answer, when it was sent and how many acknowledgements went before it.
+    pings: VecDeque<(Instant, u64)>,
+    /// For the last answered ping, when it was sent and how many messages were unacknowledged.
+    measured: Option<(Instant, u64)>,
+    unacknowledged_peak: u64,
+}
+
+impl Backlog {
+    /// Begins a connection. A broker that has no session for the connector has queued nothing.
+    pub(super) fn connect(&mut self, has_session: bool, now: Instant) {
+        *self = Self { empty_at: if has_session { self.empty_at } else { Some(now) }, ..Self::default() };
+    }
+
+    /// Whether a message that arrives `now` may be old.
+    pub(super) fn lasts(&self, now: Instant) -> bool {
+        self.empty_at.is_none_or(|at| now - at > NEGLIGIBLE_WAIT)
+    }
+
+    /// Notes packets that are about to be written. While the backlog lasts, adds a ping that may find its end.
+    pub(super) fn on_writing(&mut self, packets: &mut Vec<Outgoing>, now: Instant) {
+        if self.lasts(now) && packets.iter().any(|packet| matches!(packet, Outgoing::Acknowledge { .. })) {
+            packets.push(Outgoing::Ping);
+        }
+        for packet in packets {
+            match packet {
+                Outgoing::Acknowledge { .. } => self.acknowledged += 1,
+                Outgoing::Ping => self.pings.push_back((now, self.acknowledged)),
+                _ => {}
+            }
+        }
+    }
+
+    pub(super) fn on_read(&mut self, packet: &Incoming) {
+        match packet {
+            Incoming::Publish(publish) if publish.id.is_some() => {
+                self.received += 1;
+                if let Some((at, then)) = self.measured
+                    && self.received - self.acknowledged > then
+                {
+                    self.empty_at = Some(at);
+                }
+            }
+            Incoming::Pong => {
+                let Some((at, acknowledged)) = self.pings.pop_front() else { return };
+                let unacknowledged = self.received - acknowledged;
+                if unacknowledged == 0 || unacknowledged < self.unacknowledged_peak {
+                    self.empty_at = Some(at);
+                }
+                self.unacknowledged_peak = self.unacknowledged_peak.max(unacknowledged);
+                self.measured = Some((at, unacknowledged));
+            }
+            _ => {}
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use kvarter_conventions::time::{HOUR, SECOND};
+
+    use super::super::packet::Publish;
+    use super::*;
+
+    /// A broker that has at most `limit` unacknowledged messages, and a connector's view of it.
+    struct Exchange {
+        backlog: Backlog,
+        now: Instant,
+        limit: usize,
+        queued: usize,
+        unacknowledged: usize,
+        /// For each message that has arrived, whether it was taken for a part of a backlog.
+        doubted: Vec<bool>,
+    }
+
+    impl Exchange {
+        fn resumed(limit: usize, queued: usize) -> Self {
+            let now = Instant::now();
+            let mut backlog = Backlog::default();
+            backlog.connect(true, now);
+            let mut exchange = Self { backlog, now, limit, queued, unacknowledged: 0, doubted: Vec::new() };
+            exchange.publish(0);
+            exchange.write(vec![Outgoing::Ping]);
+            exchange
+        }
+
+        fn publish(&mut self, count: usize) {
+            self.queued += count;
+            while self.queued > 0 && self.unacknowledged < self.limit {
+                self.queued -= 1;
+                self.unacknowledged += 1;
+                let publish = Publish { id: Some(1), topic: String::new(), is_retained: false, payload: Err(0) };
+                self.backlog.on_read(&Incoming::Publish(publish));
+                self.doubted.push(self.backlog.lasts(self.now));
+            }
+        }
+
+        fn write(&mut self, mut packets: Vec<Outgoing>) {
+            self.backlog.on_writing(&mut packets, self.now);
+            for packet in packets {
+                if matches!(packet, Outgoing::Ping) {
+                    self.backlog.on_read(&Incoming::Pong);
+                } else {
+                    self.unacknowledged -= 1;
+                    self.publish(0);
+                }
+            }
+        }
+
+        fn acknowledge_all(&mut self) {
+            while self.unacknowledged > 0 {
+                self.write(Vec::from_iter((0..self.unacknowledged.min(7)).map(|_| Outgoing::Acknowledge { id: 1 })));
+            }
+        }
+
+        fn wait(&mut self, time: Duration) {
+            let end = self.now + time;
+            while self.now < end {
+                self.now += 15 * SECOND;
+                self.write(vec![Outgoing::Ping]);
+            }
+        }
+    }
+
+    #[test]
+    fn all_queued_messages_are_doubted_and_the_next_new_one_is_not() {
+        for (limit, queued) in [(1, 5), (20, 0), (20, 3), (20, 20), (20, 1_000), (65_535, 1_000)] {
+            let mut exchange = Exchange::resumed(limit, queued);
+            exchange.acknowledge_all();
+            exchange.publish(1);
+            assert_eq!(exchange.doubted, [vec![true; queued], vec![false]].concat(), "{limit}, {queued}");
+        }
+    }
+
+    #[test]
+    fn while_the_cluster_is_down_only_the_messages_that_have_to_wait_are_doubted() {
+        let mut exchange = Exchange::resumed(3, 0);
+        for _ in 0..5 {
+            exchange.wait(HOUR);
+            exchange.publish(1);
+        }
+        exchange.acknowledge_all();
+        exchange.publish(1);
+        assert_eq!(exchange.doubted, [false, false, false, true, true, false]);
+    }
+
+    #[test]
+    fn a_short_interruption_leaves_no_backlog() {
+        let Exchange { mut backlog, now, .. } = Exchange::resumed(20, 0);
+        backlog.connect(true, now);
+        assert_eq!([10 * SECOND, HOUR].map(|time| backlog.lasts(now + time)), [false, true]);
+        backlog.connect(false, now + HOUR);
+        assert!(!backlog.lasts(now + HOUR));
+    }
+}
