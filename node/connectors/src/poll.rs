@@ -19,9 +19,9 @@ use kvarter_conventions::Backoff;
 use kvarter_conventions::time::{DAY, HOUR, SECOND};
 use kvarter_kit::{log, parse_duration, random, through_outages};
 use kvarter_records::kinds::connector::POLLED_UNTIL;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
-use self::api::{Api, ApiArguments, Page, Pages};
+use self::api::{Api, ApiArguments, Page, Pages, PagingDoubt};
 use self::rows::{Details, Row, Seen, fingerprint, in_order, message, refuse_untimed};
 use self::window::{Window, WindowArguments, Windows};
 use crate::arguments::positive_duration;
@@ -41,6 +41,8 @@ const RETRY_AFTER_MAX: Duration = DAY;
 const STALE_POLLS: u32 = 3;
 /// A longer pause between polls becomes part of the devices' expected delay, so that they do not count as silent.
 const PROMPT_PAUSE: Duration = Duration::from_mins(5);
+/// The check for a page 0 costs up to two calls. It is repeated, since a passing failure of the API hides that page.
+const PAGE_CHECK_PAUSE: Duration = HOUR;
 /// A mapping reads a local time that occurs twice as the one nearer to a reference. With the reference this far before
 /// the end of the window, it chooses the later one only if that is at most five minutes after the end.
 const REFERENCE_AGE: SignedDuration = SignedDuration::from_mins(25);
@@ -166,15 +168,26 @@ impl Connector for Poll {
         let mut details = Details::default();
         let mut seen = Seen::default();
         let mut failures = 0;
+        let mut checked_at = None;
         loop {
             let now = self.now();
             let window = self.next_window(now, &kit);
-            let fetching = Box::pin(self.fetch(&window, &mut details));
+            let fetching = Box::pin(self.fetch_and_check(&window, &mut details, &mut checked_at));
             let Some(fetched) = kit.stop.run_until_cancelled(fetching).await else { return Ok(()) };
             let pause = match fetched {
-                Ok(Pages { rows, .. }) => {
+                Ok(Pages { rows, doubt: Some(PagingDoubt::Loss(problem)), .. }) => {
+                    // The position stays, so that the missed rows are fetched once the setting is corrected.
                     failures = 0;
                     store(seen.new_rows(rows, now), &mut seen, &kit).await?;
+                    kit.health.fail_at_source(problem);
+                    self.every
+                }
+                Ok(Pages { rows, doubt, .. }) => {
+                    failures = 0;
+                    store(seen.new_rows(rows, now), &mut seen, &kit).await?;
+                    if let Some(doubt) = doubt {
+                        kit.health.keep_notice("the pages", &doubt.to_string());
+                    }
                     if self.api().has_window() {
                         kit.health.set_polled_until(window.until);
                     }
@@ -205,17 +218,14 @@ impl Connector for Poll {
 
 impl Poll {
     /// Runs the call of `--try-live`: returns the messages of the poll that a new connector would make first,
-    /// and a summary of its pages. Unlike a poll, it also checks whether the API has a page 0.
+    /// and a summary of its pages.
     pub(crate) async fn live_messages(&self) -> anyhow::Result<(Vec<Message>, String)> {
         let now = self.now();
         let window = self.windows.after(self.windows.first_position(now), now);
-        let pages = Box::pin(self.fetch(&window, &mut Details::default())).await;
+        let pages = Box::pin(self.fetch_and_check(&window, &mut Details::default(), &mut None)).await;
         let pages = pages.map_err(|failure| anyhow::Error::msg(failure.reason))?;
-        let address = self.windows.fill(self.api().address(), &window);
-        let doubt = Box::pin(self.api().check_page_zero(&address, &self.mapping, window.until - REFERENCE_AGE)).await;
-        let doubt = doubt.map(|doubt| format!("; {doubt}")).unwrap_or_default();
-        ensure!(!pages.rows.is_empty(), "the answer has no rows{doubt}");
-        let summary = format!("{}{doubt}", pages.summary());
+        ensure!(!pages.rows.is_empty(), "the answer has no rows{}", pages.remark());
+        let summary = pages.summary();
         Ok((pages.rows.into_iter().map(message).collect(), summary))
     }
 
@@ -241,6 +251,26 @@ impl Poll {
         // The first position is stored too, so that an outage before the first success is caught up.
         kit.health.set_polled_until(position);
         self.windows.after(position, now)
+    }
+
+    /// Fetches `window`, and checks that the API has no page 0 with further rows. `checked_at` is when a poll with rows
+    /// last passed that check.
+    async fn fetch_and_check(
+        &self,
+        window: &Window,
+        details: &mut Details,
+        checked_at: &mut Option<Instant>,
+    ) -> Result<Pages, Failure> {
+        let mut pages = Box::pin(self.fetch(window, details)).await?;
+        if checked_at.is_none_or(|at| at.elapsed() >= PAGE_CHECK_PAUSE) {
+            let address = self.windows.fill(self.api().address(), window);
+            match Box::pin(self.api().check_page_zero(&address, &self.mapping, window.until - REFERENCE_AGE)).await {
+                Some(doubt) => pages.doubt = Some(doubt),
+                None if pages.rows.is_empty() => {}
+                None => *checked_at = Some(Instant::now()),
+            }
+        }
+        Ok(pages)
     }
 
     /// Returns the rows of all pages of `window`, each device's in the order of their times.

@@ -25,6 +25,7 @@ use super::window::{SINCE, UNTIL};
 use crate::header_file::HeaderFiles;
 use crate::key_error::{at_key, require};
 use crate::mapping::Mapping;
+use crate::observation::shortened;
 use crate::provider::fetch::{Failure, Fetcher, Reply};
 
 const PAGE: &str = "{page}";
@@ -49,7 +50,8 @@ const FILTER_ADVICE: &str = "ask for less, for example with a filter in the addr
 const ENDLESS_ADVICE: &str = "if its links never end, use {offset} or {page} in the address instead";
 const REPEAT_ADVICE: &str = "page 2 repeated page 1, so if the API has more pages, check --first-page and the name \
                              of the parameter that has {page} or {offset}";
-const PAGE_ZERO_ADVICE: &str = "page 0 has other rows than page 1, so set --first-page 0 if the API counts from 0";
+const PAGE_ZERO_ADVICE: &str =
+    "page 0 has other rows than page 1, so set --first-page 0 if the API counts from 0, and --first-page 1 if not";
 
 #[derive(Debug, clap::Args)]
 pub(super) struct ApiArguments {
@@ -117,14 +119,27 @@ pub(super) struct Page {
 pub(super) struct Pages {
     pub(super) rows: Vec<Row>,
     count: usize,
-    /// Why the first page was the only one, if a wrong setting may be the cause.
-    doubt: Option<String>,
+    pub(super) doubt: Option<PagingDoubt>,
+}
+
+/// Why a wrong setting may have cost a poll some of its pages.
+#[derive(Clone, Debug, thiserror::Error)]
+pub(super) enum PagingDoubt {
+    /// An API that has only one page may answer in the same way.
+    #[error("{0}")]
+    Possible(String),
+    /// The API has shown that it has more.
+    #[error("{0}")]
+    Loss(String),
 }
 
 impl Pages {
     pub(super) fn summary(&self) -> String {
-        let doubt = self.doubt.as_ref().map(|doubt| format!("; {doubt}")).unwrap_or_default();
-        format!("read {} with {}{doubt}", counted(self.count, "page"), counted(self.rows.len(), "row"))
+        format!("read {} with {}{}", counted(self.count, "page"), counted(self.rows.len(), "row"), self.remark())
+    }
+
+    pub(super) fn remark(&self) -> String {
+        self.doubt.as_ref().map(|doubt| format!("; {doubt}")).unwrap_or_default()
     }
 }
 
@@ -262,7 +277,7 @@ impl Api {
         address: &str,
         mapping: &Mapping,
         now: Timestamp,
-    ) -> Option<&'static str> {
+    ) -> Option<PagingDoubt> {
         if self.first_page.is_some() || !address.contains(PAGE) {
             return None;
         }
@@ -272,7 +287,7 @@ impl Api {
         }
         // Page 1 is read again, so that the API's values have little time to change between the two.
         let one = Box::pin(self.rows_of_page(address, "1", mapping, now)).await.ok()?;
-        (!have_same_devices_and_times(&zero, &one)).then_some(PAGE_ZERO_ADVICE)
+        (!have_same_devices_and_times(&zero, &one)).then(|| PagingDoubt::Loss(PAGE_ZERO_ADVICE.to_owned()))
     }
 
     async fn rows_of_page(
@@ -292,18 +307,25 @@ impl Api {
     ///
     /// Many APIs leave out the link on their last page, so only a pointer whose parent is missing too is a failure.
     /// An answer without rows proves nothing, and the details need not have pages.
-    fn check_next_page(&self, address: &str, first: &Page, reply: &Reply) -> Result<Option<String>, Failure> {
+    fn check_next_page(&self, address: &str, first: &Page, reply: &Reply) -> Result<Option<PagingDoubt>, Failure> {
         let Some(pointer) = &self.next_page else { return Ok(None) };
         let has_link = first.json.pointer(pointer).is_some() || next_link(&reply.headers).is_some();
         if has_link || first.elements == 0 || self.details_address() == Some(address) {
             return Ok(None);
         }
         let parent = pointer.rsplit_once('/').map_or("", |(parent, _)| parent);
-        if first.json.pointer(parent).is_none() {
+        let Some(fields) = first.json.pointer(parent) else {
             let failure = unusable(format!("--next-page is `{pointer}`, but the first page has no `{parent}`"));
             return Err(Failure { suspected_keys: &["next_page"], ..failure });
-        }
-        Ok(Some(format!("--next-page found nothing at `{pointer}`, so check it if the API has more pages")))
+        };
+        let is_next_link = |(name, value): &(&String, &Json)| {
+            name.to_lowercase().contains("next") && value.as_str().is_some_and(|link| !link.is_empty())
+        };
+        let nothing = format!("--next-page found nothing at `{pointer}`");
+        Ok(Some(match fields.as_object().into_iter().flatten().find(is_next_link) {
+            Some((name, _)) => PagingDoubt::Loss(format!("{nothing}, but there is `{parent}/{}`", shortened(name))),
+            None => PagingDoubt::Possible(format!("{nothing}, so check it if the API has more pages")),
+        }))
     }
 
     /// Names the page with this `index` in its `failure`, unless it is the first one.
@@ -338,7 +360,7 @@ impl Api {
             let mut page = Page::read(&reply.body, mapping, now).map_err(unusable).map_err(of_page)?;
             // The rest of an answer may differ although its rows do not, for example in a link that repeats the query.
             if may_be_past_end && (reply.body == last_body || page.repeats(&rows[last_page_start..])) {
-                let doubt = (index == 1).then(|| REPEAT_ADVICE.to_owned());
+                let doubt = (index == 1).then(|| PagingDoubt::Possible(REPEAT_ADVICE.to_owned()));
                 return Ok(Pages { rows, count: index, doubt });
             }
             let doubt = if index == 0 { self.check_next_page(address, &page, &reply)? } else { None };

@@ -420,6 +420,19 @@ async fn a_wrong_setting_for_pages_is_named() {
 }
 
 #[tokio::test]
+async fn a_mistyped_link_is_a_loss_but_a_last_page_without_a_link_is_not() {
+    let mock = Mock::start(|request, _| {
+        let links = if path(request) == "/more" { json!({ "next": "/2" }) } else { json!({ "self": "/last" }) };
+        ok(&json!({ "rows": devices(&["a"])["rows"], "links": links }))
+    })
+    .await;
+    let doubt = mock.pages("--url API/more --next-page /links/nxt", NOON).await.unwrap().doubt;
+    assert!(matches!(&doubt, Some(PagingDoubt::Loss(text)) if text.ends_with("there is `/links/next`")), "{doubt:?}");
+    let doubt = mock.pages("--url API/last --next-page /links/next", NOON).await.unwrap().doubt;
+    assert!(matches!(doubt, Some(PagingDoubt::Possible(_))), "{doubt:?}");
+}
+
+#[tokio::test]
 async fn a_page_with_the_previous_rows_ends_the_poll_even_if_its_link_differs() {
     let mock =
         Mock::start(|request, _| ok(&json!({ "rows": devices(&["a", "b"])["rows"], "next": path(request) }))).await;
@@ -454,7 +467,7 @@ async fn a_shorter_step_is_advised_only_for_an_address_with_a_window() {
 }
 
 #[tokio::test]
-async fn only_a_live_try_asks_for_page_0_and_it_warns_if_that_has_other_rows() {
+async fn a_page_0_with_other_rows_is_a_loss_in_each_poll_and_a_sound_api_is_not_asked_again() {
     let mock = Mock::start(|request, _| match path(request) {
         "/zero/0" | "/single/0" => ok(&devices(&["a"])),
         "/zero/1" | "/clamped/0" | "/clamped/1" | "/strict/1" => ok(&devices(&["b"])),
@@ -462,8 +475,17 @@ async fn only_a_live_try_asks_for_page_0_and_it_warns_if_that_has_other_rows() {
         _ => ok(&devices(&[])),
     })
     .await;
-    mock.poll("--url API/zero/{page}", NOON).await.unwrap();
-    assert_eq!(mock.paths(), ["/zero/1", "/zero/2"]);
+    for (api, is_loss) in [("zero", true), ("strict", false)] {
+        let poll = mock.connector(&format!("--mapping DIR/mapping --url API/{api}/{{page}}"));
+        let window = poll.windows.after(time(NOON), time(NOON));
+        let mut checked_at = None;
+        for _ in 0..2 {
+            let pages =
+                Box::pin(poll.fetch_and_check(&window, &mut Details::default(), &mut checked_at)).await.unwrap();
+            assert_eq!(matches!(pages.doubt, Some(PagingDoubt::Loss(_))), is_loss, "{api}");
+        }
+    }
+    assert_eq!(mock.paths().iter().filter(|path| *path == "/strict/0").count(), 1);
 
     let cases = [
         ("zero/{page}", true),
