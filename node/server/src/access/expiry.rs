@@ -9,7 +9,7 @@ use kvarter_access::{Policy, Proof};
 use kvarter_actors::alarm_text as text;
 use kvarter_cluster::{Cluster, TlsIdentity};
 use kvarter_conventions::health::{AUTHORITY_LEFT_MIN_S, CERTIFICATE_LEFT_MIN_S, EARLIER_COPIES_KEY};
-use kvarter_conventions::time::SECOND_US;
+use kvarter_conventions::time::{DAY_US, HOUR_US, SECOND_US};
 use parking_lot::Mutex;
 use prost_types::Timestamp;
 use tokio::task::JoinSet;
@@ -22,6 +22,10 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// Maximum number of clients whose expiring certificate gets its own alarm message (complaint). One further message
 /// covers the rest. The number is limited because a node sends all its complaints in every report to its peers.
 const NAMED_CLIENTS_MAX: usize = 10;
+/// After a renewal, a client's open connections may use its earlier certificate for this long.
+const CHANGEOVER_US: i64 = HOUR_US;
+/// A certificate that was used beside its successor counts as replaced once it has not been used for this long.
+const DISUSE_US: i64 = DAY_US;
 /// Maximum length of a certificate's common name, according to RFC 5280.
 const NAME_CHARS_MAX: usize = 64;
 /// Prefix of the subject of a certificate authority that `kvarter certs` created.
@@ -155,25 +159,29 @@ impl ExpiryState {
     }
 }
 
-/// Returns alarm messages about client certificates that expire soon or have expired. For each client, only the
-/// certificate that expires last is checked. Clients that have since switched to a token are skipped.
-fn check_clients(seen: &BTreeMap<String, Use>, policy: &Policy, now_us: i64) -> Vec<String> {
-    let admitted = || seen.values().filter(|used| policy.admit(&used.identity, now_us).is_ok());
-    let mut last = BTreeMap::<&str, &Use>::new();
-    for used in admitted().filter(|used| used.until_us.is_some()) {
-        let known = last.entry(&used.identity.subject).or_insert(used);
-        if known.until_us < used.until_us {
-            *known = used;
-        }
+/// Whether a client has given up a `certificate` for `other`: a token, or a certificate that lasts longer. If the
+/// certificate is still used beside it, two machines share the client's name, and only one has the new credential.
+fn is_replaced(certificate: &Use, other: &Use, now_us: i64) -> bool {
+    if other.identity.proof() == Proof::Token {
+        return certificate.last_us < other.last_us;
     }
-    for token in admitted().filter(|used| used.identity.proof() == Proof::Token) {
-        let subject = token.identity.subject.as_str();
-        if last.get(subject).is_some_and(|certificate| certificate.last_us < token.last_us) {
-            last.remove(subject);
-        }
+    let was_used_beside = other.first_us.is_some_and(|first_us| first_us + CHANGEOVER_US < certificate.last_us);
+    let is_used_beside = was_used_beside && now_us - certificate.last_us < DISUSE_US;
+    certificate.until_us < other.until_us && !is_used_beside
+}
+
+/// Returns an alarm message for each client that depends on a certificate which expires soon or has expired.
+fn check_clients(seen: &BTreeMap<String, Use>, policy: &Policy, now_us: i64) -> Vec<String> {
+    let mut clients = BTreeMap::<&str, Vec<&Use>>::new();
+    for used in seen.values().filter(|used| policy.admit(&used.identity, now_us).is_ok()) {
+        clients.entry(&used.identity.subject).or_default().push(used);
     }
     let now_s = now_us / SECOND_US;
-    let ends = last.into_iter().filter_map(|(subject, used)| Some((used.until_us? / SECOND_US, subject)));
+    let ends = clients.into_iter().filter_map(|(subject, uses)| {
+        let certificates = uses.iter().filter(|used| used.until_us.is_some());
+        let needed = certificates.filter(|used| !uses.iter().any(|other| is_replaced(used, other, now_us)));
+        Some((needed.filter_map(|used| used.until_us).min()? / SECOND_US, subject))
+    });
     let mut due: Vec<_> = ends.filter(|(end_s, _)| *end_s < now_s + CERTIFICATE_LEFT_MIN_S).collect();
     // Sort the latest expiry first, so that clients that are long gone do not hide one that is about to expire.
     due.sort_unstable_by(|one, other| other.cmp(one));
@@ -217,13 +225,17 @@ mod tests {
     const END_S: i64 = 1_893_456_000;
 
     fn call(uses: &Uses, client: &str, end_s: i64) {
+        call_at(uses, client, end_s, 0);
+    }
+
+    fn call_at(uses: &Uses, client: &str, end_s: i64, now_s: i64) {
         let identity = Identity {
             subject: format!("client:{client}"),
             proof: Proof::Certificate.into(),
             credential: format!("{client}-{end_s}"),
             ..Identity::default()
         };
-        uses.note(&identity, None, Some(end_s * 1_000_000), 0);
+        uses.note(&identity, None, Some(end_s * 1_000_000), now_s * 1_000_000);
     }
 
     fn of_clients(uses: &Uses, policy: &Policy, now_s: i64) -> Vec<String> {
@@ -260,6 +272,20 @@ mod tests {
             expiry.0.lock().authorities = parse(authorities.concat().as_bytes());
             assert_eq!(expiry.newest_authority(), parse(authorities[newest].as_bytes())[0].der);
         }
+    }
+
+    #[test]
+    fn a_certificate_that_a_second_machine_still_uses_is_reported_although_the_first_has_a_new_one() {
+        let dir = tempfile::tempdir().unwrap();
+        let uses = Uses::open(dir.path().join(Uses::FILE));
+        let days_left = |days: i64| END_S - days * DAY_S;
+        call_at(&uses, "lamps", END_S, days_left(11));
+        call_at(&uses, "lamps", END_S + 365 * DAY_S, days_left(10));
+        assert_eq!(of_clients(&uses, &Policy::default(), days_left(10)), [""; 0]);
+        call_at(&uses, "lamps", END_S, days_left(9));
+        let complaint = text::client_certificate_ends("lamps", time(END_S));
+        assert_eq!(of_clients(&uses, &Policy::default(), days_left(9)), [complaint]);
+        assert_eq!(of_clients(&uses, &Policy::default(), days_left(8)), [""; 0]);
     }
 
     #[test]

@@ -47,6 +47,8 @@ pub(crate) struct Use {
     /// Expiry time of the credential, if it is a certificate.
     #[prost(int64, optional, tag = "4")]
     pub(crate) until_us: Option<i64>,
+    #[prost(int64, optional, tag = "5")]
+    pub(crate) first_us: Option<i64>,
 }
 
 /// The table of last uses, as stored in the file and as sent to other nodes.
@@ -105,9 +107,10 @@ impl Uses {
             return;
         }
         let until_us = until_us.or_else(|| uses.get(key)?.until_us);
+        let first_us = uses.get(key).and_then(|known| known.first_us).or(Some(now_us));
         let address = address.map(|address| address.to_string()).unwrap_or_default();
         let identity = Identity { only_reads: false, ..identity.clone() };
-        uses.insert(key.clone(), Use { identity, last_us: now_us, address, until_us });
+        uses.insert(key.clone(), Use { identity, last_us: now_us, address, until_us, first_us });
         forget_excess(uses);
     }
 
@@ -210,10 +213,12 @@ fn merge(uses: &mut BTreeMap<String, Use>, others: BTreeMap<String, Use>) {
         // Keep a known expiry time. A node that has seen a credential only through a session of the web page does not
         // know when its certificate expires.
         let until_us = known.until_us.max(other.until_us);
+        let first_us = known.first_us.into_iter().chain(other.first_us).min();
         if known.last_us <= other.last_us {
             *known = other;
         }
         known.until_us = until_us;
+        known.first_us = first_us;
     }
 }
 
