@@ -11,6 +11,7 @@ mod description;
 pub mod fieldbus;
 pub mod interval;
 pub mod kind;
+pub mod labels;
 pub mod ownership;
 pub mod part;
 mod playbook;

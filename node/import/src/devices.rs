@@ -78,7 +78,7 @@ pub struct ListOptions {
     /// `binCapacity[m3]=Size`; for a label, `label:street=Vej`
     #[arg(long, value_name = "FIELD=COLUMN", value_delimiter = ',')]
     map: Vec<Mapping>,
-    /// Columns that become labels; by default the first eight that have no other meaning
+    /// Columns that become labels, which every reader sees. Other columns without a meaning for Kvarter are left out
     #[arg(long = "label", value_name = "COLUMN", value_delimiter = ',')]
     labels: Vec<String>,
     /// Columns to leave out

@@ -95,6 +95,7 @@ remarks! {
         "`{value}` is not a DevEUI of 16 hexadecimal digits: correct it; a column of text keeps leading zeros";
     DevEuiTwice: dev_eui_twice(value) = "an earlier row also has the DevEUI `{value}`: correct one of them";
     WrongDevEuis: wrong_dev_euis(count, row; text) = "{text}";
+    UnnamedColumns: unnamed_columns(columns; text) = "{text}";
 }
 
 impl Remark {

@@ -20,14 +20,16 @@ Examples:
   kvarter twin import devices.csv --dry-run
   kvarter twin import bins.xlsx --kind waste_container --district centre --crs EPSG:25832
   kvarter twin import bins.csv --kind waste_container --connector city/lorawan
-  kvarter twin import poles.geojson --kind luminaire --district harbour --map id=Pole,powerRating=Watt --label street
+  kvarter twin import poles.geojson --kind luminaire --district harbour --map id=Pole,powerRating=Watt --label Vendor
 
-One row names the columns, in English or Danish: device (DISTRICT/DEVICE) or id; kind; title or name; and latitude and \
+One row names the columns, in English or Danish: device (DISTRICT/DEVICE) or id; kind; title; and latitude and \
 longitude, x and y, or one column with the place or with WKT. A column with the name or title of a property or \
 reference sets it, and a unit in its heading is converted, as in `Volume (m3)`; `kvarter kind get KIND` lists them. \
 The column expected_interval says how often a device reports, e.g. 1h, expected_delay how late its readings may arrive, \
 e.g. 2d, and silent_hours when it may send nothing, e.g. 17:00..08:00. \
-The other columns become labels. An id that is not a valid name, such as urn:ngsi-ld:Streetlight:9, is converted to \
+Columns that connectors and services read, such as tag and DevEUI, become labels, and so do those headed label:NAME. \
+The others are left out, since every reader sees labels and titles: name them with --label COLUMN or \
+--map title=COLUMN. An id that is not a valid name, such as urn:ngsi-ld:Streetlight:9, is converted to \
 one, and kept as the label `id`. You can import a changed file again: what it leaves out or empty stays as it is. \
 Only in rows with `remove` in the column property:if-empty, which exports have, an empty cell removes its property. \
 `kvarter import undo` takes an import back.

@@ -7,6 +7,7 @@ use anyhow::{Context as _, ensure};
 use csv::StringRecord;
 use kvarter_conventions::DEV_EUI_LABEL;
 use kvarter_kit::unit;
+use kvarter_model::labels::suggests_person;
 
 use super::heading::{Heading, Role, plain};
 use super::place::is_missing;
@@ -132,6 +133,10 @@ impl Field {
     }
 }
 
+pub(super) fn says_title(heading: &Heading) -> bool {
+    ["title", "titel"].contains(&plain(&heading.text).as_str())
+}
+
 pub(super) fn is_street(heading: &Heading) -> bool {
     const STREET_HEADINGS: [&str; 7] = ["vej", "vejnavn", "gade", "gadenavn", "streetname", "road", "roadname"];
     STREET_HEADINGS.contains(&plain(&heading.text).as_str())
@@ -201,7 +206,7 @@ impl FromStr for Mapping {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Wanted {
     pub(super) mappings: Vec<Mapping>,
-    /// Columns that become labels; empty: all without another meaning.
+    /// Columns that become labels, besides those that Kvarter itself reads.
     pub(super) labels: Vec<String>,
     pub(super) skipped: Vec<String>,
     pub(super) has_district: bool,
@@ -256,6 +261,15 @@ impl Wanted {
         self.skipped.iter().any(|skipped| heading.is_named(skipped))
     }
 
+    fn maps(&self, field: Field) -> bool {
+        self.mappings.iter().any(|mapping| mapping.target == Target::Field(field))
+    }
+
+    /// Whether the user or its own heading says that a column has titles. A column `Navn` may as well have customers.
+    fn names_titles(&self, heading: &Heading) -> bool {
+        self.maps(Field::Title) || self.is_label(heading) || says_title(heading)
+    }
+
     fn is_free(&self, heading: &Heading) -> bool {
         let is_mapped = self.mappings.iter().any(|mapping| heading.is_named(&mapping.column));
         heading.role.is_none() && !self.is_skipped(heading) && !is_mapped
@@ -279,7 +293,7 @@ impl Wanted {
 
     /// The column of DevEUIs, unless the user or a heading such as `id` says where the ids are.
     fn dev_eui_as_id(&self, headings: &[Heading]) -> Option<usize> {
-        if self.mappings.iter().any(|mapping| mapping.target == Target::Field(Field::Id)) {
+        if self.maps(Field::Id) {
             return None;
         }
         let name = |heading: &Heading| if self.is_free(heading) { plain(&heading.text) } else { String::new() };
@@ -417,6 +431,8 @@ pub(super) struct Columns {
     pub(super) dev_eui: Option<usize>,
     /// The column of DevEUIs, if it would have the ids but for a column of numbers.
     pub(super) other_ids: Option<usize>,
+    /// A column such as `Navn`, which gives the titles only if the user names it.
+    pub(super) unnamed_titles: Option<usize>,
 }
 
 impl Columns {
@@ -426,11 +442,15 @@ impl Columns {
         for typed in mapped.chain(&wanted.labels).chain(&wanted.skipped) {
             column_named(&headings, typed).with_context(|| format!("there is no column `{typed}`"))?;
         }
-        let fields = wanted.fields(&headings);
+        let mut fields = wanted.fields(&headings);
+        let unnamed_titles = fields.get(&Field::Title).copied().filter(|it| !wanted.names_titles(&headings[*it]));
+        if unnamed_titles.is_some() {
+            fields.remove(&Field::Title);
+        }
         let id = fields.get(&Field::Id).copied();
         let dev_eui = wanted.dev_eui(&headings, id);
         let other_ids = wanted.dev_eui_as_id(&headings).filter(|column| id != Some(*column));
-        let columns = Self { headings, fields, dev_eui, other_ids };
+        let columns = Self { headings, fields, dev_eui, other_ids, unnamed_titles };
         for (column, heading) in columns.headings.iter().enumerate().filter(|(_, heading)| !heading.text.is_empty()) {
             let is_same = |other: &&Heading| other.text.to_lowercase() == heading.text.to_lowercase();
             let is_used = wanted.labels.is_empty() || wanted.is_label(heading) || columns.field_in(column).is_some();
@@ -438,6 +458,13 @@ impl Columns {
             ensure!(!is_twice || !is_used || wanted.is_skipped(heading), remark::column_twice(&heading.text));
         }
         Ok(columns)
+    }
+
+    /// The heading of the ids, if the user has not chosen them and they may be people's names or numbers.
+    pub(super) fn doubtful_ids(&self, wanted: &Wanted) -> Option<&str> {
+        let column = self.index(Field::Id).filter(|_| !wanted.maps(Field::Id))?;
+        let heading = &self.headings[column].text;
+        (self.unnamed_titles == Some(column) || suggests_person(&plain(heading))).then_some(heading.as_str())
     }
 
     pub(super) fn take_ids_from(&mut self, column: usize) {

@@ -158,9 +158,12 @@ mod tests {
     #[test]
     fn a_bin_is_named_by_its_number_and_its_dev_eui_is_always_a_label() {
         let crowded = "Nr,a1,a2,a3,a4,a5,a6,a7,a8,Dev EUI\nB 1,a,a,a,a,a,a,a,a,24E124713D320001\n";
-        for (list, options) in
-            [(LIST, ""), ("deveui,Bin no.\n24E124713D320001,B 1\n", ""), (crowded, ""), (crowded, "--label a1")]
-        {
+        for (list, options) in [
+            (LIST, ""),
+            ("deveui,Bin no.\n24E124713D320001,B 1\n", ""),
+            (crowded, ""),
+            (crowded, "--label a1,a2,a3,a4,a5,a6,a7,a8"),
+        ] {
             let bin = &bins(&[], list, options).unwrap()[0];
             assert_eq!([last_part(&bin.name), bin.labels["dev_eui"].as_str()], ["b-1", "24E124713D320001"], "{list}");
         }
@@ -190,7 +193,7 @@ mod tests {
 
     #[test]
     fn a_list_with_another_heading_keeps_its_names_and_its_label() {
-        let bin = &imported("Navn,Device EUI\nTorvet,24E124713D320001\n").devices[0];
+        let bin = &imported("Titel,Device EUI\nTorvet,24E124713D320001\n").devices[0];
         assert_eq!(last_part(&bin.name), "torvet");
         assert_eq!(bin.labels["device_eui"], bin.labels["dev_eui"]);
     }

@@ -5,8 +5,9 @@ use kvarter_conventions::{TAG_LABEL, unit_symbol};
 use kvarter_kit::unit;
 use kvarter_model::LABELS_MAX;
 use kvarter_model::fieldbus::{self, modbus, plant};
+use kvarter_model::labels::{STREET_LABEL, is_impersonal};
 
-use super::columns::{Columns, FEATURE_ID, Field, Target, Wanted, column_named, is_street};
+use super::columns::{Columns, FEATURE_ID, Field, Target, Wanted, column_named, is_street, says_title};
 use super::dev_eui::DEV_EUI_LABEL;
 use super::heading::{Heading, Role, plain};
 use crate::remark::{self, Remark};
@@ -16,8 +17,8 @@ const SYNONYMS: [&[&str]; 2] = [
     &["volume", "volumen", "rumfang", "capacity", "kapacitet"],
     &["powerrating", "ratedpower", "maerkeeffekt", "nomineleffekt", "wattage"],
 ];
-/// The label by which the page finds and orders the devices of a street.
-pub(super) const STREET_LABEL: &str = "street";
+/// Why a column is left out that has no meaning for Kvarter. It may have a customer's name or number.
+pub(super) const UNNAMED: &str = "not among --label";
 /// Shorter names are part of too many others to suggest a property.
 const SIMILAR_LETTERS_MIN: usize = 4;
 
@@ -62,7 +63,7 @@ impl Layout {
         layout.labels.extend(unlabelled_dev_eui.map(|column| (column, DEV_EUI_LABEL.to_owned())));
         // Columns such as `label:tank` go first, so that the `tank` of another kind does not take their key.
         let mut headings: Vec<_> = columns.headings.iter().enumerate().collect();
-        headings.sort_by_key(|(_, heading)| heading.role.is_none());
+        headings.sort_by_key(|(_, heading)| (heading.role.is_none(), !wanted.is_label(heading)));
         for (column, heading) in headings {
             let is_property = layout.properties.iter().any(|property| property.column == column);
             let is_label = layout.labels.iter().any(|(labelled, _)| *labelled == column);
@@ -79,16 +80,17 @@ impl Layout {
                 Err(reason) => layout.left_out.push((column, reason)),
             }
         }
-        // The column keeps its own label too, which scripts rely on. One place stays free for the label `id`.
+        // One place stays free for the label `id`.
         if layout.labels.len() + 1 < LABELS_MAX
             && let Some(column) = layout.unused_street(columns, wanted)
         {
             layout.labels.insert(0, (column, STREET_LABEL.to_owned()));
+            layout.left_out.retain(|(other, _)| *other != column);
         }
         // A column such as `Device EUI` keeps its own label too, which a connector's `--id-label` may name.
         if layout.labels.len() + 1 < LABELS_MAX
             && let Some(column) = guessed_dev_eui
-            && let Ok(key) = layout.label_key(&columns.headings[column], wanted)
+            && let Ok(key) = layout.unused_key(&columns.headings[column])
         {
             layout.labels.push((column, key));
         }
@@ -102,16 +104,22 @@ impl Layout {
         (!is_label && columns.index(Field::Id) != Some(column)).then_some(column)
     }
 
-    /// A column with streets, unless the street has a label already or the user has chosen the labels.
+    fn is_about_people(&self) -> bool {
+        self.kind.about == "people"
+    }
+
+    /// A column with streets, unless the street has a label already. For a kind about people, the user must name it.
     fn unused_street(&self, columns: &Columns, wanted: &Wanted) -> Option<usize> {
-        if !wanted.labels.is_empty() || self.labels.iter().any(|(_, key)| key == STREET_LABEL) {
+        if self.labels.iter().any(|(_, key)| key == STREET_LABEL) {
             return None;
         }
-        columns.headings.iter().position(|heading| is_street(heading) && !wanted.is_skipped(heading))
+        let is_allowed = |heading| !wanted.is_skipped(heading) && (!self.is_about_people() || wanted.is_label(heading));
+        columns.headings.iter().position(|heading| is_street(heading) && is_allowed(heading))
     }
 
     /// The error says why the column is no label.
     fn label_key(&self, heading: &Heading, wanted: &Wanted) -> Result<String, &'static str> {
+        let is_known = heading.label_key().is_some_and(|key| is_impersonal(&key, self.is_about_people()));
         match heading.role {
             _ if wanted.is_skipped(heading) => return Err("named by --skip"),
             Some(Role::Reported | Role::Observed | Role::Quality) => return Err("only devices report values"),
@@ -119,13 +127,15 @@ impl Layout {
             Some(Role::Desired) => return Err("`kvarter twin set` sets desired values"),
             Some(Role::IfEmpty) => return Err("a list removes only the properties of devices"),
             Some(Role::Property) => return Err("the kind has no such property"),
-            _ if !wanted.labels.is_empty() && !wanted.is_label(heading) => return Err("not among --label"),
             None if heading.text == FEATURE_ID => return Err("another column has the ids"),
-            None if self.labels.len() >= LABELS_MAX => {
-                return Err("a device has at most 8 labels: choose them with --label");
-            }
+            None if !is_known && !wanted.is_label(heading) => return Err(UNNAMED),
+            None if self.labels.len() >= LABELS_MAX => return Err("a device has at most 8 labels"),
             None | Some(Role::Label) => {}
         }
+        self.unused_key(heading)
+    }
+
+    fn unused_key(&self, heading: &Heading) -> Result<String, &'static str> {
         let key = heading.label_key().ok_or("its name has no letter that a label may begin with")?;
         if self.labels.iter().any(|(_, other)| *other == key) {
             return Err("an earlier column gives the same label: rename one");
@@ -145,7 +155,7 @@ impl Layout {
         let unset = settable(&self.kind).filter(move |attribute| attribute.personal_days > 0 && !is_set(attribute));
         unset.map(|Attribute { name, .. }| {
             remark::needs_mapping(format!(
-                "no column sets `{name}`; if one has it, add --map {name}=COLUMN, since names and labels cannot be erased"
+                "no column sets `{name}`; if one has it, add --map {name}=COLUMN, since the names of twins cannot be erased"
             ))
         })
     }
@@ -216,10 +226,10 @@ fn names_tag_protocol(name: &str) -> bool {
     ["opc", "bacnet"].iter().any(|protocol| name.starts_with(protocol))
 }
 
-/// A title's column is free unless it says `title`, because scripts for earlier releases rely on the label `name`.
+/// A title's column is free unless it says `title`, so that `--label name` can make it a label too.
 fn is_free(columns: &Columns, column: usize) -> bool {
     match columns.field_in(column) {
-        Some(Field::Title) => !["title", "titel"].contains(&plain(&columns.headings[column].text).as_str()),
+        Some(Field::Title) => !says_title(&columns.headings[column]),
         field => field.is_none(),
     }
 }

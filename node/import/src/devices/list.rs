@@ -2,19 +2,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use anyhow::{Context as _, ensure};
+use anyhow::{Context as _, bail, ensure};
 use csv::StringRecord;
 use jiff::tz::TimeZone;
 use kvarter_api::DeviceName;
 use kvarter_api::v1::{Device, Kind, KindClass};
 use kvarter_conventions::{ID_LABEL, eui};
 use kvarter_geo::Crs;
+use kvarter_model::labels::STREET_LABEL;
 use kvarter_model::{LABEL_VALUE_BYTES_MAX, LABELS_MAX, TITLE_BYTES_MAX};
 
 use super::columns::{Columns, Field, Mapping, Target, Wanted};
 use super::dev_eui::DEV_EUI_LABEL;
 use super::heading::{DEVICE_ID, REMOVE, plain};
-use super::layout::{Layout, STREET_LABEL};
+use super::layout::Layout;
 use super::name::device_name;
 use super::notation::OptionNotation;
 use super::place::{PlaceReader, is_missing};
@@ -105,6 +106,13 @@ impl List {
                 options.notation.mapping("id")
             ))
         );
+        if let Some(heading) = columns.doubtful_ids(&wanted) {
+            bail!(remark::needs_mapping(format!(
+                "{sheet}: the column `{heading}` may identify people, and the names of devices cannot be erased: name \
+                 the column of ids with {}",
+                options.notation.mapping("id")
+            )));
+        }
         ensure!(
             options.kind.is_some() || columns.has(Field::Kind),
             remark::needs_kind(format!(

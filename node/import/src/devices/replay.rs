@@ -17,7 +17,8 @@ use crate::value;
 /// The district of devices for which neither the list nor an option names one.
 const DISTRICT: &str = "town";
 
-const OPTIONS: &str = "for the list, write --devices-map instead of --map, and --devices-sheet instead of --sheet";
+const OPTIONS: &str = "for the list, write --devices-map instead of --map, --devices-label instead of --label, and \
+    --devices-sheet instead of --sheet";
 
 #[derive(Debug, clap::Args)]
 pub struct ReplayLists {
@@ -41,6 +42,9 @@ pub struct ReplayLists {
     /// Columns of the list, as --map of `kvarter twin import`
     #[arg(long, value_name = "FIELD=COLUMN", value_delimiter = ',', requires = "devices")]
     devices_map: Vec<Mapping>,
+    /// Columns of the list that become labels, as --label of `kvarter twin import`
+    #[arg(long, value_name = "COLUMN", value_delimiter = ',', requires = "devices")]
+    devices_label: Vec<String>,
     /// Columns of the list to leave out
     #[arg(long, value_name = "COLUMN", value_delimiter = ',', requires = "devices")]
     skip: Vec<String>,
@@ -64,13 +68,14 @@ impl ReplayLists {
                 crs: self.crs.clone(),
                 sheet: self.devices_sheet.clone(),
                 map: self.devices_map.clone(),
+                labels: self.devices_label.clone(),
                 skip: self.skip.clone(),
                 ..list_options(file, readings)?
             };
             let import = ListImport::check(client, &options).await.inspect_err(|_| note(OPTIONS))?;
-            note(
-                import.summary.to_string().replace("--map ", "--devices-map ").replace("--sheet ", "--devices-sheet "),
-            );
+            let renamed =
+                |text: String, option: &str| text.replace(&format!("--{option} "), &format!("--devices-{option} "));
+            note(["map", "label", "sheet"].into_iter().fold(import.summary.to_string(), renamed));
             let print_refusal = |row: u64, reason: &str| {
                 note(format!("{} {row} is refused: {reason}", import.row_word()));
                 Ok(())

@@ -9,7 +9,7 @@ use kvarter_model::{LABEL_VALUE_BYTES_MAX, LABELS_MAX, TITLE_BYTES_MAX};
 use serde_json::{Value as Json, json};
 
 use super::heading::Role;
-use super::layout::Layout;
+use super::layout::{Layout, UNNAMED};
 use super::list::List;
 use super::pass::Filled;
 use super::survey::{Group, Survey, Tally};
@@ -50,6 +50,7 @@ impl Summary {
             warnings.extend(columns.filter_map(|column| layout.doubt(&list.columns, column, &list.wanted)));
             warnings.extend(layout.unset_personal());
         }
+        warnings.extend(unnamed_columns(list, &left_out));
         warnings.extend(survey.refused_cells.keys().filter_map(|column| survey.advice(*column, filled)));
         if let Some(row) = survey.sum_row {
             warnings.push(remark::sum(row, list.row_word));
@@ -117,7 +118,8 @@ impl fmt::Display for Summary {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "{}: {}", self.file, self.columns)?;
         let mut by_reason: BTreeMap<_, Vec<_>> = BTreeMap::new();
-        for (heading, reason) in &self.left_out {
+        // The unnamed columns have a warning instead.
+        for (heading, reason) in self.left_out.iter().filter(|(_, reason)| **reason != UNNAMED) {
             by_reason.entry(reason).or_default().push(format!("`{heading}`"));
         }
         for (reason, headings) in by_reason {
@@ -129,6 +131,23 @@ impl fmt::Display for Summary {
         write!(f, "places: {}", self.places)?;
         self.warnings.iter().try_for_each(|warning| write!(f, "\nwarning: {warning}"))
     }
+}
+
+/// Names the columns that are left out because nobody has asked for them, and the options that ask for them.
+fn unnamed_columns(list: &List, left_out: &BTreeMap<String, &'static str>) -> Option<Remark> {
+    let headings = list.columns.headings.iter().map(|heading| heading.text.as_str());
+    let unnamed: Vec<_> = headings.filter(|heading| left_out.get(*heading) == Some(&UNNAMED)).collect();
+    if unnamed.is_empty() {
+        return None;
+    }
+    let mut english = format!(
+        "left out, since every reader would see their text: `{}`; to store a column as a label, add --label COLUMN",
+        unnamed.join("`, `")
+    );
+    if let Some(column) = list.columns.unnamed_titles {
+        english += &format!("; for titles, add --map 'title={}'", list.columns.headings[column].text);
+    }
+    Some(remark::unnamed_columns(unnamed.join(", "), english))
 }
 
 fn devices(count: u64) -> String {

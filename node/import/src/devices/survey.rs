@@ -228,7 +228,7 @@ impl<'l> Survey<'l> {
             "correct the values".to_owned()
         };
         let name = &attribute.name;
-        // A label cannot be erased.
+        // A label has no lifetime, and every reader sees it.
         if attribute.personal_days > 0 {
             return Some(remark::wrong_values(name, format!("for `{name}`, {fix}")));
         }

@@ -23,7 +23,7 @@ static CHECKING_KINDS: LazyLock<BTreeMap<String, kvarter_model::Kind>> =
 /// The kinds that the tests use.
 pub(super) static KINDS: LazyLock<Vec<Kind>> = LazyLock::new(|| {
     let names = "battery building charging_token garage job lighting luminaire road_segment waste_container \
-        water_pump water_tank work_order";
+        water_meter water_pump water_tank work_order";
     names.split(' ').map(kvarter_records::translation::test_harness::kind).collect()
 });
 

@@ -1,6 +1,7 @@
 //! Lists in the formats in which people, Windows, spreadsheets and GIS programs save them.
 
 mod codes;
+mod unnamed;
 
 use std::collections::BTreeMap;
 
@@ -83,7 +84,7 @@ fn a_list_that_was_made_for_something_else_is_read_as_the_caller_specifies() {
 
 #[test]
 fn a_danish_list_in_utm_gives_titles_places_and_volumes() {
-    let options = format!("{BINS} --crs EPSG:25832");
+    let options = format!("{BINS} --crs EPSG:25832 --map title=Navn");
     let csv = "Beholdere 2026\nNr.;Navn;Øst (m);Nord (m);Rumfang [l]\nB 1;Bøgevej;575.170,388;6.223.433,627;1.100\n";
     let bin = devices(csv, &options).remove(0);
     assert_eq!((bin.name.as_str(), bin.title(), bin.location), ("districts/town/devices/b-1", "Bøgevej", AARHUS));
@@ -137,7 +138,7 @@ fn a_column_is_interpreted_by_the_kind_of_each_row() {
     let [tank, battery, pump] = &devices(list, "--district works")[..] else { panic!("three rows") };
     assert_eq!((&tank.properties["capacity"], &battery.properties["capacity"]), (&800.0.into(), &50.0.into()));
     assert_eq!((tank.name.as_str(), &pump.properties["tank"]), ("districts/works/devices/taarn-1", &"taarn-1".into()));
-    assert_eq!(pump.labels["capacity"], "large");
+    assert!(pump.labels.is_empty() && !pump.properties.contains_key("capacity"));
 }
 
 #[test]
@@ -175,7 +176,9 @@ fn geojson_gives_places_and_lines_in_the_system_that_it_names() {
          "geometry": {"type": "LineString", "coordinates": [[575170.388, 6223433.627], [575230.555, 6223546.008]]}},
         {"type": "Feature", "properties": {"Nr": "nowhere", "kind": "luminaire"}, "geometry": null}
     ], "crs": {"type": "name", "properties": {"name": "urn:ogc:def:crs:EPSG::25832"}}}"#;
-    let [lamp, road, nowhere] = &devices(file, "--district town")[..] else { panic!("three features") };
+    let [lamp, road, nowhere] = &devices(file, "--district town --map label:location=location")[..] else {
+        panic!("three features")
+    };
     assert_eq!((lamp.name.as_str(), lamp.location), ("districts/town/devices/7", AARHUS));
     assert_eq!(lamp.labels["location"], "by the bridge");
     assert_eq!(road.location, Some(Point { latitude: 56.1505, longitude: 10.2105 }));
@@ -284,7 +287,7 @@ fn the_summary_lists_the_columns_read_and_likely_mistakes() {
          a,56.15,10.21,glass,80,240,0.5,{},1\nb,56.16,10.2,,90\nc,10.21,56.15\nI alt,0,0\ne,,,rest\n",
         "long ".repeat(20)
     );
-    let summary = import(list.as_bytes(), &format!("{BINS} --skip note")).unwrap().summary;
+    let summary = import(list.as_bytes(), &format!("{BINS} --skip note --label comment")).unwrap().summary;
     for line in [
         "`note` is left out: named by --skip",
         "\n  binFullnessThreshold: 2 devices, 80 to 90 %\n",
@@ -327,13 +330,14 @@ fn a_column_of_streets_sets_the_label_that_the_page_uses() {
     let labels = |list, options: &str| devices(list, &format!("{BINS} {options}")).remove(0).labels;
     let narrow = "Nr;VEJNAVN\nB 1;Bøgevej\n";
     assert_eq!(labels(narrow, "")["street"], "Bøgevej");
-    assert_eq!(labels(narrow, "")["vejnavn"], "Bøgevej");
+    assert_eq!(labels(narrow, "--label vejnavn")["vejnavn"], "Bøgevej");
     assert!(!labels(narrow, "--skip vejnavn").contains_key("street"));
 
     let wide = "Nr;a1;a2;a3;a4;a5;a6;a7;a8;Vej\nB 1;1;2;3;4;5;6;7;8;Åvej\n";
-    let summary = import(wide.as_bytes(), BINS).unwrap().summary;
+    let eight = "--label a1,a2,a3,a4,a5,a6,a7,a8";
+    let summary = import(wide.as_bytes(), &format!("{BINS} {eight}")).unwrap().summary;
     assert!(summary.contains("--map 'label:street=Vej'"), "{summary}");
-    assert_eq!(labels(wide, "--map label:street=Vej")["street"], "Åvej");
+    assert_eq!(labels(wide, &format!("{eight} --map label:street=Vej"))["street"], "Åvej");
 }
 
 #[test]

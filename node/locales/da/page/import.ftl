@@ -125,3 +125,4 @@ page-import-remark-not-dev-eui = `{ $value }` er ikke en DevEUI med 16 hexadecim
 page-import-remark-dev-eui-twice = En tidligere række har også DevEUI `{ $value }`. Ret den ene.
 page-import-remark-wrong-dev-euis = Enheder med en ugyldig eller gentaget DevEUI: { $count }. Den første står i række { $row }.
 page-import-remark-other = Dette kan ikke importeres, som det er.
+page-import-remark-unnamed-columns = Disse kolonner udelades, fordi alle læsere ville kunne se deres tekst: { $columns }. Vælg Titel eller Mærke under Kolonner for at beholde en af dem.

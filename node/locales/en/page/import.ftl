@@ -129,3 +129,4 @@ page-import-remark-not-dev-eui = `{ $value }` is not a DevEUI of 16 hexadecimal 
 page-import-remark-dev-eui-twice = An earlier row also has the DevEUI `{ $value }`. Correct one of them.
 page-import-remark-wrong-dev-euis = Devices whose DevEUI is invalid or repeated: { $count }. The first is in row { $row }.
 page-import-remark-other = This cannot be imported as it is.
+page-import-remark-unnamed-columns = These columns are left out, because every reader would see their text: { $columns }. To keep one, choose Title or Label for it under Columns.

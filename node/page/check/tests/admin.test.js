@@ -146,7 +146,7 @@ test("a device is moved, keeps what others changed meanwhile, and is retired onl
   assert.equal(await deviceOf("old-town/bin-8"), undefined);
 });
 
-test("a Danish list is imported on a phone in 12 taps, after a preview that changes nothing", async () => {
+test("a Danish list is imported on a phone in 14 taps, after a preview that changes nothing", async () => {
   await show(phone, "/devices", "td");
   await click(phone.getByRole("link", { name: "Importér en liste" }));
   await chooseFile(phone, BINS);
@@ -157,13 +157,16 @@ test("a Danish list is imported on a phone in 12 taps, after a preview that chan
   clicks += 2;
   await phone.getByRole("combobox", { name: "Størrelse" }).selectOption("binCapacity");
   await phone.getByText("1 afvist række udelades").waitFor();
+  await phone.getByText("alle læsere ville kunne se deres tekst: Navn.").waitFor();
+  clicks += 2;
+  await phone.getByRole("combobox", { name: /^Navn/ }).selectOption("title");
   await phone.locator(".row", { hasText: "Bøgevej 1" }).getByText("1.100 l").waitFor();
   await assertAccessible(phone);
   assert.equal(await deviceOf("old-town/b-001"), undefined);
   await click(phone.getByRole("button", { name: "Importér 2 enheder" }));
   await phone.getByText("2 enheder er importeret").waitFor();
   await phone.locator(".row", { hasText: "Række 5" }).getByText("stor").waitFor();
-  assert.equal(clicks, 12);
+  assert.equal(clicks, 14);
 
   const { title, location, properties } = await deviceOf("old-town/b-001");
   assert.deepEqual([title, location.latitude.toFixed(4), location.longitude.toFixed(4)], ["Bøgevej 1", "56.1500", "10.2100"]);
@@ -216,6 +219,8 @@ test("a preview tells changed from unchanged rows, and refuses those outside of 
   const engineer = await openPage(browser, cluster, "/import", { problems, cookie: await cookieFor(address) });
   const rows = ["old-town/bin-7,waste_container,north", "old-town/b-001,waste_container,", "harbour/bin-1,waste_container,"];
   await chooseFile(engineer, Buffer.from(["device,kind,side", ...rows].join("\n")));
+  await engineer.getByText("every reader would see their text: side.").waitFor();
+  await engineer.getByRole("combobox", { name: /^side/ }).selectOption("label:");
   await engineer.getByRole("button", { name: "Import 1 device" }).waitFor();
   assert.deepEqual((await engineer.locator(".tabs button").allTextContents()), ["Changed 1", "Unchanged 1", "Refused 1"]);
   await engineer.getByRole("button", { name: "Import 1 device" }).click();

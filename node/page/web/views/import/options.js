@@ -7,7 +7,7 @@ import { mayRegister } from "../add/place.js";
 
 /**
  * @typedef {{kind: string, district: string, crs: string, decimal: string, sheet: string, uses: Record<string, string>}} Options
- *   `uses`: by heading, a field, a property or `SKIP`. Other columns are recognised by their headings.
+ *   `uses`: by heading, a field, a property, `LABEL` or `SKIP`. Other columns are recognised by their headings.
  * @typedef {{options: Options, onChange: (changed: Partial<Options>) => void}} Props
  */
 
@@ -15,6 +15,7 @@ import { mayRegister } from "../add/place.js";
 export const NO_OPTIONS = { kind: "", district: "", crs: "", decimal: "", sheet: "", uses: {} };
 
 const SKIP = "-";
+const LABEL = "label:";
 const OTHER = "other";
 const SYSTEMS = { "EPSG:25832": "UTM 32 (EPSG:25832)", "EPSG:25833": "UTM 33 (EPSG:25833)" };
 
@@ -27,7 +28,8 @@ export function requestOf({ kind, district, crs, decimal, sheet, uses }) {
     crs,
     sheet,
     decimalComma: decimal ? decimal === "comma" : undefined,
-    mappings: chosen.filter(([, use]) => use !== SKIP).map(([heading, use]) => `${use}=${heading}`),
+    mappings: chosen.filter(([, use]) => use !== SKIP && use !== LABEL).map(([heading, use]) => `${use}=${heading}`),
+    labels: chosen.filter(([, use]) => use === LABEL).map(([heading]) => heading),
     skipped: chosen.filter(([, use]) => use === SKIP).map(([heading]) => heading),
   };
 }
@@ -66,7 +68,7 @@ export function Columns({ options, onChange, preview: { columns = [], rows = [] 
   const properties = [...kindNames].flatMap((name) => kinds.value.get(name)?.attributes ?? []).filter((attribute) => attribute.property);
   const fields = titled("import-field", ["id", "kind", "district", "title", "latitude", "longitude", "place", "geometry", "expected_interval", "expected_delay", "silent_hours"]).map(({ id, title }) => [id, title]);
   /** @type {Record<string, string>} */
-  const titles = { ...Object.fromEntries(fields), "label:street": t("add-street"), ...Object.fromEntries(properties.map((one) => [one.name, titleOf(one)])), [SKIP]: t("import-left-out") };
+  const titles = { ...Object.fromEntries(fields), "label:street": t("add-street"), ...Object.fromEntries(properties.map((one) => [one.name, titleOf(one)])), [LABEL]: t("label"), [SKIP]: t("import-left-out") };
   const recognised = (/** @type {import("./preview.js").ListColumn} */ { heading, field, property, label }) => {
     const use = field ?? property;
     if (options.uses[heading]) return t("import-automatic");
