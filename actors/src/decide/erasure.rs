@@ -6,12 +6,14 @@
 //!
 //! A dry run of the same search answers what is stored about a person, so that answer and an erasure cannot differ.
 
+mod descriptions;
 mod duties;
 mod labels;
 mod mentions;
 mod repairs;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use kvarter_control::AttributeKey;
 use kvarter_control::kinds::{charging_token, receiver};
@@ -124,7 +126,9 @@ impl Decider<'_> {
         let receivers = search.find_duties();
         let (mut found, mut mentions) = search.finish(&request.text);
         found.extend(labels::find(&self.scratch, request));
-        let notes = repairs::find(&self.scratch, request);
+        let descriptions::Matches { removable: mut notes, needed } = descriptions::find(&self.scratch, request);
+        mentions.extend(needed);
+        notes.extend(repairs::find(&self.scratch, request));
         if request.with_mentions || !request.past.is_empty() {
             found.extend(notes);
         } else {
@@ -156,12 +160,38 @@ impl Decider<'_> {
             Removal::Label(label) => {
                 self.push(Fact::LabelErased(label));
             }
+            Removal::Description { device, has_title, keys } => self.remove_from_description(device, has_title, &keys),
+            Removal::ListField(field) => {
+                let rebased = message::ListReverted { page: field.page, rebased: vec![field], ..Default::default() };
+                self.push(Fact::ListReverted(rebased));
+            }
             Removal::RepairNote(device) => self.change_availability(device, |availability| {
                 if let Some(repair) = &mut availability.out_of_service {
                     repairs::ERASED_NOTE.clone_into(&mut repair.note);
                 }
             }),
         }
+    }
+
+    fn remove_from_description(&mut self, device: DeviceNumber, has_title: bool, keys: &[String]) {
+        let Some(twin) = self.scratch.device(device) else { return };
+        let mut description = twin.description();
+        Arc::make_mut(&mut description.labels).retain(|key, _| !keys.contains(key));
+        if has_title {
+            description.title = None;
+        }
+        if description == twin.description() {
+            return;
+        }
+        let described = message::DeviceRegistered {
+            device: device.0,
+            name: twin.name().to_owned(),
+            kind: twin.kind().to_owned(),
+            class: twin.twin.identity.class.to_message(),
+            ..description.into()
+        };
+        self.push(Fact::DeviceRegistered(described));
+        self.detach_from_foreign_streams(device);
     }
 }
 
@@ -176,6 +206,14 @@ enum Removal {
     /// The rest of a notifier's text stays, since it names the receiver or the cause of a failure.
     Addresses(DeviceNumber, DesiredValue),
     Label(message::LabelErased),
+    /// The title of a registered twin, and its labels with these keys.
+    Description {
+        device: DeviceNumber,
+        has_title: bool,
+        keys: Vec<String>,
+    },
+    /// What a list remembers of a field for its undo, without the erased texts.
+    ListField(message::RebasedField),
     RepairNote(DeviceNumber),
 }
 
@@ -278,7 +316,7 @@ struct Search<'a> {
     followed: Vec<Stored<'a>>,
     /// Values that may or may not be by or about the person. They are reported, but not erased.
     doubtful: Vec<Stored<'a>>,
-    /// Matches that are not desired values, such as titles. They are also reported, but not erased.
+    /// Matches that are not desired values, such as names. They are also reported, but not erased.
     others: Vec<ErasedValue>,
 }
 

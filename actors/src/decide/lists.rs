@@ -15,6 +15,7 @@ use kvarter_conventions::district_of_short;
 use prost::Message;
 
 use self::fields::Fields;
+pub(super) use self::fields::is_text_field;
 use crate::decide::Decider;
 use crate::decide::imports::{IMPORTS_MAX, check_id, check_title};
 use crate::message::{self, Failure, FailureReason, fact};

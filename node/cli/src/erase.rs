@@ -13,7 +13,7 @@ use super::cluster::nodes::name_of;
 use super::json::{self, fields};
 
 const LEFT_ADVICE: &str = "read those with `kvarter person show`, and change them with `kvarter twin set`, `twin register`, `twin retire` or `rota put`";
-const MENTIONS_ADVICE: &str = "`--mentions` also erases the notes and other free texts among them";
+const MENTIONS_ADVICE: &str = "`--mentions` also erases the titles, labels, notes and other free texts among them";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = "\
@@ -21,7 +21,7 @@ Examples:
   kvarter erase 'Anna Holm' --dry-run       show what would be erased
   kvarter erase 'Anna Holm'                 the assignee of work orders
   kvarter erase anna@example.org            also her reports, ideas and photos, and her roles if she can log in
-  kvarter erase 'Anna Holm' --mentions      also the reports, ideas, comments and notes that contain the name
+  kvarter erase 'Anna Holm' --mentions      also the reports, ideas, comments, notes, titles and labels with the name
 
 It erases values of personal attributes that are the whole text, in any case. An e-mail address also leads to the \
 texts and photos of what its owner wrote, but not of reports that they only follow. It also removes the labels of \

@@ -1,8 +1,8 @@
 //! Finds the labels that an erasure removes: those of retired devices, and those that devices had when they left a name.
 //!
 //! A shard keeps those labels for ever, and no other request can change them. Removing one gives nobody access to the
-//! device's history, since a role's scope can only require labels. The labels of registered devices are left alone:
-//! people can change those, and schedules and gateways may depend on them.
+//! device's history, since a role's scope can only require labels. The labels of registered devices are in
+//! `descriptions`.
 
 use std::collections::BTreeMap;
 

@@ -1,14 +1,14 @@
 //! Finds a person's name within all the texts of a shard's twins, whatever their kind.
 //!
 //! Every match is reported. On request, an erasure also removes the matches that are free texts, such as notes. It never
-//! removes a text that a program reads back, such as a rota's plan, nor a name, a title or a label: those have commands
-//! of their own, which check the change.
+//! removes a text that a program reads back, such as a rota's plan, nor a name: those have commands of their own, which
+//! check the change. Titles and labels are in `descriptions`.
 
 use kvarter_control::AttributeKey;
 use kvarter_control::kinds::{alarm, charging_token, idea, incident_entry, job, report, work_order};
 use kvarter_conventions::last_part;
 
-use super::{Search, Stored, contains_words, labels, named};
+use super::{Search, Stored, contains_words, named};
 use crate::decide::receivers::is_of_notifier;
 use crate::message::ErasedValue;
 use crate::{Attribute, Catalog, Class, DeviceNumber, Kind, TwinRef, ValueType};
@@ -27,9 +27,8 @@ const FREE_TEXTS: [AttributeKey; 10] = [
     work_order::ASSIGNED_TO.key,
 ];
 
-/// What answers call the name and the title of a twin. No attribute has such a name.
+/// What answers call the name of a twin. No attribute has such a name.
 const NAME: &str = "twin:name";
-const TITLE: &str = "twin:title";
 
 impl<'a> Search<'a> {
     pub(super) fn find_mentions(&mut self, wanted: &[String], with_mentions: bool) {
@@ -46,7 +45,9 @@ impl<'a> Search<'a> {
                     self.doubtful.push(mention);
                 }
             }
-            self.others.extend(in_description(twin, wanted));
+            if contains_words(&last_part(twin.name()).replace('-', " "), wanted) {
+                self.others.push(named(twin, NAME, twin.name()));
+            }
             if let Some(kind) = catalog.kind(twin.kind()) {
                 self.others.extend(in_readings(twin, kind, wanted));
             }
@@ -68,23 +69,6 @@ fn is_free_text(value: &Stored<'_>) -> bool {
     let built_in = Catalog::built_in();
     let is_built_in = built_in.kind(&value.kind.name).is_some_and(|it| it.attribute_named(&attribute.name).is_some());
     value.kind.class == Class::Record && attribute.value_type == ValueType::Text && !attribute.property && !is_built_in
-}
-
-/// The matches in the twin's name, title and labels.
-fn in_description(twin: TwinRef<'_>, wanted: &[String]) -> Vec<ErasedValue> {
-    let mut found = Vec::new();
-    if contains_words(&last_part(twin.name()).replace('-', " "), wanted) {
-        found.push(named(twin, NAME, twin.name()));
-    }
-    if let Some(title) = twin.title().filter(|title| contains_words(title, wanted)) {
-        found.push(named(twin, TITLE, title));
-    }
-    for (key, value) in twin.labels() {
-        if contains_words(value, wanted) {
-            found.push(named(twin, &labels::attribute(key), value));
-        }
-    }
-    found
 }
 
 /// The matches in the texts that were last reported for the twin.

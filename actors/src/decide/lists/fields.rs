@@ -71,6 +71,11 @@ impl Fields {
     }
 }
 
+/// Whether `field` is the title or a label.
+pub(in crate::decide) fn is_text_field(field: &str) -> bool {
+    field == TITLE || field.starts_with(LABEL)
+}
+
 /// Builds the registration that undoes `changes` on `twin`, and leaves its other fields as they are.
 pub(super) fn restoring(twin: TwinRef<'_>, changes: &[&FieldChange]) -> message::DeviceRegistration {
     let mut device = message::DeviceRegistration {

@@ -8,7 +8,7 @@ use super::moves::{departing, free, relocate};
 use super::*;
 use crate::message::KeptReason;
 
-fn import_list(id: &str, devices: impl IntoIterator<Item = message::DeviceRegistration>) -> Request {
+pub(super) fn import_list(id: &str, devices: impl IntoIterator<Item = message::DeviceRegistration>) -> Request {
     let list = Some(message::ListName { id: id.into(), title: "lamps.csv".into() });
     Request::RegisterDevices(message::RegisterDevices {
         devices: devices.into_iter().collect(),
@@ -21,7 +21,7 @@ fn undo(id: &str) -> Request {
     Request::UndoImport(message::UndoImport { id: id.into(), ..Default::default() })
 }
 
-fn undo_part(shard: &mut Shard, id: &str) -> message::ImportsListed {
+pub(super) fn undo_part(shard: &mut Shard, id: &str) -> message::ImportsListed {
     let Reply::ImportsListed(listed) = shard.ask(undo(id)) else { panic!("not undone") };
     listed
 }

@@ -3,6 +3,7 @@
 use kvarter_access::Binding;
 use kvarter_conventions::time::{DAY, to_micros};
 
+use super::lists::{import_list, undo_part};
 use super::*;
 
 const ORDER: &str = "a/order";
@@ -399,8 +400,11 @@ fn a_name_is_found_in_every_text_and_free_texts_are_erased_on_request() {
     );
 
     let erased = erasing(&mut shard, message::EraseValues { with_mentions: true, ..erasure_of(ANNA) });
-    assert_eq!(named(&erased.values), "alarm-1.note answered.answer card.issuedTo pump.repair:note");
-    assert_eq!(named(&erased.mentions), "card.token pump.label:owner pump.twin:title");
+    assert_eq!(
+        named(&erased.values),
+        "alarm-1.note answered.answer card.issuedTo pump.label:owner pump.repair:note pump.twin:title"
+    );
+    assert_eq!(named(&erased.mentions), "card.token");
     shard.restart();
     assert_eq!(repair_note(&shard), "…", "the pump is still out of service");
     assert!(has(&shard, HER_TEXT), "the citizen has not named her");
@@ -416,4 +420,71 @@ fn the_erasure_of_a_repairs_note_is_repeated_after_a_restore_but_spares_a_later_
         erasing(&mut restored, message::EraseValues { past, ..Default::default() });
         assert_eq!(repair_note(&restored).contains(ANNA), is_kept);
     }
+}
+
+/// A shard in which lists have given `a/anna` to Anna, and her former meter `a/bo` to Bo.
+fn with_listed_customers() -> Shard {
+    let meter = |name: &str, customer: &str| message::DeviceRegistration {
+        title: Some(customer.to_owned()),
+        ..labelled(name, "water_meter", "kunde", customer)
+    };
+    let mut shard = Shard::with_lamps(1).with_ids();
+    shard.ask(register([meter("a/anna", "Carl"), meter("a/bo", ANNA)]));
+    shard.ask(import_list("moves", [meter("a/anna", ANNA), meter("a/bo", "Bo")]));
+    shard
+}
+
+fn customer<'a>(shard: &'a Shard, meter: &str) -> [Option<&'a str>; 2] {
+    let twin = shard.state.device_named(meter).unwrap();
+    [twin.title(), twin.labels().get("kunde").map(String::as_str)]
+}
+
+#[test]
+fn an_erasure_of_mentions_removes_titles_and_labels_and_no_undo_brings_them_back() {
+    let mut shard = with_listed_customers();
+    assert_eq!(erasing(&mut shard, erasure_of(ANNA)).mentions.len(), 6);
+    erasing(&mut shard, message::EraseValues { with_mentions: true, ..erasure_of(ANNA) });
+    assert!(!format!("{:?}", shard.facts).contains(ANNA));
+    shard.restart();
+    assert!(!has(&shard, ANNA));
+    assert_eq!([customer(&shard, "a/anna"), customer(&shard, "a/bo")], [[None; 2], [Some("Bo"); 2]]);
+    assert!(undo_part(&mut shard, "moves").kept.is_empty());
+    assert_eq!([customer(&shard, "a/anna"), customer(&shard, "a/bo")], [[Some("Carl"); 2], [None; 2]]);
+}
+
+/// Erases Anna's mentions in one shard from `build`, and repeats that in another one, which it returns.
+fn restored_after_erasure(build: fn() -> Shard) -> Shard {
+    let erased = erasing(&mut build(), message::EraseValues { with_mentions: true, ..erasure_of(ANNA) });
+    let mut restored = build();
+    let time_us = restored.now.0;
+    let past = |value: message::ErasedValue| message::PastErasure {
+        time_us,
+        record: value.name,
+        attributes: vec![value.attribute],
+        ..Default::default()
+    };
+    let past = erased.values.into_iter().map(past).collect();
+    erasing(&mut restored, message::EraseValues { past, ..Default::default() });
+    restored
+}
+
+#[test]
+fn the_erasure_of_titles_and_labels_is_repeated_after_a_restore_but_spares_the_next_customer() {
+    let restored = restored_after_erasure(with_listed_customers);
+    assert!(!has(&restored, ANNA) && has(&restored, "Carl"));
+
+    let restored = restored_after_erasure(|| {
+        let mut shard = with_annas_meters();
+        shard.ask(register([labelled("a/old", "water_meter", "owner", "Bo")]));
+        shard
+    });
+    assert_eq!(restored.state.device_named("a/old").unwrap().labels()["owner"], "Bo");
+}
+
+#[test]
+fn an_erasure_only_reports_a_label_that_connectors_read() {
+    let mut shard = Shard::new();
+    shard.ask(register([labelled("city/pump", "pump", "tag", ANNA)]));
+    let erased = erasing(&mut shard, message::EraseValues { with_mentions: true, ..erasure_of(ANNA) });
+    assert_eq!((erased.values.len(), named(&erased.mentions).as_str()), (0, "pump.label:tag"));
 }

@@ -78,8 +78,8 @@ fn audit_log(erasure: &Erasure, zone: &TimeZone) -> String {
     };
     format!(
         "the audit log, which no erasure changes. An entry has the caller's pseudonym and network address, and any name \
-         that the call has put into a label. If release 0.2.0 or earlier has written it, it also has any mail address in \
-         such a label. These remain on the nodes {end}, in backups for their `--keep-days` and two days longer, and in \
+         by which the call has selected devices. If release 0.3.0 or earlier has written it, it also has the labels of \
+         registered devices, and if 0.2.0 or earlier has, any mail address in such a label. These remain on the nodes {end}, in backups for their `--keep-days` and two days longer, and in \
          exports of the log until you delete them"
     )
 }
