@@ -91,13 +91,23 @@ impl AuditArguments {
         let mut table = Table::new(&["TIME", "WHO", "FROM", "METHOD", "OBJECTS", "CHANGE", "OUTCOME"]);
         let mut csv = None;
         let mut warnings = BTreeSet::new();
+        let mut entries = Vec::new();
+        let mut names = BTreeMap::new();
         loop {
             let page = client.audit_entries(request.clone()).await?;
             if self.csv && csv.is_none() {
                 csv = Some(begin_csv(self.dialect)?);
             }
-            for entry in &page.entries {
-                let row = Row { entry, names: &page.names, zone: &zone };
+            entries.extend(page.entries);
+            names.extend(page.names);
+            // An import may continue on the next page.
+            let ready = match (request.twins.is_empty(), page.next_page_token.is_empty()) {
+                (true, _) => std::mem::take(&mut entries),
+                (false, true) => with_imports_joined(std::mem::take(&mut entries)),
+                (false, false) => Vec::new(),
+            };
+            for entry in &ready {
+                let row = Row { entry, names: &names, zone: &zone };
                 match &mut csv {
                     Some(csv) => row.write_csv(csv)?,
                     None if output.is_json() => output.json(&row.json())?,
@@ -150,6 +160,30 @@ impl AuditArguments {
             ..ListAuditEntriesRequest::default()
         })
     }
+}
+
+/// Replaces the calls of each import of readings by its first call, which counts them.
+fn with_imports_joined(entries: Vec<AuditEntry>) -> Vec<AuditEntry> {
+    let mut joined: Vec<AuditEntry> = Vec::new();
+    let mut imports = BTreeMap::new();
+    for entry in entries {
+        if entry.method != "ExtendImport" {
+            joined.push(entry);
+            continue;
+        }
+        // The summary has the import's id.
+        let AuditEntry { subject, credential, address, summary, outcome, reason, .. } = entry.clone();
+        let index = *imports.entry((subject, credential, address, summary, outcome, reason)).or_insert(joined.len());
+        let Some(first) = joined.get_mut(index) else {
+            joined.push(entry);
+            continue;
+        };
+        first.count += entry.count;
+        first.objects.extend(entry.objects);
+        first.objects.sort();
+        first.objects.dedup();
+    }
+    joined
 }
 
 fn begin_csv(dialect: Dialect) -> io::Result<Writer<StdoutLock<'static>>> {
@@ -229,6 +263,20 @@ impl Row<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_import_of_readings_is_one_entry() {
+        let call = |(method, summary): (&str, &str)| AuditEntry {
+            method: method.to_owned(),
+            summary: summary.to_owned(),
+            objects: vec!["districts/a/devices/meter".to_owned()],
+            count: 1,
+            ..AuditEntry::default()
+        };
+        let [first, second, patch] = [("ExtendImport", "id=1"), ("ExtendImport", "id=2"), ("PatchDesired", "on=true")];
+        let joined = with_imports_joined([first, patch, first, second, patch, first].map(call).to_vec());
+        assert_eq!(joined, [AuditEntry { count: 3, ..call(first) }, call(patch), call(second), call(patch)]);
+    }
 
     #[test]
     fn a_row_has_names_local_times_and_no_formulas() {

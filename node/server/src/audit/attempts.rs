@@ -64,6 +64,7 @@ impl Attempts {
     pub(super) fn add(&mut self, mut attempt: Entry) -> Option<Entry> {
         let unknown_token = attempt.unknown_token.take();
         if attempt.objects.len() > OBJECTS_MAX {
+            attempt.changes.truncate(OBJECTS_MAX);
             let more = attempt.objects.drain(OBJECTS_MAX..).len();
             attempt.summary = format!("(and {more} more objects) {}", attempt.summary);
         }

@@ -1,6 +1,10 @@
 //! One entry of the audit log. As JSON it is one line of a file, so fields are only ever added.
 
+use kvarter_conventions::short;
 use serde::{Deserialize, Serialize};
+
+/// Maximum number of twins whose different changes one summary lists.
+const NAMED_TWINS: usize = 10;
 
 /// An entry of the audit log. The fields are documented at `AuditEntry` in `audit.proto`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -19,6 +23,9 @@ pub(crate) struct Entry {
     pub(crate) objects: Vec<String>,
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(crate) summary: String,
+    /// For a request that changes several twins in different ways: the summary of each of the `objects`, in their order.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) changes: Vec<String>,
     pub(crate) outcome: Outcome,
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(crate) reason: String,
@@ -45,6 +52,31 @@ pub(crate) enum Outcome {
 }
 
 impl Entry {
+    /// Keeps only the objects that are wanted, and in the summary only their changes.
+    pub(super) fn narrow(&mut self, is_wanted: impl Fn(&str) -> bool) {
+        let count = self.objects.len();
+        let changes = std::mem::take(&mut self.changes);
+        let kept: Vec<_> = self.objects.iter().zip(&changes).filter(|(object, _)| is_wanted(object)).collect();
+        match kept.as_slice() {
+            [] => {}
+            [(_, first), others @ ..] if others.iter().all(|(_, change)| change == first) => {
+                self.summary.clone_from(first);
+            }
+            _ if kept.len() < count => {
+                let named =
+                    kept.iter().take(NAMED_TWINS).map(|(object, change)| format!("{}: {change}", short(object)));
+                let more = (kept.len() > NAMED_TWINS).then(|| "…".to_owned());
+                self.summary = named.chain(more).collect::<Vec<_>>().join("; ");
+            }
+            _ => {}
+        }
+        self.objects.retain(|object| is_wanted(object));
+        // Entries of release 0.3.0 and earlier have only the summary of the whole list.
+        if changes.is_empty() && self.objects.len() < count && self.method == "BatchRegisterDevices" {
+            self.summary = format!("(values of {count} devices together) {}", self.summary);
+        }
+    }
+
     /// Whether the call certainly changed nothing.
     pub(super) fn is_attempt(&self) -> bool {
         matches!(self.outcome, Outcome::Refused | Outcome::Denied)

@@ -44,12 +44,14 @@ pub(crate) struct AuditPage {
 }
 
 impl AuditFilter {
-    /// Returns `None` if `entry` does not match the filter. Otherwise returns it, with its objects reduced to the twins
-    /// or the district that the search asked for.
+    /// Returns `None` if `entry` does not match the filter. Otherwise returns it, reduced to the twins or the district
+    /// that the search asked for.
     fn apply(&self, mut entry: Entry) -> Option<Entry> {
         let is_about_objects = !self.twins.is_empty() || self.district.is_some();
-        entry.objects.retain(|object| self.twins.is_empty() || self.twins.contains(object));
-        entry.objects.retain(|object| self.district.is_none() || district_of(object) == self.district.as_deref());
+        entry.narrow(|object| {
+            (self.twins.is_empty() || self.twins.contains(object))
+                && (self.district.is_none() || district_of(object) == self.district.as_deref())
+        });
         let is_match = self.begin_us.is_none_or(|begin_us| entry.time_us >= begin_us)
             && self.end_us.is_none_or(|end_us| entry.time_us < end_us)
             && self.subject.as_ref().is_none_or(|subject| entry.subject == *subject)

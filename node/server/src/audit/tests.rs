@@ -103,6 +103,23 @@ async fn a_new_node_gets_the_entries_of_a_lost_one_and_pages_continue_on_any_nod
 }
 
 #[test]
+fn a_search_for_a_twin_shows_only_its_own_change_of_a_list() {
+    let harness = Harness::new();
+    let log = harness.open("node", CONFIG);
+    let objects = ["a", "b", "c"].map(|name| format!("districts/quay/devices/{name}")).to_vec();
+    let method = "BatchRegisterDevices".to_owned();
+    let released = Entry { objects: objects.clone(), method, ..change("level=1 level=2 level=3") };
+    log.record(Entry { changes: ["level=1", "level=2", "level=3"].map(str::to_owned).to_vec(), ..released.clone() });
+    log.record(released);
+    assert_eq!(summaries(&all(&log)), ["level=1 level=2 level=3"; 2]);
+    for (twins, expected) in [(&objects[1..2], "level=2"), (&objects[1..], "quay/b: level=2; quay/c: level=3")] {
+        let filter = AuditFilter { twins: twins.iter().cloned().collect(), ..AuditFilter::default() };
+        let page = search::page(log.files(), &filter, None, 10).unwrap();
+        assert_eq!(summaries(&page), [expected, "(values of 3 devices together) level=1 level=2 level=3"]);
+    }
+}
+
+#[test]
 fn a_filter_keeps_only_the_wanted_entries_and_objects() {
     let harness = Harness::new();
     let log = harness.open("node", CONFIG);

@@ -176,7 +176,7 @@ impl AuditedCall {
     /// Records the `status` that ends the call's stream, if it is a denial.
     pub(crate) fn end_stream(&self, status: &Status) {
         if let ending @ Ending(Outcome::Denied, _) = Ending::of(status) {
-            self.auditor.audit.record(self.entry(&self.auditor.access.policy(), ending));
+            self.auditor.audit.record(self.entry(&self.auditor.access.policy(), ending, None));
         }
     }
 
@@ -202,16 +202,24 @@ impl AuditedCall {
         self.method.is_some_and(|method| !method.is_client_streaming())
     }
 
-    fn entry(&self, policy: &Policy, Ending(outcome, reason): Ending) -> Entry {
+    /// `twins` are the entry's objects, if it is not about all that the request names.
+    fn entry(&self, policy: &Policy, Ending(outcome, reason): Ending, twins: Option<Vec<String>>) -> Entry {
         let (subject, credential) = self.caller.get().cloned().unwrap_or_default();
         let address = self.address.map(|address| address.to_string()).unwrap_or_default();
         let method = self.method.map_or(UNKNOWN_METHOD, MethodDescriptor::name).to_owned();
         let unknown_token = self.unknown_token();
         let entry = Entry { subject, credential, address, method, outcome, reason, unknown_token, ..Entry::default() };
-        let Some(request) = self.message() else { return entry };
+        let Some(request) = self.message() else { return Entry { objects: twins.unwrap_or_default(), ..entry } };
         let catalog = Arc::clone(&self.auditor.catalog.borrow());
-        let (objects, summary) = Summary::of(&request, &catalog, [policy, &self.auditor.access.policy()]);
-        Entry { objects, summary, ..entry }
+        let present_policy = self.auditor.access.policy();
+        let (named, summary) = Summary::of(&request, &catalog, [policy, &present_policy]);
+        let objects = twins.unwrap_or(named);
+        let mut texts = Summary::by_twin(&request, &catalog, [policy, &present_policy]);
+        let mut changes = Vec::new();
+        if !texts.is_empty() {
+            changes.extend(objects.iter().map(|object| texts.remove(object).unwrap_or_default()));
+        }
+        Entry { objects, summary, changes, ..entry }
     }
 
     /// Returns a digest of the call's token if that token did not authenticate anybody.
@@ -239,7 +247,7 @@ impl Drop for Running<'_> {
         let is_routine = self.call.is_routine.load(Ordering::Relaxed);
         let is_change = self.call.method.is_some_and(|method| is_recorded(method, self.ending.0));
         if self.ending.0 == Outcome::Denied || is_change && !is_routine {
-            self.call.auditor.audit.record(self.call.entry(&self.policy, self.ending.clone()));
+            self.call.auditor.audit.record(self.call.entry(&self.policy, self.ending.clone(), None));
         }
     }
 }
@@ -290,7 +298,7 @@ impl Drop for Items {
         }
         let Auditor { audit, access, .. } = &*self.call.auditor;
         for (outcome, objects) in groups {
-            audit.record(Entry { objects, ..self.call.entry(&access.policy(), Ending(outcome, String::new())) });
+            audit.record(self.call.entry(&access.policy(), Ending(outcome, String::new()), Some(objects)));
         }
     }
 }

@@ -4,10 +4,10 @@
 //! String fields are left out unless they are listed here, and bytes fields are always left out. So a new field cannot
 //! leak secrets or personal data into the log.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use kvarter_access::{Policy, Role, Subject};
-use kvarter_actors::Catalog;
+use kvarter_actors::{Catalog, Kind, is_impersonal};
 use kvarter_api::v1::{self, value};
 use kvarter_conventions::addresses::addresses_in;
 use kvarter_conventions::time::{DAY_S, HOUR_S};
@@ -35,12 +35,18 @@ const SHOWN: [&str; 8] = ["action", "attribute", "clear", "districts", "kind", "
 const SHOWN_TIMES: [&str; 10] =
     ["add_days", "country", "days", "except", "first_day", "handover", "hours", "remove_days", "weekdays", "when"];
 /// Fields that are skipped because they do not describe the change.
-const IGNORED: [&str; 7] =
-    ["consistency", "if_version", "page_size", "page_token", "request_id", "timeout", "wave_size"];
+const IGNORED: [&str; 8] =
+    ["consistency", "if_version", "import_title", "page_size", "page_token", "request_id", "timeout", "wave_size"];
 
+/// Messages that describe the change of one device, of which a request may have a list.
+const OF_ONE_DEVICE: [&str; 2] = ["Device", "DeviceMove"];
+
+#[derive(Clone)]
 pub(super) struct Summary<'a> {
     catalog: &'a Catalog,
     policies: [&'a Policy; 2],
+    /// The kind of the device that is being described, if the request states it.
+    kind: Option<&'a Kind>,
     objects: BTreeSet<String>,
     words: Vec<String>,
     /// Whether the summary has reached its maximum length, so that further words are dropped.
@@ -56,10 +62,49 @@ impl<'a> Summary<'a> {
         catalog: &'a Catalog,
         policies: [&'a Policy; 2],
     ) -> (Vec<String>, String) {
-        let mut summary =
-            Self { catalog, policies, objects: BTreeSet::new(), words: Vec::new(), is_full: false, value_count: 0 };
-        summary.message(request);
-        (summary.objects.into_iter().collect(), cut(&summary.words.join(" "), SUMMARY_CHARS_MAX))
+        Self::new(catalog, policies).with(request).finish()
+    }
+
+    /// Returns a text for each twin, if `request` changes several twins in different ways.
+    pub(super) fn by_twin(
+        request: &DynamicMessage,
+        catalog: &'a Catalog,
+        policies: [&'a Policy; 2],
+    ) -> BTreeMap<String, String> {
+        let mut texts = BTreeMap::new();
+        for (field, value) in request.fields() {
+            let is_of_devices = field.kind().as_message().is_some_and(|it| OF_ONE_DEVICE.contains(&it.name()));
+            let Some(devices) = value.as_list().filter(|devices| is_of_devices && devices.len() > 1) else { continue };
+            let mut rest = request.clone();
+            rest.clear_field(&field);
+            let shared = Self { objects: BTreeSet::new(), ..Self::new(catalog, policies).with(&rest) };
+            for device in devices.iter().take(ELEMENTS_MAX).filter_map(Value::as_message) {
+                let (twins, text) = shared.clone().with(device).finish();
+                texts.extend(twins.into_iter().map(|twin| (twin, text.clone())));
+            }
+        }
+        texts
+    }
+
+    fn new(catalog: &'a Catalog, policies: [&'a Policy; 2]) -> Self {
+        Self {
+            catalog,
+            policies,
+            kind: None,
+            objects: BTreeSet::new(),
+            words: Vec::new(),
+            is_full: false,
+            value_count: 0,
+        }
+    }
+
+    fn with(mut self, message: &DynamicMessage) -> Self {
+        self.message(message);
+        self
+    }
+
+    fn finish(self) -> (Vec<String>, String) {
+        (self.objects.into_iter().collect(), cut(&self.words.join(" "), SUMMARY_CHARS_MAX))
     }
 
     fn message(&mut self, message: &DynamicMessage) {
@@ -94,6 +139,9 @@ impl<'a> Summary<'a> {
             self.objects.insert(device.to_string());
             return self.push_word(format!("{choice}={}:{attribute}", device.short()));
         }
+        if descriptor.name() == "Device" {
+            self.kind = text("kind").and_then(|name| self.catalog.kind(&name)).map(|kind| &**kind);
+        }
         // A message with a `value` field is a desired value, an argument or a condition. Show the value under its name.
         let value_name = descriptor.get_field_by_name("value").and_then(|_| text("attribute").or_else(|| text("name")));
         for (field, value) in message.fields() {
@@ -106,7 +154,14 @@ impl<'a> Summary<'a> {
                     let parent = text("parent").unwrap_or_default();
                     self.objects
                         .extend(devices.iter().filter_map(|device| object(&format!("{parent}/devices/{device}"))));
-                    self.push_word(format!("{name}={}", readings.len()));
+                    // The calls of one import get the same text, so that a reader can show them as one.
+                    if descriptor.name() != "ExtendImportRequest" {
+                        self.push_word(format!("{name}={}", readings.len()));
+                    }
+                }
+                ("labels", _, Value::Map(labels)) if descriptor.name() == "Device" => {
+                    let labels = labels.iter().filter_map(|(key, value)| Some((key.as_str()?, value.as_str()?)));
+                    self.labels(labels.collect());
                 }
                 (name @ ("old_counts" | "new_counts"), _, _) => {
                     self.push_word(name.to_owned());
@@ -122,6 +177,18 @@ impl<'a> Summary<'a> {
                 (name, _, _) if IGNORED.contains(&name) => {}
                 (name, _, _) => self.field(&field, name, value),
             }
+        }
+    }
+
+    /// Adds the labels of a device. They may come from a list of customers, and no erasure reaches the log. So a value
+    /// is shown only if Kvarter reads that label, or if it decides who may reach the device.
+    fn labels(&mut self, labels: BTreeMap<&str, &str>) {
+        let is_about_people = self.kind.is_none_or(Kind::is_about_people);
+        for (key, value) in labels {
+            let mut scopes = self.policies[1].bindings.iter().filter_map(|binding| binding.scope.as_ref());
+            let is_shown = is_impersonal(key, is_about_people) || scopes.any(|scope| scope.labels.contains_key(key));
+            let shown = if is_shown { quoted(value) } else { HIDDEN.to_owned() };
+            self.push_word(format!("{}={shown}", quoted(key)));
         }
     }
 
@@ -235,13 +302,13 @@ impl<'a> Summary<'a> {
     }
 
     /// Formats the value of the attribute or command argument `name` for the audit log. Returns `None` for a location,
-    /// and for free text, which may be personal data. A request does not state the twin's kind, so a text is shown if
-    /// it is an enum value in any kind.
+    /// and for free text, which may be personal data. If the request does not state the twin's kind, a text is shown
+    /// if it is an enum value in any kind.
     fn value(&self, name: &str, value: v1::Value) -> Option<String> {
-        let attributes = self
-            .catalog
-            .kinds()
-            .flat_map(|kind| kind.attributes.iter().chain(kind.commands.iter().flat_map(|command| &command.arguments)));
+        let attributes =
+            self.catalog.kinds().filter(|kind| self.kind.is_none_or(|own| own.name == kind.name)).flat_map(|kind| {
+                kind.attributes.iter().chain(kind.commands.iter().flat_map(|command| &command.arguments))
+            });
         let named: Vec<_> = attributes.filter(|attribute| attribute.name == name).collect();
         if named.is_empty() {
             return None;
@@ -314,6 +381,7 @@ fn cut(text: &str, chars_max: usize) -> String {
 
 #[cfg(test)]
 mod tests {
+    use kvarter_access::{Binding, Scope};
     use prost_reflect::DescriptorPool;
     use serde_json::json;
 
@@ -321,11 +389,14 @@ mod tests {
 
     const LAMP: &str = "districts/harbour/devices/lamp-1";
 
-    fn described(name: &str, request: serde_json::Value, policy: &Policy) -> (Vec<String>, String) {
+    fn request(name: &str, fields: serde_json::Value) -> DynamicMessage {
         let pool = DescriptorPool::decode(kvarter_api::FILE_DESCRIPTOR_SET).unwrap();
         let descriptor = pool.get_message_by_name(&format!("kvarter.v1.{name}Request")).unwrap();
-        let request = DynamicMessage::deserialize(descriptor, request).unwrap();
-        Summary::of(&request, &Catalog::built_in(), [&Policy::default(), policy])
+        DynamicMessage::deserialize(descriptor, fields).unwrap()
+    }
+
+    fn described(name: &str, fields: serde_json::Value, policy: &Policy) -> (Vec<String>, String) {
+        Summary::of(&request(name, fields), &Catalog::built_in(), [&Policy::default(), policy])
     }
 
     #[test]
@@ -395,9 +466,42 @@ mod tests {
     fn a_label_with_a_mail_address_is_left_out() {
         let long = format!("{}@example.org", "a".repeat(TEXT_CHARS));
         let labels = json!({"jens@example.org": "yes", "long": long, "owner": "Mette <m@example.org>", "pole": "7"});
-        let device = json!({"name": LAMP, "labels": labels});
-        let (_, text) = described("BatchRegisterDevices", json!({"devices": [device]}), &Policy::default());
-        assert_eq!(text, "…=yes long=… owner=… pole=7");
+        let grant = json!({"binding": {"scope": {"labels": labels}}});
+        assert_eq!(described("GrantRole", grant, &Policy::default()).1, "…=yes long=… owner=… pole=7");
+    }
+
+    #[test]
+    fn a_devices_labels_have_values_only_if_kvarter_or_a_role_reads_them() {
+        let mut policy = Policy::default();
+        let scope = Scope { labels: [("vendor".to_owned(), "b".to_owned())].into(), ..Scope::default() };
+        policy.bindings.push(Binding { scope: Some(scope), ..Binding::default() });
+        let labels = json!({"kunde": "Anna Berg", "street": "Algade", "tag": "T1", "vendor": "a"});
+        for (kind, street) in [("water_meter", "…"), ("waste_container", "Algade")] {
+            let request = json!({"devices": [{"name": LAMP, "kind": kind, "labels": labels}]});
+            let expected = format!("kind={kind} kunde=… street={street} tag=T1 vendor=a");
+            assert_eq!(described("BatchRegisterDevices", request, &policy).1, expected);
+        }
+    }
+
+    #[test]
+    fn each_device_of_a_list_has_a_text_of_its_own() {
+        let gauge = |number: u32| {
+            let properties = json!({"dangerLevel": {"number": number}});
+            json!({"name": format!("{LAMP}{number}"), "kind": "flood_level", "properties": properties})
+        };
+        let list = request("BatchRegisterDevices", json!({"devices": [gauge(1), gauge(7)], "importId": "3f"}));
+        let policy = Policy::default();
+        let texts = Summary::by_twin(&list, &Catalog::built_in(), [&policy, &policy]);
+        assert_eq!(texts[&format!("{LAMP}1")], "import=3f kind=flood_level dangerLevel=1");
+        assert_eq!(texts[&format!("{LAMP}7")], "import=3f kind=flood_level dangerLevel=7");
+    }
+
+    #[test]
+    fn the_calls_of_an_import_of_readings_have_the_same_text() {
+        for count in [1, 2] {
+            let call = json!({"id": "3f", "readings": vec![json!({"device": "lamp-1"}); count]});
+            assert_eq!(described("ExtendImport", call, &Policy::default()).1, "id=3f");
+        }
     }
 
     #[test]
@@ -422,7 +526,7 @@ mod tests {
 
     #[test]
     fn a_long_request_keeps_all_objects_and_a_short_text() {
-        let device = |number| json!({"name": format!("{LAMP}{number}"), "labels": {"pole": format!("{number}")}});
+        let device = |number| json!({"name": format!("{LAMP}{number}"), "labels": {"tag": format!("{number}")}});
         let devices: Vec<_> = (0..1_000).map(device).collect();
         let (objects, text) = described("BatchRegisterDevices", json!({"devices": devices}), &Policy::default());
         assert_eq!((objects.len(), text.chars().count()), (1_000, SUMMARY_CHARS_MAX + 1));
