@@ -11,6 +11,7 @@ mod profiles;
 mod rights;
 #[cfg(test)]
 mod tests;
+mod texts;
 
 use std::cmp::Reverse;
 use std::process::ExitCode;

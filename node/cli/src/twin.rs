@@ -19,6 +19,7 @@ mod sensor;
 mod shared_euis;
 pub(crate) mod show;
 pub(crate) mod take_over;
+mod unlabel;
 
 use std::io::{self, Write as _};
 use std::time::Duration;
@@ -208,6 +209,8 @@ Registering again replaces the place and the labels, and keeps the title and the
     Register(Registration),
     /// Register the devices in a CSV file, a workbook or GeoJSON, with their properties
     Import(ImportArguments),
+    /// Remove labels or titles from all matching devices
+    Unlabel(unlabel::Unlabel),
     /// Rename a device, or move devices to another district, with their history, references and schedules
     #[command(after_help = "\
 Examples:
@@ -271,6 +274,7 @@ impl Call for TwinCommand {
             TwinCommand::Exempt(exemption) => exemption.run(client, output).await,
             TwinCommand::Register(registration) => Box::pin(registration.run(client, output)).await,
             TwinCommand::Import(arguments) => Box::pin(arguments.run(client, output)).await,
+            TwinCommand::Unlabel(labels) => Box::pin(labels.run(client, output)).await,
             TwinCommand::Move(devices) => devices.run(client, output).await,
             TwinCommand::Retire(retirement) => retirement.run(client, output).await,
         }

@@ -11,7 +11,7 @@ use kvarter_records::parts::Condition;
 
 use super::Level::{Critical, Healthy, Warning};
 use super::facts::Facts;
-use super::{Finding, bindings, certificates, profiles, rights};
+use super::{Finding, bindings, certificates, profiles, rights, texts};
 use crate::cluster::complaint::{Complaint, Topic, complaints_of};
 use crate::cluster::nodes::name_of;
 use crate::cluster::parts::PartRecord;
@@ -31,7 +31,7 @@ pub(super) type Checked<'a> = Result<Vec<Finding>, &'a Finding>;
 type Check = fn(&Facts) -> Checked<'_>;
 
 /// The name of each check, and what holds if it finds nothing.
-const CHECKS: [(&str, Check, &str); 19] = [
+const CHECKS: [(&str, Check, &str); 20] = [
     ("nodes", nodes, "all answer, and none reports a problem"),
     ("links", links_between_nodes, "all running nodes can call each other, and fast enough"),
     ("replicas", replicas, "the town goes on when a node fails"),
@@ -39,6 +39,11 @@ const CHECKS: [(&str, Check, &str); 19] = [
     ("profile", profiles::check, "its endpoints lead to the present nodes"),
     ("roles", roles, "a certificate alone gives no admin's rights"),
     ("rights", rights::check, "no part and no other program is known to have more than it needs"),
+    (
+        "labels",
+        texts::check,
+        "devices about people have only labels that Kvarter reads, and no title is public by default",
+    ),
     ("parts", running_parts, "none is down, failing, or lacks a standby that it could have"),
     ("sources", sources, "no connector reports that its source fails"),
     ("bindings", bindings::check, "no device is bound to a connector or a client that is gone"),

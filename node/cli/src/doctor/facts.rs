@@ -20,6 +20,7 @@ use kvarter_records::{Kind as _, Record};
 use super::Finding;
 use super::Level::Unknown;
 use super::profiles::{self, LocalProfile};
+use super::texts::ListTexts;
 use crate::cluster::parts::{self, PartRecord};
 use crate::service::check::without_hand_back;
 
@@ -47,6 +48,7 @@ pub(super) struct Facts {
     pub(super) parts: Known<Vec<PartRecord>>,
     pub(super) connectors: Known<Vec<ConnectorRecord>>,
     pub(super) served: Known<ServedDevices>,
+    pub(super) list_texts: Known<ListTexts>,
     /// Without those that were removed.
     pub(super) receivers: Known<Vec<ReceiverRecord>>,
     /// The warning of `kvarter service check`, for the automatic services.
@@ -93,6 +95,7 @@ impl Facts {
             ask(&may_read, Box::pin(read_receivers(client))),
             ask(&may_read, Box::pin(without_hand_back(client))),
         );
+        let list_texts = ask(&may_read, Box::pin(ListTexts::read(client))).await;
         let profiles = Box::pin(profiles::read(client, &status, connection, &files)).await;
         let parts_in_file = |plan: Plan| plan.parts.iter().map(PartInFile::of).collect();
         Ok(Self {
@@ -108,6 +111,7 @@ impl Facts {
             parts,
             connectors,
             served,
+            list_texts,
             receivers,
             without_hand_back,
             plan: files.plan.map(|plan| plan.map(parts_in_file)).map_err(unknown),

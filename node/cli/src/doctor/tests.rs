@@ -1,6 +1,7 @@
 //! Each check finds its fault in a town that is otherwise healthy.
 
 mod device_bindings;
+mod list_texts;
 mod part_rights;
 
 use jiff::{SignedDuration, Timestamp};
@@ -90,6 +91,7 @@ fn healthy() -> Facts {
         parts: Ok(vec![sample("bins", NOW, Vec::new())]),
         connectors: Ok(Vec::new()),
         served: Ok(ServedDevices::default()),
+        list_texts: Ok(texts::ListTexts::default()),
         receivers: Ok(vec![receiver_with("", NOW)]),
         without_hand_back: Ok(None),
         plan: Ok(None),
@@ -114,7 +116,7 @@ fn faults(change: impl FnOnce(&mut Facts)) -> Vec<String> {
 fn a_healthy_town_gets_a_list_of_the_checks() {
     let diagnosis = diagnosis(|_| {});
     assert_eq!(diagnosis.level().exit_code(), 0);
-    assert!(diagnosis.text().starts_with("OK: 19 ok\n\nok        nodes: "), "{}", diagnosis.text());
+    assert!(diagnosis.text().starts_with("OK: 20 ok\n\nok        nodes: "), "{}", diagnosis.text());
 }
 
 #[test]
@@ -306,7 +308,7 @@ fn an_edge_file_that_differs_from_the_running_parts_gives_only_a_parts_warning()
             facts.parts = Ok(vec![sample("bins", NOW, vec![set(part::SETTINGS_DIGEST, "other")])]);
             facts.plan = Ok(Some(file));
         });
-        assert_eq!(found.summary(), "WARNING: 1 warning (parts), 18 ok");
+        assert_eq!(found.summary(), "WARNING: 1 warning (parts), 19 ok");
         assert!(found.text().contains(difference), "{}", found.text());
     }
 }
