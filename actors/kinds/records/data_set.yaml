@@ -26,7 +26,7 @@ attributes:
     unit: SEC
     time: true
     derived: true
-    description: At least half of the devices whose last value is good have reported since then. For counts, it is the time at which the published counts were taken.
+    description: At least half of the devices have reported a good value since then. For counts, it is the time at which the published counts were taken.
   - number: 4
     name: content
     title: {en: Content}
@@ -120,5 +120,10 @@ attributes:
       - {name: district, title: {en: District}, type: text}
       - {name: count, title: {en: Count}, type: integer}
     description: Those of the last period, rounded down to fives. Hidden districts have no row.
+  - number: 17
+    name: withTitles
+    title: {en: Titles are published}
+    type: boolean
+    description: Whether the titles of its twins are public. A new data set must state it. One from release 0.3.0 or earlier lacks it, and publishes them.
 safe_state:
   status: withdrawn

@@ -127,8 +127,8 @@ fn last_update(scope: &Scope<'_, OpenData>, set: Twin<'_, DataSet>, kind: &str) 
         Some((mode, _)) if is_service && Mode::named(Some(mode)) != Mode::Off => Some(scope.now),
         _ => measured.iter().filter_map(|attribute| Some(scope.observation(twin, attribute)?.1)).max(),
     };
-    let mut times: Vec<Time> = twins.iter().filter_map(|twin| newest(twin.name)).collect();
-    // The median, so that neither one dead sensor nor one live one decides.
+    let mut times: Vec<Option<Time>> = twins.iter().map(|twin| newest(twin.name)).collect();
+    // The median, so that neither one dead sensor nor one live one decides. A twin without a good value is the oldest.
     times.sort_unstable();
-    times.get(times.len() / 2).copied()
+    times.get(times.len() / 2).copied().flatten()
 }

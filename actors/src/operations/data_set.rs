@@ -3,7 +3,7 @@
 use kvarter_access::{Permission, Rights};
 use kvarter_control::kinds::data_set::{
     CONTACT, CONTENT, COUNTS, Content, FRESH, INTERVAL, LICENCE, PUBLISHED_ATTRIBUTES, PUBLISHED_DISTRICT,
-    PUBLISHED_KIND, PUBLISHER, STATUS, Status, THEME, UPDATED_AT,
+    PUBLISHED_KIND, PUBLISHER, STATUS, Status, THEME, UPDATED_AT, WITH_TITLES,
 };
 use kvarter_control::{Attribute, Text, Type, Value, kinds};
 
@@ -26,6 +26,10 @@ pub(super) fn check(write: &RecordWrite<'_>, catalog: &Catalog) -> Result<(), St
     let old_kind = write.stored(PUBLISHED_KIND.key.name).and_then(Value::text);
     let keeps_kind = old_kind.is_none_or(|old| old == text(write, PUBLISHED_KIND));
     require(keeps_kind, "this data set has another kind: choose a new id")?;
+    // Only a data set of an earlier release may lack the choice, since that publishes the titles.
+    let must_choose = write.known.is_none() || write.stored(WITH_TITLES.key.name).is_some();
+    let has_chosen = resulting(write, WITH_TITLES).is_some() || !write.kind.has(WITH_TITLES.key);
+    require(has_chosen || !must_choose, "set `withTitles` to say whether the titles of its twins are public")?;
     if resulting(write, STATUS) != Some(Status::Published) {
         return Ok(());
     }

@@ -88,6 +88,9 @@ pub const SERVICES_MAX: usize = 1_000;
 /// Names × attributes × border times in one request for published history.
 pub const PUBLISHED_POINTS_MAX: usize = 100_000;
 
+/// Twins times attributes, without properties, of a data set for which the portal serves files of history.
+pub const PUBLISHED_SERIES_MAX: usize = 10_000;
+
 /// Size of the largest response that nodes send and clients accept, bytes. When a gateway stream ends, one message of
 /// the feed has a fact for each of its devices, possibly hundreds of thousands.
 pub const ANSWER_BYTES_MAX: usize = 64 << 20;

@@ -89,7 +89,9 @@ async fn catalog(visit: &Visit) -> Result<Graph, Problem> {
     for set in sets.iter() {
         let keyword = |code| Some(In(code, kinds.named(&set.kind)?.title.get(code)?.clone()));
         let keywords = catalog.languages().into_iter().map(Language::code).filter_map(keyword);
-        properties.push(("dcat:dataset", catalog.data_set(set, keywords)));
+        let keywords: Vec<_> = keywords.collect();
+        let downloads = visit.city().downloads(set).await?;
+        properties.push(("dcat:dataset", catalog.data_set(set, keywords, &downloads)));
     }
     catalog.graph.add(&visit.portal.url("/data#catalog"), "dcat:Catalog", properties);
     Ok(catalog.graph)
@@ -106,7 +108,7 @@ impl Catalog<'_> {
         self.portal.languages.iter().filter(|language| language.ids().contains("portal-catalog-title")).collect()
     }
 
-    fn data_set(&mut self, set: &DataSet, keywords: impl Iterator<Item = Object>) -> Object {
+    fn data_set(&mut self, set: &DataSet, keywords: Vec<Object>, downloads: &[(Part, Format)]) -> Object {
         let url = self.portal.url(&set.path());
         let contact =
             [("vcard:fn", Text(set.publisher.clone())), ("vcard:hasEmail", Iri(format!("mailto:{}", set.contact)))];
@@ -122,10 +124,10 @@ impl Catalog<'_> {
         ];
         properties.extend(texts(set, self.portal.languages.local_tag()));
         properties.extend(set.updated.map(|updated| ("dct:modified", Time(updated.max(set.issued)))));
-        properties.extend(keywords.map(|keyword| ("dcat:keyword", keyword)));
+        properties.extend(keywords.into_iter().map(|keyword| ("dcat:keyword", keyword)));
         properties.extend(self.theme(&set.theme).map(|theme| ("dcat:theme", theme)));
-        for part in Part::ALL {
-            properties.extend(Format::DATA.map(|format| ("dcat:distribution", self.distribution(set, part, format))));
+        for (part, format) in downloads.iter().filter(|(_, format)| Format::DATA.contains(format)) {
+            properties.push(("dcat:distribution", self.distribution(set, *part, *format)));
         }
         self.graph.add(&format!("{url}#dataset"), "dcat:Dataset", properties)
     }

@@ -1,7 +1,7 @@
 //! Imports several lists of devices, one after the other.
 use std::collections::BTreeMap;
 
-use kvarter_api::v1::Point;
+use kvarter_api::v1::{ListPublishedTwinsRequest, Point};
 use serde_json::{Value as Json, json};
 
 use crate::test_harness::{ProcessCluster, set};
@@ -11,7 +11,7 @@ async fn an_import_keeps_unmentioned_values_and_can_be_undone() {
     let cluster = ProcessCluster::single().await;
     for list in [
         "device,kind,latitude,longitude,street\nharbour/lamp-1,luminaire,56.15,10.2,Algade\n",
-        "device,kind,pole\nharbour/lamp-1,luminaire,0042\n",
+        "device,kind,label:pole\nharbour/lamp-1,luminaire,0042\n",
     ] {
         cluster.command(&["twin", "import", &cluster.file("list.csv", list)]).await;
     }
@@ -20,8 +20,10 @@ async fn an_import_keeps_unmentioned_values_and_can_be_undone() {
     let labels = [("pole", "0042"), ("street", "Algade")].map(|(key, value)| (key.to_owned(), value.to_owned()));
     assert_eq!(device.labels, BTreeMap::from(labels));
 
-    let wrong = cluster
-        .file("wrong.csv", "device,kind,pole,minimumLevel\nharbour/lamp-1,luminaire,7,3\nquay/new,luminaire,8,3\n");
+    let wrong = cluster.file(
+        "wrong.csv",
+        "device,kind,label:pole,minimumLevel\nharbour/lamp-1,luminaire,7,3\nquay/new,luminaire,8,3\n",
+    );
     let totals: Json = cluster.command(&["twin", "import", &wrong, "--json"]).await.parse().unwrap();
     let id = totals["import_id"].as_str().unwrap();
     assert_eq!(cluster.command(&["import", "list"]).await.matches(id).count(), 2);
@@ -32,6 +34,36 @@ async fn an_import_keeps_unmentioned_values_and_can_be_undone() {
         "{undone}"
     );
     assert_eq!(cluster.read("harbour/lamp-1").await.unwrap().device.unwrap(), device);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_customer_from_a_list_is_neither_audited_nor_published_unless_titles_are_chosen_and_can_be_removed() {
+    let cluster = ProcessCluster::single().await;
+    let run = async |line: &str| cluster.command(&Vec::from_iter(line.split(' '))).await;
+    let list = cluster.file("list.csv", "Nr;Navn;binCapacity\nb1;Anna Berg;240\nb2;Bo Holm;660\n");
+    run(&format!("twin import {list} --kind waste_container --district east --label Navn")).await;
+    let audited = run("audit --twin east/b1").await;
+    assert!(audited.contains("navn=…") && audited.contains("=240") && !audited.contains("=660"), "{audited}");
+
+    let titles = async || {
+        let data_set = "districts/city/devices/data-bins".to_owned();
+        let request = ListPublishedTwinsRequest { data_set, ..ListPublishedTwinsRequest::default() };
+        let twins = cluster.client().published_twins(request).await.unwrap().twins;
+        twins.into_iter().filter_map(|twin| twin.device?.title).collect::<Vec<_>>()
+    };
+    let terms = "--title Bins --licence CC0 --contact data@example.org --interval 1h --publisher Town";
+    run(&format!("data publish bins --kind waste_container {terms}")).await;
+    assert_eq!(titles().await, [""; 0]);
+    let unstated = ["twin", "register", "city/data-other", "--kind", "data_set", "status=withdrawn"];
+    let refusal = cluster.program(&unstated).output().await.unwrap().stderr;
+    assert!(String::from_utf8(refusal).unwrap().contains("set `withTitles`"));
+    run("data publish bins --with-titles").await;
+    run("data publish bins --theme ENVI").await;
+    assert_eq!(titles().await, ["Anna Berg", "Bo Holm"]);
+
+    run("twin unlabel navn --titles --kind waste_container").await;
+    let bin = cluster.read("east/b1").await.unwrap().device.unwrap();
+    assert_eq!((bin.title, bin.labels.len(), bin.properties.len()), (None, 0, 1));
 }
 
 #[tokio::test(flavor = "multi_thread")]

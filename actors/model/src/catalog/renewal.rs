@@ -16,7 +16,8 @@ use crate::catalog::Catalog;
 use crate::kind::{Attribute, DocumentError, FORMAT, Kind, KindError};
 use crate::message::BuiltInKinds;
 use crate::version::{
-    ADDRESSES_VERSION, DAYS_OFF_VERSION, DEVICE_IDS_VERSION, PRICE_SETTING_VERSION, TRANSLATIONS_VERSION,
+    ADDRESSES_VERSION, DAYS_OFF_VERSION, DEVICE_IDS_VERSION, PRICE_SETTING_VERSION, SAFE_DEFAULTS_VERSION,
+    TRANSLATIONS_VERSION,
 };
 
 /// Key of the [`BuiltInKinds`] in the meta group.
@@ -26,6 +27,7 @@ const KEY: &str = "built-in-kinds";
 const LATER_ATTRIBUTES: &[(&str, &str, u32)] = &[
     ("alarm", "deviceId", DEVICE_IDS_VERSION),
     ("alarm", "firstSource", DEVICE_IDS_VERSION),
+    ("data_set", "withTitles", SAFE_DEFAULTS_VERSION),
     ("receiver", "address", ADDRESSES_VERSION),
     ("district", "electricityPrice", PRICE_SETTING_VERSION),
     ("waste_container", "dayOffFactor", DAYS_OFF_VERSION),

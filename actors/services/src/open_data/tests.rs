@@ -1,6 +1,6 @@
 //! An attack on the published counts, and the counts of records and of silent devices.
 
-use kvarter_control::kinds::{PresenceSensor, Report, presence_sensor};
+use kvarter_control::kinds::{PresenceSensor, Report, WasteContainer, presence_sensor, waste_container};
 use kvarter_control::test_harness::Harness;
 use kvarter_conventions::time::{HOUR, SECOND_US};
 use serde_json::Value as Json;
@@ -110,6 +110,23 @@ fn no_table_of_four_districts_gives_away_a_small_cell() {
         for index in (0..4).filter(|index| counts[*index] < 5) {
             assert!(possible.iter().any(|other| other[index] != counts[index]), "{counts:?}");
         }
+    }
+}
+
+#[test]
+fn a_data_set_is_not_fresh_while_most_devices_have_no_good_value() {
+    let mut city = Harness::new::<OpenData>();
+    let bins = ["a/bin-1", "a/bin-2", "a/bin-3"];
+    for bin in bins {
+        city.register::<WasteContainer>(bin, None);
+    }
+    publish(&mut city, "data-bins", WasteContainer::NAME, "fillingLevel", Content::Values);
+    city.run();
+    city.advance(3 * HOUR);
+    for (bin, is_fresh) in [(bins[0], false), (bins[1], true)] {
+        city.report(bin, waste_container::FILLING_LEVEL, 0.5);
+        city.run_after(OpenData::PERIOD);
+        assert_eq!(city.reported("data-bins", data_set::FRESH), Some(is_fresh));
     }
 }
 

@@ -61,6 +61,8 @@ pub async fn publish_examples(client: &Client, languages: Languages) -> anyhow::
             publisher: Some("Example Municipality".to_owned()),
             theme: Some(theme),
             district: None,
+            with_titles: true,
+            without_titles: false,
         };
         example.publish(client, &[]).await?;
     }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
 use kvarter_api::v1::{Attribute, Device, Kind, KindClass, ValueType};
-use kvarter_api::{Client, DeviceName, TwinSelection};
+use kvarter_api::{Client, DeviceName, PUBLISHED_SERIES_MAX, TwinSelection};
 use kvarter_conventions::DistrictName;
 use kvarter_model::kind::READINGS_HEARD;
 use kvarter_records::kinds::data_set::{self, Content, Status};
@@ -17,6 +17,8 @@ use crate::duration;
 pub(super) const CC0: &str = "http://publications.europa.eu/resource/authority/licence/CC0";
 const CC_BY: &str = "http://publications.europa.eu/resource/authority/licence/CC_BY_4_0";
 const HOURLY_COUNTS: &str = "only hourly counts of devices in use by district";
+const NO_HISTORY: &str =
+    "; it is too large for files of history, so publish fewer attributes, or each --district apart";
 
 #[derive(Debug, Default, clap::Args)]
 #[command(after_help = "\
@@ -24,7 +26,7 @@ Example:
   kvarter data publish bins --kind waste_container --attribute fillingLevel --title 'Levels of bins' \\
     --licence CC-BY-4.0 --contact data@example.org --interval 1h --publisher 'Example Municipality'
 
-Things go out with their names, titles, places and the chosen attributes, including their past values. Kinds about \
+Things go out with their names, places and the chosen attributes, including their past values. Kinds about \
 people go out only as counts by district. A new data set needs --kind, --title, --licence, --contact and --interval. \
 The town's first one also needs --publisher. When you publish an id again, the options that you leave out keep \
 their values.")]
@@ -37,6 +39,12 @@ pub(crate) struct PublishArguments {
     /// The attributes to publish, which replace an earlier list. Default: all that the kind measures today, without texts, properties, computed values and sums over households
     #[arg(long = "attribute", value_name = "NAME", value_delimiter = ',')]
     pub(super) attributes: Vec<String>,
+    /// Also publish the titles of the twins, including those that you register later
+    #[arg(long)]
+    pub(super) with_titles: bool,
+    /// Stop publishing the titles of the twins
+    #[arg(long, conflicts_with = "with_titles")]
+    pub(super) without_titles: bool,
     /// Only the twins of this district; '' for all
     #[arg(long)]
     pub(super) district: Option<String>,
@@ -81,28 +89,24 @@ impl PublishArguments {
         let stored_title = known.and_then(|set| set.device.as_ref()).map_or("", Device::title);
         let title = self.title.as_deref().unwrap_or(stored_title).trim();
         ensure!(!title.is_empty(), "--title is empty");
-        let is_built_in =
-            client.kind(KIND).await?.attributes.iter().any(|it| it.name == data_set::PUBLISHED_KIND.key.name);
+        let record_kind = client.kind(KIND).await?;
+        let has_attribute = |name: &str| record_kind.attributes.iter().any(|it| it.name == name);
+        let is_built_in = has_attribute(data_set::PUBLISHED_KIND.key.name);
         ensure!(is_built_in, "this cluster has its own kind `{KIND}`, so it cannot publish open data");
         let kind = client.kind(self.kind.as_deref().unwrap_or(stored(data_set::PUBLISHED_KIND))).await?;
-        if let Some(district) = self.district.as_deref().filter(|district| !district.is_empty()) {
-            // Listing fails for a district that does not exist.
-            let district = Some(DistrictName::new(district)?);
-            let selection = TwinSelection { district, kind: Some(kind.name.clone()), ..Default::default() };
-            client.twins(selection).next().await?;
-        }
         let attributes = self.chosen_attributes(&kind, known);
-        let (content, what) = match (kind.about.as_str(), kind.class()) {
-            ("people", KindClass::Record) => {
-                (Content::DailyCounts, "only daily counts of new records by district".to_owned())
-            }
-            ("people", _) if !self.attributes.is_empty() => (
-                Content::HourlyCounts,
-                format!("no values of {}, since the kind is about people; {HOURLY_COUNTS}", attributes.join(", ")),
-            ),
-            ("people", _) => (Content::HourlyCounts, HOURLY_COUNTS.to_owned()),
-            _ => (Content::Values, [&["names", "titles", "places"], &attributes[..]].concat().join(", ")),
-        };
+        let choice = self.chosen_titles(known);
+        let with_titles = choice.unwrap_or(true);
+        let (content, mut what) = self.content(&kind, &attributes, with_titles);
+        let stores_choice = has_attribute(data_set::WITH_TITLES.key.name);
+        ensure!(
+            stores_choice || with_titles || content != Content::Values,
+            "this cluster publishes titles with every data set: complete its upgrade first, or add --with-titles"
+        );
+        let district = self.district.as_deref().unwrap_or(stored(data_set::PUBLISHED_DISTRICT));
+        if content == Content::Values && !Box::pin(has_history_files(client, &kind, district, &attributes)).await? {
+            what += NO_HISTORY;
+        }
         let publisher = self.publisher.as_deref().or(known.or(sets.last()).map(|set| set.text(data_set::PUBLISHER)));
         let publisher = publisher.context("name the organisation, such as --publisher 'Example Municipality'")?;
         let theme = self.theme.as_deref().or(known.map(|set| set.variant(data_set::THEME))).unwrap_or("REGI");
@@ -118,6 +122,9 @@ impl PublishArguments {
             // The cluster checks it, since operators may add themes.
             (data_set::THEME.key.name, theme.to_uppercase().into()),
         ];
+        if stores_choice && choice.is_some() {
+            values.push(set(data_set::WITH_TITLES, with_titles));
+        }
         if let Some(interval) = self.interval {
             values.push(set(data_set::INTERVAL, i64::try_from(interval.as_secs())?));
         }
@@ -131,6 +138,34 @@ impl PublishArguments {
         let record = Device { title: Some(title.to_owned()), ..new_record::<kinds::DataSet>(name.as_str(), values) };
         client.register_all(vec![record]).await??;
         Ok(what)
+    }
+
+    /// Whether titles are published. `None`: a data set of an earlier release goes on publishing them without a choice.
+    fn chosen_titles(&self, known: Option<&DataSet>) -> Option<bool> {
+        match known {
+            _ if self.with_titles || self.without_titles => Some(self.with_titles),
+            Some(set) if set.has(data_set::WITH_TITLES) => Some(set.is(data_set::WITH_TITLES, true)),
+            Some(set) if set.is(data_set::STATUS, Status::Published) => None,
+            _ => Some(false),
+        }
+    }
+
+    /// Also returns what goes out, in words.
+    fn content(&self, kind: &Kind, attributes: &[&str], with_titles: bool) -> (Content, String) {
+        match (kind.about.as_str(), kind.class()) {
+            ("people", KindClass::Record) => {
+                (Content::DailyCounts, "only daily counts of new records by district".to_owned())
+            }
+            ("people", _) if !self.attributes.is_empty() => (
+                Content::HourlyCounts,
+                format!("no values of {}, since the kind is about people; {HOURLY_COUNTS}", attributes.join(", ")),
+            ),
+            ("people", _) => (Content::HourlyCounts, HOURLY_COUNTS.to_owned()),
+            _ => {
+                let fields: &[&str] = if with_titles { &["names", "titles", "places"] } else { &["names", "places"] };
+                (Content::Values, [fields, attributes].concat().join(", "))
+            }
+        }
     }
 
     fn missing_options(&self) -> Vec<&'static str> {
@@ -155,6 +190,21 @@ impl PublishArguments {
         names.retain(|name| !name.is_empty() && seen.insert(*name));
         names
     }
+}
+
+/// Whether the twins are few enough for files of history. Fails if `district` is neither empty nor exists.
+async fn has_history_files(client: &Client, kind: &Kind, district: &str, attributes: &[&str]) -> anyhow::Result<bool> {
+    let district = if district.is_empty() { None } else { Some(DistrictName::new(district)?) };
+    let per_twin = kind.attributes.iter().filter(|it| !it.property && attributes.contains(&it.name.as_str())).count();
+    let mut pages = client.twins(TwinSelection { district, kind: Some(kind.name.clone()), ..Default::default() });
+    let mut series = 0;
+    while let Some(twins) = pages.next().await? {
+        series += twins.len() * per_twin;
+        if series > PUBLISHED_SERIES_MAX || per_twin == 0 {
+            break;
+        }
+    }
+    Ok(series <= PUBLISHED_SERIES_MAX)
 }
 
 fn is_measurement(attribute: &Attribute, kind: &Kind) -> bool {

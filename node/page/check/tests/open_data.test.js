@@ -87,9 +87,9 @@ test("sums over households stay closed for every client, until an admin removes 
 
 test("files have good values with their times, and nothing else", async () => {
   await putWell("things");
-  await publish("wells well");
+  await publish("wells well --with-titles");
   await putWell("things", ", {number: 4, name: later, type: number}");
-  assert.match(await cluster.run("data", "publish", "wells", "--theme", "ENVI"), /places, level, flow$/m);
+  assert.match(await cluster.run("data", "publish", "wells", "--theme", "ENVI"), /titles, places, level, flow$/m);
   const csv = await textWith("wells/current.csv", /stale/);
   assert.deepEqual(csv.replaceAll(/[\d-]+T[\d:]+Z/g, "TIME").trim().split("\n").sort(), [
     "id,level,level_time,level_quality,flow,flow_time,flow_quality,title,latitude,longitude",
@@ -113,7 +113,7 @@ test("the portal's credential reads only what is published", async () => {
   await assert.rejects(portal.call("OpenDataService/GetPublishedHistory", { ...query, attribute: "code" }), /not published/);
   await publish("south well --district south --attribute level");
   await assert.rejects(portal.call("OpenDataService/GetPublishedHistory", { ...query, dataSet: "districts/city/devices/data-south" }), /not_found/);
-  assert.doesNotMatch(await textWith("south/current.csv", /south.well/), /north/);
+  assert.doesNotMatch(await textWith("south/current.csv", /south.well/), /north|Bøgevej/);
 });
 
 test("caches, other sites and readers of ranges are served", async () => {

@@ -10,7 +10,7 @@ use kvarter_api::v1::{
     Attribute, BatchGetPublishedHistoryRequest, GetTwinHistoryRequest, KindClass, ListPublishedTwinsRequest,
     ReportedAttribute, Twin, TwinHistory,
 };
-use kvarter_api::{ApiError, PUBLISHED_POINTS_MAX};
+use kvarter_api::{ApiError, PUBLISHED_POINTS_MAX, PUBLISHED_SERIES_MAX};
 use kvarter_conventions::time::DAY_S;
 use kvarter_records::kinds::data_set;
 use parking_lot::Mutex;
@@ -21,7 +21,7 @@ use tokio::time::{Instant, sleep_until};
 use super::cached::{Cached, Fetched};
 use super::{Calls, City, LIST_PAUSE, LIST_PAUSE_PER_TWIN, Snapshot};
 use crate::Problem;
-use crate::data::{DataSet, Files, Span, Table};
+use crate::data::{DataSet, Files, Format, Part, Span, Table};
 
 const CURRENT_REFRESH: Duration = Duration::from_secs(10);
 const HISTORY_REFRESH: Duration = Duration::from_secs(60);
@@ -33,8 +33,9 @@ const TWINS_MAX: usize = 100_000;
 const VALUES_MAX: usize = 400_000;
 /// Of the current states of all data sets. A further one is refused: evicting would let readers drive the cluster's load.
 const CURRENT_BYTES_MAX: usize = 192 << 20;
-/// Twins times attributes in a file of history.
-const SERIES_MAX: usize = 10_000;
+/// A history with long texts is read again with longer periods until it fits a download. These are the factors by which
+/// its limit of rows is divided.
+const THINNINGS: [usize; 3] = [2, 4, 8];
 /// The names in one request.
 const SEARCH_TWINS_MAX: usize = 1_000;
 /// Searches then take at most half of the calls that a node allows the portal.
@@ -59,6 +60,20 @@ impl Current {
         };
         let bytes = files.bytes() + twins.iter().map(bytes_of).sum::<usize>();
         Self { twins: Arc::new(twins), files, bytes }
+    }
+
+    fn has_history(&self, attributes: &[Attribute]) -> bool {
+        self.twins.len() * attributes.iter().filter(|attribute| !attribute.property).count() <= PUBLISHED_SERIES_MAX
+    }
+
+    /// The files that are within the portal's limits.
+    fn downloads(&self, attributes: &[Attribute]) -> Vec<(Part, Format)> {
+        let current = Format::ALL.into_iter().filter(|format| self.files.has(*format));
+        let mut downloads: Vec<_> = current.map(|format| (Part::Current, format)).collect();
+        if self.has_history(attributes) {
+            downloads.extend(Format::ALL.map(|format| (Part::History, format)));
+        }
+        downloads
     }
 }
 
@@ -141,7 +156,23 @@ impl City {
         sets.iter().find(|set| set.id == id).cloned().ok_or(Problem::NotFound)
     }
 
+    /// The files of `set` that can be downloaded. Fails only if that is not known yet.
+    pub(crate) async fn downloads(&self, set: &DataSet) -> Result<Vec<(Part, Format)>, Problem> {
+        let kinds = self.kinds().await?;
+        if !kinds.named(&set.kind).is_some_and(|kind| set.is_counts || kind.about == "things") {
+            return Ok(Vec::new());
+        }
+        let attributes = self.attributes_of(set).await?;
+        let copy = self.current_copy(set).await?;
+        Ok(Result::as_ref(&copy).map(|current| current.downloads(&attributes)).unwrap_or_default())
+    }
+
     pub(crate) async fn published(&self, set: &DataSet) -> Result<Snapshot<Current>, Problem> {
+        let copy = self.current_copy(set).await?;
+        Ok(Snapshot { value: Result::clone(&copy)?, read_at: copy.read_at })
+    }
+
+    async fn current_copy(&self, set: &DataSet) -> Result<Snapshot<Result<Arc<Current>, Problem>>, Problem> {
         let copies = Arc::clone(&self.published.current);
         let selection = set.selection();
         let copy = copies.of(&selection, self.now());
@@ -181,16 +212,16 @@ impl City {
             }
             fetched(Ok(Arc::new(current)))
         });
-        let copy = copy.get(&self.calls.tasks, self.calls.client.clock(), 0, read).await?;
-        Ok(Snapshot { value: Result::clone(&copy)?, read_at: copy.read_at })
+        copy.get(&self.calls.tasks, self.calls.client.clock(), 0, read).await
     }
 
     pub(crate) async fn published_history(&self, set: &DataSet, span: Span) -> Result<Snapshot<Files>, Problem> {
-        let twins = Arc::clone(&self.published(set).await?.twins);
+        let current = self.published(set).await?;
+        let twins = Arc::clone(&current.twins);
         let mut attributes = self.attributes_of(set).await?;
         attributes.retain(|attribute| !attribute.property);
-        if twins.len() * attributes.len() > SERIES_MAX {
-            return Err(Problem::TooManySeries(SERIES_MAX));
+        if !current.has_history(&attributes) {
+            return Err(Problem::TooManySeries(PUBLISHED_SERIES_MAX));
         }
         let english = self.english;
         let copy = self.published.history((set.selection(), span), self.now());
@@ -203,9 +234,16 @@ impl City {
             let table = if search.set.is_counts {
                 search.counts(span.seconds(search.calls.now())).await?
             } else {
-                search.values(&twins, &attributes, span).await?
+                search.values(&twins, &attributes, span, 1).await?
             };
-            let value = in_thread(move || Files::of(table, english)).await?;
+            let mut value = in_thread(move || Files::of(table, english)).await?;
+            for thinning in THINNINGS {
+                if search.set.is_counts || Format::ALL.into_iter().all(|format| value.has(format)) {
+                    break;
+                }
+                let table = search.values(&twins, &attributes, span, thinning).await?;
+                value = in_thread(move || Files::of(table, english)).await?;
+            }
             // One file keeps the cluster busy for at most a tenth of the time.
             Ok(Fetched { value, fresh_for: HISTORY_REFRESH, pause: 9 * began.elapsed() })
         });
@@ -258,8 +296,15 @@ struct Search {
 }
 
 impl Search {
-    async fn values(&self, twins: &[Twin], attributes: &[Attribute], span: Span) -> Result<Table, Problem> {
-        let borders = span.borders(self.calls.now(), self.set.interval.as_secs(), twins.len() * attributes.len());
+    async fn values(
+        &self,
+        twins: &[Twin],
+        attributes: &[Attribute],
+        span: Span,
+        thinning: usize,
+    ) -> Result<Table, Problem> {
+        let series = twins.len() * attributes.len();
+        let borders = span.borders(self.calls.now(), self.set.interval.as_secs(), series * thinning);
         let mut table = Table::of_history(attributes);
         let twin_points = (attributes.len() * borders.len()).max(1);
         for twins in twins.chunks((PUBLISHED_POINTS_MAX / twin_points).clamp(1, SEARCH_TWINS_MAX)) {
@@ -327,6 +372,16 @@ mod tests {
     use tokio_util::task::TaskTracker;
 
     use super::*;
+
+    #[test]
+    fn a_data_set_with_too_many_series_offers_no_files_of_history() {
+        let lamps = Current::new(vec![Twin::default(); 1_800], Files::of(Table::default(), language("en")));
+        for (attributes, has_history) in [(5, true), (6, false)] {
+            let downloads = lamps.downloads(&vec![Attribute::default(); attributes]);
+            assert!(downloads.contains(&(Part::Current, Format::Csv)));
+            assert_eq!(downloads.iter().any(|(part, _)| *part == Part::History), has_history);
+        }
+    }
 
     #[tokio::test]
     async fn data_sets_share_the_memory_and_each_can_replace_its_own_copy() {

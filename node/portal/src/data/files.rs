@@ -28,7 +28,7 @@ pub(crate) enum Format {
 
 impl Format {
     pub(crate) const DATA: [Self; 3] = [Self::Csv, Self::GeoJson, Self::Parquet];
-    pub(super) const ALL: [Self; 4] = [Self::Csv, Self::GeoJson, Self::Parquet, Self::Schema];
+    pub(crate) const ALL: [Self; 4] = [Self::Csv, Self::GeoJson, Self::Parquet, Self::Schema];
 
     pub(crate) fn title(self) -> &'static str {
         self.names().0
@@ -80,6 +80,11 @@ impl Files {
     /// `None`: it is too large for a download.
     pub(super) fn get(&self, format: Format) -> Option<PublicFile> {
         self.by_format[format as usize].clone()
+    }
+
+    /// Whether it is small enough for a download.
+    pub(crate) fn has(&self, format: Format) -> bool {
+        self.by_format[format as usize].is_some()
     }
 
     pub(crate) fn is_incomplete(&self) -> bool {

@@ -38,6 +38,7 @@ pub(super) async fn list(visit: Visit) -> Answer {
 pub(super) async fn data_set(visit: Visit, Path(id): Path<String>) -> Answer {
     let set = visit.city().data_set(&id).await?;
     let current = visit.city().published(&set).await;
+    let files = if current.is_ok() { visit.city().downloads(&set).await? } else { Vec::new() };
     let title = set.title_in(visit.language);
     let description = entered(visit.language, &set.description, &set.description_da);
     let read_at = current.as_ref().map_or(visit.now, |current| current.read_at);
@@ -66,7 +67,7 @@ pub(super) async fn data_set(visit: Visit, Path(id): Path<String>) -> Answer {
             }
             p.quiet { (explanation(&visit, &set)) }
         }
-        (downloads(&visit, &set))
+        (downloads(&visit, &set, &files))
     }))
 }
 
@@ -106,21 +107,24 @@ fn explanation(visit: &Visit, set: &DataSet) -> String {
     }
 }
 
-fn downloads(visit: &Visit, set: &DataSet) -> Markup {
+fn downloads(visit: &Visit, set: &DataSet, files: &[(Part, Format)]) -> Markup {
+    let has = |part: &Part| files.iter().any(|(own, _)| own == part);
     let example = |format: &str| {
         let file = visit.now.strftime(format).to_string();
         html! { a href={ (set.path()) "/" (file) } translate="no" { (file) } }
     };
     html! {
         section {
-            @for part in Part::ALL {
+            @for part in Part::ALL.into_iter().filter(has) {
                 @let title = part.title(visit.language);
                 h2 { (title) }
-                div.files translate="no" { @for format in Format::ALL {
+                div.files translate="no" { @for format in Format::ALL.into_iter().filter(|format| files.contains(&(part, *format))) {
                     a.button href=(set.file_path(part, format)) aria-label={ (format.title()) ", " (title) } { (format.title()) }
                 } }
             }
-            p.quiet { (rich_text!(visit, "portal-data-older-files", month = example("%Y-%m.csv"), day = example("%F.csv"))) }
+            @if has(&Part::History) {
+                p.quiet { (rich_text!(visit, "portal-data-older-files", month = example("%Y-%m.csv"), day = example("%F.csv"))) }
+            }
             h2 { (text!(visit, "portal-data-query")) }
             code.card { "SELECT * FROM '" (visit.portal.url(&set.file_path(Part::Current, Format::Parquet))) "';" }
             a.button href="/data" { (text!(visit, "portal-data-all")) }

@@ -33,6 +33,9 @@ pub(crate) struct DataSet {
     pub(crate) theme: String,
     pub(crate) interval: SignedDuration,
     pub(crate) is_counts: bool,
+    pub(crate) withholds_titles: bool,
+    /// The service `open_data` has found it out of date.
+    pub(crate) is_stale: bool,
     /// The record's list of that name.
     pub(crate) counts: String,
     pub(crate) issued: Timestamp,
@@ -66,6 +69,8 @@ impl Listed for DataSet {
             theme: record.variant(data_set::THEME).to_owned(),
             interval: SignedDuration::from_secs(record.whole(data_set::INTERVAL)?),
             is_counts: !record.is(data_set::CONTENT, data_set::Content::Values),
+            withholds_titles: record.is(data_set::WITH_TITLES, false),
+            is_stale: record.is(data_set::FRESH, false),
             counts: record.text(data_set::COUNTS).to_owned(),
             issued: record.registered_at(),
             updated: record.time(data_set::UPDATED_AT),
@@ -90,15 +95,15 @@ impl DataSet {
         format!("{}/{}.{}", self.path(), part.stem(), format.extension())
     }
 
-    /// By the clock, so that it also ends when the service stops.
+    /// Also by the clock, so that it also ends when the service stops.
     pub(crate) fn is_fresh(&self, now: Timestamp) -> bool {
-        now.duration_since(self.updated.unwrap_or(self.issued)) <= self.interval * 2 + CHECK_LAG
+        !self.is_stale && now.duration_since(self.updated.unwrap_or(self.issued)) <= self.interval * 2 + CHECK_LAG
     }
 
     /// Changes whenever something else is published under its id.
     pub(crate) fn selection(&self) -> String {
-        let Self { id, kind, district, attributes, interval, is_counts, .. } = self;
-        format!("{id} {kind} {district} {attributes:?} {interval} {is_counts}")
+        let Self { id, kind, district, attributes, interval, is_counts, withholds_titles, .. } = self;
+        format!("{id} {kind} {district} {attributes:?} {interval} {is_counts} {withholds_titles}")
     }
 }
 

@@ -29,7 +29,10 @@ impl Entity<'_> {
         match name {
             // A bus whose position is stale is not at its registered place.
             _ if is_reported => None,
-            "name" => self.device.title.as_deref().filter(|title| !title.is_empty()).map(Json::from),
+            "name" => {
+                let mut titles = self.twins.iter().filter_map(|twin| twin.device.as_ref()?.title.as_deref());
+                titles.find(|title| !title.is_empty()).map(Json::from)
+            }
             "location" => self.device.location.map(geojson),
             "dateObserved" if self.model.name.ends_with("Observed") => {
                 self.readings().filter_map(observed).max().map(date_time)

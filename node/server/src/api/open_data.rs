@@ -87,6 +87,7 @@ fn open_history(history: TwinHistory) -> TwinHistory {
 struct Publication {
     kind: String,
     attributes: Vec<String>,
+    with_titles: bool,
     reader: Caller,
 }
 
@@ -108,7 +109,9 @@ impl Publication {
             scope.districts.push(text("publishedDistrict").to_owned());
         }
         let attributes = attributes.map(str::to_owned).collect();
-        Ok(Self { kind: kind.name.clone(), attributes, reader: caller.as_reader_of(scope) })
+        // The data sets of earlier releases lack the value, and stay as they are.
+        let with_titles = record.value("withTitles") != Some(&Value::from(false));
+        Ok(Self { kind: kind.name.clone(), attributes, with_titles, reader: caller.as_reader_of(scope) })
     }
 
     fn check(&self, names: &[String], attributes: &[String], border_count: usize) -> Result<(), Status> {
@@ -141,6 +144,7 @@ impl Publication {
             doubt: reported.doubt,
             ..ReportedAttribute::default()
         });
+        let title = if self.with_titles { title } else { None };
         let device = Device { name, kind, location, title, properties, ..Device::default() };
         Twin { device: Some(device), reported: reported.collect(), ..Twin::default() }
     }
