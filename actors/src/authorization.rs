@@ -192,6 +192,11 @@ impl<'a> Authorization<'a> {
         // An unknown kind is rejected later, when the registration is decided.
         let Some(kind) = self.catalog.kind(&device.kind) else { return Ok(()) };
         check_may_register(self.rights, kind, device)?;
+        if device.changes_declaration(self.state.device_named(&device.name))
+            && !self.rights.allows_everywhere(Permission::Erase)
+        {
+            return Err(forbidden("only an admin of the whole city may change the label `not_personal`"));
+        }
         self.check_operations(RecordWrite::of_registration(kind, device, self.state.device_named(&device.name)))?;
         let Some(before) = before else { return Ok(()) };
         if !self.rights.allows(Permission::Read, before) {
@@ -254,7 +259,9 @@ impl<'a> Authorization<'a> {
         let mut read = self.catalog.kind(kind).into_iter().flat_map(|kind| kinds_seen_by(kind));
         match read.find(|read| !self.rights.allows(Permission::Read, Target::without_labels(name, read))) {
             Some(read) => {
-                let text = format!("`{name}` reads the kind `{read}`: add `--kind {read}` to its role");
+                let text = format!(
+                    "`{name}` reads the kind `{read}`: add `--kind {read}` to its role, and `--about-people` if that kind is about people"
+                );
                 Err(forbidden(text))
             }
             None => Ok(()),
@@ -364,6 +371,12 @@ fn target_of(device: &message::DeviceRegistration) -> Target<'_> {
 fn require(rights: &Rights, permission: Permission, target: Target<'_>) -> Result<(), Failure> {
     if rights.allows(permission, target) {
         return Ok(());
+    }
+    if rights.lacks_only_people(permission, target) {
+        let name = target.name;
+        return Err(forbidden(format!(
+            "`{name}` is about people: an admin must grant your role with `--about-people`"
+        )));
     }
     let text = format!(
         "you lack the permission `{}` for `{}`: that needs the role {}, with a scope that contains it",

@@ -29,6 +29,7 @@ mod availability;
 mod bindings;
 mod capacity;
 mod commands;
+mod declarations;
 mod departures;
 mod desired;
 mod devices;

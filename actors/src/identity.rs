@@ -222,7 +222,7 @@ impl NameRecord {
     }
 
     /// The names to which devices have gone from this one.
-    pub(crate) fn next_names(&self) -> impl Iterator<Item = &String> {
+    pub fn next_names(&self) -> impl Iterator<Item = &String> {
         self.earlier_destinations.iter().chain(self.departure.as_ref().map(|departure| &departure.to))
     }
 }

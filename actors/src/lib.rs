@@ -98,3 +98,6 @@ pub mod message {
 /// Key of the stored cluster-wide document that defines which devices keep summaries of their history. It is created
 /// automatically only for a new installation.
 pub const SUMMARY_POLICY: &str = "summary-policy";
+/// Key of an empty document that only a new installation gets. The roles in its nodes' settings cover devices about
+/// people only if they say so. In an older installation they always do, since an upgrade cannot change those settings.
+pub const SETTINGS_OMIT_PEOPLE: &str = "access/settings-omit-people";

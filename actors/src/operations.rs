@@ -47,6 +47,8 @@ pub(crate) struct RecordWrite<'a> {
     values: BTreeMap<&'a str, Option<ValueRef<'a>>>,
     /// The patch request, or `None` for a registration or a retirement.
     patch: Option<&'a message::PatchDesired>,
+    /// The labels that the record has after the write.
+    labels: &'a BTreeMap<String, String>,
 }
 
 impl<'a> RecordWrite<'a> {
@@ -58,7 +60,14 @@ impl<'a> RecordWrite<'a> {
         known: Option<TwinRef<'a>>,
     ) -> Option<Self> {
         let values = device.properties.iter().map(|(name, value)| (name.as_str(), ValueRef::from_message(value)));
-        is_of_operations(kind).then(|| Self { kind, name: &device.name, known, values: values.collect(), patch: None })
+        is_of_operations(kind).then(|| Self {
+            kind,
+            name: &device.name,
+            known,
+            values: values.collect(),
+            patch: None,
+            labels: &device.labels,
+        })
     }
 
     pub(crate) fn of_patch(kind: &'a Kind, patch: &'a message::PatchDesired, known: TwinRef<'a>) -> Option<Self> {
@@ -70,13 +79,21 @@ impl<'a> RecordWrite<'a> {
             known: Some(known),
             values: values.collect(),
             patch: Some(patch),
+            labels: known.labels(),
         })
     }
 
     /// Describes a retirement, which can also trigger an action: if a warning's cancellation is retired, the warning is
     /// in force again.
     pub(crate) fn of_retirement(kind: &'a Kind, name: &'a str, known: TwinRef<'a>) -> Option<Self> {
-        is_of_operations(kind).then(|| Self { kind, name, known: Some(known), values: BTreeMap::new(), patch: None })
+        is_of_operations(kind).then(|| Self {
+            kind,
+            name,
+            known: Some(known),
+            values: BTreeMap::new(),
+            patch: None,
+            labels: known.labels(),
+        })
     }
 
     pub(crate) fn check_content(&self, catalog: &Catalog, state: &ShardState, now_s: f64) -> Result<(), String> {

@@ -8,8 +8,7 @@ pub const BINDINGS_MAX: usize = 2_000;
 pub const SCOPE_VALUES_MAX: usize = 100;
 
 impl Policy {
-    /// Adds `binding`, or changes the end and the longest hold of the one with the same subject, role and scope. Returns
-    /// whether anything changed.
+    /// Adds `binding`, or replaces the one with the same subject, role and scope. Returns whether anything changed.
     pub fn grant(&mut self, caller: &Identity, binding: Binding, now_us: i64) -> Result<bool, ChangeError> {
         let granted_by = caller.subject.clone();
         let mut binding = Binding { granted_by, granted_us: now_us, first_granted_us: now_us, ..binding.checked()? };
@@ -24,7 +23,8 @@ impl Policy {
         self.bindings.retain(|known| !(known.has_ended(now_us) && known.is_same(&binding)));
         if let Some(index) = self.bindings.iter().position(|known| known.is_same(&binding) && !known.is_configured) {
             let known = &self.bindings[index];
-            if known.until_us == binding.until_us && known.hold_max_s == binding.hold_max_s {
+            let terms = |binding: &Binding| (binding.until_us, binding.hold_max_s, binding.omits_people);
+            if terms(known) == terms(&binding) {
                 return Ok(false);
             }
             // An earlier end takes something away.

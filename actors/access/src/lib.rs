@@ -10,6 +10,7 @@ mod credentials;
 mod makers;
 mod people;
 mod permission;
+mod personal_devices;
 mod policy;
 mod restore;
 mod rights;

@@ -1,6 +1,6 @@
 //! What one caller may do: the sum of its bindings.
 
-use crate::{Binding, Grant, Permission, Rights, Role, Scope, Target};
+use crate::{Binding, Grant, Permission, Rights, Role, Scope, Target, is_about_devices};
 
 static UNRESTRICTED: Rights = Rights { grants: Vec::new(), is_unrestricted: true, gateway_client: String::new() };
 
@@ -41,10 +41,10 @@ impl Rights {
     }
 
     pub fn allows(&self, permission: Permission, target: Target<'_>) -> bool {
-        self.scopes(permission).any(|scope| scope.contains(target))
+        self.is_unrestricted || self.grants_of(permission).any(|grant| grant.covers(target))
     }
 
-    /// Whether the permission holds for the whole city.
+    /// Whether the permission holds for the whole city, though perhaps not for its devices about people.
     pub fn allows_everywhere(&self, permission: Permission) -> bool {
         self.scopes(permission).any(Scope::is_whole_city)
     }
@@ -59,19 +59,22 @@ impl Rights {
         self.scopes(permission).any(|scope| scope.has_district(district))
     }
 
-    /// Whether the permission holds for all twins of `kind`.
+    /// Whether the permission holds for `kind` in the whole city, though perhaps not for its devices about people.
     pub fn allows_for_kind(&self, permission: Permission, kind: &str) -> bool {
-        self.allows_throughout(permission, &Scope { kinds: vec![kind.to_owned()], ..Scope::default() })
+        let scope = Scope { kinds: vec![kind.to_owned()], ..Scope::default() };
+        self.scopes(permission).any(|own| own.includes(&scope))
     }
 
     /// Whether the permission holds for every twin that `scope` can contain.
     pub fn allows_throughout(&self, permission: Permission, scope: &Scope) -> bool {
-        self.scopes(permission).any(|own| own.includes(scope))
+        let includes = |grant: &Grant| Scope::or_whole_city(grant.scope.as_ref()).includes(scope);
+        self.is_unrestricted || self.grants_of(permission).any(|grant| includes(grant) && !grant.omits_part_of(scope))
     }
 
     /// Whether new labels can change the answer of [`Self::allows`] for a device.
     pub fn depends_on_labels(&self, permission: Permission) -> bool {
         self.scopes(permission).any(|scope| !scope.labels.is_empty())
+            || self.grants_of(permission).any(|grant| grant.omits_part_of(Scope::or_whole_city(grant.scope.as_ref())))
     }
 
     /// A permission that holds for a twin `after` a change of its labels, and did not `before`.
@@ -85,32 +88,39 @@ impl Rights {
     pub(crate) fn only_reading(&self) -> Self {
         let reading = bits(Permission::ALL.into_iter().filter(|permission| permission.only_reads()));
         if self.is_unrestricted {
-            return Self::of_grants(vec![Grant::new(reading, None)]);
+            return Self::of_grants(vec![Grant::everywhere(reading)]);
         }
-        let grants = self.grants.iter().map(|grant| Grant::new(grant.permissions & reading, grant.scope.clone()));
+        let grants = self.grants.iter().map(|grant| grant.with_only(grant.permissions & reading));
         Self::of_grants(grants.filter(|grant| grant.permissions != 0).collect())
     }
 
     /// These rights without any other permission. Callers who see the same twins then have equal rights.
     pub fn only(&self, permission: Permission) -> Self {
-        if self.allows_everywhere(permission) {
-            return Self::of_grants(vec![Grant::new(permission.bit(), None)]);
+        if self.allows_for_all_twins(permission) {
+            return Self::of_grants(vec![Grant::everywhere(permission.bit())]);
         }
-        let grant = |scope: &Scope| Grant::new(permission.bit(), Some(scope.clone()));
-        Self::of_grants(self.scopes(permission).map(grant).collect())
+        Self::of_grants(self.grants_of(permission).map(|grant| grant.with_only(permission.bit())).collect())
     }
 
-    /// The permission holds for the twins in any of these.
+    /// The permission holds for the twins in any of these, except for devices about people that a grant omits.
     pub fn scopes(&self, permission: Permission) -> impl Iterator<Item = &Scope> {
-        let grants = self.grants.iter().filter(move |grant| grant.has(permission));
-        let scopes = grants.map(|grant| grant.scope.as_ref()).chain(self.is_unrestricted.then_some(None));
+        let scopes =
+            self.grants_of(permission).map(|grant| grant.scope.as_ref()).chain(self.is_unrestricted.then_some(None));
         scopes.map(Scope::or_whole_city)
+    }
+
+    fn grants_of(&self, permission: Permission) -> impl Iterator<Item = &Grant> {
+        self.grants.iter().filter(move |grant| grant.has(permission))
     }
 }
 
 impl Grant {
-    fn new(permissions: u32, scope: Option<Scope>) -> Self {
-        Self { permissions, scope, hold_max_s: 0 }
+    fn everywhere(permissions: u32) -> Self {
+        Self { permissions, ..Self::default() }
+    }
+
+    fn with_only(&self, permissions: u32) -> Self {
+        Self { permissions, hold_max_s: 0, ..self.clone() }
     }
 
     fn has(&self, permission: Permission) -> bool {
@@ -132,7 +142,13 @@ impl Binding {
         parts.iter().filter_map(move |(permissions, kinds)| {
             let fits = |permission: &Permission| scope.is_whole_city() || !permission.is_for_cluster();
             let permissions = bits(permissions.iter().copied().filter(fits)) & !limited;
-            Some(Grant { permissions, scope: Some(scope.with_kinds(kinds)?), hold_max_s })
+            let scope = scope.with_kinds(kinds)?;
+            let mut personal_kinds = self.personal_kinds.clone();
+            // The scope `--kind alarm` contains the alarms about devices of every kind.
+            if !scope.kinds.is_empty() && !scope.kinds.iter().any(|kind| is_about_devices(kind)) {
+                personal_kinds.retain(|kind| scope.kinds.contains(kind));
+            }
+            Some(Grant { permissions, scope: Some(scope), hold_max_s, personal_kinds })
         })
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use kvarter_conventions::district_of_short;
+use kvarter_conventions::{NOT_PERSONAL_LABEL, district_of_short, is_about_people};
 
 use crate::Scope;
 
@@ -73,6 +73,15 @@ impl<'a> Target<'a> {
     /// An alarm also has the kind of its devices.
     fn has_kind(self, kind: &str) -> bool {
         self.kind == kind || self.is_about_devices() && self.labels.get(ALARM_KIND).is_some_and(|about| about == kind)
+    }
+
+    /// Whether it is a device of one of `personal_kinds` that counts as personal, or an alarm about such devices.
+    pub(crate) fn is_about_people(self, personal_kinds: &[String]) -> bool {
+        let has_personal_kind = personal_kinds.iter().any(|kind| self.has_kind(kind));
+        if has_personal_kind && self.is_about_devices() {
+            return !self.labels.contains_key(&format!("{ALARM_LABEL_PREFIX}{NOT_PERSONAL_LABEL}"));
+        }
+        is_about_people(has_personal_kind, self.labels)
     }
 
     /// An alarm has the labels of its devices.

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use kvarter_conventions::duration_text;
 
-use crate::{Binding, ChangeError, Grant, Permission, Rights, Role, Scope, Target};
+use crate::{Binding, ChangeError, Grant, Permission, Rights, Role, Target};
 
 /// The longest hold of a binding that names none. It covers a night.
 pub const VENDOR_HOLD_DEFAULT: Duration = Duration::from_hours(24);
@@ -44,7 +44,7 @@ impl Binding {
 impl Rights {
     /// The longest hold, if the caller may steer `target` only as a vendor. `None`: it may without limits, or not at all.
     pub fn hold_max(&self, target: Target<'_>) -> Option<Duration> {
-        let containing = || self.grants.iter().filter(|it| Scope::or_whole_city(it.scope.as_ref()).contains(target));
+        let containing = || self.grants.iter().filter(|grant| grant.covers(target));
         if containing().any(|grant| grant.permissions & Permission::Steer.bit() != 0) {
             return None;
         }
@@ -80,6 +80,7 @@ mod tests {
 
     use super::*;
     use crate::Policy;
+    use crate::Scope;
     use crate::tests::root;
 
     fn binding(role: &str, district: &str) -> Binding {

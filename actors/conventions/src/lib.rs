@@ -23,6 +23,7 @@ mod holder;
 mod holidays;
 mod name;
 mod pem;
+mod people;
 mod place;
 pub mod portal_store;
 mod sun;
@@ -52,6 +53,7 @@ pub use name::{
     district_of, district_of_short, last_part, short,
 };
 pub use pem::plain_pem;
+pub use people::{NOT_PERSONAL_LABEL, is_about_people};
 pub use place::Point;
 pub use sun::Sun;
 pub use unit::{DKK_PER_EUR, unit_code, unit_symbol, unit_symbols};

@@ -402,6 +402,8 @@ texts:
     en: 'no replica has replaced a damaged file of its history: check the disk, then restore or delete `history/*/*.damaged`'
   history_lacks_room:
     en: 'its history lacks room, and is deleted early: raise `history.bytes`, enlarge the disk, or lower `history.days`'
+  summaries_undecided:
+    en: 'the readings of devices about people will expire without summaries: an admin can keep those of public buildings with `kvarter twin declare not-personal`, and accept the loss of the others with `kvarter summaries confirm`'
   summaries_lack_room:
     en: 'its summaries lack room, so hours end early: raise `history.summary_bytes`, or lower `history.hourly_days`'
   cannot_scrub:

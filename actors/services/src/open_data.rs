@@ -14,6 +14,7 @@ use std::time::Duration;
 use kvarter_control::kinds::data_set::{self, Content, Status};
 use kvarter_control::kinds::{self, DataSet, open_data};
 use kvarter_control::{Correction, Kind as _, Mode, Reach, Scope, Service, Time, Twin, Unstored, stored_times};
+use kvarter_conventions::NOT_PERSONAL_LABEL;
 use kvarter_conventions::time::SECOND_US;
 use prost::Message;
 
@@ -122,6 +123,8 @@ fn last_update(scope: &Scope<'_, OpenData>, set: Twin<'_, DataSet>, kind: &str) 
     let district = set.published_district().unwrap_or_default();
     let mut twins = scope.identities(kind);
     twins.retain(|twin| district.is_empty() || kvarter_conventions::district_of_short(twin.name) == district);
+    let group = set.label(NOT_PERSONAL_LABEL);
+    twins.retain(|twin| group.is_none() || twin.labels.get(NOT_PERSONAL_LABEL).map(String::as_str) == group);
     let is_service = scope.is_measured(kind, "readingsHeard");
     let newest = |twin| match scope.observation(twin, Mode::ATTRIBUTE) {
         Some((mode, _)) if is_service && Mode::named(Some(mode)) != Mode::Off => Some(scope.now),

@@ -4,7 +4,7 @@
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
 
-use kvarter_access::{Permission, Role, Target};
+use kvarter_access::{Permission, Role, Scope, Target};
 use kvarter_conventions::district_of_short;
 
 use super::{Authorization, forbidden};
@@ -106,8 +106,8 @@ impl<'a> Authorization<'a> {
     /// the whole district. In an imported list or a delivery, a moved device is checked as it was when it left, and a
     /// retired device is ignored.
     fn allows_for_import(self, permission: Permission, page: &ImportPage, departures: &Departures<'a>) -> bool {
-        let district = format!("{}/", page.import.district);
-        if self.rights.allows(permission, Target::without_labels(&district, "")) {
+        let district = Scope { districts: vec![page.import.district.clone()], ..Scope::default() };
+        if self.rights.allows_throughout(permission, &district) {
             return true;
         }
         let mut verdicts = page.devices.iter().filter_map(|number| {

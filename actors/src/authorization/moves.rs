@@ -72,7 +72,7 @@ impl<'a> Authorization<'a> {
     /// Checks the new name of each move. If another twin has or had that name, the caller must be allowed to read that
     /// twin, since gateways and history identify devices by name.
     pub(crate) fn check_new_names(self, departures: &[Departure]) -> Vec<Result<(), Failure>> {
-        if self.rights.allows_everywhere(Permission::Read) {
+        if self.rights.allows_for_all_twins(Permission::Read) {
             return vec![Ok(()); departures.len()];
         }
         let retired = LazyCell::new(|| self.state.retired());

@@ -19,7 +19,7 @@ use crate::city::{CallContext, FeedEntry, Inner, Writes};
 use crate::kind_changes::KindChanges;
 use crate::message::{self, Failure, FailureReason, shard_reply::Reply, shard_request::Request};
 use crate::version::{ACCESS_VERSION, GUARDS_VERSION, PRIORITY_ARRAYS_VERSION, RETIREMENT_VERSION};
-use crate::{Catalog, DocumentError, Kind, KindError, SUMMARY_POLICY, recovery};
+use crate::{Catalog, DocumentError, Kind, KindError, SETTINGS_OMIT_PEOPLE, SUMMARY_POLICY, recovery};
 
 const RETRY_BACKOFF: Backoff = Backoff { first: Duration::from_millis(100), max: Duration::from_secs(5) };
 
@@ -59,6 +59,7 @@ pub(crate) async fn load_built_in(cluster: Arc<Cluster>, loaded: watch::Sender<u
         }
         if built_in.kinds().all(|kind| !meta.documents.contains_key(&kind.document_key())) {
             documents.push((SUMMARY_POLICY.to_owned(), Some(Bytes::new())));
+            documents.push((SETTINGS_OMIT_PEOPLE.to_owned(), Some(Bytes::new())));
         }
         match stop.run_until_cancelled(cluster.put_documents(documents, Some(meta.documents_version))).await {
             Some(Ok(_)) => {

@@ -81,7 +81,7 @@ impl Decider<'_> {
             let text = format!("{} devices in one request, at most {DEVICES_MAX} are allowed", request.devices.len());
             return Err(Failure::invalid("devices", text));
         }
-        let request = self.with_kept_tags(request);
+        let request = self.with_kept_declarations(self.with_kept_tags(request));
         let permitted = self.authorization(rights).check_registrations(&request.devices);
         let accepted = request.devices.iter().zip(&permitted).filter(|(_, permitted)| permitted.is_ok());
         let accepted = accepted.map(|(device, _)| device);
@@ -155,6 +155,7 @@ impl Decider<'_> {
                 device.kind
             ));
         }
+        self.check_declaration(device, known)?;
         self.check_is_no_order(&kind.name).map_err(|failure| failure.message)?;
         // If an order (a command to many devices) is started again, its record must not be reset.
         if kind.name == ORDER_KIND && known.is_some() {

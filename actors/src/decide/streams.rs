@@ -37,7 +37,7 @@ impl Decider<'_> {
         let id = stream_id(&request.stream)?;
         let has_bindings = self.catalog.knows(BINDINGS_VERSION);
         let mut stored_rights =
-            (!rights.allows_everywhere(Permission::Report)).then(|| rights.only(Permission::Report));
+            (!rights.allows_for_all_twins(Permission::Report)).then(|| rights.only(Permission::Report));
         if has_bindings && let Some(stored) = &mut stored_rights {
             stored.gateway_client.clone_from(&rights.gateway_client);
         }

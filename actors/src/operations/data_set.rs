@@ -47,6 +47,7 @@ pub(super) fn check(write: &RecordWrite<'_>, catalog: &Catalog) -> Result<(), St
 fn check_selection(write: &RecordWrite<'_>, catalog: &Catalog) -> Result<(), String> {
     let name = text(write, PUBLISHED_KIND);
     let kind = catalog.kind(name).ok_or_else(|| format!("there is no kind `{name}`: see `kvarter kind list`"))?;
+    let kind = kind.as_published(write.labels);
     let content = kind.open_content()?;
     let attributes = text(write, PUBLISHED_ATTRIBUTES);
     if content == Content::Values || attributes != kind.counted {

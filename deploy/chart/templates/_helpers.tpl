@@ -160,11 +160,11 @@ connectors add their own. */}}
 {{- end }}
 {{- $grants := list (printf "admin=client:%s" (first .Values.clients)) }}
 {{- range list "backup" "notifier" "maintainer" "portal" }}{{ $grants = append $grants (printf "%s=client:chart-%s" . .) }}{{ end }}
-{{- range .Values.access.jobRoles }}{{ $grants = append $grants (printf "%s=client:chart-jobs" .) }}{{ end }}
+{{- range .Values.access.jobRoles }}{{ $grants = append $grants (printf "%s=client:chart-jobs --about-people" .) }}{{ end }}
 {{- range $name, $connector := .Values.connectors }}
 {{- $scope := $connector.scope }}
 {{- if not (hasKey $connector "scope") }}{{ $scope = include "kvarter.scope" (dict "name" $name "twins" (printf "--label connector=%s" $name) "arguments" $connector.arguments) }}{{ end }}
-{{- $grants = append $grants (printf "gateway=client:chart-connector-%s %s" $name $scope | trim) }}
+{{- $grants = append $grants (printf "gateway=client:chart-connector-%s --about-people %s" $name $scope | trim) }}
 {{- if eq (first $connector.arguments) "gtfs-realtime" }}
 {{- $timetable := include "kvarter.scope" (dict "name" $name "twins" "--kind timetable --kind bus_stop" "arguments" $connector.arguments) }}
 {{- $grants = append $grants (printf "reader=client:chart-connector-%s %s" $name $timetable) }}

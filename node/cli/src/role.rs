@@ -32,6 +32,7 @@ Examples:
   kvarter role grant gateway client:lamps --district harbour --kind luminaire --label vendor=lumen
   kvarter role grant vendor client:lamps --kind luminaire --label vendor=lumen --hold-max 4h
   kvarter role grant reader name@town.example
+  kvarter role grant engineer group:utility --kind heat_meter --about-people
   kvarter role grant operator group:control-room
   kvarter role grant crew group:contractor --district harbour --until 2027-03-01
 
@@ -49,6 +50,9 @@ what others have set.")]
         /// For the role `vendor`: the longest time for which it may hold a value, such as 4h. Default: 24h
         #[arg(long, value_name = "TIME", value_parser = duration::parse)]
         hold_max: Option<Duration>,
+        /// Also cover devices about people, such as the meters of households. The roles `operator` and `admin` always do
+        #[arg(long)]
+        about_people: bool,
     },
     /// Take a role away: the binding with exactly this scope, or without options all with this role
     #[command(after_help = "\
@@ -138,8 +142,8 @@ fn subject(text: &str) -> Result<String, SubjectError> {
 impl Call for RoleCommand {
     async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
         match self {
-            Self::Grant { binding, until, hold_max } => {
-                let binding = binding.into_binding()?;
+            Self::Grant { binding, until, hold_max, about_people } => {
+                let binding = RoleBinding { about_people, ..binding.into_binding()? };
                 let hold_max = hold_max.or((binding.role == Role::VENDOR).then_some(VENDOR_HOLD_DEFAULT));
                 let binding = binding::with_hold_max(binding, hold_max)?;
                 grant(binding, until.as_deref(), client, output).await
@@ -179,6 +183,7 @@ async fn grant(mut binding: RoleBinding, until: Option<&str>, client: &Client, o
     output.print(&json!({ "binding": binding::json(&binding), "changed": is_changed }), text)?;
     let mut notes = doubts::of_subject(&binding.subject, &subjects, &status);
     notes.extend(doubts::of_limits(&binding, &subjects, &zone));
+    notes.extend(doubts::of_people(&binding, client).await);
     if let Some(scope) = &binding.scope {
         notes.extend(doubts::of_scope(scope, &status, client).await);
     }

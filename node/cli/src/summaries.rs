@@ -23,16 +23,18 @@ pub(crate) enum SummariesCommand {
         #[arg(long)]
         yes: bool,
     },
-    /// Select devices of kinds about people, such as the meters of schools
+    /// Keep summaries of devices that stay personal; for public buildings, use `kvarter twin declare` instead
     #[command(after_help = "\
 Examples:
-  kvarter summaries add --kind electricity_meter --label use=school
-  kvarter summaries add north/town-hall north/library
+  kvarter summaries add --kind electricity_meter --label consent=yes
+  kvarter summaries add north/meter-17 north/meter-18
 
-Meters, buildings, chargers and other kinds about people keep no summaries unless they are selected here. Other kinds \
+Devices about people, such as the meters of households, keep no summaries unless they are selected here. Other devices \
 need no selection. A filter selects the devices that match now, so run it again after you have registered more. A device \
 stays selected when it is renamed, moved or retired. Readings that have already expired do not come back.")]
     Add(Devices),
+    /// Accept that the other devices about people keep no summaries, which ends the alarm about them
+    Confirm,
     /// Delete the summaries of devices, and keep no further ones until they are added again
     Remove {
         #[command(flatten)]
@@ -67,6 +69,7 @@ impl Call for SummariesCommand {
                 confirm(yes || !before.enabled, "all devices")?;
                 request.enabled = Some(false);
             }
+            Self::Confirm => request.confirm = true,
             Self::Add(devices) => request.add = devices.list(client).await?,
             Self::Remove { devices, yes } => {
                 request.remove = devices.list(client).await?;

@@ -4,6 +4,7 @@ mod availability;
 mod bind;
 mod change;
 mod connector;
+mod declare;
 mod effects;
 mod export;
 mod history;
@@ -207,6 +208,8 @@ Examples:
 Registering again replaces the place and the labels, and keeps the title and the properties that you leave out. \
 `kvarter twin set` changes one of them and keeps the rest. To act as the lamp, run `kvarter device harbour/lamp-9`.")]
     Register(Registration),
+    /// Declare that devices such as the meters of schools are not personal, or that they are after all
+    Declare(declare::Declaration),
     /// Register the devices in a CSV file, a workbook or GeoJSON, with their properties
     Import(ImportArguments),
     /// Remove labels or titles from all matching devices
@@ -273,6 +276,7 @@ impl Call for TwinCommand {
             TwinCommand::PutBack(devices) => devices.put_back(client, output).await,
             TwinCommand::Exempt(exemption) => exemption.run(client, output).await,
             TwinCommand::Register(registration) => Box::pin(registration.run(client, output)).await,
+            TwinCommand::Declare(declaration) => Box::pin(declaration.run(client, output)).await,
             TwinCommand::Import(arguments) => Box::pin(arguments.run(client, output)).await,
             TwinCommand::Unlabel(labels) => Box::pin(labels.run(client, output)).await,
             TwinCommand::Move(devices) => devices.run(client, output).await,

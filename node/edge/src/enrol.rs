@@ -88,7 +88,11 @@ impl Enrolment {
 
     async fn grant(&self, part: &str, right: &Right) -> anyhow::Result<()> {
         let Right { role, scope } = right.clone();
-        let binding = RoleBinding { subject: subject_of(part), role, scope: Some(scope), ..RoleBinding::default() };
+        // A connector delivers the readings of its devices, and the archive keeps all readings. A publisher needs the
+        // role `discloser` for devices about people.
+        let about_people = right.is_of_gateway() || part == "archive";
+        let binding =
+            RoleBinding { subject: subject_of(part), role, scope: Some(scope), about_people, ..RoleBinding::default() };
         once_started(|| self.client.grant_role(binding.clone())).await.map(drop).map_err(explained)
     }
 

@@ -17,9 +17,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context as _, bail, ensure};
 use jiff::tz::TimeZone;
-use kvarter_api::v1::{Caller, Kind, ListTwinsRequest, ReadHistoryRequest, ValueType};
+use kvarter_api::v1::{AccessScope, Caller, Kind, ListTwinsRequest, ReadHistoryRequest, ValueType};
 use kvarter_api::{Client, DeviceName, TwinSelection};
-use kvarter_conventions::{short, unit_symbol, without_drills};
+use kvarter_conventions::{is_about_people, short, unit_symbol, without_drills};
 use kvarter_kit::{holds_everywhere, time};
 use kvarter_records::Kind as _;
 use kvarter_records::kinds::{Building, building};
@@ -77,7 +77,7 @@ impl UseTable {
             degree_days,
             hot_water_percent: question.hot_water.unwrap_or(0),
             whole_districts: match subject {
-                RowSubject::Buildings => whole_districts(&caller, &counter.kind),
+                RowSubject::Buildings => whole_districts(&caller, meter_kind),
                 RowSubject::Devices => None,
             },
             without_summaries: without_summaries(client, &caller, meter_kind, &layout).await?,
@@ -224,12 +224,16 @@ async fn read_use(
 }
 
 /// The districts in which no role hides a device of this kind from the caller. `None` stands for all districts.
-fn whole_districts(caller: &Caller, kind: &str) -> Option<BTreeSet<String>> {
+fn whole_districts(caller: &Caller, kind: &Kind) -> Option<BTreeSet<String>> {
     let reading = caller.permissions.iter().filter(|held| held.permission == "read");
     let mut districts = BTreeSet::new();
+    let covers_people = |scope: &AccessScope| {
+        let mut bindings = caller.bindings.iter().filter(|binding| binding.about_people);
+        bindings.any(|binding| binding.scope.clone().unwrap_or_default() == *scope)
+    };
     for scope in reading.flat_map(|held| &held.scopes) {
-        let has_kind = scope.kinds.is_empty() || scope.kinds.iter().any(|own| own == kind);
-        if !has_kind || !scope.labels.is_empty() {
+        let has_kind = scope.kinds.is_empty() || scope.kinds.iter().any(|own| *own == kind.name);
+        if !has_kind || !scope.labels.is_empty() || kind.about == "people" && !covers_people(scope) {
             continue;
         }
         if scope.districts.is_empty() {
@@ -256,7 +260,9 @@ async fn without_summaries(
     let keeps_summaries = |meter: &Asset| {
         let name = DeviceName::in_full(&meter.name);
         let is_in = |listed: &BTreeSet<&String>| listed.contains(&name) || listed.contains(&meter.id);
-        policy.enabled && !is_in(&removed) && (meter_kind.about != "people" || is_in(&selected))
+        policy.enabled
+            && !is_in(&removed)
+            && (!is_about_people(meter_kind.about == "people", &meter.labels) || is_in(&selected))
     };
     let without = layout.meters.iter().filter(|meter| !meter.is_retired && !keeps_summaries(meter));
     Ok(without.map(|meter| meter.name.clone()).collect())

@@ -1,6 +1,7 @@
 //! Which devices and attributes a publisher sends.
 //!
-//! The options select, and the cluster decides what is about people: the marks of kinds and the roles are an admin's.
+//! The options select, and the cluster decides what is about people: the marks of kinds and devices, and the roles,
+//! are an admin's.
 //!
 //! A publisher does not follow erasures, and the feed keeps erased values for a while. So a publisher must not send
 //! anything that `kvarter erase` can remove: the values of records, labels, and the notes of repairs.
@@ -11,7 +12,7 @@ use std::sync::Arc;
 use anyhow::{bail, ensure};
 use kvarter_api::v1::{AccessScope, Attribute, Device, FeedFilter, Kind, KindClass, RoleBinding};
 use kvarter_api::{Client, DistrictName};
-use kvarter_conventions::{InDistrict as _, asks_for_drills, district_of};
+use kvarter_conventions::{InDistrict as _, NOT_PERSONAL_LABEL, asks_for_drills, district_of, is_about_people};
 use kvarter_edge::plan::{Right, no_such_kind};
 use kvarter_kit::ngsi_ld::Model;
 use kvarter_kit::part::Grant;
@@ -98,9 +99,14 @@ impl DeviceSelection {
             kinds.push(kind);
         }
         if kinds.is_empty() {
-            kinds.extend(catalog.iter().filter(|kind| is_of_devices(kind) && kind.about == THINGS));
+            kinds.extend(catalog.iter().filter(|kind| is_of_devices(kind) && self.is_open(kind)));
         }
         Ok(kinds.into_iter().map(|kind| (kind.name.clone(), Arc::new(self.published(kind)))).collect())
+    }
+
+    /// Whether no selected device of `kind` is about people. A kind without a mark may be.
+    fn is_open(&self, kind: &Kind) -> bool {
+        !is_about_people(kind.about != THINGS, &self.filter.labels)
     }
 
     fn check(&self, kind: &Kind, bindings: &[RoleBinding]) -> anyhow::Result<()> {
@@ -108,9 +114,10 @@ impl DeviceSelection {
         ensure!(is_of_devices(kind), "`{name}` is no kind of devices, and only devices have readings");
         if !self.about_people {
             ensure!(
-                kind.about == THINGS,
-                "the kind `{name}` may tell of people, since it lacks `about: things`. To send it anyway, set \
-                 --about-people, and let an admin grant the role `{DISCLOSER}`"
+                self.is_open(kind),
+                "the kind `{name}` may tell of people, since it lacks `about: things`. Select devices that an admin has \
+                 declared not personal, with --label {NOT_PERSONAL_LABEL}=GROUP. To send others, set --about-people, and \
+                 let an admin grant the role `{DISCLOSER}`"
             );
             return Ok(());
         }
@@ -164,6 +171,14 @@ mod tests {
         assert!(!is_sent(true, binding("reader", METER, &[])));
         assert!(!is_sent(true, binding(DISCLOSER, BIN, &[])));
         assert!(!is_sent(true, binding(DISCLOSER, METER, &["quay"])));
+    }
+
+    #[test]
+    fn a_group_of_meters_that_are_not_personal_needs_no_discloser() {
+        let mut schools = selection(&[METER], false);
+        assert!(schools.kinds(&catalog(), &[]).is_err());
+        schools.filter.labels.insert(NOT_PERSONAL_LABEL.to_owned(), "schools".to_owned());
+        assert!(schools.kinds(&catalog(), &[]).unwrap().contains_key(METER));
     }
 
     #[test]

@@ -5,6 +5,7 @@
 mod client_clocks;
 pub(crate) mod erasures;
 pub(crate) mod expiry;
+mod personal_kinds;
 mod propagation;
 mod uses;
 
@@ -23,6 +24,7 @@ use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
 pub(crate) use self::client_clocks::ClientClocks;
+use self::personal_kinds::PersonalKinds;
 pub(crate) use self::propagation::EnforcedVersion;
 pub(crate) use self::uses::{SeenUses, Uses};
 
@@ -54,15 +56,17 @@ pub(crate) struct Access {
     current: Arc<watch::Sender<Arc<Policy>>>,
     /// The version at which `current` was read.
     enforced: EnforcedVersion,
+    personal_kinds: Arc<PersonalKinds>,
     uses: Uses,
 }
 
 impl Access {
     pub(crate) fn new(cluster: Arc<Cluster>, configured: Vec<Binding>, uses: Uses, enforced: EnforcedVersion) -> Self {
         let meta = cluster.meta();
-        let current = watch::Sender::new(Arc::new(read(&meta, &configured)));
+        let personal_kinds = Arc::new(PersonalKinds::default());
+        let current = watch::Sender::new(Arc::new(personal_kinds.applied(read(&meta, &configured), &meta)));
         enforced.set(meta.documents_version);
-        Self { cluster, configured: configured.into(), current: Arc::new(current), enforced, uses }
+        Self { cluster, configured: configured.into(), current: Arc::new(current), enforced, personal_kinds, uses }
     }
 
     /// Reloads the access policy whenever the meta group's state changes.
@@ -96,7 +100,7 @@ impl Access {
             if meta.documents_version == self.enforced.get() {
                 return false;
             }
-            let fresh = read(&meta, &self.configured);
+            let fresh = self.personal_kinds.applied(read(&meta, &self.configured), &meta);
             let is_changed = fresh != **policy;
             *policy = Arc::new(fresh);
             self.enforced.set(meta.documents_version);

@@ -68,6 +68,7 @@ pub(crate) async fn watch(
             complaints.extend(client_clocks.complaints(cluster.ports().clock.now().0));
         }
         complaints.extend(history.refusal_to_copy());
+        complaints.extend(history.awaits_decision().then(|| alarm_text::SUMMARIES_UNDECIDED.to_owned()));
         if complaints != published {
             tracing::warn!(?complaints, "the problems of this node have changed");
             cluster.complain(complaints.clone());

@@ -15,6 +15,7 @@ mod moved;
 mod pages;
 mod past;
 mod peers;
+mod people;
 mod policy;
 mod query;
 mod recorder;
@@ -188,6 +189,7 @@ impl History {
             () = repair::fill_gaps(&replica) => {}
             () = repair::scrub(&replica) => {}
             () = self.keep_up(&replica) => {}
+            () = self.watch_undecided(&replica) => {}
         }
     }
 

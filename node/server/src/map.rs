@@ -44,7 +44,7 @@ impl Maps {
 
     /// Returns the map of the twins that `rights` allow reading. Callers with the same read rights share it.
     pub(crate) fn of(&self, rights: &Rights) -> Arc<Map> {
-        let rights = (!rights.allows_everywhere(Permission::Read)).then(|| rights.only(Permission::Read));
+        let rights = (!rights.allows_for_all_twins(Permission::Read)).then(|| rights.only(Permission::Read));
         let mut open = self.open.lock();
         open.retain(|map| map.strong_count() > 0);
         if let Some(shared) = open.iter().filter_map(Weak::upgrade).find(|map| map.rights == rights) {

@@ -9,6 +9,7 @@ mod lists;
 mod matrix;
 mod orders;
 mod over_http;
+mod people;
 mod reflected;
 mod schedules;
 mod scopes;

@@ -1,6 +1,10 @@
 //! What of a kind may be open data. Shards check this when a data set is written, and nodes again whenever one is read.
 
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+
 use kvarter_control::kinds::data_set::Content;
+use kvarter_conventions::is_about_people;
 
 use crate::kind::{Class, Kind, ValueType};
 use crate::{Catalog, fieldbus};
@@ -15,6 +19,20 @@ impl Kind {
 
     pub fn is_about_people(&self) -> bool {
         self.about == PEOPLE
+    }
+
+    /// Whether the device of this kind that has `labels` is about people.
+    pub fn is_personal_device(&self, labels: &BTreeMap<String, String>) -> bool {
+        is_about_people(self.class == Class::Device && self.is_about_people(), labels)
+    }
+
+    /// The kind as a data set with these `labels` publishes it. A data set of devices that an admin has declared not
+    /// personal follows the rules for things.
+    pub fn as_published(&self, labels: &BTreeMap<String, String>) -> Cow<'_, Self> {
+        if self.class == Class::Device && self.is_about_people() && !self.is_personal_device(labels) {
+            return Cow::Owned(Self { about: THINGS.to_owned(), ..self.clone() });
+        }
+        Cow::Borrowed(self)
     }
 
     /// The only form in which it can be published.

@@ -35,7 +35,7 @@ class Ocpp(OnCluster, unittest.IsolatedAsyncioTestCase):
     async def asyncSetUp(self) -> None:
         asyncio.get_running_loop().set_debug(False)
         await self.kvarter(f"client add ocpp --out {self.data}/ocpp/client.toml")
-        await self.kvarter("role grant gateway client:ocpp --district garage --label connector=ocpp")
+        await self.kvarter("role grant gateway client:ocpp --district garage --label connector=ocpp --about-people")
         await self.kvarter("role grant ocpp client:ocpp --district garage --district city")
         await self.kvarter("twin register garage/card-1 --kind charging_token token=04:a1:b2:c3")
         self.stations = [Station("CP_16", "1.6", has_watts=False), Station("CP_201", "2.0.1", has_watts=True)]

@@ -63,6 +63,7 @@ pub async fn publish_examples(client: &Client, languages: Languages) -> anyhow::
             district: None,
             with_titles: true,
             without_titles: false,
+            not_personal: None,
         };
         example.publish(client, &[]).await?;
     }

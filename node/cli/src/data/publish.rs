@@ -1,12 +1,12 @@
 //! `kvarter data publish`: writes the record of a data set.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
 use kvarter_api::v1::{Attribute, Device, Kind, KindClass, ValueType};
 use kvarter_api::{Client, DeviceName, PUBLISHED_SERIES_MAX, TwinSelection};
-use kvarter_conventions::DistrictName;
+use kvarter_conventions::{DistrictName, NOT_PERSONAL_LABEL, is_about_people};
 use kvarter_model::kind::READINGS_HEARD;
 use kvarter_records::kinds::data_set::{self, Content, Status};
 use kvarter_records::{kinds, new_record, set};
@@ -48,6 +48,9 @@ pub(crate) struct PublishArguments {
     /// Only the twins of this district; '' for all
     #[arg(long)]
     pub(super) district: Option<String>,
+    /// For a kind about people: publish the values of the devices that `kvarter twin declare` has put in this group. Only an admin can
+    #[arg(long, value_name = "GROUP", value_parser = clap::builder::NonEmptyStringValueParser::new())]
+    pub(super) not_personal: Option<String>,
     /// What readers see in lists and catalogues
     #[arg(long)]
     pub(super) title: Option<String>,
@@ -93,7 +96,11 @@ impl PublishArguments {
         let has_attribute = |name: &str| record_kind.attributes.iter().any(|it| it.name == name);
         let is_built_in = has_attribute(data_set::PUBLISHED_KIND.key.name);
         ensure!(is_built_in, "this cluster has its own kind `{KIND}`, so it cannot publish open data");
-        let kind = client.kind(self.kind.as_deref().unwrap_or(stored(data_set::PUBLISHED_KIND))).await?;
+        let mut kind = client.kind(self.kind.as_deref().unwrap_or(stored(data_set::PUBLISHED_KIND))).await?;
+        let labels = self.group_label(known);
+        if kind.about == "people" && !is_about_people(true, &labels) {
+            "things".clone_into(&mut kind.about);
+        }
         let attributes = self.chosen_attributes(&kind, known);
         let choice = self.chosen_titles(known);
         let with_titles = choice.unwrap_or(true);
@@ -135,7 +142,8 @@ impl PublishArguments {
             (data_set::DESCRIPTION_DA, &self.description_local),
         ];
         values.extend(optional.into_iter().filter_map(|(attribute, text)| Some(set(attribute, text.as_deref()?))));
-        let record = Device { title: Some(title.to_owned()), ..new_record::<kinds::DataSet>(name.as_str(), values) };
+        let record =
+            Device { title: Some(title.to_owned()), labels, ..new_record::<kinds::DataSet>(name.as_str(), values) };
         client.register_all(vec![record]).await??;
         Ok(what)
     }
@@ -166,6 +174,13 @@ impl PublishArguments {
                 (Content::Values, [fields, attributes].concat().join(", "))
             }
         }
+    }
+
+    /// The label that limits the data set to a group of devices that are not personal, if it has one.
+    fn group_label(&self, known: Option<&DataSet>) -> BTreeMap<String, String> {
+        let stored = known.and_then(|set| set.device.as_ref()?.labels.get(NOT_PERSONAL_LABEL));
+        let group = self.not_personal.as_ref().or(stored);
+        group.map(|group| (NOT_PERSONAL_LABEL.to_owned(), group.clone())).into_iter().collect()
     }
 
     fn missing_options(&self) -> Vec<&'static str> {

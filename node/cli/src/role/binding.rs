@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use jiff::tz::TimeZone;
-use kvarter_access::Binding;
+use kvarter_access::{Binding, Role};
 use kvarter_api::DistrictName;
 use kvarter_api::v1::{AccessScope, RoleBinding};
 use kvarter_conventions::{duration_text, short};
@@ -32,9 +32,16 @@ fn hold_max(binding: &RoleBinding) -> Option<Duration> {
     binding.hold_max?.try_into().ok()
 }
 
-/// Follows the role; empty for other roles than `vendor`.
+/// Whether it covers devices about people because its grant says so.
+fn names_people(binding: &RoleBinding) -> bool {
+    binding.about_people && Role::can_omit_people(&binding.role)
+}
+
+/// The terms that follow the role's name. Often there are none.
 fn limit_text(binding: &RoleBinding) -> String {
-    hold_max(binding).map_or_else(String::new, |time| format!(" (no emergency, holds up to {})", duration_text(time)))
+    let hold = hold_max(binding).map(|time| format!(" (no emergency, holds up to {})", duration_text(time)));
+    let people = if names_people(binding) { " (also about people)" } else { "" };
+    format!("{}{people}", hold.unwrap_or_default())
 }
 
 /// The role, where it holds, and until when.
@@ -71,7 +78,7 @@ pub(crate) fn table(bindings: &[RoleBinding], zone: &TimeZone) -> Table {
 
 pub(crate) fn json(binding: &RoleBinding) -> Json {
     let scope = binding.scope.clone().unwrap_or_default();
-    json::fields!(binding: subject, subject_name, role, granted_by, configured;
+    json::fields!(binding: subject, subject_name, role, granted_by, configured, about_people;
         "districts": scope.districts,
         "kinds": scope.kinds,
         "labels": scope.labels,
@@ -99,6 +106,8 @@ pub(crate) struct Portable {
     /// Such as `4h`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     hold_max: Option<String>,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    about_people: bool,
 }
 
 impl Portable {
@@ -113,6 +122,7 @@ impl Portable {
             labels,
             until: binding.until_time.map(|until| until.to_string()),
             hold_max: hold_max(binding).map(duration_text),
+            about_people: names_people(binding),
         }
     }
 
@@ -126,6 +136,7 @@ impl Portable {
         let binding = RoleBinding {
             subject: kvarter_access::Subject::parse(&self.subject)?.to_string(),
             role: self.role.clone(),
+            about_people: self.about_people,
             scope: (scope != AccessScope::default()).then_some(scope),
             until_time: until.map_err(anyhow::Error::msg)?.map(time::to_message),
             ..RoleBinding::default()

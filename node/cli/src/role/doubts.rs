@@ -96,3 +96,17 @@ async fn without_twins(scope: &AccessScope, client: &Client) -> anyhow::Result<O
 fn each_or_any<T>(names: Vec<T>) -> Vec<Option<T>> {
     if names.is_empty() { vec![None] } else { names.into_iter().map(Some).collect() }
 }
+
+/// Says that a role leaves out devices about people, if its scope can have any.
+pub(super) async fn of_people(binding: &RoleBinding, client: &Client) -> Option<String> {
+    if binding.about_people || !Role::can_omit_people(&binding.role) {
+        return None;
+    }
+    let named = binding.scope.as_ref().map_or(&[][..], |scope| &scope.kinds);
+    let kinds = client.kinds().await.ok()?;
+    let is_possible =
+        kinds.iter().any(|kind| kind.about == "people" && (named.is_empty() || named.contains(&kind.name)));
+    is_possible.then(|| {
+        "it leaves out devices about people, such as households' meters, unless you add --about-people".to_owned()
+    })
+}

@@ -8,7 +8,7 @@ use anyhow::{Context as _, ensure};
 use jiff::tz::TimeZone;
 use kvarter_api::v1::{Attribute, Bound, DesiredValue, Device, Kind, PatchDesiredRequest, Point, Priority, Value};
 use kvarter_api::{Client, DeviceName};
-use kvarter_conventions::{HolderKind, TAG_LABEL, unit_symbol};
+use kvarter_conventions::{HolderKind, NOT_PERSONAL_LABEL, TAG_LABEL, unit_symbol};
 use kvarter_import::sheet::Sheet;
 use kvarter_import::value;
 use kvarter_kit::output::Output;
@@ -303,8 +303,10 @@ impl Description {
         let twin = client.twin(name, Duration::ZERO).await?.twin.unwrap_or_default();
         let Device { name, kind, location, mut labels, .. } = twin.device.unwrap_or_default();
         labels.retain(|name, _| !self.labels.contains_key(name));
-        // The cluster keeps the label `tag` of a bound device, unless the registration has it with an empty value.
-        let is_sent = |name: &str, value: &str| !value.is_empty() || (name == TAG_LABEL && twin.binding.is_some());
+        // The cluster keeps `not_personal`, and the `tag` of a bound device, unless the registration has an empty value.
+        let is_sent = |name: &str, value: &str| {
+            !value.is_empty() || name == NOT_PERSONAL_LABEL || (name == TAG_LABEL && twin.binding.is_some())
+        };
         labels.extend(self.labels.into_iter().filter(|(name, value)| is_sent(name, value)));
         let location = self.place.or(location);
         let device = Device {

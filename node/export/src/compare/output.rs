@@ -141,11 +141,11 @@ fn meaning(flag: RowFlag) -> &'static str {
         RowFlag::NoDivisor => "the property by which the use is divided is not set, or is not above 0",
         RowFlag::NoYearBefore => {
             "the year before has no readings; import them, and let an admin keep them with \
-             `kvarter summaries add METER`"
+             `kvarter twin declare not-personal METER`"
         }
         RowFlag::NoSummaries => {
-            "a meter keeps no summaries, so its use is lost when its readings expire; an admin selects it with \
-             `kvarter summaries add METER`, and `kvarter summaries show` says whether summaries are on"
+            "a meter keeps no summaries, so its use is lost when its readings expire; an admin keeps it with \
+             `kvarter twin declare not-personal METER`, and `kvarter summaries show` says whether summaries are on"
         }
         RowFlag::NoWeather => "the corrected change leaves out days without weather, and no total is corrected",
         RowFlag::Mild => "the weather was too mild for a correction by degree days",

@@ -157,7 +157,7 @@ impl fmt::Display for Report {
         if self.table.series.iter().any(|series| series.is_counter) {
             writeln!(
                 f,
-                "meters and other kinds about people keep summaries beyond that only after `kvarter summaries add`"
+                "devices about people keep summaries beyond that only after `kvarter twin declare` or `kvarter summaries add`"
             )?;
         }
         let verb = if self.is_dry_run { "would import" } else { "imported" };

@@ -34,4 +34,4 @@ page-compare-only-hours = Indtil { $time } er der kun opgørelser pr. time tilba
 page-compare-only-days = Indtil { $time } er der kun summer pr. dag tilbage, så timer kan ikke vises.
 page-compare-no-values = Der er ingen værdier at vise for perioden i nogen af årene.
 page-compare-no-attributes = Der er ingen målte tal at sammenligne.
-page-compare-no-year-before = Året før har ingen værdier. Enhederne kan være nyere, eller deres målinger er ikke importeret eller er udløbet. Enheder af typer, der handler om personer, fx målere, beholder kun opgørelser, når en administrator har valgt dem med `kvarter summaries add`.
+page-compare-no-year-before = Året før har ingen værdier. Enhederne kan være nyere, eller deres målinger er ikke importeret eller er udløbet. Enheder af typer, der handler om personer, fx målere, beholder kun opgørelser, når en administrator har valgt dem med `kvarter twin declare not-personal` eller `kvarter summaries add`.

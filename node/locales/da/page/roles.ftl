@@ -26,6 +26,7 @@ page-roles-purpose-portal = Betjener borgere, chauffører og arbejdshold.
 page-roles-purpose-maintainer = Tømmer og fjerner noder.
 page-roles-every-kind = Alle typer
 page-roles-length = Hvor længe
+page-roles-about-people = Også enheder, der handler om personer, fx husstandsmålere
 page-roles-hold-max = Længste tid, en værdi må fastholdes
 page-roles-no-end = Uden slutdato
 page-roles-configured = i nodernes indstillinger

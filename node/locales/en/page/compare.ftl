@@ -36,4 +36,4 @@ page-compare-only-hours = Until { $time }, only summaries by hour remain. They h
 page-compare-only-days = Until { $time }, only sums by day remain, so hours cannot be shown.
 page-compare-no-values = There are no values to show for this period in either year.
 page-compare-no-attributes = There are no measured numbers to compare.
-page-compare-no-year-before = The year before has no values. The devices may be newer, or their readings were not imported or have expired. Devices of kinds about people, such as meters, keep summaries only after an administrator selects them with `kvarter summaries add`.
+page-compare-no-year-before = The year before has no values. The devices may be newer, or their readings were not imported or have expired. Devices of kinds about people, such as meters, keep summaries only after an administrator has run `kvarter twin declare not-personal` or `kvarter summaries add`.

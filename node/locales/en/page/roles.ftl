@@ -28,6 +28,7 @@ page-roles-purpose-portal = Serves citizens, drivers and crews.
 page-roles-purpose-maintainer = Drains and removes nodes.
 page-roles-every-kind = All kinds
 page-roles-length = For how long
+page-roles-about-people = Also devices about people, such as household meters
 page-roles-hold-max = Longest time that it may hold a value
 page-roles-no-end = No end
 page-roles-configured = in the nodes' settings

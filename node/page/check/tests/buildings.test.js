@@ -119,7 +119,7 @@ test("a colleague opens a saved table with only their own rows, until it is dele
 
   const profile = join(cluster.directory, "colleague.toml");
   await cluster.run("client", "add", "colleague", "--out", profile);
-  for (const scope of ["--district=north", "--kind=saved_view"]) await cluster.run("role", "grant", "reader", "client:colleague", scope);
+  for (const scope of ["--district=north", "--kind=saved_view"]) await cluster.run("role", "grant", "reader", "client:colleague", scope, "--about-people");
   const cookie = await cookieFor((await cluster.runWith(profile, ["page", "open"])).trim());
   const colleague = await openPage(browser, cluster, "/saved/two-schools", { problems, cookie });
   assert.deepEqual(await headings(colleague), ["Beech School"]);

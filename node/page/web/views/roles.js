@@ -8,9 +8,9 @@ import { Card, Row } from "../parts/layout.js";
 import { html, useState } from "../vendor/preact.js";
 import { locale, moment, t } from "../words.js";
 import { maySeePersonalData } from "./person.js";
-import { GrantForm } from "./roles/grant.js";
+import { GrantForm, OMITTING_PEOPLE } from "./roles/grant.js";
 
-/** @typedef {{subject: string, role: string, scope?: import("../access.js").Scope, untilTime?: string, holdMax?: string, subjectName?: string, configured?: boolean}} Binding */
+/** @typedef {{subject: string, role: string, scope?: import("../access.js").Scope, untilTime?: string, holdMax?: string, subjectName?: string, configured?: boolean, aboutPeople?: boolean}} Binding */
 
 const LINK_VALID = "86400s";
 const ICONS = { person: "user", group: "users", client: "key-round" };
@@ -34,7 +34,8 @@ function Granted({ binding, again }) {
     await change("AccessService/RevokeRole", { subject, role, scope: scope ?? {} });
     again();
   };
-  const facts = [scopeText(scope), limitText(holdMax), untilTime && t("until", { time: moment(Date.parse(untilTime)) }), configured && t("roles-configured")];
+  const people = binding.aboutPeople && OMITTING_PEOPLE.includes(role) && t("roles-about-people");
+  const facts = [scopeText(scope), people, limitText(holdMax), untilTime && t("until", { time: moment(Date.parse(untilTime)) }), configured && t("roles-configured")];
   return html`<li class="binding">
     <span>${roleTitle(role)} <span class="quiet">· ${facts.filter(Boolean).join(" · ")}</span></span>
     ${!configured && maySome("grant") && html`<${Confirmed} action=${t("roles-revoke")} label=${`${t("roles-revoke")}: ${name}, ${roleTitle(role)}, ${scopeText(scope)}`}

@@ -8,6 +8,7 @@ mod erasure;
 mod explanation;
 
 use kvarter_access::{Binding, ChangeError, Identity, Permission, Policy, Subject};
+use kvarter_actors::version::SAFE_DEFAULTS_VERSION;
 use kvarter_api::v1::access_service_server::AccessService;
 use kvarter_api::v1::{
     self, AccessExplanation, AddCredentialRequest, ExplainAccessRequest, GetCallerRequest, GrantRoleRequest,
@@ -70,7 +71,7 @@ impl AccessService for AccessControl {
 
     async fn grant_role(&self, request: Request<GrantRoleRequest>) -> Result<Response<GrantRoleResponse>, Status> {
         let (caller, request) = Caller::of(request)?;
-        let RoleBinding { subject, role, scope, until_time, hold_max, .. } =
+        let RoleBinding { subject, role, scope, until_time, hold_max, about_people, .. } =
             request.binding.ok_or_else(|| status::invalid("binding", "is required"))?;
         let subject = subject_from_public(&subject)?;
         let scope = scope.map(scope_from_public).transpose()?;
@@ -79,6 +80,8 @@ impl AccessService for AccessControl {
             return Err(status::invalid_kind("scope.kinds", kind));
         }
         let binding = Binding { role, scope, until_us: until_time.map(microseconds), ..Binding::default() };
+        // A node of an earlier release would ignore the restriction, and drop it when it writes the policy.
+        let binding = binding.about_people(about_people || !catalog.knows(SAFE_DEFAULTS_VERSION));
         let binding = with_hold_max(binding, hold_max)?;
         let random = caller.ports().random.next_u64();
         let granted = change(&caller, |policy, _, now_us| {

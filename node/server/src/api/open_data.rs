@@ -13,7 +13,7 @@ use kvarter_api::v1::{
     GetPublishedHistoryRequest, GetTwinHistoryRequest, GetTwinRequest, HistoryPoint, ListPublishedTwinsRequest,
     ListTwinsRequest, ListTwinsResponse, PublishedHistory, Quality, ReportedAttribute, Twin, TwinHistory, Value,
 };
-use kvarter_conventions::InDistrict as _;
+use kvarter_conventions::{InDistrict as _, NOT_PERSONAL_LABEL};
 use tonic::{Request, Response, Status};
 
 use crate::api::caller::Caller;
@@ -99,12 +99,14 @@ impl Publication {
         let is_data_set = record.device.as_ref().is_some_and(|device| device.kind == "data_set");
         let has_values = is_data_set && text("status") == "published" && text("content") == "values";
         let catalog = caller.catalog();
-        let kind = match catalog.kind(text("publishedKind")) {
+        let mut labels = record.device.as_ref().map(|device| device.labels.clone()).unwrap_or_default();
+        labels.retain(|key, _| key == NOT_PERSONAL_LABEL);
+        let kind = match catalog.kind(text("publishedKind")).map(|kind| kind.as_published(&labels)) {
             Some(kind) if has_values && kind.is_about_things() => kind,
             _ => return Err(status::not_found("this is no data set that publishes values")),
         };
         let attributes = text("publishedAttributes").split(',').filter(|name| kind.check_open(name).is_ok());
-        let mut scope = Scope { kinds: vec![kind.name.clone()], ..Scope::default() };
+        let mut scope = Scope { kinds: vec![kind.name.clone()], labels, ..Scope::default() };
         if !text("publishedDistrict").is_empty() {
             scope.districts.push(text("publishedDistrict").to_owned());
         }

@@ -7,17 +7,18 @@ use kvarter_conventions::parse_duration;
 /// since a Helm chart can grant roles only through the settings.
 const ROLES_WITH_SCOPE: [&str; 2] = ["gateway", Role::VENDOR];
 
-/// Parses `ROLE=SUBJECT`, optionally followed by options of `kvarter role grant`. They give a scope, or limit how long
-/// a vendor's desired values may stay in force.
+/// Parses `ROLE=SUBJECT`, optionally followed by options of `kvarter role grant`. They give a scope, include devices
+/// about people, or limit how long a vendor's desired values may stay in force.
 pub(super) fn parse(text: &str) -> Result<Binding, String> {
     let (grant, options) = text.split_at(text.find(" --").unwrap_or(text.len()));
     let mut binding = Binding::configured(grant).map_err(|error| error.to_string())?;
-    let words: Vec<_> = options.split_whitespace().collect();
+    let (flags, words): (Vec<_>, Vec<_>) = options.split_whitespace().partition(|word| *word == "--about-people");
+    binding = binding.about_people(!flags.is_empty());
     if words.is_empty() {
         return Ok(binding);
     }
     if !ROLES_WITH_SCOPE.contains(&binding.role.as_str()) {
-        return Err("only the roles `gateway` and `vendor` can have options here: use `kvarter role grant`".to_owned());
+        return Err("only the roles `gateway` and `vendor` can have a scope here: use `kvarter role grant`".to_owned());
     }
     if words.len() > 2 * SCOPE_VALUES_MAX {
         return Err(format!("a binding has at most {SCOPE_VALUES_MAX} districts, kinds and labels together"));
@@ -60,6 +61,13 @@ mod tests {
             assert!(parse(&format!("gateway=client:bins {scope}")).is_err(), "{scope}");
         }
         assert!(parse("admin=client:bins --district quay").unwrap_err().contains("only the roles `gateway`"));
+    }
+
+    #[test]
+    fn a_role_covers_devices_about_people_only_with_the_option() {
+        assert!(parse("reader=group:staff").unwrap().omits_people);
+        assert!(!parse("reader=group:staff --about-people").unwrap().omits_people);
+        assert!(!parse("gateway=client:heat --about-people --district quay").unwrap().omits_people);
     }
 
     #[test]

@@ -44,7 +44,7 @@ pub(crate) struct SummaryPolicy {
     /// version 12 on.
     #[prost(bool, tag = "5")]
     pub(crate) has_ids: bool,
-    /// The sorted ids of the devices that keep summaries although their kind is about people.
+    /// The sorted ids of the devices that keep summaries although they are about people.
     #[prost(fixed64, repeated, tag = "6")]
     pub(crate) selected: Vec<u64>,
     /// The sorted ids of the devices that keep no summaries, whatever their kind.
@@ -53,6 +53,9 @@ pub(crate) struct SummaryPolicy {
     /// The names of the devices about which an admin has decided, sorted.
     #[prost(message, repeated, tag = "8")]
     periods: Vec<NamePeriod>,
+    /// When an admin last accepted that the devices about people keep no summaries. Stored from cluster version 13 on.
+    #[prost(int64, tag = "9")]
+    pub(crate) confirmed_us: i64,
 }
 
 /// The time during which a device had a name. Turning a shard's time back leaves it as it is, because it is compared
@@ -73,7 +76,7 @@ struct NamePeriod {
 /// What an admin has decided about a device.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Choice {
-    /// The device keeps summaries unless its kind is about people.
+    /// The device keeps summaries unless it is about people.
     ByKind,
     Selected,
     Excluded,
@@ -121,19 +124,25 @@ impl SummaryPolicy {
     }
 
     /// What becomes of the summaries of `owner`, provided that summaries are not switched off. Its `kind` may be unknown.
-    pub(super) fn retention(&self, kind: Option<&Kind>, owner: Owner<'_>) -> Retention {
+    pub(super) fn retention(&self, kind: Option<&Kind>, owner: Owner<'_>, is_personal: bool) -> Retention {
         let is_real_device =
             kind.is_none_or(|kind| kind.class == Class::Device) && district_of_short(owner.name).counts_for_town();
         match self.choice(owner) {
             _ if !is_real_device => Retention::Deleted,
             Choice::Excluded => Retention::Deleted,
-            Choice::ByKind if kind.is_some_and(Kind::is_about_people) => Retention::Hidden,
+            Choice::ByKind if is_personal => Retention::Hidden,
             Choice::ByKind | Choice::Selected => Retention::Kept,
         }
     }
 
+    /// Whether `owner`, a device about people, was registered before `due_us`, and no admin has decided about it since.
+    pub(super) fn awaits_decision(&self, kind: &Kind, owner: Owner<'_>, registered_us: i64, due_us: i64) -> bool {
+        (self.confirmed_us..due_us).contains(&registered_us)
+            && self.retention(Some(kind), owner, true) == Retention::Hidden
+    }
+
     /// Makes searches of `store` for these `names` leave out the summaries that this policy does not keep. Those may
-    /// exist because a kind was marked as being about people later, or because their deletion is still to come.
+    /// exist because a device was marked as being about people later, or because their deletion is still to come.
     pub(super) fn hide_summaries<'a>(
         &self,
         store: &mut SegmentStore,
@@ -144,7 +153,9 @@ impl SummaryPolicy {
         store.hide_summaries(replica.unwritten_bearers(names), |kind, owner| {
             // The files of summaries also have the daily sums of services, which are always shown.
             let kind = catalog.kind(kind).filter(|kind| kind.class == Class::Device);
-            kind.is_some_and(|kind| self.retention(Some(kind), owner) != Retention::Kept)
+            kind.is_some_and(|kind| {
+                self.retention(Some(kind), owner, replica.is_personal(kind, owner)) != Retention::Kept
+            })
         })
     }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 use kvarter_actors::{Attribute, Catalog, City, Kind};
 use kvarter_cluster::ShardId;
@@ -25,6 +26,8 @@ pub(super) struct Replica {
     pub(super) query_waits: Notify,
     /// Notified when the files have changed, to end the pause between two repair attempts.
     pub(super) files_changed: Notify,
+    /// Whether a device about people needs a decision about its summaries.
+    pub(super) awaits_decision: AtomicBool,
 }
 
 /// All history of a replica: its files, a `full` draft that is being written to the next file, and the `draft` that
@@ -52,6 +55,7 @@ impl Replica {
             directory: Mutex::default(),
             query_waits: Notify::new(),
             files_changed: Notify::new(),
+            awaits_decision: AtomicBool::new(false),
         }
     }
 

@@ -119,7 +119,8 @@ impl History {
             registration: &|device| replica.registration(device),
             kind_of: &|owner| replica.kind_of(owner),
             retention: &|kind, owner| {
-                policy.retention(kind.and_then(|kind| catalog.kind(kind)).map(AsRef::as_ref), owner)
+                let kind = kind.and_then(|kind| catalog.kind(kind)).map(AsRef::as_ref);
+                policy.retention(kind, owner, kind.is_some_and(|kind| replica.is_personal(kind, owner)))
             },
             measured: &|kind, series| sums::measured(catalog.kind(kind)?, series),
             stale_after_us: &|kind, owner, attribute| {

@@ -42,7 +42,7 @@ const GATEWAYS: u32 = 9;
 const GATEWAY_METERS: u32 = 128;
 /// The numbers of all attributes that a meter reports. Its property `upstream` is set at registration instead.
 const ATTRIBUTES: [u32; 7] = [1, 2, 3, 4, 5, 6, 151];
-const GRANTS: [&str; 2] = ["admin=client:admin", "gateway=client:meters --kind electricity_meter"];
+const GRANTS: [&str; 2] = ["admin=client:admin", "gateway=client:meters --kind electricity_meter --about-people"];
 
 /// Simulated duration of a disk sync, as on a fast disk. If syncs took no time, log entries would never be batched into
 /// one sync.

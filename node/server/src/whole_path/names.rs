@@ -176,8 +176,13 @@ async fn an_id_gives_the_history_of_one_device_and_a_name_that_of_all_its_bearer
 async fn a_caller_gets_only_the_bearers_that_it_may_read() {
     let town = Box::pin(Town::start(1)).await;
     let scope = Some(AccessScope { labels: [("owner".to_owned(), "school".to_owned())].into(), ..Default::default() });
-    let binding =
-        Some(RoleBinding { subject: SCHOOL.to_owned(), role: "reader".to_owned(), scope, ..Default::default() });
+    let binding = Some(RoleBinding {
+        subject: SCHOOL.to_owned(),
+        role: "reader".to_owned(),
+        scope,
+        about_people: true,
+        ..Default::default()
+    });
     AccessServiceClient::new(town.api(ADMIN)).grant_role(GrantRoleRequest { binding }).await.unwrap();
     assert_eq!(town.counts(SCHOOL, NAME).await, NEW);
     for hidden in [&town.old, "quay/first"] {
@@ -291,7 +296,13 @@ async fn a_final_count_that_is_far_from_the_last_imported_reading_needs_a_confir
 async fn an_import_reaches_a_bearer_that_was_retired_under_another_name_unless_the_role_depends_on_labels() {
     let town = Box::pin(Town::start(1)).await;
     let scope = Some(AccessScope { labels: [("owner".to_owned(), "school".to_owned())].into(), ..Default::default() });
-    let binding = RoleBinding { subject: SCHOOL.to_owned(), role: "engineer".to_owned(), scope, ..Default::default() };
+    let binding = RoleBinding {
+        subject: SCHOOL.to_owned(),
+        role: "engineer".to_owned(),
+        scope,
+        about_people: true,
+        ..Default::default()
+    };
     AccessServiceClient::new(town.api(ADMIN)).grant_role(GrantRoleRequest { binding: Some(binding) }).await.unwrap();
     let successor = town.register("quay/first", "school").await;
     let time_us = HOUR_END_US - 3_600 * SECOND_US;

@@ -69,7 +69,7 @@ impl Town {
     async fn select(&self, add: &[&str], remove: &[&str]) -> [Vec<String>; 2] {
         let in_full = |text: &&str| if text.contains('/') { DeviceName::in_full(text) } else { (*text).to_owned() };
         let [add, remove] = [add, remove].map(|texts| texts.iter().map(in_full).collect());
-        let request = UpdateSummaryPolicyRequest { add, remove, enabled: None };
+        let request = UpdateSummaryPolicyRequest { add, remove, ..Default::default() };
         let policy = HistoryServiceClient::new(self.api()).update_summary_policy(request).await.unwrap().into_inner();
         let shorten = |text: String| if text.contains('/') { short(&text) } else { text };
         [policy.devices, policy.removed_devices].map(|texts| texts.into_iter().map(shorten).collect())

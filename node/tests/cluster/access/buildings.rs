@@ -100,7 +100,9 @@ async fn a_saved_view_follows_a_rename_and_reveals_no_name() {
     let all = json!([["south/arena", 60.0, true], ["north/school", 180.0, true]]);
     wait_for_rows(&cluster, "compare show two --json", &["device", "use", "complete"], &all).await;
 
-    let colleague = Program::add(&cluster, "colleague", &["reader --district north", "reader --kind saved_view"]).await;
+    let colleague =
+        Program::add(&cluster, "colleague", &["reader --district north --about-people", "reader --kind saved_view"])
+            .await;
     let shown = run_as(&colleague.profile, "compare show two --json", true).await;
     let table: Json = shown.lines().next().unwrap().parse().unwrap();
     assert_eq!(cells(&table, &["device", "complete", "flags"]), json!([["north/school", true, []]]));

@@ -107,7 +107,7 @@ async fn a_district_is_merged_with_its_schedule_and_a_hold(cluster: &ProcessClus
     ] {
         run(cluster, command).await;
     }
-    Program::add(cluster, "lora", &["gateway --district north"]).await;
+    Program::add(cluster, "lora", &["gateway --district north --about-people"]).await;
     let merge = "twin move --district north --to park --yes";
     let blocked = run_failing(cluster, merge).await;
     assert!(blocked.contains("blocked: park/lamp is taken"), "{blocked}");

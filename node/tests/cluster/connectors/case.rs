@@ -56,7 +56,9 @@ pub(super) async fn add_client(name: &str, cluster: &ProcessCluster, dir: &Path)
     if name.starts_with("ocpp") {
         cluster.command(&["role", "grant", "ocpp", &subject, "--district", DISTRICT]).await;
     }
-    cluster.command(&["role", "grant", "gateway", &subject, "--label", &format!("connector={name}")]).await;
+    cluster
+        .command(&["role", "grant", "gateway", &subject, "--label", &format!("connector={name}"), "--about-people"])
+        .await;
 }
 
 impl Case {

@@ -41,7 +41,7 @@ async fn every_connector_that_steers_hands_its_devices_back_however_a_hold_ends(
     for (name, peer) in &peers {
         peer.set_up(&cluster).await;
         case::add_client(name, &cluster, &dir.path().join(name)).await;
-        run(&cluster, &format!("role grant gateway client:{name} --label supplier={name}")).await;
+        run(&cluster, &format!("role grant gateway client:{name} --label supplier={name} --about-people")).await;
         put_kinds(peer.plants().unwrap().steering(), &cluster).await;
     }
     let starts = peers.into_iter().map(|(name, peer)| Case::start(name, peer, &cluster, dir.path().join(name)));

@@ -64,7 +64,19 @@ async fn add_client(name: &str, kind: &str, cluster: &ProcessCluster, dir: &Path
         cluster.command(&["role", "grant", "ocpp", subject, "--district", "city", "--kind", "charging_token"]).await;
     }
     // This grant comes last, because a case starts as soon as the node knows it.
-    let gateway = ["role", "grant", "gateway", subject, "--district", DISTRICT, "--kind", "connector", "--kind", kind];
+    let gateway = [
+        "role",
+        "grant",
+        "gateway",
+        subject,
+        "--about-people",
+        "--district",
+        DISTRICT,
+        "--kind",
+        "connector",
+        "--kind",
+        kind,
+    ];
     cluster.command(&gateway).await;
 }
 

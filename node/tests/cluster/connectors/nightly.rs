@@ -43,7 +43,7 @@ impl Town {
         cluster.client().register((0..METERS).map(meter).collect()).await.unwrap();
         cluster.command(&["client", "add", "heat", "--out", dir.path().join("client.toml").to_str().unwrap()]).await;
         for role in ["gateway", "files"] {
-            cluster.command(&["role", "grant", role, "client:heat", "--district", "schools"]).await;
+            cluster.command(&["role", "grant", role, "client:heat", "--district", "schools", "--about-people"]).await;
         }
         let now_s = Ports::system().clock.now().0 / 1_000_000;
         Self { cluster, dir, start_s: (now_s / 3_600 - 24) * 3_600 }

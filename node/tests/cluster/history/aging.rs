@@ -28,7 +28,7 @@ async fn november(cluster: &ProcessCluster, options: &str) -> (Vec<String>, Stri
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn selected_meters_keep_their_use_and_marks_after_expiry_and_a_restore_until_they_are_removed() {
+async fn selected_and_declared_meters_keep_their_use_and_marks_after_expiry_and_a_restore_until_they_are_removed() {
     let cluster = ProcessCluster::start_with(|settings| {
         set(settings, "history", "file_rows", 300);
         set(settings, "history", "bytes", "64KiB");
@@ -38,7 +38,8 @@ async fn selected_meters_keep_their_use_and_marks_after_expiry_and_a_restore_unt
     {
         cluster.command(&["twin", "register", name, "--kind", "electricity_meter", "--label", label]).await;
     }
-    assert!(cluster.command(&["summaries", "add", "--label", "use=school"]).await.contains("people: 2 devices"));
+    assert!(cluster.command(&["summaries", "add", "quay/school-1"]).await.contains("people: 1 device"));
+    cluster.command(&["twin", "declare", "not-personal", "quay/school-2"]).await;
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("readings.csv");
     std::fs::write(&file, readings()).unwrap();

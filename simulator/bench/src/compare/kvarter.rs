@@ -115,6 +115,7 @@ impl KvarterCluster {
         let binding = RoleBinding {
             subject: GATEWAY_SUBJECT.to_owned(),
             role: "gateway".to_owned(),
+            about_people: true,
             scope: Some(AccessScope { kinds: vec![kind.to_owned()], ..AccessScope::default() }),
             ..RoleBinding::default()
         };

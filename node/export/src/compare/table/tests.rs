@@ -195,7 +195,7 @@ fn a_missing_year_and_missing_summaries_are_explained() {
     assert_eq!((school.used_before, school.change_percent), (None, None));
     assert_eq!(school.flags, [RowFlag::NoYearBefore, RowFlag::NoSummaries]);
     let notes = town.table().notes();
-    assert_eq!(notes.iter().filter(|note| note.contains("`kvarter summaries add METER`")).count(), 2);
+    assert_eq!(notes.iter().filter(|note| note.contains("`kvarter twin declare not-personal METER`")).count(), 2);
 }
 
 #[test]

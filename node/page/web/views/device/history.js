@@ -68,13 +68,14 @@ function CounterMarks({ points }) {
   });
 }
 
-/** Why a period has no points. @param {{firstTime?: string, retentionDays?: string, hoursUntilTime?: string, sumsUntilTime?: string}} history @param {Period} period @param {Kind} kind */
-function absenceText({ firstTime, retentionDays, hoursUntilTime, sumsUntilTime }, { beginMs }, kind) {
+/** Why a period has no points. @param {{firstTime?: string, retentionDays?: string, hoursUntilTime?: string, sumsUntilTime?: string}} history @param {Period} period @param {Shown} shown */
+function absenceText({ firstTime, retentionDays, hoursUntilTime, sumsUntilTime }, { beginMs }, { kind, twin }) {
   const expiredMs = retentionDays ? Date.now() - Number(retentionDays) * DAY_MS : -Infinity;
   const keptFromMs = Math.max(firstTime ? Date.parse(firstTime) : -Infinity, expiredMs);
   if (hoursUntilTime || sumsUntilTime || beginMs >= Date.now() - DAY_MS) return t("device-no-history");
   const text = beginMs >= keptFromMs ? t("device-no-history") : t("device-history-not-kept", { time: datedMoment(keptFromMs) });
-  return kind.about === "people" ? html`<span>${text} ${withCode(t("device-history-select-summaries"))}</span>` : text;
+  const isPersonal = kind.about === "people" && !twin.device.labels?.not_personal;
+  return isPersonal ? html`<span>${text} ${withCode(t("device-history-select-summaries"))}</span>` : text;
 }
 
 /** @param {{shown: Shown, attribute: Attribute, period: Period, query: URLSearchParams}} props `query` names the period. */
@@ -104,7 +105,7 @@ function Course({ shown, attribute, period, query }) {
   return html`
     <${ReadStatus} error=${error} />
     ${kept.data?.warnings && html`<p class="error" role="status">${t("device-history-incomplete")} <${Detail} text=${kept.data.warnings.join("; ")} /></p>`}
-    ${allPoints.length === 0 && html`<p class="no-history quiet">${kept.data ? absenceText(kept.data, kept.period, shown.kind) : !error && t("loading")}</p>`}
+    ${allPoints.length === 0 && html`<p class="no-history quiet">${kept.data ? absenceText(kept.data, kept.period, shown) : !error && t("loading")}</p>`}
     ${points.length > 0 && (isCharted(attribute)
       ? html`<${Chart} points=${points} attribute=${kept.data.attribute ?? attribute} staleAfterS=${kept.data.staleAfterS} from=${kept.period.beginMs / 1000} to=${kept.period.endMs / 1000} label=${label} />`
       : html`<${Lines} items=${points} text=${pointText} nowMs=${deviceNow(device)} label=${label} />`)}

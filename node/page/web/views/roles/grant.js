@@ -11,6 +11,9 @@ import { t, titled } from "../../words.js";
 
 const ROLES = /** @type {const} */ (["reader", "operator", "vendor", "crew", "engineer", "auditor", "admin", "gateway", "service", "notifier", "backup", "portal", "maintainer"]);
 
+/** The roles that cover devices about people only if their grant says so. */
+export const OMITTING_PEOPLE = ["reader", "gateway", "crew", "engineer", "service", "vendor"];
+
 /** @param {{onGranted: () => void}} props */
 export function GrantForm({ onGranted }) {
   const [sort, setSort] = useState(/** @type {import("../../language.js").Member<"roles-for">} */ ("person"));
@@ -24,7 +27,8 @@ export function GrantForm({ onGranted }) {
     const scope = { districts: district ? [`districts/${district}`] : [], kinds: kind ? [kind] : [] };
     const untilTime = length ? new Date(Date.now() + parseDuration(length, t("roles-length"))).toISOString() : undefined;
     const holdMax = role === "vendor" ? `${parseDuration(String(form.get("hold-max")), t("roles-hold-max")) / 1000}s` : undefined;
-    await change("AccessService/GrantRole", { binding: { subject: `${sort}:${name}`, role, scope, untilTime, holdMax } });
+    const aboutPeople = form.has("about-people");
+    await change("AccessService/GrantRole", { binding: { subject: `${sort}:${name}`, role, scope, untilTime, holdMax, aboutPeople } });
     setName("");
     onGranted();
   });
@@ -42,6 +46,7 @@ export function GrantForm({ onGranted }) {
       <${DistrictField} value=${district} onChange=${setDistrict} permission="grant" none=${t("all-districts")} />
       <label class="field">${t("kind")} <${KindChoice} value=${kind} onChange=${setKind} filter=${isOffered} any=${t("roles-every-kind")} /></label>
     </div>
+    ${OMITTING_PEOPLE.includes(role) && html`<label><input type="checkbox" name="about-people" /> ${t("roles-about-people")}</label>`}
     ${role === "vendor" && html`<${DurationField} name="hold-max" label=${t("roles-hold-max")} initialMs=${DAY_MS} />`}
     <${DurationField} name="length" label=${t("roles-length")} commonMs=${[DAY_MS, 30 * DAY_MS]} emptyTitle=${t("roles-no-end")} />
     ${error && html`<p class="error" role="alert">${error}</p>`}

@@ -43,6 +43,7 @@ pub(super) fn binding_to_public(binding: &Binding, policy: &Policy) -> RoleBindi
         granted_by: binding.granted_by.clone(),
         grant_time: timestamp_if_any(binding.granted_us),
         configured: binding.is_configured,
+        about_people: !binding.omits_people,
         hold_max: (binding.hold_max_s > 0).then(|| command::duration(u64::from(binding.hold_max_s) * 1_000)),
     }
 }

@@ -52,7 +52,10 @@ pub(super) async fn explain(caller: &Caller, request: ExplainAccessRequest) -> R
         }
     } else {
         let limit = if is_own || sees_all { "" } else { ", as far as you may see its bindings" };
-        format!("{who} lacks the permission {what}{limit}. {}", remedy(&who, permission, target))
+        let catalog = caller.catalog();
+        let is_personal = |it: Target<'_>| catalog.kind(it.kind).is_some_and(|kind| kind.is_personal_device(it.labels));
+        let option = if target.is_some_and(is_personal) { " --about-people" } else { "" };
+        format!("{who} lacks the permission {what}{limit}. {}{option}", remedy(&who, permission, target))
     };
     if allowed && let Err(refusal) = policy.admit(&identity, now_us) {
         text = format!("{text} But it cannot call the cluster: its latest credential {refusal}.");

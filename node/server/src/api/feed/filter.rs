@@ -58,7 +58,7 @@ impl Filter {
     /// Whether the subscriber's rights are limited to a scope, so that the labels of a device or alarm can decide what
     /// it may read.
     pub(crate) fn is_scoped(&self) -> bool {
-        !self.rights.allows_everywhere(Permission::Read)
+        !self.rights.allows_for_all_twins(Permission::Read)
     }
 
     pub(crate) fn shows_personal(&self, device: Target<'_>) -> bool {

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use kvarter_access::Permission;
 use kvarter_actors::message::{Consistency, Departure, DeviceLife, Failure};
-use kvarter_actors::version::{DEVICE_IDS_VERSION, SUMMARIES_VERSION};
+use kvarter_actors::version::{DEVICE_IDS_VERSION, SAFE_DEFAULTS_VERSION, SUMMARIES_VERSION};
 use kvarter_actors::{Bearers, City};
 use kvarter_api::v1::{self, UpdateSummaryPolicyRequest};
 use kvarter_conventions::{DeviceId, DeviceName};
@@ -47,7 +47,7 @@ pub(super) async fn update(
         policy.ensure_ids(city).await?;
         let catalog = caller.catalog();
         let to_add = |life: DeviceLife| {
-            let needs_selection = catalog.kind(&life.kind).is_none_or(|kind| kind.is_about_people());
+            let needs_selection = catalog.kind(&life.kind).is_none_or(|kind| kind.is_personal_device(&life.labels));
             (life, if needs_selection { Choice::Selected } else { Choice::ByKind })
         };
         let mut choices: Vec<_> = add.take_lives(city).await?.into_iter().map(to_add).collect();
@@ -60,6 +60,14 @@ pub(super) async fn update(
     version_11::choose(caller, &mut policy, add.names, remove.names).await?;
     if let Some(enabled) = request.enabled {
         policy.switch(!enabled);
+    }
+    if request.confirm {
+        if meta.version() < SAFE_DEFAULTS_VERSION {
+            return Err(status::not_leader(
+                "some nodes run a version without this confirmation, or the upgrade is held",
+            ));
+        }
+        policy.confirmed_us = caller.ports().clock.now().0;
     }
     policy.check_size()?;
     policy.store(city.cluster(), &meta).await?;
@@ -142,6 +150,7 @@ impl Listed {
 }
 
 /// Returns the selected and the excluded devices. Without an answer from their shards, they are given by id.
+/// A caller whose role omits devices about people gets only those that it may read.
 async fn listed_devices(caller: &Caller, city: &City, policy: &SummaryPolicy) -> [Vec<String>; 2] {
     if !policy.has_ids {
         return [
@@ -155,6 +164,14 @@ async fn listed_devices(caller: &Caller, city: &City, policy: &SummaryPolicy) ->
             listed = read;
             break;
         }
+    }
+    if !caller.rights().allows_for_all_twins(Permission::Read) {
+        let is_readable = |id: &u64| {
+            let life = DeviceId::from_message(*id).and_then(|id| listed.lives.get(&id));
+            life.is_some_and(|life| caller.rights().allows(Permission::Read, life.access_target()))
+        };
+        let readable = |ids: &Vec<u64>| Vec::from_iter(ids.iter().copied().filter(is_readable));
+        return [&policy.selected, &policy.excluded].map(|ids| listed.to_public(&readable(ids), &[]));
     }
     [
         listed.to_public(&policy.selected, &policy.selected_names),

@@ -25,7 +25,7 @@ fn life(id: u64, names: &[(&str, i64)]) -> DeviceLife {
 /// An `id` of 0 stands for rows from before cluster version 12.
 fn retention(policy: &SummaryPolicy, kind: &str, name: &str, id: u64, time_us: i64) -> Retention {
     let owner = Owner { name, id: DeviceId::from_message(id), time_us };
-    policy.retention(Catalog::built_in().kind(kind).map(AsRef::as_ref), owner)
+    policy.retention(Catalog::built_in().kind(kind).map(AsRef::as_ref), owner, kind == METER)
 }
 
 #[test]
@@ -45,6 +45,24 @@ fn a_choice_follows_its_device_and_reaches_no_other_bearer_of_its_names() {
         }
     }
     assert_eq!(retention(&SummaryPolicy::default(), LAMP, "drill-0/lamp", 3, 0), Retention::Deleted);
+}
+
+#[test]
+fn a_personal_device_awaits_a_decision_from_a_certain_age_until_an_admin_makes_one() {
+    let catalog = Catalog::built_in();
+    let awaits = |policy: &SummaryPolicy, registered_us| {
+        let owner = Owner { name: "north/meter", id: DeviceId::from_message(1), time_us: registered_us };
+        policy.awaits_decision(catalog.kind(METER).unwrap(), owner, registered_us, 100)
+    };
+    let undecided = SummaryPolicy { has_ids: true, ..SummaryPolicy::default() };
+    assert!(awaits(&undecided, 10) && !awaits(&undecided, 100));
+    let confirmed = SummaryPolicy { confirmed_us: 50, ..undecided.clone() };
+    assert!(!awaits(&confirmed, 10) && awaits(&confirmed, 60), "a later device needs a decision of its own");
+    for choice in [Choice::Selected, Choice::Excluded] {
+        let mut policy = undecided.clone();
+        policy.choose(&[(life(1, &[("north/meter", 10)]), choice)]);
+        assert!(!awaits(&policy, 10), "{choice:?}");
+    }
 }
 
 #[test]

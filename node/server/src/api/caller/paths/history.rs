@@ -200,12 +200,12 @@ impl Caller {
     }
 
     fn reads_whole_city(&self) -> bool {
-        self.rights().allows_everywhere(Permission::Read)
+        self.rights().allows_for_all_twins(Permission::Read)
     }
 
-    /// History is readable without a leader, unless the caller's rights depend on the present names and labels.
+    /// History is readable without a leader, unless the caller's role has a scope.
     fn history_consistency(&self) -> Option<message::Consistency> {
-        self.reads_whole_city().then_some(ANY_AGE)
+        self.rights().allows_everywhere(Permission::Read).then_some(ANY_AGE)
     }
 
     /// Reads the twin called `name`, or returns `None` if no twin has moved to this name.

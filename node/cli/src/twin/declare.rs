@@ -1,0 +1,118 @@
+//! `kvarter twin declare`: an admin's decision whether devices are about people.
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+
+use anyhow::{Context as _, ensure};
+use kvarter_api::v1::{Device, KindClass};
+use kvarter_api::{Client, DeviceName};
+use kvarter_conventions::{NOT_PERSONAL_LABEL, short};
+use kvarter_kit::output::{self, Output};
+use kvarter_kit::{counted, time};
+use serde_json::json;
+
+use crate::query::Query;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+enum Decision {
+    NotPersonal,
+    Personal,
+}
+
+#[derive(Debug, clap::Args)]
+#[command(after_help = "\
+Examples:
+  kvarter twin declare not-personal --label use=school --group schools
+  kvarter twin declare not-personal --list public-meters.txt
+  kvarter twin declare personal north/caretaker-meter
+
+Meters, buildings, chargers and other devices of kinds about people are personal until an admin of the whole city \
+declares otherwise. A device that is not personal keeps summaries, and roles cover it without --about-people. Data \
+sets and publishers select such devices by their group.")]
+pub(crate) struct Declaration {
+    /// What the devices are
+    decision: Decision,
+    /// DISTRICT/DEVICE. A list, or a filter such as --label, can replace them
+    #[arg(value_name = "DEVICE", value_parser = crate::device_name::parse)]
+    names: Vec<DeviceName>,
+    /// A file with one DISTRICT/DEVICE on each line
+    #[arg(long, value_name = "FILE")]
+    list: Option<PathBuf>,
+    #[command(flatten)]
+    query: Query,
+    /// The group to put them in, which adds them to its data sets and publishers. Default: a new group
+    #[arg(long, value_name = "NAME", value_parser = clap::builder::NonEmptyStringValueParser::new())]
+    group: Option<String>,
+    /// Declare the devices that a filter selects without asking
+    #[arg(long)]
+    yes: bool,
+}
+
+impl Declaration {
+    pub(super) async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
+        let is_personal = self.decision == Decision::Personal;
+        ensure!(!is_personal || self.group.is_none(), "only devices that are not personal have a --group");
+        let new_group = || time::of(client.clock()).strftime("%Y%m%d-%H%M%S%.3f").to_string();
+        let group = if is_personal { String::new() } else { self.group.clone().unwrap_or_else(new_group) };
+        let mut devices = self.devices(client).await?;
+        let selected = devices.len();
+        devices.retain(|device| match device.labels.get(NOT_PERSONAL_LABEL) {
+            Some(present) => is_personal || self.group.as_ref().is_some_and(|wanted| wanted != present),
+            None => !is_personal,
+        });
+        let count = counted(devices.len(), "device");
+        if !(is_personal || self.yes || self.query.is_all() || devices.is_empty()) {
+            let first: Vec<_> = devices.iter().take(5).map(|device| short(&device.name)).collect();
+            let question =
+                format!("Every reader will see the past of {count}, such as {}. Continue?", first.join(", "));
+            let advice = format!("nothing was changed: add --yes to declare {count} not personal");
+            ensure!(output::is_confirmed(question, advice)?, "nothing was changed");
+        }
+        let declared = |Device { name, kind, location, mut labels, .. }: Device| {
+            // An empty value removes the label.
+            labels.insert(NOT_PERSONAL_LABEL.to_owned(), group.clone());
+            Device { name, kind, location, labels, ..Device::default() }
+        };
+        let changed = devices.len();
+        client.register_all(devices.into_iter().map(declared).collect()).await??;
+        let unchanged = selected - changed;
+        let text = match self.decision {
+            _ if changed == 0 => format!("nothing has changed for {}", counted(unchanged, "device")),
+            Decision::Personal => format!("personal again: {count}"),
+            Decision::NotPersonal => format!("not personal, in the group {group}: {count}"),
+        };
+        let group = (changed > 0 && !is_personal).then_some(&group);
+        Ok(output.print(&json!({ "changed": changed, "unchanged": unchanged, "group": group }), text)?)
+    }
+
+    /// The selected devices whose kinds are about people.
+    async fn devices(&self, client: &Client) -> anyhow::Result<Vec<Device>> {
+        let mut names = BTreeSet::from_iter(self.names.iter().cloned());
+        if let Some(path) = &self.list {
+            let text = std::fs::read_to_string(path).with_context(|| format!("cannot read {}", path.display()))?;
+            for line in text.trim_start_matches('\u{feff}').lines().map(str::trim).filter(|line| !line.is_empty()) {
+                names.insert(DeviceName::from_typed(line)?);
+            }
+        }
+        ensure!(names.is_empty() != self.query.is_all(), "name either devices, or a filter such as --label");
+        let mut devices = Vec::new();
+        if names.is_empty() {
+            let mut pages = client.twins(self.query.selection(client).await?);
+            while let Some(page) = pages.next().await? {
+                devices.extend(page.into_iter().filter_map(|twin| twin.device));
+            }
+        } else {
+            let names = Vec::from_iter(names);
+            let twins = client.twins_following(&names).await?;
+            for name in &names {
+                let twin = twins.get(name).with_context(|| format!("there is no device `{}`", name.short()))?;
+                devices.extend(twin.device.clone());
+            }
+        }
+        let mut kinds = client.kinds().await?;
+        kinds.retain(|kind| kind.about == "people" && kind.class() != KindClass::Record);
+        devices.retain(|device| kinds.iter().any(|kind| kind.name == device.kind));
+        ensure!(!devices.is_empty(), "no selected device has a kind about people: see `kvarter twin list`");
+        Ok(devices)
+    }
+}
