@@ -126,7 +126,7 @@ impl UseTable {
             notes.push(format!("the table lacks {devices}, which may be retired or outside of your roles"));
         }
         if self.has_hidden_districts {
-            notes.push("meters in districts outside of your roles are neither added nor subtracted".to_owned());
+            notes.push("meters outside of your roles are neither added nor subtracted".to_owned());
         }
         notes
     }
