@@ -88,7 +88,7 @@ impl Guard {
         let twins = DistrictTwins { state, catalog, service: &step.name, members: &members };
         let clock = Time(state.time().0);
         let now = input_time(clock, step.replay_us);
-        let mut inspection = Inspection::new(&twins, &kind.inputs, now);
+        let mut inspection = Inspection::new(&twins, &kind.inputs, &step.name, now);
         // A device that ignores its orders still measures, so this comes before the check of obedience.
         let distrust = Distrust::new(&twins, kind, inspection.released.clone(), now);
         let items = check_obedience(&mut inspection, &twins, kind, now);
@@ -191,7 +191,7 @@ pub(crate) fn read(
     let members = members(state, kind, &request.name);
     let twins = DistrictTwins { state, catalog, service: &request.name, members: &members };
     let now = input_time(Time(clock.0), request.replay_us);
-    let mut inspection = Inspection::new(&twins, &kind.inputs, now);
+    let mut inspection = Inspection::new(&twins, &kind.inputs, &request.name, now);
     check_obedience(&mut inspection, &twins, kind, now);
     let trusted_twin = |id: TwinId| {
         let identity = twins.identity(id);
@@ -274,7 +274,7 @@ fn members(state: &ShardState, kind: &Kind, service: &str) -> BTreeMap<String, B
 pub(crate) fn kinds_seen_by(service: &Kind) -> impl Iterator<Item = &str> {
     service.inputs.iter().flat_map(|input| {
         let released = input.releases.iter().map(|entry| entry.split_once('.').map_or(&**entry, |(kind, _)| kind));
-        released.chain([&*input.kind])
+        released.chain((!input.setting).then_some(&*input.kind))
     })
 }
 

@@ -27,6 +27,7 @@ mod drill_tests;
 mod event_time;
 mod instance;
 mod listed_twins;
+pub(crate) mod migration;
 #[cfg(test)]
 mod move_tests;
 mod placement;

@@ -54,7 +54,7 @@ impl Definition {
         let (.., json) = kinds::DOCUMENTS.iter().find(|(name, ..)| *name == kind).expect("it is generated from one");
         let Document { inputs } = serde_json::from_str(json).expect("a built-in kind is valid");
         let mut sees: BTreeSet<&str> = S::RUNS_WITH.iter().chain(S::ALSO_SEES).copied().collect();
-        sees.extend(inputs.iter().map(|input| input.kind.as_str()));
+        sees.extend(inputs.iter().filter(|input| !input.setting).map(|input| input.kind.as_str()));
         sees.extend(S::READS.iter().map(|key| key.kind));
         Self {
             kind,
@@ -294,7 +294,7 @@ impl<S: Service> Controller for Guarded<S> {
             self.correct_times(ctx.clock);
             self.input_clock.observe(ctx.twins, &inputs, ctx.now);
         }
-        let mut inspection = Inspection::new(ctx.twins, &inputs, self.input_clock.at(ctx.now));
+        let mut inspection = Inspection::new(ctx.twins, &inputs, ctx.service, self.input_clock.at(ctx.now));
         let sees_sensors = !S::SENSORS.is_empty() && S::SENSORS.iter().all(|sensor| self.service.needs(sensor.kind));
         let mut changed_items = Vec::new();
         if S::REACH == Reach::District {
@@ -321,7 +321,7 @@ impl<S: Service> Controller for Guarded<S> {
 
     fn release_faulty(&mut self, ctx: &Context<'_>) -> Decisions {
         let required: Vec<Input> = self.inputs.iter().filter(|input| input.required).cloned().collect();
-        let inspection = Inspection::new(ctx.twins, &required, ctx.now);
+        let inspection = Inspection::new(ctx.twins, &required, ctx.service, ctx.now);
         let mut decisions = self.run(ctx, inspection.released.clone(), |_, scope| scope.release());
         decisions.metrics.insert(FALLBACK, inspection.fallback(ctx.service, [], &[]).as_str().into());
         decisions.problems = inspection.problems(ctx.service, ctx.clock);

@@ -66,7 +66,7 @@ impl<'a> ResultSources<'a> {
     /// The sources of an external service: its inputs, except properties and the attributes that it sets.
     pub fn declared(twins: &dyn Twins, inputs: &'a [Input]) -> Self {
         let mut sources = Vec::new();
-        for Input { kind, attribute, age_max_s, follows_within_s, .. } in inputs {
+        for Input { kind, attribute, age_max_s, follows_within_s, .. } in inputs.iter().filter(|input| !input.setting) {
             if *follows_within_s == 0 && matches!(twins.role(kind, attribute), Some(Role::Measured | Role::Derived)) {
                 sources.push(ResultSource { kind, attribute, age_max_s: *age_max_s });
             }

@@ -2,6 +2,7 @@
 
 mod input_clock;
 mod obedience;
+mod settings;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -15,6 +16,7 @@ use crate::{Exclusion, Input, Quality, Role, Time, TwinId, Twins, ValueRef, firs
 pub(crate) use input_clock::InputClock;
 pub use input_clock::replay_time;
 pub(crate) use obedience::Deviation;
+pub use settings::UPGRADE_HOLDER;
 
 /// Devices that a message names for one fault of one input. It counts the others.
 const NAMES_MAX: usize = 3;
@@ -38,7 +40,7 @@ pub enum Fault {
 #[derive(Clone, Copy)]
 pub struct Finding<'a> {
     pub input: &'a Input,
-    /// `None` with [`Fault::NoTwin`].
+    /// `None` with [`Fault::NoTwin`], and for a setting.
     pub twin: Option<TwinId>,
     pub fault: Fault,
 }
@@ -49,6 +51,8 @@ pub struct Inspection<'a> {
     pub findings: Vec<Finding<'a>>,
     /// The twins that the service must leave to their local control.
     pub released: BTreeSet<TwinId>,
+    /// The required settings that still have the value that an upgrade has stored.
+    unconfirmed: Vec<&'a Input>,
 }
 
 /// The value of an attribute, if a service may use it at `now`. `age_max_s` is as in [`Input`].
@@ -97,10 +101,11 @@ impl Input {
 
     /// Whether a twin has trusted values for its whole alternative. `inputs` give their maximum ages.
     fn is_replaced(&self, twins: &dyn Twins, id: TwinId, inputs: &[Self], now: Time) -> bool {
+        let kind = twins.identity(id).kind;
         let is_trusted = |attribute: &String| {
-            let declared = inputs.iter().find(|other| other.kind == self.kind && other.attribute == *attribute);
+            let declared = inputs.iter().find(|other| other.kind == kind && other.attribute == *attribute);
             let age_max_s = declared.map_or(0, |other| other.age_max_s);
-            let role = twins.role(&self.kind, attribute);
+            let role = twins.role(kind, attribute);
             role.is_some_and(|role| trusted_value(twins, id, attribute, role, age_max_s, now).is_ok())
         };
         !self.alternative.is_empty() && self.alternative.iter().all(is_trusted)
@@ -119,14 +124,19 @@ pub(crate) fn property<'a>(twins: &'a dyn Twins, id: TwinId, attribute: &str, ro
 }
 
 impl<'a> Inspection<'a> {
-    pub fn new(twins: &'a dyn Twins, inputs: &'a [Input], now: Time) -> Self {
-        let mut inspection = Self { twins, findings: Vec::new(), released: BTreeSet::new() };
+    /// `service` is `{district}/{service}`.
+    pub fn new(twins: &'a dyn Twins, inputs: &'a [Input], service: &str, now: Time) -> Self {
+        let mut inspection = Self { twins, findings: Vec::new(), released: BTreeSet::new(), unconfirmed: Vec::new() };
         let kinds: BTreeSet<&str> = inputs.iter().map(|input| input.kind.as_str()).collect();
         let all = kinds.into_iter().flat_map(|kind| twins.of_kind(kind));
         inspection.released.extend(all.filter(|id| twins.exclusion(*id).is_some()));
         for input in inputs {
             // A cluster that is being upgraded may still have the kinds of the older program.
             let Some(role) = twins.role(&input.kind, &input.attribute) else { continue };
+            if input.setting {
+                inspection.check_setting(input, inputs, service, now);
+                continue;
+            }
             let ids = twins.of_kind(&input.kind);
             let mut faulty = Vec::new();
             for id in ids.iter().copied() {
@@ -158,7 +168,9 @@ impl<'a> Inspection<'a> {
         let faulty: BTreeSet<TwinId> = faulty.iter().copied().collect();
         for released in &input.releases {
             let Some((kind, reference)) = released.split_once('.') else {
-                self.released.extend(twins.of_kind(released));
+                if !input.setting {
+                    self.released.extend(twins.of_kind(released));
+                }
                 continue;
             };
             for id in twins.of_kind(kind) {
@@ -182,7 +194,8 @@ impl<'a> Inspection<'a> {
             Fault::NotFollowing => text::left_alone(group),
             _ => text::with_consequence(&group, group.input.without.trim_end_matches('.')),
         };
-        groups.into_iter().map(explain).collect()
+        let unconfirmed = self.unconfirmed.iter().map(|input| text::setting_unconfirmed(&input.attribute));
+        groups.into_iter().map(explain).chain(unconfirmed).collect()
     }
 
     /// Why devices are released, in short.
@@ -249,6 +262,7 @@ impl fmt::Display for Group<'_> {
         let names = first_of(&self.names, NAMES_MAX);
         f.write_str(&match self.fault {
             Fault::NoTwin => text::input_without_twin(kind),
+            Fault::Missing if self.input.setting => text::setting_missing(attribute),
             Fault::Missing => text::input_missing(names, attribute),
             Fault::Stale if *age_max_s < 120 => text::input_stale(names, attribute, format!("{age_max_s} s")),
             Fault::Stale => text::input_stale(names, attribute, format!("{} min", age_max_s / 60)),

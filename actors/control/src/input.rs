@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::Deserialize;
 
-/// An attribute that a service reads from all twins of a kind in its scope.
+/// An attribute that a service reads from all twins of a kind in its scope, or a setting that it must have.
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Input {
@@ -30,6 +30,13 @@ pub struct Input {
     /// Attributes of the same twin that together take its place.
     #[serde(default)]
     pub alternative: Vec<String>,
+    /// It is a required setting of the service itself: a limit on which safety depends, and which has no default. The
+    /// twins of the kinds in `releases` depend on it, unless they have the attributes in `alternative`.
+    #[serde(default)]
+    pub setting: bool,
+    /// For a setting: only twins that have all of these attributes depend on it.
+    #[serde(default)]
+    pub only_with: Vec<String>,
     /// What happens without it, as a sentence.
     pub without: String,
     /// The same in other languages than English.

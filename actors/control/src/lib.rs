@@ -53,7 +53,7 @@ pub use derivation::Derivation;
 pub use doubt::ResultSources;
 pub use forecast::{Forecast, Series, Tariffs};
 pub use gain::{BASELINE, GAIN_METRICS, Gain, Gains, POSSIBLE_GAIN_METRICS};
-pub use guard::{Fault, Finding, Inspection, replay_time};
+pub use guard::{Fault, Finding, Inspection, UPGRADE_HOLDER, replay_time};
 pub use input::Input;
 pub use kvarter_conventions::time::as_f64::{DAY_S, HOUR_S};
 pub use lookups::Lookups;

@@ -140,7 +140,7 @@ impl<'a, K: Kind> Twin<'a, K> {
         if desired.is_overridden { T::read(desired.in_force?) } else { None }
     }
 
-    /// Who has set the desired value in force. Only for services of the city.
+    /// Who has set the desired value in force.
     pub fn holder<T: Type>(self, attribute: Attribute<K, T>) -> &'a str {
         self.view.twins.desired(self.id, attribute.key.name).holder
     }

@@ -92,7 +92,7 @@ pub enum Quality {
 pub struct Desired<'a> {
     /// The value with the highest priority, or the property.
     pub in_force: Option<ValueRef<'a>>,
-    /// Who has set that value. Only services of the city get it.
+    /// Who has set that value.
     pub holder: &'a str,
     /// An operator or an emergency holds the attribute.
     pub is_overridden: bool,

@@ -63,7 +63,7 @@ macro_rules! same_fields {
     };
     (Input: $then:ident!($($arguments:tt)*)) => {
         $then!($($arguments)* kind, attribute, required, age_max_s, releases, follows_within_s, rounds_down_by,
-            alternative, without, without_in)
+            alternative, setting, only_with, without, without_in)
     };
     (Plausibility: $then:ident!($($arguments:tt)*)) => {
         $then!($($arguments)* unchanged_max_s, may_rest_at, change_max, never, step_to_zero_max,

@@ -12,6 +12,7 @@ pub mod fieldbus;
 pub mod interval;
 pub mod kind;
 pub mod labels;
+pub mod migration;
 pub mod ownership;
 pub mod part;
 mod playbook;

@@ -18,7 +18,9 @@ use crate::catalog::Renewal;
 use crate::city::{CallContext, FeedEntry, Inner, Writes};
 use crate::kind_changes::KindChanges;
 use crate::message::{self, Failure, FailureReason, shard_reply::Reply, shard_request::Request};
-use crate::version::{ACCESS_VERSION, GUARDS_VERSION, PRIORITY_ARRAYS_VERSION, RETIREMENT_VERSION};
+use crate::version::{
+    ACCESS_VERSION, GUARDS_VERSION, PRIORITY_ARRAYS_VERSION, RETIREMENT_VERSION, SAFE_DEFAULTS_VERSION,
+};
 use crate::{Catalog, DocumentError, Kind, KindError, SETTINGS_OMIT_PEOPLE, SUMMARY_POLICY, recovery};
 
 const RETRY_BACKOFF: Backoff = Backoff { first: Duration::from_millis(100), max: Duration::from_secs(5) };
@@ -193,7 +195,9 @@ impl Inner {
         // A kind with personal attributes also needs a newer cluster version, since older releases would not hide their
         // values.
         let needed = if kind.has_personal() { needed.max(ACCESS_VERSION) } else { needed };
-        self.require_version(needed)?;
+        // Older releases would steer without a required setting.
+        let has_required_setting = kind.inputs.iter().any(|input| input.setting);
+        self.require_version(if has_required_setting { needed.max(SAFE_DEFAULTS_VERSION) } else { needed })?;
         kind.check_inputs(&known).map_err(invalid)?;
         let mut difference = None;
         let extended = change(&self.cluster, &kind.name, |old| {

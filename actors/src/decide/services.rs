@@ -16,6 +16,7 @@ use crate::doubts::Trust;
 use crate::external_inputs::{Guard, check_withdrawal};
 use crate::kind::{ADVICE_NUMBER, Attribute, Class, Kind, Mode};
 use crate::message::{self, Failure, FailureReason, fact, shard_reply::Reply};
+use crate::service::migration;
 use crate::state::desired_values::DesiredValue;
 use crate::state::items::SERVICE_ITEM_BYTES_MAX;
 use crate::state::services::OLD_MODE_ACTIVE;
@@ -61,6 +62,7 @@ impl Decider<'_> {
         let doubted = self.doubted(step)?;
         let number = self.service_twin(step, &kind)?;
         self.inherit_settings(number);
+        self.keep_former_limits(number, &kind, &step.name);
         let mode = setting::mode(&kind, self.scratch.device(number));
         let is_guarded =
             !kind.inputs.is_empty() && self.catalog.knows(GUARDS_VERSION) && !self.catalog.runs_inside(&kind.name);
@@ -128,6 +130,16 @@ impl Decider<'_> {
         };
         self.record_results(step, reported, &doubted, &verdicts);
         Ok(Reply::ServiceStepTaken(message::ServiceStepTaken { steered, refused, step: step_number }))
+    }
+
+    fn keep_former_limits(&mut self, twin: DeviceNumber, kind: &Kind, service: &str) {
+        let Some((settings, program)) = migration::conversion(&self.scratch, self.catalog, kind, service) else {
+            return;
+        };
+        if !settings.is_empty() {
+            self.change_desired(twin, &settings, &[]);
+        }
+        self.store_program(service, Some(program));
     }
 
     /// Returns a corrected copy of a built-in service's step, if devices were renamed after the service had decided.

@@ -7,7 +7,7 @@ use kvarter_control::{
 };
 use kvarter_conventions::{HolderKind, district_of_short};
 
-use crate::service::{quality, role};
+use crate::service::{migration, quality, role};
 use crate::state::desired_values::{Bound, DesiredValue};
 use crate::{Attribute, Catalog, DeviceNumber, Priority, ShardState, TwinRef, setting};
 
@@ -97,6 +97,7 @@ impl Twins for DistrictTwins<'_> {
             if desired.in_force.is_none() {
                 let reported = twin.reported_attribute(attribute.number);
                 desired.in_force = Some(exact.value.as_ref());
+                desired.holder = exact.holder.as_str();
                 desired.is_met =
                     reported.is_some_and(|reported| exact.is_met_by(reported.value.as_ref().fingerprint()));
             }
@@ -123,7 +124,11 @@ impl Twins for DistrictTwins<'_> {
     }
 
     fn default_value(&self, kind: &str, attribute: &str) -> Option<ValueRef<'_>> {
-        let default = setting::default(self.catalog.kind(kind)?, self.service, attribute);
+        let stored = self.catalog.kind(kind)?;
+        let default = setting::default(stored, self.service, attribute).or_else(|| {
+            let limits = migration::limits_in_use(self.state, stored, self.service);
+            limits.iter().find(|(name, _)| *name == attribute).map(|(_, value)| value)
+        });
         // A service decides once before its first step creates the twin that inherits the town's values.
         self.catalog.town().inherited(kind, self.service, attribute).or(default).map(Value::as_ref)
     }

@@ -89,7 +89,7 @@ impl Service {
             snapshot.replay_time(&self.sees)
         };
         let now = replay_time.unwrap_or(clock);
-        let inspection = Inspection::new(snapshot, &self.inputs, now);
+        let inspection = Inspection::new(snapshot, &self.inputs, name, now);
         let lack = |finding: &Finding<'_>| {
             let twin = finding.twin.map_or(name, |id| snapshot.identity(id).name).to_owned();
             let reported = finding.twin.and_then(|id| snapshot.reported(id, &finding.input.attribute));
@@ -97,6 +97,10 @@ impl Service {
             InputLack { twin, fault: fault_to_public(finding.fault).into(), age }
         };
         let state = |input: &Input| {
+            if input.setting && input.dependents(snapshot, &self.inputs, now).is_empty() {
+                let (kind, attribute) = (input.kind.clone(), input.attribute.clone());
+                return InputState { kind, attribute, needless: true, ..InputState::default() };
+            }
             let findings = inspection.findings.iter().filter(|finding| std::ptr::eq(finding.input, input));
             let sources = self.sources(name, input, snapshot);
             let unused: Vec<TwinId> =

@@ -93,9 +93,11 @@ async fn a_check_leads_from_an_empty_cluster_to_a_ready_service_and_notices_a_fa
     assert!(!is_ready, "{check}");
     for text in [check, succeed(&cluster, "service set water-supply automatic", "").await] {
         assert!(text.contains("kvarter twin set works/tower capacity=…  # in m³"), "{text}");
+        assert!(text.contains("kvarter service set works/water-supply levelMin=…  # in %"), "{text}");
     }
 
     succeed(&cluster, "twin set works/tower capacity=500", "").await;
+    succeed(&cluster, "service set works/water-supply levelMin=50 pumpsMax=1", "").await;
     succeed(&cluster, "device works/tower", "level=45\n").await;
     succeed(&cluster, "device works/pump-1", "running=false flow=0\n").await;
     let text = succeed(&cluster, "service check works/water_supply", "").await;

@@ -71,6 +71,9 @@ impl Catalog {
                     Arc::make_mut(&mut kind).attributes.retain(|attribute| attribute.name != *name);
                 }
             }
+            if version < SAFE_DEFAULTS_VERSION {
+                Arc::make_mut(&mut kind).restore_former_defaults();
+            }
             kind
         })
     }
@@ -294,6 +297,7 @@ impl Kind {
     /// This built-in kind as it was in the released program that stored `stored`, for clusters without that document.
     fn released(&self, stored: &Self, is_first: bool) -> Self {
         let mut released = self.clone();
+        released.restore_former_defaults();
         // Stored kinds never lose any, so a missing one is new.
         released
             .attributes

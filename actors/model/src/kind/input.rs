@@ -56,19 +56,24 @@ impl Kind {
         if input.follows_within_s > 0 && !attribute.writable {
             return Err("only a writable attribute has follows_within_s".to_owned());
         }
-        for name in &input.alternative {
-            let is_declared = self.inputs.iter().any(|other| other.kind == input.kind && other.attribute == *name);
-            if !is_declared || *name == input.attribute {
-                return Err(format!("its alternative `{name}` must be another input of the kind `{}`", input.kind));
+        if input.setting && (input.kind != self.name || !attribute.writable) {
+            return Err(format!("a setting is a writable attribute of `{}` itself", self.name));
+        }
+        // Those of a setting are attributes of the twins that depend on it.
+        let kind = input.releases.first().filter(|_| input.setting).unwrap_or(&input.kind);
+        for name in input.alternative.iter().chain(&input.only_with) {
+            let is_declared = self.inputs.iter().any(|other| other.kind == *kind && other.attribute == *name);
+            if !is_declared || (*kind == input.kind && *name == input.attribute) {
+                return Err(format!("`{name}` must be another input of the kind `{kind}`"));
             }
         }
         for released in &input.releases {
-            let Some((kind, reference)) = released.split_once('.') else {
+            let Some((of_kind, reference)) = released.split_once('.') else {
                 find_kind(released)?;
                 continue;
             };
-            if !find_attribute(kind, reference)?.may_refer_to(&input.kind) {
-                return Err(format!("releases `{released}`, which does not refer to a `{}`", input.kind));
+            if !find_attribute(of_kind, reference)?.may_refer_to(kind) {
+                return Err(format!("releases `{released}`, which does not refer to a `{kind}`"));
             }
         }
         Ok(())
@@ -92,8 +97,12 @@ fn form_fault(input: &Input) -> Option<&'static str> {
         Some("`without_in` has at most 8 languages such as da, each with a text of at most 512 bytes")
     } else if input.releases.len() > RELEASES_MAX || !input.releases.iter().all(is_well_formed) {
         Some("`releases` has at most 16 entries, each `KIND` or `KIND.REFERENCE`")
-    } else if input.alternative.len() > INPUTS_MAX {
-        Some("`alternative` has at most 64 entries")
+    } else if input.alternative.len().max(input.only_with.len()) > INPUTS_MAX {
+        Some("`alternative` and `only_with` have at most 64 entries")
+    } else if input.setting && input.releases.first().is_none_or(|first| first.contains('.')) {
+        Some("the `releases` of a setting begin with the kind that depends on it")
+    } else if !input.setting && !input.only_with.is_empty() {
+        Some("only a setting has `only_with`")
     } else if !input.releases.is_empty() && !input.required {
         Some("only a required input releases devices")
     } else if !(0.0..f64::INFINITY).contains(&input.rounds_down_by) {
@@ -140,6 +149,9 @@ inputs:
             ("water_pump.tank", "water_tank.level", "does not refer to a `water_tank`"),
             ("required: true", "required: true, follows_within_s: 60", "only a writable attribute"),
             ("required: true", "required: true, alternative: [capacity]", "must be another input"),
+            ("required: true", "required: true, only_with: [capacity]", "only a setting has"),
+            ("required: true", "required: true, setting: true", "begin with the kind that depends on it"),
+            ("[water_pump.tank]", "[water_pump], setting: true", "a writable attribute of `filling` itself"),
             ("required: true", "required: true, rounds_down_by: -1", "a number of at least 0"),
             ("required: true", "required: true, rounds_down_by: 5", "needs `follows_within_s`"),
         ] {

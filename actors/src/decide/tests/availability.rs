@@ -226,7 +226,7 @@ fn a_service_gets_no_readings_and_no_problem_from_a_device_out_of_service() {
     shard.ask(choose(None));
     let members = [("pump".to_owned(), [DeviceNumber(0)].into())].into();
     let twins = DistrictTwins { state: &shard.state, catalog: &shard.catalog, service: "a/flood", members: &members };
-    let inspection = Inspection::new(&twins, &shard.catalog.kind("flood").unwrap().inputs, Time(NOW_US));
+    let inspection = Inspection::new(&twins, &shard.catalog.kind("flood").unwrap().inputs, "a/flood", Time(NOW_US));
     assert!(inspection.released.contains(&TwinId(0)) && inspection.findings.is_empty());
     assert!(twins.reported(TwinId(0), "speed").is_none());
 }

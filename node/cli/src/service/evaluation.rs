@@ -96,6 +96,7 @@ pub(super) fn remedy(service: &Service, input: &Input, lack: &InputLack, kinds: 
         symbol => format!("  # in {symbol}"),
     };
     match (role(attribute), lack.fault()) {
+        _ if input.setting => format!("kvarter service set {twin} {name}=…{unit}"),
         _ if of_kind == Some(KindClass::Service) => format!("kvarter service check {twin}  # it reports this value"),
         (Role::Reference, _) => {
             format!("kvarter twin set {twin} {name}=…  # the name of a registered {}", attribute.refers_to.join(" or "))

@@ -400,3 +400,18 @@ fn the_check_of_leaks_asks_only_for_what_a_pipe_needs() {
     assert_eq!(asked_for(&[]), ["startNodeId", "endNodeId", "usualFlow", "length", "diameter", "roughness"]);
     assert_eq!(asked_for(&[("startNodeId", "J1".into()), ("headLoss", 1.0.into())]), ["endNodeId", "usualFlow"]);
 }
+
+#[test]
+fn a_required_setting_is_named_only_where_a_device_depends_on_it() {
+    let service = twin("garage/charging", "charging", &[]);
+    let charger = |properties| with_reported(twin("garage/c", "ev_charger", properties), "chargingState", "Idle");
+    let checked = |twins| check(kinds().named("charging").unwrap(), &[twins]);
+    let (text, json) = checked(vec![service.clone(), charger(&[])]);
+    assert!(text.contains("kvarter service set garage/charging connectionLimit=…  # in kW"), "{text}");
+    assert_eq!((&json["ready"], &json["released"]), (&json!(false), &json!(["garage/c"])));
+
+    let properties = [("transformer", "station".into())];
+    let station = twin("garage/station", "transformer", &[("powerRating", 50.0.into())]);
+    let (text, json) = checked(vec![service, station, charger(&properties)]);
+    assert!(json["ready"] == true && !text.contains("charging.connectionLimit"), "{text}");
+}

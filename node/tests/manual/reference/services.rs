@@ -116,7 +116,16 @@ fn input(input: &Input) -> [String; 5] {
         [] => "optional".to_owned(),
         others => format!("required, unless the device has {}", codes(others, " and ")),
     };
+    let need = match input.only_with.as_slice() {
+        [] => need,
+        others => need.replacen("required", &format!("required for a device with {}", codes(others, " and ")), 1),
+    };
     let age_max = if input.age_max_s == 0 { "any".to_owned() } else { duration(input.age_max_s) };
     let follows = if input.follows_within_s == 0 { String::new() } else { duration(input.follows_within_s) };
-    [format!("[`{kind}.{attribute}`]({KINDS_PAGE}#{kind})"), need, age_max, follows, input.without.clone()]
+    let name = if input.setting {
+        format!("the setting `{attribute}`")
+    } else {
+        format!("[`{kind}.{attribute}`]({KINDS_PAGE}#{kind})")
+    };
+    [name, need, age_max, follows, input.without.clone()]
 }

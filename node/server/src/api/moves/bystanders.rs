@@ -214,7 +214,8 @@ fn add_services(survey: &Survey, built_in: &[Definition], movers: &[Mover<'_>], 
 }
 
 fn kinds_used_by<'k>(service: &'k Kind, built_in: &[Definition]) -> Vec<&'k str> {
-    let mut used: Vec<_> = service.inputs.iter().map(|input| input.kind.as_str()).collect();
+    let mut used: Vec<_> =
+        service.inputs.iter().filter(|input| !input.setting).map(|input| input.kind.as_str()).collect();
     if let Some(definition) = built_in.iter().find(|definition| definition.kind == service.name) {
         used.extend_from_slice(definition.runs_with);
     }

@@ -1,0 +1,118 @@
+//! Keeps the limits with which a service was steering when its cluster was upgraded to a release that assumes none.
+//!
+//! The kinds lose these defaults at [`SAFE_DEFAULTS_VERSION`], and a service may decide before its shard has stored
+//! anything. So it still sees them until its first step at that version, which stores them as its settings.
+
+use kvarter_control::{Mode, UPGRADE_HOLDER, Value};
+use kvarter_model::migration::former_defaults;
+
+use crate::kind::Kind;
+use crate::message::ServiceProgram;
+use crate::state::desired_values::DesiredValue;
+use crate::version::SAFE_DEFAULTS_VERSION;
+use crate::{Catalog, Priority, ShardState, setting};
+
+/// The former defaults of `{district}/{service}`, if it is steering with them and they are not stored yet.
+pub(super) fn limits_in_use(state: &ShardState, kind: &Kind, service: &str) -> &'static [(&'static str, Value)] {
+    let limits = former_defaults(&kind.name);
+    if limits.is_empty() {
+        return limits;
+    }
+    let Some(record) = state.service(service).filter(|record| !record.program.assumes_no_limits) else { return &[] };
+    let has_steered_last = record.steered_us > 0 && record.steered_us >= record.stepped_us;
+    let twin = state.device_named(service).filter(|twin| twin.kind() == kind.name);
+    let is_automatic = twin.is_some() && setting::mode(kind, twin) == Mode::Automatic;
+    if has_steered_last && is_automatic { limits } else { &[] }
+}
+
+/// The settings and the record that the next step of a service must store first. `None`: there is nothing to convert.
+pub(crate) fn conversion(
+    state: &ShardState,
+    catalog: &Catalog,
+    kind: &Kind,
+    service: &str,
+) -> Option<(Vec<DesiredValue>, ServiceProgram)> {
+    let program = state.service(service).map(|record| &record.program);
+    let is_converted = program.is_some_and(|program| program.assumes_no_limits);
+    if is_converted || former_defaults(&kind.name).is_empty() || !catalog.knows(SAFE_DEFAULTS_VERSION) {
+        return None;
+    }
+    let twin = state.device_named(service)?;
+    let mut settings = Vec::new();
+    for (name, value) in limits_in_use(state, kind, service) {
+        // The stored kind gets a new setting a moment after the version has risen.
+        let attribute = kind.attribute_named(name)?.number;
+        let has_own_default = kind.safe_state.get(*name).is_some_and(|default| default != value);
+        if twin.in_force(attribute).is_none() && !has_own_default {
+            // The lowest priority lets a later value of the town or the district replace it.
+            let desired = DesiredValue::new(attribute, Priority::Default, value.clone());
+            settings.push(DesiredValue { holder: UPGRADE_HOLDER.into(), ..desired });
+        }
+    }
+    Some((settings, ServiceProgram { assumes_no_limits: true, ..program.cloned().unwrap_or_default() }))
+}
+
+#[cfg(test)]
+mod tests {
+    use kvarter_cluster::Timestamp;
+    use kvarter_control::ValueRef;
+    use kvarter_conventions::time::MINUTE_US;
+
+    use super::*;
+    use crate::request::samples;
+    use crate::service::test_harness::TestShard;
+
+    fn catalog_at(version: u32) -> Catalog {
+        let documents = Catalog::built_in().renewal(&std::collections::BTreeMap::new(), version).documents.into_iter();
+        let kinds = documents.filter_map(|(key, document)| Kind::from_document(&key, &document?).ok());
+        kinds.collect::<Catalog>().at(version, 0)
+    }
+
+    fn set(shard: &mut TestShard, name: &str, value: &str) {
+        shard.ask(samples::desiring("a/flood", name, ValueRef::Text(value), Priority::Operator));
+    }
+
+    /// Whether the gate is steered after another minute.
+    fn steers(shard: &mut TestShard) -> bool {
+        let observed = Timestamp(shard.now.0 + MINUTE_US);
+        for (attribute, value) in [("capacity", 2_000.0), ("outflowMax", 500.0), ("outflow", 400.0), ("opening", 100.0)]
+        {
+            shard.observe("basin", attribute, value, observed);
+        }
+        shard.report("basin", "volume", 300.0, observed);
+        shard.ordered("basin", "opening").is_some()
+    }
+
+    fn before_the_upgrade(mode: &str) -> TestShard {
+        let mut shard = TestShard::of(kvarter_services::all().into_iter().find(|it| it.kind == "flood").unwrap());
+        shard.catalog = catalog_at(SAFE_DEFAULTS_VERSION - 1);
+        shard.register("basin", "basin");
+        steers(&mut shard);
+        set(&mut shard, "mode", mode);
+        assert_eq!((steers(&mut shard), shard.problem()), (mode == "automatic", ""));
+        shard
+    }
+
+    #[test]
+    fn an_automatic_service_steers_through_the_upgrade_and_has_an_alarm_until_its_limit_is_set() {
+        let mut shard = before_the_upgrade("automatic");
+        shard.catalog = catalog_at(SAFE_DEFAULTS_VERSION);
+        assert_eq!([steers(&mut shard), steers(&mut shard)], [true; 2]);
+        assert!(
+            shard.problem().starts_with("the setting `whenFull` has the value that an earlier"),
+            "{}",
+            shard.problem()
+        );
+        set(&mut shard, "whenFull", "release");
+        assert_eq!((steers(&mut shard), shard.problem()), (true, ""));
+    }
+
+    #[test]
+    fn a_service_that_only_advised_before_the_upgrade_gets_no_limit() {
+        let mut shard = before_the_upgrade("advise");
+        shard.catalog = catalog_at(SAFE_DEFAULTS_VERSION);
+        set(&mut shard, "mode", "automatic");
+        assert_eq!([steers(&mut shard), steers(&mut shard)], [false; 2]);
+        assert!(shard.problem().starts_with("the setting `whenFull` is missing"), "{}", shard.problem());
+    }
+}
