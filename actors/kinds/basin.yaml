@@ -116,6 +116,8 @@ attributes:
 alarms:
   - 'rising medium: minutesLeft < 60 hysteresis 30'
   - 'rising_fast high: minutesLeft < 30 hysteresis 30'
+  - 'above_permit medium: outflow > outflowMax for 2m clear_after 30m'
 alarm_titles:
+  above_permit: {en: Outflow above the permit}
   rising: {en: Water is rising}
   rising_fast: {en: Water is rising fast}

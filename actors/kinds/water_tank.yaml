@@ -75,7 +75,6 @@ attributes:
     description: Why its service decided as it did.
 safe_state:
   levelMax: 99
-  levelMin: 50
 alarms:
   - 'low high: level < 20 hysteresis 5'
   - 'high_level high: level > 99.5 hysteresis 1.5 for 5m'

@@ -181,6 +181,10 @@ texts:
     en: there is no {kind:kind}
   input_missing:
     en: '{twins:name}: `{attribute:attribute}` is missing'
+  setting_missing:
+    en: the setting `{attribute:attribute}` is missing
+  setting_unconfirmed:
+    en: the setting `{attribute:attribute}` has the value that an earlier release assumed, until somebody sets the right one
   input_stale:
     en: '{twins:name}: `{attribute:attribute}` is older than {age:duration}'
   input_uncertain:

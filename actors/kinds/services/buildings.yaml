@@ -158,6 +158,8 @@ safe_state:
   previousAirFlow: 75
   heatPrice: 80
 texts:
+  drifted:
+    en: stays far above the set point while the heat pump runs
   silent:
     en: has not reported for three hours, so it counts no gain
   invalid_closing:

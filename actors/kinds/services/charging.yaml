@@ -114,6 +114,8 @@ attributes:
 reasons:
   baseline_equal_shares:
     en: charging all cars at once with equal shares of {limit} kW, or of what their transformer and the district's limits leave
+  baseline_transformer_shares:
+    en: charging all cars at once with equal shares of what their transformer and the district's limits leave
   trial:
     en: Charges at once with an equal share of {power:1} kW, since a trial runs the previous control in this block.
   shares:
@@ -145,11 +147,14 @@ reasons:
   unconfirmed:
     en: '{power} kW are reserved for it, since it is silent or has not followed its limit yet.'
 safe_state:
-  connectionLimit: 100
   earlyDepartureRisk: 0
 texts:
   solar_frozen:
     en: has reported the same `activePower` for 15 min, so chargers do not get it
+  solar_in_the_dark:
+    en: has reported `activePower` in the dark, so chargers do not get it
+  no_limit:
+    en: is not controlled, since the district lacks its `transformer`, or its `powerRating`, and has no `connectionLimit`
   silent_with_car:
     en: has a car, but reports neither `chargingState` nor `powerActiveImport` any more
   exceeds_limit:
@@ -225,3 +230,10 @@ inputs:
     attribute: co2Intensity
     age_max_s: 7500
     without: The service takes the CO2 intensity of electricity from the city's forecast. If there is none, it counts no CO2 savings.
+  - kind: charging
+    attribute: connectionLimit
+    setting: true
+    required: true
+    releases: [ev_charger]
+    alternative: [transformer]
+    without: The service does not control the chargers that name no `transformer`, so they keep their safe state.

@@ -40,6 +40,15 @@ attributes:
     maximum: 95
     writable: true
     description: The plant supplies water at this temperature while no customer's meter reports. One degree is added for each degree of frost.
+  - number: 22
+    name: supplyTemperatureMax
+    title: {en: Highest supply temperature}
+    type: number
+    unit: CEL
+    minimum: 60
+    maximum: 95
+    writable: true
+    description: The network's pipes may carry water of at most this temperature. The service sets no higher supply, even if customers are then too cold.
   - number: 190
     name: completeness
     title: {en: Heat meters with valid data}
@@ -69,13 +78,14 @@ reasons:
   unavailable:
     en: Gets no set point, since it has no power available.
 safe_state:
-  customerTemperature: 60
   fallbackTemperature: 75
 texts:
   supply_frozen:
     en: has a frozen `supplyTemperature`, which does not follow its set point
   supply_too_high:
     en: has a `supplyTemperature` far above its set point
+  customers_too_warm:
+    en: has customers whose `forwardTemperature` is above what it has supplied
   not_limited:
     en: its sources are not limited, since {cause:text}
   demand_unknown:
@@ -161,3 +171,15 @@ inputs:
     attribute: temperature
     age_max_s: 21600
     without: The heat curve assumes an outdoor temperature of -10 °C.
+  - kind: district_heating
+    attribute: customerTemperature
+    setting: true
+    required: true
+    releases: [heat_plant, heat_source]
+    without: The plant and its heat sources follow their local control.
+  - kind: district_heating
+    attribute: supplyTemperatureMax
+    setting: true
+    required: true
+    releases: [heat_plant, heat_source]
+    without: The plant and its heat sources follow their local control.

@@ -28,6 +28,12 @@ attributes:
       overflow: {en: Keep the limit and overflow}
     writable: true
     description: This decides what happens when a basin cannot hold the rain at its permitted outflow. With `release`, the gate lets out more than is permitted. With `overflow`, the gate keeps to the limit and the basin overflows.
+  - number: 21
+    name: unlimitedOutflow
+    title: {en: Any outflow without a permit}
+    type: boolean
+    writable: true
+    description: This applies to basins that have a gate but no `outflowMax`. With `true`, the service may open their gates fully. With `false`, it leaves them to their local control.
   - number: 100
     name: gain
     title: {en: Discharge above the permitted rate avoided}
@@ -39,8 +45,6 @@ attributes:
     title: {en: Basins with valid data}
     type: number
     unit: P1
-safe_state:
-  whenFull: release
 reasons:
   baseline_open_gates:
     en: gates that stay open
@@ -60,6 +64,9 @@ reasons:
     en: Holds water back, since {below:name} below it is fuller, at about {filling} %.
   shares:
     en: Is about {own} % full, and releases its share of what {below:name} can take, which is about {filling} % full.
+  left_without_readings:
+    en: The gate follows its local control, since the volume or the outflow is unknown or implausible.
+  # Only history has this reason.
   open_without_readings:
     en: The gate is open, since the volume or the outflow is unknown or implausible.
   no_warning:
@@ -83,8 +90,8 @@ reasons:
 texts:
   no_warning:
     en: gets no warning, since {cause:text}
-  gate_open:
-    en: has its gate open, since {cause:text}
+  gate_left_alone:
+    en: has its gate under local control, since {cause:text}
   no_curve:
     en: it has a `level` but no `volumeCurve`
   volume_unknown:
@@ -118,18 +125,18 @@ inputs:
     attribute: volume
     age_max_s: 300
     alternative: [level, volumeCurve]
-    without: The service uses `level` with `volumeCurve` instead. If that fails too, the gate opens and there is no overflow warning.
+    without: The service uses `level` with `volumeCurve` instead. If that fails too, the gate follows its local control and there is no overflow warning.
   - kind: basin
     attribute: level
     age_max_s: 300
-    without: The service uses `volume` instead. If that fails too, the gate opens and there is no overflow warning.
+    without: The service uses `volume` instead. If that fails too, the gate follows its local control and there is no overflow warning.
   - kind: basin
     attribute: volumeCurve
     without: The service cannot convert the basin's `level` to a volume, so the basin must report its `volume`.
   - kind: basin
     attribute: outflow
     age_max_s: 300
-    without: The basin's gate opens. The service still warns of an overflow.
+    without: The basin's gate follows its local control. The service still warns of an overflow.
   - kind: basin
     attribute: opening
     age_max_s: 600
@@ -137,7 +144,7 @@ inputs:
     without: The service does not control the basin's gate.
   - kind: basin
     attribute: outflowMax
-    without: The service does not limit the basin's outflow.
+    without: The basin's gate follows its local control, unless the setting `unlimitedOutflow` allows any outflow.
   - kind: basin
     attribute: downstream
     without: The service assumes that the basin drains into a stream, not into another basin.
@@ -169,3 +176,18 @@ inputs:
     attribute: precipitationForecast
     age_max_s: 10800
     without: The service uses the city's weather forecast. If there is none, it keeps ponds empty.
+  - kind: flood
+    attribute: whenFull
+    setting: true
+    required: true
+    releases: [basin]
+    only_with: [opening, outflowMax]
+    without: The gates of basins with an `outflowMax` follow their local control.
+  - kind: flood
+    attribute: unlimitedOutflow
+    setting: true
+    required: true
+    releases: [basin]
+    only_with: [opening]
+    alternative: [outflowMax]
+    without: The gates of basins without an `outflowMax` follow their local control.

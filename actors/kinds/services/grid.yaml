@@ -47,6 +47,12 @@ attributes:
     maximum: 100
     writable: true
     description: A higher weight makes the batteries do more to flatten the transformer's load, and less to follow prices. With 0, they ignore peaks that cause no overload. With 1, the plan adds the average price to the cost of a further kWh when the load is twice its mean, and more at higher loads.
+  - number: 22
+    name: unlimitedLoad
+    title: {en: Any load without a rating}
+    type: boolean
+    writable: true
+    description: With `true`, the service also controls the batteries behind a transformer that has no `powerRating`, although they could overload it.
   - number: 100
     name: gain
     title: {en: Peak load avoided}
@@ -131,6 +137,8 @@ safe_state:
   co2Weight: 0.5
   peakWeight: 1
 texts:
+  unrated_transformer:
+    en: follows its local control, since its transformer has no `powerRating`
   lagging:
     en: the `activePower` of {transformer:name} is always over a minute behind the other devices, so it counts as missing; check their clocks and its gateway
   no_prices:
@@ -162,7 +170,7 @@ inputs:
   - kind: transformer
     attribute: powerRating
     required: true
-    without: The service does not protect the transformer from overload.
+    without: The service does not protect the transformer from overload, and its batteries follow their local control.
   - kind: battery
     attribute: activePower
     age_max_s: 300

@@ -76,6 +76,8 @@ texts:
     en: has dropped to 0
   frozen:
     en: is frozen
+  fewer_free:
+    en: has a lower `availableSpotNumber` than its count of cars leaves, so signs go by that
 inputs:
   - kind: garage
     attribute: occupiedSpotNumber
@@ -87,6 +89,9 @@ inputs:
     attribute: totalSpotNumber
     required: true
     without: No sign directs drivers to the garage, and its spaces are not counted.
+  - kind: garage
+    attribute: availableSpotNumber
+    without: The service cannot notice that the garage counts too few cars.
   - kind: garage
     attribute: status
     without: The service assumes that the garage is open.

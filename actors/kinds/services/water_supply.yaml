@@ -32,6 +32,23 @@ attributes:
     maximum: 8
     writable: true
     description: If a gauge reads less than this pressure, the service runs one more pump for the gauge's tank, whatever electricity costs.
+  - number: 21
+    name: levelMin
+    title: {en: Minimum level}
+    type: number
+    unit: P1
+    minimum: 20
+    maximum: 90
+    writable: true
+    description: This level, which is needed for pressure and fire fighting, applies to tanks without a `levelMin` of their own.
+  - number: 22
+    name: pumpsMax
+    title: {en: Most pumps at a time}
+    type: integer
+    summary: state
+    minimum: 1
+    writable: true
+    description: At most this many pumps of one tank run together. This applies to tanks without a `pumpsMax` of their own.
   - number: 100
     name: gain
     title: {en: Electricity moved out of expensive hours}
@@ -52,6 +69,8 @@ reasons:
     en: Follows its own switches, since it has no tank.
   tank_fault:
     en: Follows its own switches, since the level of {tank:name} is implausible or keeps falling.
+  no_limit:
+    en: Follows its own switches, since a limit for filling {tank:name} is unknown.
   full:
     en: Off, since the tank has reached its maximum of {maximum} %.
   emergency:
@@ -76,14 +95,14 @@ reasons:
     en: Stands by, since it is the turn of {duty:name}.
   limited:
     en: Off, since at most {pumps} of the tank's pumps may run together.
+  source_at_minimum:
+    en: Off, since it would draw {source:name} below its minimum of {minimum} %.
   previous_control:
     en: Follows its own switches, since a trial runs the previous control in this block.
   baseline_switches:
     en: the pumps' own level switches, which start the first pump at {start} % and stop it at {stop} % on average
   baseline_own_control:
     en: the pumps' own control, as it is measured
-safe_state:
-  pressureMin: 2
 texts:
   no_pump:
     en: 'has no pump: set `tank` of its pumps'
@@ -113,6 +132,14 @@ texts:
     en: keeps falling with as many pumps as `pumpsMax` allows
   level_jumped:
     en: has a `level` that has jumped
+  level_drifts:
+    en: has a `level` that disagrees with the flows in and out
+  unknown_source:
+    en: is filled from a tank whose `level` or `levelMin` is unknown
+  no_pressure_limit:
+    en: has a gauge but no `pressureMin`
+  starved:
+    en: '{tank:name} is below its minimum, and gets no water since {source:name} is at its own'
   no_switch_levels:
     en: counts no gain, since none of its pumps has a `startLevel` and a `stopLevel`
   no_power:
@@ -139,13 +166,13 @@ inputs:
     without: The tank's pumps follow their own level switches.
   - kind: water_tank
     attribute: levelMin
-    without: The service keeps the tank's level above 50 %.
+    without: The tank uses the service's setting of the same name.
   - kind: water_tank
     attribute: levelMax
     without: The service fills the tank to at most 99 %.
   - kind: water_tank
     attribute: pumpsMax
-    without: All of the tank's pumps may run at the same time.
+    without: The tank uses the service's setting of the same name.
   - kind: water_pump
     attribute: tank
     without: The service does not control the pump.
@@ -175,7 +202,7 @@ inputs:
     without: The gain assumes that the level switches would never run this pump. If none of a tank's pumps has this property, the tank is left out of the gain.
   - kind: water_pump
     attribute: sourceTank
-    without: If the pump draws from another tank, the service mistakes that water for consumption by that tank's customers.
+    without: If the pump draws from another tank, the service mistakes that water for consumption by that tank's customers, and does not protect that tank's minimum level.
   - kind: water_pump
     attribute: startOrder
     without: The pumps start in the order of their names, and do not take turns.
@@ -186,6 +213,10 @@ inputs:
     attribute: pressure
     age_max_s: 2100
     without: The service does not start a pump when the pressure at this gauge is low.
+  - kind: water_gauge
+    attribute: inflow
+    age_max_s: 2100
+    without: The service compares the tank's level with the usual consumption, and so finds only a faster drift of its sensor.
   - kind: water_gauge
     attribute: tank
     without: The service does not start a pump when the pressure at this gauge is low.
@@ -200,3 +231,24 @@ inputs:
     attribute: co2Intensity
     age_max_s: 7500
     without: The service takes the CO2 intensity of electricity from the city's forecast. If there is none, it counts no CO2 savings.
+  - kind: water_supply
+    attribute: levelMin
+    setting: true
+    required: true
+    releases: [water_tank, water_pump.tank]
+    alternative: [levelMin]
+    without: The pumps of tanks without a `levelMin` follow their own level switches.
+  - kind: water_supply
+    attribute: pumpsMax
+    setting: true
+    required: true
+    releases: [water_tank, water_pump.tank]
+    alternative: [pumpsMax]
+    without: The pumps of tanks without a `pumpsMax` follow their own level switches.
+  - kind: water_supply
+    attribute: pressureMin
+    setting: true
+    required: true
+    releases: [water_gauge]
+    only_with: [tank, pressure]
+    without: The pumps of tanks with a pressure gauge follow their own level switches.

@@ -2,7 +2,7 @@
 //!
 //! `occupancy` and `closed_days` say when a building is used. `heating` learns how fast it warms and cools, so it starts as
 //! late and stops as early as comfort allows; `plan` looks a day ahead with that. `thermometer` notices a temperature
-//! that has jumped. `savings` estimates the gain against the `baseline`, with a heat `balance` that `fit` learns from metered
+//! that has jumped or drifted. `savings` estimates the gain against the `baseline`, with a heat `balance` that `fit` learns from metered
 //! energy. `size` bounds meters and ratings.
 
 mod balance;
@@ -37,6 +37,9 @@ use thermometer::Thermometer;
 
 /// Buildings return to their local control when the service has not renewed their values for this long.
 const HOLD: Duration = Duration::from_hours(1);
+
+/// Above this outdoor temperature, a heat pump may be cooling, °C.
+const HEATING_WEATHER_MAX_C: f64 = 12.0;
 
 /// A price is low or high when it differs by this share from the mean of the next hours.
 const PRICE_SWING: f64 = 0.2;
@@ -145,7 +148,10 @@ impl District {
         let schedule = Schedule::of(scope, building, &self.closed_days);
         let occupancy = schedule.now();
         let conditions = Conditions::of(scope, building, self.outdoor_c);
-        let indoor_c = trusted_indoor_c(scope, building, model.thermometer.get_or_insert_default());
+        let needs_heat = model.is_heated && self.outdoor_c.is_some_and(|outdoor_c| outdoor_c < HEATING_WEATHER_MAX_C);
+        let thermometer = model.thermometer.get_or_insert_default();
+        thermometer.observe(building, needs_heat);
+        let indoor_c = trusted_indoor_c(scope, building, *thermometer);
         let is_heated = if scope.runs_baseline() {
             baseline::heats(scope, occupancy)
         } else {
@@ -222,12 +228,12 @@ impl PriceSwing {
 fn trusted_indoor_c(
     scope: &mut Scope<'_, Buildings>,
     building: Twin<'_, Building>,
-    thermometer: &mut Thermometer,
+    thermometer: Thermometer,
 ) -> Option<f64> {
-    thermometer.observe(building);
     let cause = match building.temperature() {
         None => text::UNKNOWN,
         Some(_) if thermometer.reads_too_high() => text::JUMPED,
+        Some(_) if thermometer.has_drifted() => text::DRIFTED,
         Some(indoor_c) => return Some(indoor_c),
     };
     scope.fall_back(building, &text::usual_hours(cause));

@@ -19,7 +19,7 @@ mod session;
 mod solar_power;
 mod stays;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use kvarter_control::kinds::charging::{reason, text};
 use kvarter_control::kinds::electricity_meter::TOTAL_ACTIVE_ENERGY_IMPORT;
@@ -138,8 +138,8 @@ impl Service for Charging {
             sessions.entry(car.charger.name()).or_default().visit = Some(car.visit);
         }
         scope.count_gain(&mut self.gains, gain);
-        let limit_kw = scope.setting(charging::CONNECTION_LIMIT).unwrap_or_default();
-        scope.report_baseline(reason::baseline_equal_shares(limit_kw));
+        let limit_kw = scope.setting(charging::CONNECTION_LIMIT);
+        scope.report_baseline(limit_kw.map_or_else(reason::baseline_transformer_shares, reason::baseline_equal_shares));
         for charger in chargers {
             let session = sessions.remove(charger.name()).unwrap_or_default();
             if session != *scope.item(charger).unwrap_or(&Session::default()) {
@@ -248,6 +248,10 @@ fn reserve<'a>(
 ) -> (Vec<Group<'a>>, f64) {
     let limits_kw = [charging::BUDGET, charging::TRANSFORMER_LIMIT].map(|limit| scope.setting(limit));
     let mut district_w = 1_000.0 * limits_kw.into_iter().flatten().fold(f64::INFINITY, f64::min);
+    // Chargers without a known connection keep their safe state, and still count towards the district's limits.
+    let connected: BTreeSet<&str> = connections.iter().flat_map(|it| &it.chargers).map(|it| it.name()).collect();
+    let unconnected = scope.all::<EvCharger>().into_iter().filter(|charger| !connected.contains(charger.name()));
+    district_w -= unconnected.filter_map(|charger| charger.setting(CHARGING_LIMIT)).sum::<f64>();
     let mut groups = Vec::new();
     let mut paused = 0;
     for connection in connections {

@@ -62,6 +62,14 @@ const GAP_MAX_K: f64 = 8.0;
 /// With fewer meters, the warmer one may be the faulty one.
 const COMPARED_MIN: usize = 3;
 
+/// Water does not warm on its way. Meters have drifted if one in so many, and at least two, read this many kelvin more
+/// than the plant has supplied, which is three times a heat meter's usual error.
+const WARMER_EVERY: usize = 10;
+const WARMER_MAX_K: f64 = 1.5;
+
+/// The plant then follows its local control until that has not been seen for this long, hours.
+const DISTRUST_H: f64 = 24.0;
+
 /// The coldest customer is to get this much more than is promised, kelvin.
 const RESERVE_K: f64 = 0.5;
 
@@ -110,6 +118,9 @@ pub(crate) struct DistrictHeating {
     coldest_c: f64,
     #[prost(message, optional, tag = "10")]
     cooling: Option<Cooling>,
+    /// For how much longer the customers' meters are not trusted, hours.
+    #[prost(double, tag = "15")]
+    distrust_h: f64,
 }
 
 stored_times!(DistrictHeating { shortfall_until_us: limit(sources::SHORTFALL_H * HOUR_S), supply_sensor: nested });
@@ -152,6 +163,12 @@ impl DistrictHeating {
             scope.leave_out(plant, fault);
             // Without a valid supply temperature, a shortfall could not be seen.
             sources::lift_limits(scope, 0.0, text::SUPPLY_NOT_TRUSTED);
+        } else if plants.len() == 1 && self.distrusts_customers(scope, plant) {
+            scope.leave_out(plant, text::CUSTOMERS_TOO_WARM);
+            sources::lift_limits(scope, 0.0, text::SUPPLY_NOT_TRUSTED);
+            if let Some(setpoint_c) = plant.supply_setpoint() {
+                self.track_supply(setpoint_c, scope.elapsed);
+            }
         } else {
             self.set_supply(scope, plant);
             self.load_sources(scope, plant);
@@ -161,13 +178,33 @@ impl DistrictHeating {
         }
     }
 
+    /// Whether the customers' meters have lately shown warmer water than the plant has supplied.
+    fn distrusts_customers(&mut self, scope: &Scope<'_, Self>, plant: Plant<'_>) -> bool {
+        self.distrust_h = (self.distrust_h - scope.elapsed.as_secs_f64() / HOUR_S).max(0.0);
+        if let (Some(supply_c), Some(setpoint_c)) = (plant.supply_temperature(), plant.supply_setpoint())
+            && self.supplies_c.len() == SUPPLIES_MAX
+        {
+            let warmest_c =
+                self.supplies_c.iter().copied().fold(setpoint_c, f64::max) + (supply_c - setpoint_c).max(0.0);
+            let meters = scope.twins::<HeatMeter>();
+            let forwards_c: Vec<f64> = meters.into_iter().filter_map(|meter| forward_c(scope, meter)).collect();
+            let warmer = forwards_c.iter().filter(|forward_c| **forward_c > warmest_c + WARMER_MAX_K).count();
+            if warmer >= (forwards_c.len() / WARMER_EVERY).max(2) {
+                self.distrust_h = DISTRUST_H;
+            }
+        }
+        self.distrust_h > 0.0
+    }
+
     fn set_supply(&mut self, scope: &mut Scope<'_, Self>, plant: Plant<'_>) {
         let Some(current_c) = plant.ordered(heat_plant::SUPPLY_SETPOINT).or(plant.supply_setpoint()) else {
             scope.explain(plant, reason::unknown_setpoint());
             return scope.fall_back(plant, text::NO_SETPOINT);
         };
         let wanted_c = self.wanted_supply_c(scope, plant, current_c);
-        let rounded_c = (wanted_c / STEP_K).ceil() * STEP_K;
+        // Without the setting, the plant is released.
+        let limit_c = scope.setting(district_heating::SUPPLY_TEMPERATURE_MAX).unwrap_or(SUPPLY_MAX_C);
+        let rounded_c = ((wanted_c / STEP_K).ceil() * STEP_K).min(limit_c);
         let reachable_c = rounded_c.clamp(current_c - CHANGE_MAX_K, current_c + CHANGE_MAX_K);
         scope.set_for(plant, heat_plant::SUPPLY_SETPOINT, reachable_c.clamp(SUPPLY_MIN_C, SUPPLY_MAX_C), HOLD);
     }

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use kvarter_control::kinds::flood::{WhenFull, reason, text};
 use kvarter_control::kinds::{self, Basin, FloodLevel, Pump, Weather, basin, flood, flood_level, pump};
-use kvarter_control::{AttributeKey, Correction, Gain, Gains, Kind as _, Mode, Reading, Reason, Scope, Service, Twin};
+use kvarter_control::{AttributeKey, Correction, Gain, Gains, Kind as _, Reading, Reason, Scope, Service, Twin};
 use prost::Message;
 
 use gates::Storage;
@@ -64,7 +64,8 @@ impl Service for Flood {
     }
 
     fn decide(&mut self, scope: &mut Scope<'_, Self>) {
-        let may_exceed = scope.setting(flood::WHEN_FULL) != Some(WhenFull::Overflow);
+        let may_exceed = scope.setting(flood::WHEN_FULL) == Some(WhenFull::Release);
+        let needs_permit = scope.setting(flood::UNLIMITED_OUTFLOW) == Some(false);
         let mut held_m3 = 0.0;
         let mut has_trusted_basin = false;
         let mut storages = Vec::new();
@@ -76,11 +77,11 @@ impl Service for Flood {
             let Some(trend) = volume_trend(scope, basin) else {
                 let lacks_curve = basin.level().is_some();
                 let cause = if lacks_curve { text::NO_CURVE } else { text::VOLUME_UNKNOWN };
-                open_gate(scope, basin, cause);
+                hand_back(scope, basin, cause);
                 continue;
             };
             if trend.is_frozen || trend.volume_jumps.is_erratic() {
-                open_gate(scope, basin, text::VOLUME_ERRATIC);
+                hand_back(scope, basin, text::VOLUME_ERRATIC);
                 continue;
             }
             held_m3 += trend.value;
@@ -88,10 +89,11 @@ impl Service for Flood {
             let minutes_left = trend.minutes_until(capacity_m3);
             scope.derive(basin, basin::MINUTES_LEFT, minutes_left);
             scope.explain(basin, outlook(scope, minutes_left));
-            match Storage::new(basin, &trend, !scope.is_released(basin), may_exceed) {
-                Some(_) if trend.flow_jumps.is_erratic() => open_gate(scope, basin, text::OUTFLOW_ERRATIC),
+            let is_steered = !scope.is_released(basin) && (basin.outflow_max().is_some() || !needs_permit);
+            match Storage::new(basin, &trend, is_steered, may_exceed) {
+                Some(_) if trend.flow_jumps.is_erratic() => hand_back(scope, basin, text::OUTFLOW_ERRATIC),
                 Some(storage) => storages.push(storage),
-                None if basin.opening().is_some() => open_gate(scope, basin, text::OUTFLOW_UNKNOWN),
+                None if basin.opening().is_some() => hand_back(scope, basin, text::OUTFLOW_UNKNOWN),
                 None => {}
             }
         }
@@ -161,19 +163,14 @@ fn volume_at(basin: Twin<'_, Basin>, level_m: f64) -> Option<f64> {
     Some(low_m3 + (high_m3 - low_m3) * (level_m - low_m) / (high_m - low_m))
 }
 
-/// An open gate is the state of a basin without control. `cause` follows "since".
-fn open_gate(scope: &mut Scope<'_, Flood>, basin: Twin<'_, Basin>, cause: &str) {
+/// Without readings, no opening is known to keep both the permit and the basin's brim. `cause` follows "since".
+fn hand_back(scope: &mut Scope<'_, Flood>, basin: Twin<'_, Basin>, cause: &str) {
     if basin.observed(basin::OPENING).is_none() {
         scope.explain(basin, reason::no_warning());
         return scope.fall_back(basin, &text::no_warning(cause));
     }
-    let what = text::gate_open(cause);
-    scope.set_for(basin, basin::OPENING, 100.0, HOLD);
-    scope.explain(basin, reason::open_without_readings());
-    scope.fall_back(basin, &what);
-    if scope.mode() == Mode::Automatic {
-        scope.report_problem(format!("{} {what}", basin.name()));
-    }
+    scope.leave_out(basin, &text::gate_left_alone(cause));
+    scope.explain_release(basin, reason::left_without_readings());
 }
 
 /// The highest forecast of the district's stations, or else the city's.

@@ -189,6 +189,11 @@ impl Station {
     fn decide<'a>(&mut self, scope: &mut Scope<'a, Grid>, area: Area<'a>) -> Gain {
         let transformer = area.transformer;
         let mut gain = Gain::of(0.0);
+        if area.limit_kw().is_none() && scope.setting(grid::UNLIMITED_LOAD) != Some(true) {
+            for battery in area.twins(scope, kinds::battery::TRANSFORMER) {
+                scope.leave_out(battery, text::UNRATED_TRANSFORMER);
+            }
+        }
         // Released batteries are part of the load that nobody controls.
         let connected = area.twins(scope, kinds::battery::TRANSFORMER);
         let discharge_kw: f64 = connected.iter().filter_map(|it| it.active_power()).sum();

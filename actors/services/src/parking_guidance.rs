@@ -57,6 +57,10 @@ const UNCHANGED_MAX: Duration = Duration::from_hours(72);
 /// A garage does not lose this share of its places in cars between two reports and end up exactly empty. Assumed.
 const DROP_SHARE_MAX: f64 = 0.5;
 
+/// A garage's cars and free spaces may add up to this many less than its size, since they are not read at once.
+const UNACCOUNTED_MAX: f64 = 5.0;
+const SIMULTANEOUS: Duration = Duration::from_mins(1);
+
 /// Errors of the forecasts so far, in the order of [`AHEAD`].
 #[derive(Clone, PartialEq, Message)]
 pub(crate) struct ParkingGuidance {
@@ -164,6 +168,7 @@ impl Service for ParkingGuidance {
                 scope.leave_out(garage, &text::left_out(fault));
                 continue;
             }
+            let places = usable_places(scope, garage, counter, places);
             let free_on_arrival = forecast(scope, garage, counter, places);
             free += free_of(places, counter.cars);
             counted_garages += 1;
@@ -211,6 +216,25 @@ fn report_free_places(scope: &mut Scope<'_, ParkingGuidance>, counted_garages: u
     }
     let all = garages.len() + scope.all::<ParkingBay>().len();
     scope.report(parking_guidance::COMPLETENESS, 100.0 * included as f64 / all.max(1) as f64);
+}
+
+/// The garage's size, less the spaces that it counts as neither occupied nor free. Its count of cars has then drifted, or
+/// those spaces are reserved.
+fn usable_places(
+    scope: &mut Scope<'_, ParkingGuidance>,
+    garage: Twin<'_, Garage>,
+    counter: &Counter,
+    places: f64,
+) -> f64 {
+    let observed = garage.observed(garage::AVAILABLE_SPOT_NUMBER).unwrap_or_default();
+    let is_current = Time(counter.observed_us).since(observed) <= SIMULTANEOUS;
+    match garage.number(garage::AVAILABLE_SPOT_NUMBER) {
+        Some(free) if is_current && counter.cars + free < places - UNACCOUNTED_MAX => {
+            scope.fall_back(garage, text::FEWER_FREE);
+            counter.cars + free
+        }
+        _ => places,
+    }
 }
 
 /// Derives the free places of a garage for each time ahead, and returns those when a driver arrives.

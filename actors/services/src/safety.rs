@@ -187,7 +187,7 @@ fn check_faults<P: Plant>(service: &Definition) {
     // These work from records.
     assert!(!service.inputs.is_empty() || ["ideas", "open_data"].contains(&service.kind), "it declares no inputs");
     let mut failures = Vec::new();
-    for input in service.inputs.iter() {
+    for input in service.inputs.iter().filter(|input| !input.setting) {
         for fault in Harness::faults_of(input).iter().copied() {
             let failure = check_fault::<P>(service, input, fault).err();
             failures.extend(failure.map(|error| format!("{}.{} {fault:?}: {error}", input.kind, input.attribute)));
@@ -246,4 +246,23 @@ fn check_fixture<P: Plant>(service: &Definition) {
 fn each_service_has_a_safety_rule() {
     let untested: Vec<_> = crate::all().iter().map(|service| service.kind).filter(|it| !TESTED.contains(it)).collect();
     assert_eq!(untested, [""; 0]);
+}
+
+#[test]
+fn a_service_without_a_required_setting_leaves_the_devices_that_depend_on_it_alone_and_names_it() {
+    fn check<P: Plant>(kind: &str) {
+        let service = definition(kind);
+        for input in service.inputs.iter().filter(|input| input.setting) {
+            let Run { harness, .. } = run::<P>(&service, Some((input, SensorFault::Missing)));
+            let twins = harness.context().twins;
+            let dependents = input.dependents(twins, &service.inputs, harness.now);
+            let lack = format!("the setting `{}` is missing", input.attribute);
+            assert_eq!(harness.problem().contains(&lack), !dependents.is_empty(), "{}", harness.problem());
+            assert!(dependents.iter().all(|id| twins.steered_attributes(*id).is_empty()), "{lack}");
+        }
+    }
+    check::<charging::Street>("charging");
+    check::<district_heating::Network>("district_heating");
+    check::<flood::Catchment>("flood");
+    check::<water_supply::Works>("water_supply");
 }

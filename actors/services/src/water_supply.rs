@@ -1,13 +1,15 @@
 //! Drinking water: fills each tank in the cheapest hours that keep its level within its band.
 //!
-//! `tank` learns what the pumps lift and what customers use, and notices sensors that contradict each other. `calibration`
-//! corrects rated flows, and `meters` notices wrong units. `plan` chooses the number of pumps, and `station` the pumps.
+//! `tank` learns what the pumps lift and what customers use, and notices sensors that contradict each other. `drift`
+//! notices a drifting level, and `source` protects the tanks that pumps draw from. `calibration` corrects rated flows,
+//! and `meters` notices wrong units. `plan` chooses the number of pumps, and `station` the pumps.
 //! `reasons` explains the choice. `comparison` estimates what it gains, from the `readings`, with a `counterpart` of the
 //! tank or a `profile`. `pricing` values the energy saved.
 
 mod calibration;
 mod comparison;
 mod counterpart;
+mod drift;
 mod meters;
 mod plan;
 mod pricing;
@@ -15,6 +17,7 @@ mod profile;
 mod readings;
 mod reasons;
 mod slope;
+mod source;
 mod station;
 mod tank;
 
@@ -33,6 +36,7 @@ use prost::Message;
 use crate::prices::{PRICES, coming_prices};
 use crate::rate::DayHour;
 use calibration::Sample;
+use drift::Flows;
 use plan::{Band, Situation};
 use station::{Station, is_running};
 use tank::Tank;
@@ -67,6 +71,7 @@ impl Service for WaterSupply {
     fn decide(&mut self, scope: &mut Scope<'_, Self>) {
         let elapsed_h = scope.elapsed.as_secs_f64() / HOUR_S;
         let mut gain = Gain::default();
+        let mut trusted = Vec::new();
         for twin in scope.all::<WaterTank>() {
             let mut tank = scope.item(twin).cloned().unwrap_or_default();
             let pumps = pumps_of(scope, twin);
@@ -83,6 +88,9 @@ impl Service for WaterSupply {
             if scope.is_released(twin) {
                 gain += bridge_gap(scope, twin, &mut tank, &pumps).unwrap_or_default();
             }
+            if !twin.is_excluded() && tank.level_fault().is_none() {
+                trusted.push(twin);
+            }
             scope.store(twin, tank);
         }
         scope.count_gain(&mut self.gains, gain);
@@ -95,7 +103,7 @@ impl Service for WaterSupply {
                 scope.fall_back(pump, text::NO_TANK);
             }
         }
-        report_water(scope);
+        report_water(scope, &trusted);
     }
 
     fn report_status(&self, scope: &mut Scope<'_, Self>) {
@@ -128,11 +136,10 @@ fn volume_m3(tank: Twin<'_, WaterTank>) -> Option<f64> {
     Some(tank.level()? / 100.0 * tank.capacity()?)
 }
 
-fn report_water(scope: &mut Scope<'_, WaterSupply>) {
-    let tanks = scope.twins::<WaterTank>();
+fn report_water(scope: &mut Scope<'_, WaterSupply>, tanks: &[Twin<'_, WaterTank>]) {
     let stored_m3 = tanks.iter().copied().filter_map(volume_m3).fold(0.0, |sum, volume_m3| sum + volume_m3);
     scope.report(water_supply::WATER_STORED, stored_m3.round());
-    let reserves = tanks.iter().filter_map(|tank| Some(tank.level()? - Band::of(*tank).minimum));
+    let reserves = tanks.iter().filter_map(|tank| Some(tank.level()? - plan::level_min(scope, *tank)?));
     if let Some(reserve) = reserves.reduce(f64::min) {
         scope.report(water_supply::RESERVE, reserve.round());
     }
@@ -143,10 +150,20 @@ fn check_sensors(scope: &mut Scope<'_, WaterSupply>, twin: Twin<'_, WaterTank>, 
     tank.check_silence(pumps, scope.now);
     tank.check_flows(twin, pumps);
     tank.observe_level(twin, pumps, hour_ahead(scope, 0));
-    tank.check_emergency(twin, pumps, scope.mode() == Mode::Automatic);
+    if let Some(capacity_m3) = twin.capacity() {
+        let elapsed_h = scope.elapsed.as_secs_f64() / HOUR_S;
+        tank.check_drift(Flows::read(scope, twin, pumps), capacity_m3, hour_ahead(scope, 0), elapsed_h);
+    }
+    let is_emergency = twin.level().is_some_and(|level| level < Band::of(scope, twin).emergency);
+    let has_standby = pumps.len() > station::pumps_max(scope, twin) && !source::is_low(scope, pumps);
+    tank.check_emergency(pumps, scope.mode() == Mode::Automatic && is_emergency && has_standby);
     if let Some(fault) = tank.level_fault() {
         scope.leave_out(twin, &text::tank_left_out(fault));
         return pumps.iter().for_each(|pump| leave_to_switches(scope, *pump, reason::tank_fault(twin.name())));
+    }
+    if let Some(lack) = lacking_limit(scope, twin, pumps) {
+        scope.leave_out(twin, &text::tank_left_out(lack));
+        return pumps.iter().for_each(|pump| leave_to_switches(scope, *pump, reason::no_limit(twin.name())));
     }
     for pump in pumps.iter().copied() {
         if tank.is_silent(pump) && pump.flow().is_none() {
@@ -163,6 +180,23 @@ fn check_sensors(scope: &mut Scope<'_, WaterSupply>, twin: Twin<'_, WaterTank>, 
             scope.fall_back(pump, text::RATED_FLOW);
         }
     }
+}
+
+/// A limit that belongs to a gauge or to another tank, and without which this one cannot be filled safely.
+fn lacking_limit(
+    scope: &Scope<'_, WaterSupply>,
+    tank: Twin<'_, WaterTank>,
+    pumps: &[Pump<'_>],
+) -> Option<&'static str> {
+    let is_its = |gauge: &Twin<'_, WaterGauge>| {
+        gauge.refers_to(water_gauge::TANK, tank)
+            && gauge.observed(water_gauge::PRESSURE).is_some()
+            && !gauge.is_excluded()
+    };
+    if scope.setting(water_supply::PRESSURE_MIN).is_none() && scope.all::<WaterGauge>().iter().any(is_its) {
+        return Some(text::NO_PRESSURE_LIMIT);
+    }
+    source::is_unknown(scope, pumps).then_some(text::UNKNOWN_SOURCE)
 }
 
 /// Otherwise the pumps follow their own switches.
@@ -236,12 +270,12 @@ fn situation(
         level,
         level_age: scope.now.since(twin.observed(kinds::water_tank::LEVEL)?),
         capacity_m3: twin.capacity()?,
-        band: Band::of(twin),
+        band: Band::of(scope, twin),
         prices: coming_prices(scope, tariff),
         pumps: station.available(),
         running: station.steered.iter().filter(|pump| is_running(**pump)).count(),
         has_low_pressure: has_low_pressure(scope, twin),
-        has_low_source: has_low_source(scope, pumps),
+        has_low_source: source::is_low(scope, pumps),
     })
 }
 
@@ -285,10 +319,18 @@ fn calibrate(scope: &Scope<'_, WaterSupply>, twin: Twin<'_, WaterTank>, tank: &m
 
 fn follow_plan(scope: &mut Scope<'_, WaterSupply>, situation: &Situation, tank: &Tank, station: &Station<'_>) {
     let plan = situation.plan(tank);
-    let orders = station.orders(plan.pumps());
+    let mut orders = station.orders(plan.pumps());
+    let mut started = Vec::new();
+    let mut empty_source = None;
     for (index, pump) in station.steered.iter().copied().enumerate() {
+        let exhausted = if orders[index] { source::exhausted_by(scope, tank, pump, &started) } else { None };
+        orders[index] &= exhausted.is_none();
         scope.set_for(pump, water_pump::RUNNING, orders[index], HOLD);
-        let reason = if orders[index] {
+        let reason = if let Some(source) = exhausted {
+            empty_source = pump.tank().map(|tank| (tank, source.name()));
+            reason::source_at_minimum(source.name(), Band::of(scope, source).minimum)
+        } else if orders[index] {
+            started.push(pump);
             reasons::for_running(scope, situation, &plan)
         } else {
             reasons::for_resting(situation, &plan, station, index)
@@ -299,6 +341,13 @@ fn follow_plan(scope: &mut Scope<'_, WaterSupply>, situation: &Situation, tank: 
             (situation.time_of(step), 100.0 * f64::from(runs))
         };
         scope.publish_plan(pump, water_pump::PLAN, plan.steps.iter().enumerate().map(row));
+    }
+    let is_starved = started.is_empty() && situation.level < situation.band.minimum;
+    if let Some((tank, source)) = empty_source
+        && is_starved
+        && scope.mode() == Mode::Automatic
+    {
+        scope.report_problem(text::starved(tank, source));
     }
 }
 
@@ -324,13 +373,6 @@ fn has_low_pressure(scope: &Scope<'_, WaterSupply>, tank: Twin<'_, WaterTank>) -
     let mut gauges = scope.twins::<WaterGauge>();
     gauges.retain(|gauge| gauge.refers_to(water_gauge::TANK, tank));
     gauges.iter().filter_map(|gauge| gauge.pressure()).any(|pressure_bar| pressure_bar < minimum_bar)
-}
-
-/// Whether one of the `pumps` draws from a tank that is below its band.
-fn has_low_source(scope: &Scope<'_, WaterSupply>, pumps: &[Pump<'_>]) -> bool {
-    let sources = pumps.iter().filter_map(|pump| scope.linked::<_, WaterTank>(*pump, water_pump::SOURCE_TANK));
-    let mut trusted = sources.filter(|source| !scope.is_released(*source));
-    trusted.any(|source| source.level().is_some_and(|level| level < Band::of(source).low))
 }
 
 #[cfg(test)]

@@ -315,3 +315,23 @@ fn advice_does_not_learn_from_a_building_that_its_own_control_keeps_warm() {
     }
     assert!(town.reason("hall").starts_with("Advice only: Heats to 20.5 °C"), "{}", town.reason("hall"));
 }
+
+#[test]
+fn a_thermometer_that_stays_far_above_the_set_point_of_a_running_heat_pump_is_not_trusted() {
+    // Without heating, it is the sun that warms the rooms.
+    for (heat_pump_kw, has_drifted) in [(0.2, false), (5.0, true)] {
+        let mut town = town();
+        town.register::<Weather>("mast", None);
+        town.set("hall", building::HEAT_PUMP_RATING, 10.0);
+        town.advance(9 * HOUR);
+        for step in 0..12 {
+            let noise = f64::from(step % 2) / 100.0;
+            town.report("mast", kinds::weather::TEMPERATURE, 2.0 + noise);
+            town.report("hall", TEMPERATURE_SETPOINT, 20.5);
+            town.report("hall", TEMPERATURE, 23.0 + noise);
+            town.report("hall", building::HEAT_PUMP_POWER, heat_pump_kw + noise);
+            town.run_after(HOUR / 6);
+        }
+        assert_eq!(town.fallback().contains("stays far above the set point"), has_drifted, "{}", town.fallback());
+    }
+}

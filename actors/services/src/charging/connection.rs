@@ -1,6 +1,7 @@
 //! Groups the chargers by what feeds them, and finds the power that each group has.
 //!
-//! Chargers that name a `transformer` share what its other load leaves. The others share the setting `connectionLimit`.
+//! Chargers that name a `transformer` share what its other load leaves. The others share the setting `connectionLimit`,
+//! and are not steered without it.
 
 use std::time::Duration;
 
@@ -60,7 +61,7 @@ pub(super) struct OtherLoad {
 }
 
 impl Charging {
-    /// Each charger is in one of them.
+    /// Each charger whose limit is known is in one of them.
     pub(super) fn connections<'a>(&mut self, scope: &mut Scope<'a, Self>) -> Vec<Connection<'a>> {
         let plants = solar_power::powers_kw(scope, &mut self.solar_outputs);
         let mut chargers = scope.all::<EvCharger>();
@@ -84,11 +85,16 @@ impl Charging {
             let peak_kw = load.map_or(0.0, |load| load.peak_kw);
             connections.push(Connection::new(fed, usable_kw, (usable_kw - peak_kw).floor(), other_kw, sun));
         }
-        for charger in chargers.iter().filter(|charger| charger.transformer().is_some()) {
-            scope.fall_back(*charger, text::NO_TRANSFORMER);
+        let limit_kw = scope.setting(charging::CONNECTION_LIMIT);
+        for charger in chargers.iter().copied().filter(|charger| charger.transformer().is_some()) {
+            match limit_kw {
+                Some(_) => scope.fall_back(charger, text::NO_TRANSFORMER),
+                None => scope.leave_out(charger, text::NO_LIMIT),
+            }
         }
-        if !chargers.is_empty() {
-            let limit_kw = scope.setting(charging::CONNECTION_LIMIT).unwrap_or_default();
+        if let Some(limit_kw) = limit_kw
+            && !chargers.is_empty()
+        {
             // A plant that names a transformer with chargers of its own must not raise `connectionLimit` too.
             let is_only_connection = has_one && connections.is_empty();
             let sun = Sun::of(&plants, |plant| is_only_connection || plant.transformer().is_none());

@@ -18,6 +18,11 @@ use super::Charging;
 /// A power that is repeated for this long does not count. Some gateways repeat the mean of a quarter of an hour.
 const UNCHANGED_MAX: Duration = Duration::from_mins(15);
 
+/// From the end of civil twilight on, no panel gives power, degrees. An inverter that then reports more than this many
+/// kW has drifted.
+const DARK_DEG: f64 = -6.0;
+const DARK_MAX_KW: f64 = 0.5;
+
 /// A curtailed plant gives at least this share of its limit.
 const AT_LIMIT: f64 = 0.99;
 
@@ -29,6 +34,9 @@ pub(super) struct Output {
     /// When it was first observed, microseconds since 1970.
     #[prost(sint64, tag = "2")]
     since_us: i64,
+    /// Whether its last reading in the dark showed power.
+    #[prost(bool, tag = "3")]
+    has_drifted: bool,
 }
 
 stored_times!(Output { since_us: restart });
@@ -42,16 +50,25 @@ pub(super) fn powers_kw<'a>(
     let previous = std::mem::take(outputs);
     let mut powers_kw = Vec::new();
     for plant in scope.twins::<Solar>() {
-        let is_night = plant.place().is_some_and(|place| sun.elevation_deg(place) < 0.0);
+        let is_below = |degrees: f64| plant.place().is_some_and(|place| sun.elevation_deg(place) < degrees);
+        let has_drifted = match plant.active_power() {
+            Some(power_kw) if is_below(DARK_DEG) => power_kw > DARK_MAX_KW,
+            _ => previous.get(plant.stable_name()).is_some_and(|output| output.has_drifted),
+        };
+        if has_drifted {
+            outputs.insert(plant.stable_name().to_owned(), Output { has_drifted, ..Output::default() });
+            scope.fall_back(plant, text::SOLAR_IN_THE_DARK);
+            continue;
+        }
         let power_kw = plant.active_power().unwrap_or_default();
-        if is_night || power_kw == 0.0 {
+        if is_below(0.0) || power_kw == 0.0 {
             powers_kw.push((plant, 0.0));
             continue;
         }
         let measured = plant.observed(ACTIVE_POWER).unwrap_or_default();
         let unchanged = previous.get(plant.stable_name()).filter(|output| output.power_kw == power_kw);
         let since_us = unchanged.map_or(measured.0, |output| output.since_us);
-        outputs.insert(plant.stable_name().to_owned(), Output { power_kw, since_us });
+        outputs.insert(plant.stable_name().to_owned(), Output { power_kw, since_us, has_drifted });
         if measured.since(Time(since_us)) >= UNCHANGED_MAX && !is_curtailed(plant, power_kw) {
             scope.fall_back(plant, text::SOLAR_FROZEN);
             continue;

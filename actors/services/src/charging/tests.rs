@@ -15,6 +15,7 @@ use super::*;
 /// This many chargers, and their names.
 pub(super) fn street(chargers: usize) -> (Harness, Vec<String>) {
     let mut street = Harness::new::<Charging>();
+    street.configure(charging::CONNECTION_LIMIT, 100.0);
     street.register::<ElectricityPrice>("market", None);
     let names: Vec<String> = (0..chargers).map(|number| format!("charger-{number}")).collect();
     names.iter().for_each(|name| street.register::<EvCharger>(name, None));
@@ -474,4 +475,41 @@ fn a_rating_in_kilowatts_is_a_problem_until_it_is_corrected() {
     street.set(&names[1], POWER_RATING, 11_000.0);
     street.run_after(MINUTE);
     assert_eq!(street.problem(), "");
+}
+
+#[test]
+fn without_a_connection_limit_only_the_chargers_of_a_rated_transformer_are_steered() {
+    let mut street = Harness::new::<Charging>();
+    street.register::<kinds::Transformer>("station", None);
+    street.set("station", kinds::transformer::POWER_RATING, 50.0);
+    let names = ["fed", "alone", "mistyped"];
+    for name in names {
+        street.register::<EvCharger>(name, None);
+        plug(&mut street, name, 20.0, 1);
+    }
+    street.set("fed", kinds::ev_charger::TRANSFORMER, "station");
+    street.set("mistyped", kinds::ev_charger::TRANSFORMER, "statoin");
+    street.run_after(MINUTE);
+    assert_eq!(names.map(|name| street.ordered(name, CHARGING_LIMIT).is_some()), [true, false, false]);
+    // A limit of 0 kW would have made their safe state 0.
+    assert_eq!(["alone", "mistyped"].map(|name| street.in_force(name, CHARGING_LIMIT) == Some(0.0)), [false; 2]);
+    assert!(street.problem().starts_with("the setting `connectionLimit` is missing"), "{}", street.problem());
+}
+
+#[test]
+fn an_inverter_that_reports_power_in_the_dark_counts_for_nothing_until_a_night_without_it() {
+    let (mut street, names) = busy_street(1);
+    street.configure(charging::CONNECTION_LIMIT, 5.0);
+    street.register::<Solar>("roof", Some(at(0.0)));
+    let limits_at_noon_w = [2.0, 0.0].map(|dark_kw| {
+        for power_kw in [dark_kw, 20.0] {
+            street.report("roof", solar::ACTIVE_POWER, power_kw);
+            plug(&mut street, &names[0], 20.0, 1);
+            obey(&mut street, &names, 11_000.0);
+            street.run_after(MINUTE);
+            street.advance(12 * HOUR);
+        }
+        total_w(&street, &names)
+    });
+    assert!(limits_at_noon_w[0] <= 5_000.0 && limits_at_noon_w[1] > 10_000.0, "{limits_at_noon_w:?}");
 }

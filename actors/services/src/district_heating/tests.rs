@@ -10,6 +10,8 @@ use super::*;
 
 fn town(meters: &[&str]) -> Harness {
     let mut town = Harness::new::<DistrictHeating>();
+    town.configure(district_heating::CUSTOMER_TEMPERATURE, 60.0);
+    town.configure(district_heating::SUPPLY_TEMPERATURE_MAX, 95.0);
     town.register::<HeatPlant>("plant", None);
     meters.iter().for_each(|meter| town.register::<HeatMeter>(meter, None));
     town
@@ -188,6 +190,38 @@ fn steered_town() -> Harness {
     play(&mut town, 4, f64::round);
     assert_eq!(town.problem(), "");
     town
+}
+
+#[test]
+fn the_supply_stays_within_what_the_pipes_may_carry() {
+    let mut town = town(&[]);
+    town.configure(district_heating::SUPPLY_TEMPERATURE_MAX, 80.0);
+    // Without customers or weather, the heat curve asks for 85 °C.
+    report_plant(&mut town, 80.0);
+    town.run();
+    assert_eq!(town.ordered("plant", SUPPLY_SETPOINT), Some(80.0));
+}
+
+#[test]
+fn a_plant_is_released_once_drifting_meters_show_warmer_water_than_it_has_supplied() {
+    for (drift_k_h, is_released) in [(0.0, false), (0.3, true)] {
+        let losses_k = [("near", 1.0), ("next", 1.5), ("far", 7.0)];
+        let mut town = town(&losses_k.map(|(meter, _)| meter));
+        for period in 0..2 * 96 {
+            let supply_c = town.ordered("plant", SUPPLY_SETPOINT).unwrap_or(75.0);
+            report_plant(&mut town, supply_c);
+            let error_k = drift_k_h * f64::from((period - 96).max(0)) / 4.0 + f64::from(period % 2) / 100.0;
+            town.report("plant", heat_plant::SUPPLY_TEMPERATURE, supply_c + f64::from(period % 2) / 100.0);
+            losses_k
+                .iter()
+                .for_each(|(meter, loss_k)| report_meter(&mut town, meter, supply_c - loss_k + error_k, 35.0));
+            town.run();
+            if period >= 96 + 4 * 14 {
+                assert_eq!(town.ordered("plant", SUPPLY_SETPOINT).is_none(), is_released, "period {period}");
+            }
+        }
+        assert_eq!(town.problem().contains("is above what it has supplied"), is_released, "{}", town.problem());
+    }
 }
 
 #[test]

@@ -1,15 +1,22 @@
 //! Basins of 1,000 m³, and a storm pump at a brook.
 
-use kvarter_control::Series;
 use kvarter_control::kinds::basin::{MINUTES_LEFT, OPENING, OUTFLOW, VOLUME};
 use kvarter_control::kinds::flood_level::CURRENT_LEVEL;
 use kvarter_control::kinds::weather;
 use kvarter_control::test_harness::{Harness, at};
+use kvarter_control::{Mode, Series};
 use kvarter_conventions::time::MINUTE;
 
 use super::*;
 
 fn town() -> Harness {
+    let mut town = town_without_settings();
+    town.configure(flood::WHEN_FULL, WhenFull::Release);
+    town.configure(flood::UNLIMITED_OUTFLOW, true);
+    town
+}
+
+fn town_without_settings() -> Harness {
     let mut town = Harness::new::<Flood>();
     for name in ["east", "west", "low"] {
         town.register::<Basin>(name, None);
@@ -110,15 +117,14 @@ fn a_gate_above_shallow_water_closes_faster_while_its_outflow_stays_too_high() {
 }
 
 #[test]
-fn the_fuller_basin_gets_the_downstream_capacity_and_a_silent_one_opens() {
+fn the_fuller_basin_gets_the_downstream_capacity_and_a_silent_one_is_handed_back() {
     let mut town = town();
     pass(&mut town, MINUTE, &[("east", 900.0), ("west", 300.0), ("low", 987.0)]);
     assert!(town.ordered("east", OPENING) > Some(80.0));
     assert_eq!(town.ordered("west", OPENING), Some(0.2));
     pass(&mut town, 10 * MINUTE, &[("east", 900.0), ("low", 960.0)]);
-    assert_eq!(town.ordered("west", OPENING), Some(100.0));
-    assert!(town.fallback().starts_with("west has its gate open"));
-    assert_eq!(town.problem(), "west has its gate open, since its volume is unknown");
+    assert_eq!(town.ordered("west", OPENING), None);
+    assert_eq!(town.problem(), "west has its gate under local control, since its volume is unknown");
 }
 
 #[test]
@@ -369,4 +375,34 @@ fn the_water_held_is_uncertain_while_no_basin_has_a_usable_volume() {
     town.report("east", basin::LEVEL, 0.4);
     town.run();
     assert!(town.doubts_metric(flood::WATER_HELD));
+}
+
+#[test]
+fn a_gate_is_handed_back_and_not_opened_when_the_level_sensor_fails() {
+    let mut town = town();
+    town.set("low", basin::OUTFLOW_MAX, 80.0);
+    let openings = [150.0, -500.0].map(|volume_m3| {
+        pass(&mut town, MINUTE, &[("low", volume_m3)]);
+        town.ordered("low", OPENING)
+    });
+    assert!(matches!(openings, [Some(..50.0), None]), "{openings:?}");
+    assert!(town.reason("low").starts_with("The gate follows its local control"), "{}", town.reason("low"));
+}
+
+#[test]
+fn no_gate_is_steered_until_a_person_has_chosen_what_it_may_let_out_but_each_basin_gets_its_warning() {
+    let mut town = town_without_settings();
+    town.set("low", basin::OUTFLOW_MAX, 80.0);
+    let steered = |town: &mut Harness| {
+        pass(town, MINUTE, &[("low", 990.0), ("east", 500.0)]);
+        assert!(town.reported("low", MINUTES_LEFT).is_some() && !town.is_uncertain("low", MINUTES_LEFT));
+        ["low", "east"].map(|name| town.ordered(name, OPENING).is_some())
+    };
+    assert_eq!(steered(&mut town), [false, false]);
+    town.configure(flood::WHEN_FULL, WhenFull::Overflow);
+    assert_eq!(steered(&mut town), [true, false]);
+    town.configure(flood::UNLIMITED_OUTFLOW, false);
+    assert_eq!((steered(&mut town), town.problem().as_str()), ([true, false], ""));
+    town.configure(flood::UNLIMITED_OUTFLOW, true);
+    assert_eq!(steered(&mut town), [true, true]);
 }

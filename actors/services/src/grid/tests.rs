@@ -277,3 +277,46 @@ fn a_reading_that_is_ahead_of_the_decision_leaves_no_device_out() {
     city.run();
     assert_eq!(city.problem(), "");
 }
+
+#[test]
+fn the_batteries_of_a_transformer_without_a_rating_follow_their_local_control_unless_any_load_is_allowed() {
+    let mut city = city();
+    city.retire("station");
+    city.register::<Transformer>("station", None);
+    assert_eq!(minute(&mut city, 50.0, 50.0), None);
+    city.configure(grid::UNLIMITED_LOAD, true);
+    assert!(minute(&mut city, 51.0, 50.0).is_some());
+}
+
+/// Six hours in which homes draw ever more. The transformer's meter drifts by `drift_kw_h`, and a generator without a twin
+/// raises its power by `generator_kw_h`. Returns all readings with the orders, and the minutes of overload.
+fn play_rising_load(drift_kw_h: f64, generator_kw_h: f64) -> (Vec<([f64; 3], Option<f64>)>, usize) {
+    let mut city = city();
+    let mut charge: f64 = 50.0;
+    let mut seen = Vec::new();
+    let mut overloaded = 0;
+    for minutes in 0..360 {
+        // Whole steps keep the arithmetic exact, so that the readings of two plays can be compared.
+        let hours = f64::from(minutes / 15) / 4.0;
+        let battery_kw = city.ordered("store", POWER_SETPOINT).unwrap_or_default().round();
+        charge = (charge - battery_kw / 60.0).clamp(0.0, 100.0);
+        let load_kw = 70.0 + f64::from(minutes % 2) + (7.0 - generator_kw_h) * hours - battery_kw;
+        overloaded += usize::from(load_kw > 100.0);
+        let read_kw = load_kw + drift_kw_h * hours;
+        city.advance(MINUTE);
+        city.report("station", transformer::ACTIVE_POWER, read_kw);
+        city.report("store", battery::ACTIVE_POWER, battery_kw);
+        city.report("store", battery::STATE_OF_CHARGE, charge);
+        city.run();
+        seen.push(([read_kw, battery_kw, charge], city.ordered("store", POWER_SETPOINT)));
+    }
+    (seen, overloaded)
+}
+
+#[test]
+fn no_reading_tells_a_transformers_drifting_meter_from_a_generator_without_a_twin() {
+    let (drifting, overloaded) = play_rising_load(-5.0, 0.0);
+    let (healthy, healthy_overloaded) = play_rising_load(0.0, 5.0);
+    assert_eq!(drifting, healthy);
+    assert!(overloaded > 0 && healthy_overloaded == 0, "{overloaded} and {healthy_overloaded} minutes");
+}

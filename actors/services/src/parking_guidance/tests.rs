@@ -257,3 +257,33 @@ fn a_count_that_drops_to_0_does_not_change_the_next_forecasts() {
     }
     assert_eq!(centre.reported("near", AVAILABLE_IN60_MINUTES), Some(20));
 }
+
+#[test]
+fn a_garage_that_counts_too_few_cars_gets_no_drivers_once_its_free_spaces_are_gone() {
+    let mut centre = centre();
+    centre.now = half_hour(1);
+    centre.report("near", garage::AVAILABLE_SPOT_NUMBER, 2);
+    count(&mut centre, 1, &[("near", 70), ("far", 40)]);
+    assert_eq!(shown(&centre), "far");
+    assert!(centre.fallback().starts_with("near has a lower `availableSpotNumber`"), "{}", centre.fallback());
+}
+
+/// The free spaces follow from the count here, so the garage has no second source.
+#[test]
+fn no_reading_tells_a_garages_only_counter_that_drifts_from_cars_that_leave() {
+    let play = |missed_per_step: i64, leaving_per_step: i64| {
+        let mut centre = centre();
+        let mut seen = Vec::new();
+        for step in 1..10 {
+            let counted = 100 - (leaving_per_step + missed_per_step) * step;
+            centre.now = half_hour(step);
+            centre.report("near", garage::AVAILABLE_SPOT_NUMBER, 100 - counted);
+            count(&mut centre, step, &[("near", counted), ("far", 40 + step)]);
+            seen.push((counted, shown(&centre).to_owned(), centre.fallback().to_owned()));
+        }
+        (seen, leaving_per_step == 0)
+    };
+    let ((drifting, stays_full), (healthy, is_full)) = (play(3, 0), play(0, 3));
+    assert_eq!((drifting.last().unwrap().1.as_str(), stays_full, is_full), ("near", true, false));
+    assert_eq!(drifting, healthy);
+}

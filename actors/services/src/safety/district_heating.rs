@@ -1,6 +1,8 @@
 //! A plant with surplus heat and a boiler, which give no more than their set points, in a morning with rising demand.
 
-use kvarter_control::kinds::{HeatMeter, HeatPlant, HeatSource, Weather, heat_meter, heat_plant, heat_source, weather};
+use kvarter_control::kinds::{
+    HeatMeter, HeatPlant, HeatSource, Weather, district_heating, heat_meter, heat_plant, heat_source, weather,
+};
 use kvarter_control::test_harness::{Harness, SensorFault};
 use kvarter_conventions::time::MINUTE;
 
@@ -43,6 +45,8 @@ impl Plant for Network {
     ];
 
     fn build(harness: &mut Harness) -> Self {
+        harness.configure(district_heating::CUSTOMER_TEMPERATURE, 60.0);
+        harness.configure(district_heating::SUPPLY_TEMPERATURE_MAX, 95.0);
         harness.register::<HeatPlant>("works", None);
         harness.set("works", heat_plant::FLOW_MAX, 60.0);
         harness.register::<Weather>("sky", None);

@@ -1,6 +1,6 @@
 //! Heavy rain on a basin whose outflow is limited, and on an underpass whose pump has a float switch of its own.
 
-use kvarter_control::kinds::{Basin, FloodLevel, Pump, Weather, basin, flood_level, pump, weather};
+use kvarter_control::kinds::{Basin, FloodLevel, Pump, Weather, basin, flood, flood_level, pump, weather};
 use kvarter_control::test_harness::Harness;
 use kvarter_conventions::time::MINUTE;
 
@@ -28,6 +28,7 @@ impl Plant for Catchment {
     const STEPS_WITH_FAULT: usize = 210;
 
     fn build(harness: &mut Harness) -> Self {
+        harness.configure(flood::WHEN_FULL, flood::WhenFull::Release);
         harness.register::<Basin>("pond", None);
         harness.set("pond", basin::CAPACITY, CAPACITY_M3);
         harness.set("pond", basin::OUTFLOW_MAX, 200.0);

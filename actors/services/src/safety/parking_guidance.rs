@@ -1,6 +1,6 @@
 //! A garage that is full on each afternoon, a larger one further away, a bay and a sign.
 
-use kvarter_control::kinds::garage::{OCCUPIED_SPOT_NUMBER, STATUS, Status, TOTAL_SPOT_NUMBER};
+use kvarter_control::kinds::garage::{AVAILABLE_SPOT_NUMBER, OCCUPIED_SPOT_NUMBER, STATUS, Status, TOTAL_SPOT_NUMBER};
 use kvarter_control::kinds::{Garage, ParkingBay, ParkingSign, parking_bay, parking_sign};
 use kvarter_control::test_harness::{Harness, SensorFault, at};
 use kvarter_conventions::time::MINUTE;
@@ -42,7 +42,8 @@ impl Plant for Centre {
         let shown = harness.in_force("sign", parking_sign::DESTINATION).unwrap_or_default().to_owned();
         self.misled = if of_day == 0 { 0 } else { self.misled + u32::from(shown == "near" && cars == PLACES) };
         harness.report("sign", parking_sign::DESTINATION, &shown);
-        for garage in ["near", "far"] {
+        for (garage, places) in [("near", PLACES), ("far", 5 * PLACES)] {
+            harness.report(garage, AVAILABLE_SPOT_NUMBER, places - cars);
             harness.report(garage, OCCUPIED_SPOT_NUMBER, cars);
             harness.report(garage, STATUS, Status::Open);
         }

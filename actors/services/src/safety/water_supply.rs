@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use kvarter_control::kinds::{ElectricityPrice, WaterGauge, WaterPump, WaterTank};
-use kvarter_control::kinds::{electricity_price, water_gauge, water_pump, water_tank};
+use kvarter_control::kinds::{electricity_price, water_gauge, water_pump, water_supply, water_tank};
 use kvarter_control::test_harness::Harness;
 use kvarter_conventions::time::MINUTE;
 
@@ -27,6 +27,7 @@ impl Plant for Works {
     const STEPS_WITH_FAULT: usize = 10 * 12;
 
     fn build(harness: &mut Harness) -> Self {
+        harness.configure(water_supply::PRESSURE_MIN, 2.0);
         harness.register::<WaterTank>("tower", None);
         harness.set("tower", water_tank::CAPACITY, CAPACITY_M3);
         harness.set("tower", water_tank::LEVEL_MIN, 45.0);
@@ -55,6 +56,7 @@ impl Plant for Works {
         self.steps += 1;
         let hour = self.steps / 12;
         let mut net_m3_h = if (7..11).contains(&hour) { -80.0 } else { -25.0 };
+        harness.report("hill", water_gauge::INFLOW, f64::from(self.steps % 2) / 100.0 - net_m3_h);
         for ((pump, switch), is_closed) in PUMPS.into_iter().zip(SWITCHES).zip(&mut self.switches) {
             *is_closed = self.level < if *is_closed { switch.end } else { switch.start };
             let is_running = harness.in_force(pump, water_pump::RUNNING).unwrap_or(*is_closed);

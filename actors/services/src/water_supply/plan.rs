@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
-use kvarter_control::kinds::WaterTank;
-use kvarter_control::{Time, Twin, mean};
+use kvarter_control::kinds::{WaterTank, water_supply};
+use kvarter_control::{Scope, Time, Twin, mean};
 use kvarter_conventions::time::as_f64::HOUR_S;
 
+use super::WaterSupply;
 use super::tank::{FULL_PERCENT, Lift, Tank};
 use crate::rate::DayHour;
 use crate::storage::{self, Choice};
@@ -46,7 +47,7 @@ const ASSUMED_HEAD_SHARE: f64 = 0.1;
 const LOW_SOURCE_SURCHARGE: f64 = 3.0;
 
 /// A tank reports its level at this interval, so the level can be as old when an order arrives.
-const LEVEL_INTERVAL: Duration = Duration::from_mins(5);
+pub(super) const LEVEL_INTERVAL: Duration = Duration::from_mins(5);
 
 /// Above this level, a tank raises an alarm and is about to spill, percent.
 const BRIM_PERCENT: f64 = 99.5;
@@ -60,9 +61,14 @@ pub(super) struct Band {
     pub(super) high: f64,
 }
 
+/// The tank's own, or else the service's setting. Without either, the tank is released.
+pub(super) fn level_min(scope: &Scope<'_, WaterSupply>, tank: Twin<'_, WaterTank>) -> Option<f64> {
+    tank.level_min().or_else(|| scope.setting(water_supply::LEVEL_MIN))
+}
+
 impl Band {
-    pub(super) fn of(tank: Twin<'_, WaterTank>) -> Self {
-        let minimum = tank.level_min().unwrap_or_default();
+    pub(super) fn of(scope: &Scope<'_, WaterSupply>, tank: Twin<'_, WaterTank>) -> Self {
+        let minimum = level_min(scope, tank).unwrap_or_default();
         let low = minimum + RESERVE_PERCENT;
         let high = tank.level_max().unwrap_or(FULL_PERCENT).max(low + WIDTH_MIN_PERCENT);
         Self { emergency: minimum - EMERGENCY_PERCENT, minimum, low, high }

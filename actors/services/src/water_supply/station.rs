@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use kvarter_control::kinds::{WaterTank, water_pump};
+use kvarter_control::kinds::{WaterTank, water_pump, water_supply};
 use kvarter_control::{Scope, Twin};
 
 use super::{Pump, WaterSupply};
@@ -49,7 +49,7 @@ impl<'a> Station<'a> {
         let (released, steered): (Vec<Pump<'a>>, Vec<Pump<'a>>) =
             in_starting_order(pumps, hours).into_iter().partition(|pump| scope.is_released(*pump));
         let released_running = released.into_iter().filter(|pump| is_on(*pump)).count();
-        Self { steered, pumps_max: pumps_max(tank), released_running }
+        Self { steered, pumps_max: pumps_max(scope, tank), released_running }
     }
 
     /// How many pumps a plan may use.
@@ -79,8 +79,10 @@ pub(super) fn in_starting_order<'a>(pumps: &[Pump<'a>], hours: &RunningHours) ->
     pumps
 }
 
-pub(super) fn pumps_max(tank: Twin<'_, WaterTank>) -> usize {
-    tank.pumps_max().and_then(|count| usize::try_from(count).ok()).unwrap_or(usize::MAX)
+/// The tank's own, or else the service's setting. Without either, the tank is released.
+pub(super) fn pumps_max(scope: &Scope<'_, WaterSupply>, tank: Twin<'_, WaterTank>) -> usize {
+    let count = tank.pumps_max().or_else(|| scope.setting(water_supply::PUMPS_MAX));
+    count.and_then(|count| usize::try_from(count).ok()).unwrap_or(usize::MAX)
 }
 
 pub(super) fn take_turns(one: Pump<'_>, other: Pump<'_>) -> bool {

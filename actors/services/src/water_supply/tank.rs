@@ -12,8 +12,8 @@ use prost::Message;
 use super::Pump;
 use super::calibration::Calibration;
 use super::counterpart::Counterpart;
+use super::drift::{Drift, Flows};
 use super::meters::Meters;
-use super::plan::Band;
 use super::pricing::Prices;
 use super::profile::Profile;
 use super::slope::Slope;
@@ -24,7 +24,7 @@ use crate::rate::{DailyRates, DayHour, Rate};
 pub(super) const FULL_PERCENT: f64 = 99.0;
 
 /// After a longer gap between two levels, what was pumped in it is unknown, hours.
-const GAP_MAX_H: f64 = 1.0;
+pub(super) const GAP_MAX_H: f64 = 1.0;
 
 /// An unchanged level is frozen once it should have moved this far, percent: five steps of a coarse sensor.
 const UNSEEN_MAX_PERCENT: f64 = 5.0;
@@ -113,9 +113,18 @@ pub(crate) struct Tank {
     /// The number of pumps that ran at the last decision.
     #[prost(uint64, tag = "22")]
     running: u64,
+    #[prost(message, optional, tag = "25")]
+    drift: Option<Drift>,
 }
 
-stored_times!(Tank { observed_s: forget, jumped_s: restart, calibration: nested, profile: nested, prices: nested });
+stored_times!(Tank {
+    observed_s: forget,
+    jumped_s: restart,
+    calibration: nested,
+    profile: nested,
+    prices: nested,
+    drift: nested
+});
 
 #[derive(Clone, Copy, PartialEq, Message)]
 struct Stage {
@@ -186,7 +195,25 @@ impl Tank {
         if self.keeps_falling {
             return Some(text::KEEPS_FALLING);
         }
-        (self.offset != 0.0).then_some(text::LEVEL_JUMPED)
+        if self.offset != 0.0 {
+            return Some(text::LEVEL_JUMPED);
+        }
+        self.drift.as_ref().is_some_and(Drift::is_found).then_some(text::LEVEL_DRIFTS)
+    }
+
+    /// A tank that only keeps falling has a true level.
+    pub(super) fn has_faulty_level(&self) -> bool {
+        self.level_fault().is_some_and(|fault| fault != text::KEEPS_FALLING)
+    }
+
+    /// Follows [`Self::observe_level`].
+    pub(super) fn check_drift(&mut self, flows: Option<Flows>, capacity_m3: f64, hour: DayHour, elapsed_h: f64) {
+        let drift = self.drift.get_or_insert_default();
+        if self.is_frozen || self.offset != 0.0 {
+            drift.start_again();
+        } else {
+            drift.observe(flows.filter(|_| self.silent_pumps.is_empty()), capacity_m3, hour, elapsed_h);
+        }
     }
 
     fn knows_use(&self) -> bool {
@@ -284,9 +311,10 @@ impl Tank {
         self.periods_without_flow = counts;
     }
 
-    /// Notices a pump that may lift nothing, and that keeps the standby pump from running. Advice keeps none from running.
-    pub(super) fn check_emergency(&mut self, twin: Twin<'_, WaterTank>, pumps: &[Pump<'_>], is_automatic: bool) {
-        if !is_automatic || self.level >= Band::of(twin).emergency || pumps.len() <= station::pumps_max(twin) {
+    /// Notices a pump that may lift nothing, and that keeps the standby pump from running. `holds_standby`: the
+    /// tank is in an emergency, and only `pumpsMax` keeps a pump off.
+    pub(super) fn check_emergency(&mut self, pumps: &[Pump<'_>], holds_standby: bool) {
+        if !holds_standby {
             self.emergency_level = None;
             self.keeps_falling = false;
             return;

@@ -1,5 +1,6 @@
 //! A tank of 500 m³ with two pumps of 50 m³/h.
 
+mod safety;
 mod tariff;
 
 use kvarter_control::kinds::water_pump::{ACTIVE_POWER, FLOW, RUNNING};
@@ -11,8 +12,16 @@ use super::*;
 
 const PUMPS: [&str; 2] = ["p1", "p2"];
 
-fn works(pumps: &[&str]) -> Harness {
+fn service() -> Harness {
     let mut works = Harness::new::<WaterSupply>();
+    works.configure(water_supply::LEVEL_MIN, 50.0);
+    works.configure(water_supply::PRESSURE_MIN, 2.0);
+    works.configure(water_supply::PUMPS_MAX, 100);
+    works
+}
+
+fn works(pumps: &[&str]) -> Harness {
+    let mut works = service();
     works.register::<WaterTank>("tank", None);
     works.set("tank", CAPACITY, 500.0);
     for pump in pumps {
@@ -212,7 +221,7 @@ fn a_tank_near_empty_or_full_wins_over_the_plan() {
 
 #[test]
 fn missing_inputs_are_named_until_they_are_supplied() {
-    let mut works = Harness::new::<WaterSupply>();
+    let mut works = service();
     works.register::<WaterTank>("tank", None);
     works.register::<WaterPump>("pump", None);
     let fallback = |works: &mut Harness| {

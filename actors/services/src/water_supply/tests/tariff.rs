@@ -319,7 +319,7 @@ fn the_baseline_is_named_and_a_pump_that_an_operator_runs_gains_nothing() {
 
 #[test]
 fn a_tank_without_the_levels_of_its_switches_counts_no_gain_and_reports_it() {
-    let mut works = Harness::new::<WaterSupply>();
+    let mut works = service();
     works.register::<WaterTank>("tank", None);
     works.set("tank", CAPACITY, 500.0);
     for pump in PUMPS {
