@@ -168,7 +168,7 @@ async def kvarter(sewers: Sewers, when_full: str, *, kills: bool) -> Score:
     model = ["swmm", str(sewers.file)]
     async with (
         Client.from_profile() as client,
-        District(client, "flood", kinds, model=model, whenFull=when_full) as district,
+        District(client, "flood", kinds, model=model, whenFull=when_full, unlimitedOutflow=True) as district,
     ):
         capacities_m3 = [await district.number(name, "capacity") for name in sewers.basins.values()]
         for minute in referee.progress(sewers.minutes):

@@ -43,6 +43,9 @@ from waterworks import DAY_STEPS, NETWORKS, STEP_S, Score, Works
 
 from kvarter import Client
 
+LIMITS = {"levelMin": 50.0, "pressureMin": 2.0, "pumpsMax": 100}
+"""The service's required settings. A tank's own limits replace them."""
+
 START = datetime(2025, 4, 1, tzinfo=UTC)
 TOGETHER_MAX = 2
 PAUSE_STEPS = 8
@@ -161,9 +164,10 @@ async def kvarter(
     labels = {name: {"tariff": f"tariff-{name}"} for name in works.pumps.values()}
     kinds = {f"tank-{tank.lower()}": "water_tank" for tank in works.network.pumps} | dict.fromkeys(labels, "water_pump")
     kinds |= {label["tariff"]: "electricity_price" for label in labels.values()}
+    model = ["epanet", works.network.file]
     async with (
         Client.from_profile() as client,
-        district_type(client, "water_supply", kinds, labels=labels, model=["epanet", works.network.file]) as district,
+        district_type(client, "water_supply", kinds, labels=labels, model=model, **LIMITS) as district,
     ):
         if works.network.takes_turns:
             await let_take_turns(works, district)

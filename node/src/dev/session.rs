@@ -11,7 +11,7 @@ use kvarter_api::v1::{KindClass, Value};
 use kvarter_api::{Client, ClientConfig, Profile};
 use kvarter_languages::{Languages, Source};
 use kvarter_local::connected;
-use kvarter_simulator::{PlayReport, PlayStatus, wall_clock};
+use kvarter_simulator::{PlayReport, PlayStatus, limits_of, wall_clock};
 use tokio::process::Child;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -150,6 +150,9 @@ impl Session {
         let client = with_long_deadlines(&client).await?;
         let Some(prepared) = self.drive_until_stop(Box::pin(play.prepare(&client))).await? else { return Ok(None) };
         let mut prepared = prepared.context("the devices cannot be registered")?;
+        let Some(()) = self.drive_until_stop(Box::pin(set_limits(&client))).await?.transpose()? else {
+            return Ok(None);
+        };
         if prepared.is_live() && Box::pin(self.catch_up(&mut prepared, &client, languages)).await?.is_none() {
             return Ok(None);
         }
@@ -321,6 +324,19 @@ async fn set_default_mode(client: &Client, mode: &str, is_meant: fn(&str) -> boo
     for mut kind in kinds.into_iter().filter(|kind| kind.class() == KindClass::Service && is_meant(&kind.name)) {
         if kind.safe_state.insert("mode".to_owned(), value.clone()).as_ref() != Some(&value) {
             client.put_kind(kind).await.with_context(|| format!("the services cannot be set to {mode}"))?;
+        }
+    }
+    Ok(())
+}
+
+/// Makes the simulated town's safety limits the defaults of its services.
+async fn set_limits(client: &Client) -> anyhow::Result<()> {
+    for mut kind in client.kinds().await.context("the kinds cannot be read")? {
+        let mut limits = limits_of(&kind.name);
+        limits.retain(|(name, _)| !kind.safe_state.contains_key(*name));
+        if !limits.is_empty() {
+            kind.safe_state.extend(limits.into_iter().map(|(name, value)| (name.to_owned(), value)));
+            client.put_kind(kind).await.context("the services cannot be given their limits")?;
         }
     }
     Ok(())

@@ -109,6 +109,10 @@ impl<'a> Stock<'a> {
 
     /// `None` if each device of the input's kind has the input, or its alternative.
     fn missing_input(&self, input: &Input) -> Option<Missing> {
+        // A replay gives each required setting a value.
+        if input.setting {
+            return None;
+        }
         let mut devices = Vec::new();
         for (name, twin) in self.devices(&input.kind).iter().copied() {
             let has = |attribute: &String| twin.value(attribute).is_some() || self.is_recorded(name, attribute);

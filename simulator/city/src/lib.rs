@@ -12,6 +12,7 @@ mod device;
 mod draw;
 mod enroll;
 mod latency;
+mod limits;
 mod measure;
 mod modbus_pump;
 mod order;
@@ -39,6 +40,7 @@ pub use device::DeviceIndex;
 pub use draw::{Draw, mixed};
 pub use enroll::{EnrollError, open_attached, register, register_each};
 pub use latency::{Latencies, LatencySummary};
+pub use limits::limits_of;
 pub use modbus_pump::{ModbusPump, ModbusReply, PumpOrder};
 pub use order::{Argument, LEVEL_ARGUMENT, SET_LEVEL};
 pub use player::{

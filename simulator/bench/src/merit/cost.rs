@@ -6,7 +6,7 @@ use anyhow::bail;
 use clap::Args;
 use jiff::civil::date;
 use kvarter_api::Client;
-use kvarter_simulator::{CityOptions, World, midnight};
+use kvarter_simulator::{CityOptions, World, limits_of, midnight};
 use tokio::time::{Duration, Instant};
 
 use super::{CITY, DAY, LANES, Merit, Metric, end, in_steps, mode, service_of, set_twin};
@@ -40,6 +40,12 @@ impl CostPlan {
         let mut play = in_steps(client, world, LANES).await?;
         play.go_on(at).await?;
         service_of(client, CITY, "city_figures").await?;
+        for service in services().await? {
+            let limits = limits_of(service.device.as_ref().map_or("", |device| &device.kind));
+            if !limits.is_empty() {
+                set_twin(client, service, &limits).await?;
+            }
+        }
         let mut rates = MODES.map(|_| Vec::new());
         for week in 1..=self.weeks {
             for (name, rates) in MODES.into_iter().zip(&mut rates) {

@@ -23,8 +23,6 @@ use super::{MeritError, mode, set};
 use scores::{Samples, Score};
 use table::{Complaints, FaultTable, Naming, Row};
 
-/// While it only advises, a service decides this many times.
-const LEARNING_STEPS: i32 = 24;
 /// A service controls the healthy plant for this many steps before the fault.
 const HEALTHY_STEPS: i32 = 12;
 
@@ -42,7 +40,9 @@ pub(crate) struct Plant {
     actuators: &'static [Signal],
     /// Sets up the local control.
     commission: fn(&mut World),
+    /// The services only advise for this long, in steps of this length.
     learning: SignedDuration,
+    learning_step: SignedDuration,
     /// When the fault begins, in Danish time.
     onset: DateTime,
     /// From then to the end.
@@ -189,7 +189,7 @@ impl Plant {
         for setting in self.settings.iter().map(number) {
             set(client, self.services[self.services.len() - 1].0, &districts, &[setting]).await?;
         }
-        steps.play(self.automatic_from(), self.learning / LEARNING_STEPS, &mut |_: &str| {}).await?;
+        steps.play(self.automatic_from(), self.learning_step, &mut |_: &str| {}).await?;
         for (service, _) in self.services {
             set(client, service, &districts, &[mode("automatic")]).await?;
         }

@@ -6,7 +6,9 @@ use std::time::Duration;
 use anyhow::bail;
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::{Client, DeviceName, DistrictName, TwinSelection, v1};
-use kvarter_simulator::{CityOptions, PlayReport, Signal, SimulatedKind, Steps, WatchedPart, World, wall_clock};
+use kvarter_simulator::{
+    CityOptions, PlayReport, Signal, SimulatedKind, Steps, WatchedPart, World, limits_of, wall_clock,
+};
 use tokio::time::{Instant, sleep};
 
 use super::{DAY, MeritError, PROGRESS_INTERVAL, end, in_steps, mode, service_of, set};
@@ -49,7 +51,7 @@ pub(super) fn town(
 }
 
 impl<'a> LockStep<'a> {
-    /// Sets the mode of the services, each in the districts that have devices of its kind. The play waits for the first
+    /// Sets the mode and the limits of the services, each in the districts that have devices of its kind. The play waits for the first
     /// one, which has the shortest period.
     pub(super) async fn begin(
         client: &'a Client,
@@ -68,7 +70,9 @@ impl<'a> LockStep<'a> {
             if districts.is_empty() {
                 bail!(MeritError::NoDevice { kind: kind.name() });
             }
-            set(client, service, &districts, &[mode(first_mode)]).await?;
+            let mut settings = limits_of(service);
+            settings.push(mode(first_mode));
+            set(client, service, &districts, &settings).await?;
         }
         let mut awaited = Vec::new();
         for district in &districts {

@@ -19,7 +19,7 @@ const HOUSE_KW: [(f64, f64); 5] = [(0.0, 0.5), (0.1, 0.9), (0.5, 1.8), (0.9, 3.5
 /// kWh that a cubic metre of water carries per degree.
 pub(crate) const WATER_KWH: f64 = 1.163;
 const GROUND_C: f64 = 8.0;
-const PROMISED_C: f64 = 60.0;
+pub(crate) const PROMISED_C: f64 = 60.0;
 /// At the nominal flow, which cools by so many degrees, water loses this share of its warmth up to the last customer.
 const NOMINAL_COOLING: f64 = 30.0;
 const LOST_ON_THE_WAY: f64 = 0.15;
