@@ -86,7 +86,8 @@ settings: |
   [telemetry]
   log_format = "json"
 
-# Who calls the cluster: each gets a certificate in the Secret {release}-client-{name}. The first one is who operators are.
+# Who calls the cluster: each gets a certificate in the Secret {release}-client-{name}. The first one is the admin, and the others have no
+# rights until they are granted roles.
 clients: [operator]
 # Who makes the certificates: cert-manager, own (a Job of the chart), or auto: cert-manager where Helm finds it at the installation, and own
 # where templates are rendered without access to the cluster. Do not change it later: nodes that trust one authority refuse the other.
@@ -94,9 +95,6 @@ certificates: auto
 
 # Who may do what, as node/docs/guide/access.md explains.
 access:
-  # true: the first of `clients` is admin, the others have no rights until they are granted roles, and the chart's programs have their own
-  # certificates with narrow roles. false: every certificate is an admin. In an existing cluster, first upgrade all nodes to this release.
-  enforce: false
   # Further roles for the whole city, as ROLE=client:NAME or ROLE=group:NAME, e.g. [reader=client:traffic]. A change restarts the nodes one
   # after the other; `kvarter role grant` does not, and can limit a role to districts, kinds and labels.
   grants: []
@@ -194,7 +192,7 @@ alarms:
   receivers: ""
 
 # Connectors by name, as node/docs/guide/connectors.md explains. Each is a Deployment {release}-connector-{name}, and one for HTTP or OCPP has a
-# Service of that name on port 8080. With `access.enforce`, adding or removing one, or changing its scope, restarts the nodes one after the other.
+# Service of that name on port 8080. Adding or removing one, or changing its scope, restarts the nodes one after the other.
 connectors: {}
   # bins:
   #   # Of `kvarter connect`. The chart adds --name, --mapping and --listen.
@@ -211,7 +209,7 @@ connectors: {}
   #   allowed: []
   #   resources: {}
 
-# The public portal, as node/docs/guide/portal.md explains. It needs `access.enforce`.
+# The public portal, as node/docs/guide/portal.md explains.
 portal:
   # E.g. town.example. Empty: there is no portal. A change restarts the nodes one after the other.
   host: ""

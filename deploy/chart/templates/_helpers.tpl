@@ -134,21 +134,10 @@ ClusterRole that is looked up, but the admin of a namespace may not read it. */}
 {{- end }}
 {{- end }}
 
-{{- /* `helm upgrade --reuse-values` knows no values that are newer than the installed chart. */}}
-{{- define "kvarter.enforcesRoles" -}}
-{{- $access := .Values.access | default dict }}
-{{- if $access.enforce }}yes
-{{- else if $access.grants }}{{ fail "access.grants needs access.enforce=true" }}
-{{- end }}
-{{- end }}
-
 {{- /* The names of all clients with a certificate, with spaces between them. */}}
 {{- define "kvarter.clients" -}}
-{{- $own := list }}
-{{- if include "kvarter.enforcesRoles" . }}
-{{- $own = list "chart-backup" "chart-notifier" "chart-maintainer" "chart-portal" "chart-jobs" }}
+{{- $own := list "chart-backup" "chart-notifier" "chart-maintainer" "chart-portal" "chart-jobs" }}
 {{- range $name, $_ := .Values.connectors }}{{ $own = append $own (printf "chart-connector-%s" $name) }}{{ end }}
-{{- end }}
 {{- concat .Values.clients $own | uniq | join " " }}
 {{- end }}
 
@@ -156,11 +145,13 @@ ClusterRole that is looked up, but the admin of a namespace may not read it. */}
 connectors add their own. */}}
 {{- define "kvarter.grants" -}}
 {{- if regexMatch `(?m)^\s*(access\.)?grants\s*=` .Values.settings }}
-{{- fail "access.enforce replaces `grants` in `settings`: move them to the value access.grants" }}
+{{- fail "the chart replaces `grants` in `settings`: move them to the value access.grants" }}
 {{- end }}
+{{- /* `helm upgrade --reuse-values` knows no values that are newer than the installed chart. */}}
+{{- $access := .Values.access | default dict }}
 {{- $grants := list (printf "admin=client:%s" (first .Values.clients)) }}
 {{- range list "backup" "notifier" "maintainer" "portal" }}{{ $grants = append $grants (printf "%s=client:chart-%s" . .) }}{{ end }}
-{{- range .Values.access.jobRoles }}{{ $grants = append $grants (printf "%s=client:chart-jobs --about-people" .) }}{{ end }}
+{{- range $access.jobRoles }}{{ $grants = append $grants (printf "%s=client:chart-jobs --about-people" .) }}{{ end }}
 {{- range $name, $connector := .Values.connectors }}
 {{- $scope := $connector.scope }}
 {{- if not (hasKey $connector "scope") }}{{ $scope = include "kvarter.scope" (dict "name" $name "twins" (printf "--label connector=%s" $name) "arguments" $connector.arguments) }}{{ end }}
@@ -177,7 +168,7 @@ connectors add their own. */}}
 {{- $grants = append $grants (printf "ocpp=client:chart-connector-%s%s --district city" $name $districts) }}
 {{- end }}
 {{- end }}
-{{- concat $grants (.Values.access.grants | default list) | uniq | toJson }}
+{{- concat $grants ($access.grants | default list) | uniq | toJson }}
 {{- end }}
 
 {{- /* A scope of the connector `name`: these `twins`, in the districts that its `arguments` name. */}}
@@ -200,10 +191,10 @@ connectors add their own. */}}
 {{- $scope }}
 {{- end }}
 
-{{- /* A certificate, as sources of a volume: that of the chart's `program` where roles are enforced, and otherwise the operator's. */}}
+{{- /* A certificate, as sources of a volume: that of the chart's `program`, or without one the operator's. */}}
 {{- define "kvarter.client" -}}
 {{- $client := first .context.Values.clients }}
-{{- if and .program (include "kvarter.enforcesRoles" .context) }}{{ $client = printf "chart-%s" .program }}{{ end }}
+{{- if .program }}{{ $client = printf "chart-%s" .program }}{{ end }}
 {{- $secret := printf "%s-client-%s" (include "kvarter.name" .context) $client -}}
 - secret: {name: {{ $secret }}, items: [{key: ca.crt, path: ca.crt}, {key: tls.crt, path: client.crt}, {key: tls.key, path: client.key}]}
 {{- end }}

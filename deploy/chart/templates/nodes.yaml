@@ -40,10 +40,7 @@ spec:
     {{- with or (.Values.portal | default dict).host (dig "services" "portal" "ingress" "host" "" (.Values.edge | default dict)) }}
     - {name: KVARTER_NODE__PAGE__PORTAL_URL, value: "https://{{ . }}"}
     {{- end }}
-    {{- /* Only on request: programs from before roles refuse the setting. */}}
-    {{- if include "kvarter.enforcesRoles" . }}
     - {name: KVARTER_NODE__ACCESS__GRANTS, value: {{ include "kvarter.grants" . | quote }}}
-    {{- end }}
     {{- if .Values.languages }}
     - {name: KVARTER_LANGUAGES, value: /languages}
     {{- end }}

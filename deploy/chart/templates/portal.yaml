@@ -1,9 +1,6 @@
 {{- /* `helm upgrade --reuse-values` knows no values that are newer than the installed chart. */}}
 {{- $portal := .Values.portal | default dict }}
 {{- if $portal.host }}
-{{- if not (include "kvarter.enforcesRoles" .) }}
-{{- fail "portal.host needs access.enforce=true: otherwise the process that faces the public has an admin's certificate" }}
-{{- end }}
 {{- $name := printf "%s-portal" (include "kvarter.name" .) }}
 {{- $metadata := include "kvarter.metadata" (dict "context" . "suffix" "portal") | nindent 2 }}
 {{- $labels := dict "app.kubernetes.io/name" "kvarter-portal" "app.kubernetes.io/instance" .Release.Name }}

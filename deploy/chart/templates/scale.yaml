@@ -1,4 +1,4 @@
-{{- /* The hooks run before the upgrade that first enforces roles, too. Their certificate does not exist then, so they use the operator's. */}}
+{{- /* The hooks run before the upgrade that first creates their certificate, too. It does not exist then, so they use the operator's. */}}
 {{- $nodes := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "kvarter.name" .) }}
 {{- $program := "maintainer" }}
 {{- if and $nodes (not (contains "maintainer=client:chart-maintainer" (toJson (get $nodes "spec")))) }}{{ $program = "" }}{{ end }}
