@@ -9,7 +9,10 @@ use anyhow::{Context as _, bail};
 use jiff::tz::TimeZone;
 use kvarter_access::{Subject, SubjectError};
 use kvarter_api::v1::add_credential_request::Credential as Given;
-use kvarter_api::v1::{AddCredentialRequest, Credential, CredentialState, CredentialType};
+use kvarter_api::v1::{
+    AddCredentialRequest, Credential, CredentialState, CredentialType, RevokeCredentialsRequest,
+    RevokeCredentialsResponse,
+};
 use kvarter_api::{ApiError, Client};
 use kvarter_kit::output::Output;
 use kvarter_kit::time;
@@ -20,6 +23,7 @@ use serde_json::{Value as Json, json};
 use self::token_profile::TokenProfile;
 use crate::call::{Call, succeed_if};
 use crate::role::binding::who;
+use crate::role::holds::{self, HoldsArgument};
 use crate::subjects::{self, Subjects};
 use crate::table::Table;
 use crate::{duration, json};
@@ -71,6 +75,7 @@ A certificate is listed once it has called a node. A name that was revoked befor
 Examples:
   kvarter client revoke lamps                                all its tokens and certificates
   kvarter client revoke lamps --id 3f9a1c0b7e2d4a6f8b10      only this one
+  kvarter client revoke lumen --holds take-over              a vendor that has set values
   kvarter client revoke name@town.example                    all sessions of a person
 
 This also ends the sessions of the personal links that were made with these credentials. `kvarter client rotate` lets \
@@ -82,6 +87,8 @@ a client in again with a new credential.")]
         /// Only the credential with this id, from `kvarter client list`
         #[arg(long, value_parser = clap::builder::NonEmptyStringValueParser::new())]
         id: Option<String>,
+        #[command(flatten)]
+        holds: HoldsArgument,
     },
 }
 
@@ -130,7 +137,9 @@ impl Call for CredentialCommand {
             Self::Add { new } => new.add(None, client, output).await,
             Self::Rotate { new, grace } => new.add(Some(grace), client, output).await,
             Self::List { name } => list(&name.unwrap_or_default(), &zone, client, output).await,
-            Self::Revoke { name, id } => revoke(&name, &id.unwrap_or_default(), &zone, client, output).await,
+            Self::Revoke { name, id, holds } => {
+                revoke(&name, id.unwrap_or_default(), holds, &zone, client, output).await
+            }
         }
     }
 }
@@ -237,10 +246,19 @@ async fn list(subject: &str, zone: &TimeZone, client: &Client, output: Output) -
     Ok(())
 }
 
-async fn revoke(subject: &str, id: &str, zone: &TimeZone, client: &Client, output: Output) -> anyhow::Result<()> {
+async fn revoke(
+    subject: &str,
+    id: String,
+    holds: HoldsArgument,
+    zone: &TimeZone,
+    client: &Client,
+    output: Output,
+) -> anyhow::Result<()> {
     let subjects = Subjects::read(client).await?;
     let is_known = subjects.credentials_of(subject).next().is_some();
-    let revoked = match client.revoke_credentials(subject, id).await {
+    let request = RevokeCredentialsRequest { subject: subject.to_owned(), id, holds: holds.choice().into() };
+    let RevokeCredentialsResponse { revoked, holds: settled } = match client.revoke_credentials_and_holds(request).await
+    {
         Err(error) if error.is_not_found() && !is_known => {
             bail!("{NONE_REVOKED}; {}", hint(subject, &subjects))
         }
@@ -261,7 +279,12 @@ async fn revoke(subject: &str, id: &str, zone: &TimeZone, client: &Client, outpu
             lines.push(format!("if {subject} has a certificate that no node has seen, that is refused from now on"));
         }
     }
-    let json = json!({ "revoked": revoked.iter().map(to_json).collect::<Vec<_>>(), "known": is_known });
+    lines.extend(holds.lines(settled.as_ref(), zone)?);
+    let json = json!({
+        "revoked": revoked.iter().map(to_json).collect::<Vec<_>>(),
+        "known": is_known,
+        "holds": holds::to_json(settled.as_ref()),
+    });
     output.print(&json, lines.join("\n"))?;
     let is_locked_out = !revoked.is_empty() || (is_known && namesake.is_none());
     succeed_if(is_locked_out)

@@ -2,18 +2,20 @@
 
 pub(crate) mod binding;
 mod doubts;
+pub(crate) mod holds;
 
 use std::time::Duration;
 
 use anyhow::bail;
 use kvarter_access::{Permission, Role, Subject, SubjectError, VENDOR_HOLD_DEFAULT};
-use kvarter_api::v1::{AccessScope, ExplainAccessRequest, RevokeRoleRequest, RoleBinding};
+use kvarter_api::v1::{AccessScope, ExplainAccessRequest, RevokeRoleRequest, RevokeRoleResponse, RoleBinding};
 use kvarter_api::{Client, DeviceName, DistrictName};
 use kvarter_import::value::parse_kind_name;
 use kvarter_kit::output::Output;
 use kvarter_kit::time;
 use serde_json::json;
 
+use self::holds::HoldsArgument;
 use crate::call::{Call, succeed_if};
 use crate::subjects::{self, Subjects};
 use crate::table::Table;
@@ -58,6 +60,7 @@ what others have set.")]
     #[command(after_help = "\
 Examples:
   kvarter role revoke gateway client:lamps
+  kvarter role revoke vendor client:lumen --holds end
   kvarter role revoke admin certificates         certificates no longer have all rights
 
 It holds on all nodes within a second, also for open streams and pages. Taking the role `admin` from somebody \
@@ -68,6 +71,8 @@ also ends the sessions of the personal links that they made; `kvarter person lea
         /// Only the binding for the whole city; those with a scope stay
         #[arg(long, conflicts_with_all = ["districts", "kinds", "labels"])]
         whole_city: bool,
+        #[command(flatten)]
+        holds: HoldsArgument,
     },
     /// List who has which role
     #[command(after_help = "\
@@ -148,12 +153,12 @@ impl Call for RoleCommand {
                 let binding = binding::with_hold_max(binding, hold_max)?;
                 grant(binding, until.as_deref(), client, output).await
             }
-            Self::Revoke { binding, whole_city } => {
+            Self::Revoke { binding, whole_city, holds } => {
                 let mut binding = binding.into_binding()?;
                 if whole_city {
                     binding.scope = Some(AccessScope::default());
                 }
-                revoke(binding, client, output).await
+                revoke(binding, holds, client, output).await
             }
             Self::List { roles: true, .. } => list_roles(output),
             Self::List { subject, .. } => list(&subject.unwrap_or_default(), client, output).await,
@@ -190,12 +195,13 @@ async fn grant(mut binding: RoleBinding, until: Option<&str>, client: &Client, o
     Ok(notes.into_iter().try_for_each(|note| output.note(note))?)
 }
 
-async fn revoke(binding: RoleBinding, client: &Client, output: Output) -> anyhow::Result<()> {
+async fn revoke(binding: RoleBinding, holds: HoldsArgument, client: &Client, output: Output) -> anyhow::Result<()> {
     let RoleBinding { subject, role, scope, .. } = binding;
     // The caller may be about to lose its own last role.
     let zone = time::city_zone(client).await?;
-    let request = RevokeRoleRequest { subject: subject.clone(), role: role.clone(), scope };
-    let revoked = client.revoke_role(request).await?;
+    let request =
+        RevokeRoleRequest { subject: subject.clone(), role: role.clone(), scope, holds: holds.choice().into() };
+    let RevokeRoleResponse { revoked, holds: settled } = client.revoke_role_and_holds(request).await?;
     let line = |binding| format!("{subject} no longer has the role {}", binding::text(binding, &zone));
     let mut lines: Vec<_> = revoked.iter().map(line).collect();
     if revoked.is_empty() {
@@ -211,7 +217,9 @@ async fn revoke(binding: RoleBinding, client: &Client, output: Output) -> anyhow
         let hint = similar.map_or("`kvarter role list` shows who does".to_owned(), |it| format!("did you mean {it}?"));
         lines.push(format!("{subject} does not have the role `{role}`; {hint}"));
     }
-    Ok(output.print(&json!({ "revoked": revoked.iter().map(binding::json).collect::<Vec<_>>() }), lines.join("\n"))?)
+    lines.extend(holds.lines(settled.as_ref(), &zone)?);
+    let revoked: Vec<_> = revoked.iter().map(binding::json).collect();
+    Ok(output.print(&json!({ "revoked": revoked, "holds": holds::to_json(settled.as_ref()) }), lines.join("\n"))?)
 }
 
 async fn list(subject: &str, client: &Client, output: Output) -> anyhow::Result<()> {

@@ -19,7 +19,7 @@ mod retire;
 mod sensor;
 mod shared_euis;
 pub(crate) mod show;
-pub(crate) mod take_over;
+mod take_over;
 mod unlabel;
 
 use std::io::{self, Write as _};

@@ -99,7 +99,7 @@ impl Enrolment {
     async fn revoke(&self, part: &str, right: &Right) -> anyhow::Result<()> {
         let Right { role, scope } = right.clone();
         // Without a scope, the call would revoke the role in every scope.
-        let request = RevokeRoleRequest { subject: subject_of(part), role, scope: Some(scope) };
+        let request = RevokeRoleRequest { subject: subject_of(part), role, scope: Some(scope), ..Default::default() };
         once_started(|| self.client.revoke_role(request.clone())).await.map(drop).map_err(explained)
     }
 

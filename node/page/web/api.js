@@ -55,6 +55,8 @@ export class CallError extends Error {
     this.reason = reason;
     this.errorCause = errorCause;
     this.field = field;
+    /** Of the error's `ErrorInfo`. @type {Record<string, string>} */
+    this.metadata = {};
   }
 }
 
@@ -106,7 +108,7 @@ async function errorOf(response) {
   const text = await response.text();
   try {
     const { code, message, reason, metadata, field } = JSON.parse(text);
-    return new CallError(code, message, reason, metadata?.cause, field);
+    return Object.assign(new CallError(code, message, reason, metadata?.cause, field), { metadata: metadata ?? {} });
   } catch {
     const isPlain = response.headers.get("content-type")?.startsWith("text/plain");
     return new CallError(response.status === 401 ? "unauthenticated" : "unavailable", isPlain ? text : `HTTP ${response.status}`);

@@ -8,6 +8,7 @@ pub mod alarm;
 pub mod catalog;
 pub mod conversion;
 pub mod gain;
+pub mod holds;
 pub mod idea;
 pub mod incident;
 pub mod input_check;

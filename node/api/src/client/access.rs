@@ -6,7 +6,7 @@ use crate::v1::{
     AccessExplanation, AddCredentialRequest, Caller, Credential, DisclosePersonalDataRequest, Disclosure,
     ErasePersonalDataRequest, Erasure, ExplainAccessRequest, GetCallerRequest, GetPersonRequest, GrantRoleRequest,
     ListBindingsRequest, ListCredentialsRequest, ListCredentialsResponse, Person, RevokeCredentialsRequest,
-    RevokeRoleRequest, RoleBinding,
+    RevokeCredentialsResponse, RevokeRoleRequest, RevokeRoleResponse, RoleBinding,
 };
 
 impl Client {
@@ -32,7 +32,12 @@ impl Client {
 
     /// Takes a role from a subject, and returns the bindings that have ended.
     pub async fn revoke_role(&self, request: RevokeRoleRequest) -> Result<Vec<RoleBinding>, ApiError> {
-        Ok(self.call(None, request).await?.revoked)
+        Ok(self.revoke_role_and_holds(request).await?.revoked)
+    }
+
+    /// The same, and also returns the holds that were ended or taken over.
+    pub async fn revoke_role_and_holds(&self, request: RevokeRoleRequest) -> Result<RevokeRoleResponse, ApiError> {
+        self.call(None, request).await
     }
 
     /// Asks which binding gives a subject a permission, or what is missing.
@@ -68,7 +73,15 @@ impl Client {
 
     /// Revokes the credential `id` of `subject`, or all if `id` is empty. Returns the known ones that were valid.
     pub async fn revoke_credentials(&self, subject: &str, id: &str) -> Result<Vec<Credential>, ApiError> {
-        let request = RevokeCredentialsRequest { subject: subject.to_owned(), id: id.to_owned() };
-        Ok(self.call(None, request).await?.revoked)
+        let request = RevokeCredentialsRequest { subject: subject.to_owned(), id: id.to_owned(), ..Default::default() };
+        Ok(self.revoke_credentials_and_holds(request).await?.revoked)
+    }
+
+    /// The same, with a choice for the subject's holds.
+    pub async fn revoke_credentials_and_holds(
+        &self,
+        request: RevokeCredentialsRequest,
+    ) -> Result<RevokeCredentialsResponse, ApiError> {
+        self.call(None, request).await
     }
 }

@@ -22,17 +22,19 @@ use self::colleague::Colleague;
 use self::holdings::Holdings;
 use self::inventory::Inventory;
 use crate::call::succeed_if;
+use crate::role::holds::HoldsArgument;
 
 #[derive(Debug, clap::Args)]
+#[command(mut_arg("holds", |holds| holds.requires("end")))]
 #[command(after_help = "\
 Examples:
   kvarter person leave ida@city.example                      only shows what she has
-  kvarter person leave ida@city.example --end
+  kvarter person leave ida@city.example --end --holds take-over
   kvarter person leave ida@city.example --also client:ida --also 'Ida Berg' --to 'Bo Holm'
 
 --end ends the person's own roles and sessions, the links that they made or were given, and the sessions of those \
-links. It is safe to repeat. Programs' tokens, holds, schedules and duties stay in force, and each is listed with the \
-command that rotates or reassigns it. Only the identity provider can disable an account or take it out of a group.
+links. It is safe to repeat. If the person has holds, it needs --holds. Programs' tokens, schedules and duties stay in \
+force, and each is listed with the command that rotates or reassigns it. Only the identity provider can disable an account or take it out of a group.
 
 An admin of the whole city sees everything. The exit code is 1 if something could not be checked or ended.")]
 pub(crate) struct LeaveArguments {
@@ -48,6 +50,8 @@ pub(crate) struct LeaveArguments {
     /// End the person's roles, sessions and links
     #[arg(long)]
     end: bool,
+    #[command(flatten)]
+    holds: HoldsArgument,
 }
 
 /// A bare name is that of a person, so that no program is locked out by mistake.
@@ -76,9 +80,9 @@ impl LeaveArguments {
         let successor = self.to.unwrap_or_else(|| holdings.name_of_caller());
         let mut inventory = Inventory::new(&colleague, &holdings);
         access::list(&colleague, &holdings, now, &zone, &mut inventory);
-        work::list(&colleague, &holdings, &successor, &now.to_zoned(zone), &mut inventory);
+        work::list(&colleague, &holdings, &successor, &now.to_zoned(zone.clone()), &mut inventory);
         if self.end {
-            Box::pin(end::end_access(&colleague, &holdings, client, &mut inventory)).await?;
+            Box::pin(end::end_access(&colleague, &holdings, self.holds, &zone, client, &mut inventory)).await?;
         }
         output.print(&inventory.to_json(), &inventory)?;
         succeed_if(inventory.problems.is_empty())

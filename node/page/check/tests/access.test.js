@@ -131,7 +131,9 @@ test("an operator sees the name of the colleague who has shelved an alarm, and a
   await operator.locator(".empty-state").waitFor();
 });
 
-test("a reader sees the whole city without a control, and is warned of the open cluster", async () => {
+test("a reader sees the whole city without a control, and is warned of the open cluster", async (context) => {
+  await cluster.run("role", "grant", "admin", "certificates");
+  context.after(() => cluster.run("role", "revoke", "admin", "certificates"));
   const page = await openAs("colleague", "/alarms", "reader");
   await page.getByRole("link", { name: "Heater, South" }).waitFor();
   assert.equal(await page.locator(".alarms :is(button, input)").count(), 0);
@@ -212,4 +214,20 @@ test("after a logout the browser gets no data", async () => {
   await page.waitForURL((url) => url.pathname === "/");
   assert.doesNotMatch(await page.content(), /north/);
   assert.equal((await page.request.get(new URL("/session", page.url()).href)).status(), 401);
+});
+
+test("revoking a vendor's role lists its holds, and lets the admin take them over", async () => {
+  const profile = join(cluster.directory, "fanco.toml");
+  await cluster.run("client", "add", "fanco", "--out", profile);
+  await changeRole("grant", "fanco", "vendor --kind heater");
+  await cluster.runWith(profile, ["twin", "set", "north/heater", "speed=0", "--for", "1h"]);
+  const page = await openAs("chief", "/roles", "admin");
+  await page.getByRole("button", { name: "Revoke: fanco" }).click();
+  await page.getByRole("dialog").getByRole("button", { name: "Revoke", exact: true }).click();
+  await page.getByRole("dialog").getByText("north/heater: speed=0").waitFor();
+  await page.getByRole("button", { name: "Revoke and take over" }).click();
+  await page.getByRole("button", { name: "Revoke: fanco" }).waitFor({ state: "detached" });
+  assert.match(await cluster.run("twin", "holds"), /north\/heater.*client:chief/);
+  // The first call was refused for lack of a choice.
+  problems.length = 0;
 });

@@ -8,8 +8,8 @@ import { t } from "../words.js";
  * @typedef {{question: string, consequence: string, action: string, work: () => Promise<void>, readDetails?: () => Promise<unknown>}} Props
  */
 
-/** @param {Props & {close: () => void}} props */
-export function Question({ question, consequence, readDetails, action, work, close }) {
+/** @param {Props & {close: () => void, other?: {action: string, work: () => Promise<void>}}} props `other` is a second way to confirm. */
+export function Question({ question, consequence, readDetails, action, work, other, close }) {
   const dialog = useRef(/** @type {HTMLDialogElement | null} */ (null));
   const { isBusy, error, run } = useWork();
   const [details, setDetails] = useState(/** @type {unknown} */ (null));
@@ -17,8 +17,9 @@ export function Question({ question, consequence, readDetails, action, work, clo
     if (readDetails) run(() => readDetails().then(setDetails));
     dialog.current?.showModal();
   }, []);
-  const confirm = () => run(async () => {
-    await work();
+  /** @param {() => Promise<void>} chosen */
+  const confirm = (chosen) => run(async () => {
+    await chosen();
     dialog.current?.close();
   });
   return html`<dialog class="confirm" ref=${dialog} onClose=${close} aria-label=${question}>
@@ -28,7 +29,8 @@ export function Question({ question, consequence, readDetails, action, work, clo
     ${error && html`<p class="error" role="alert">${error}</p>`}
     <div class="actions">
       <button type="button" onClick=${() => dialog.current?.close()}>${t("cancel")}</button>
-      <button type="button" class="danger" disabled=${isBusy} onClick=${confirm}>${action}</button>
+      ${other && html`<button type="button" disabled=${isBusy} onClick=${() => confirm(other.work)}>${other.action}</button>`}
+      <button type="button" class="danger" disabled=${isBusy} onClick=${() => confirm(work)}>${action}</button>
     </div>
   </dialog>`;
 }

@@ -1,9 +1,9 @@
 // Roles: who has which one where. Admins grant and revoke them, and make links with which people log in.
 import { caller, mayEverywhere, maySome } from "../access.js";
-import { change } from "../api.js";
+import { CallError, change } from "../api.js";
 import { limitText, roleTitle, scopeText } from "../frame/account.js";
 import { Act, Heading, ReadStatus, useRead } from "../parts.js";
-import { Confirmed } from "../parts/confirm.js";
+import { Confirmed, Question } from "../parts/confirm.js";
 import { Card, Row } from "../parts/layout.js";
 import { html, useState } from "../vendor/preact.js";
 import { locale, moment, t } from "../words.js";
@@ -29,17 +29,28 @@ function holderOf({ subject, subjectName }) {
 function Granted({ binding, again }) {
   const { subject, role, scope, untilTime, holdMax, configured } = binding;
   const { name } = holderOf(binding);
-  const revoke = async () => {
+  // The holds that the cluster has listed in its refusal, one on each line.
+  const [holds, setHolds] = useState("");
+  /** @param {string} [choice] */
+  const revokeWith = async (choice) => {
     // Without a scope, the role would end in all scopes.
-    await change("AccessService/RevokeRole", { subject, role, scope: scope ?? {} });
+    await change("AccessService/RevokeRole", { subject, role, scope: scope ?? {}, holds: choice });
     again();
   };
+  const revoke = () => revokeWith().catch((error) => {
+    if (!(error instanceof CallError && error.metadata.holds)) throw error;
+    setHolds(error.metadata.holds);
+  });
+  const listHolds = async () => html`<ul>${holds.split("\n").map((hold) => html`<li><code>${hold.trim()}</code></li>`)}</ul>`;
   const people = binding.aboutPeople && OMITTING_PEOPLE.includes(role) && t("roles-about-people");
   const facts = [scopeText(scope), people, limitText(holdMax), untilTime && t("until", { time: moment(Date.parse(untilTime)) }), configured && t("roles-configured")];
   return html`<li class="binding">
     <span>${roleTitle(role)} <span class="quiet">· ${facts.filter(Boolean).join(" · ")}</span></span>
     ${!configured && maySome("grant") && html`<${Confirmed} action=${t("roles-revoke")} label=${`${t("roles-revoke")}: ${name}, ${roleTitle(role)}, ${scopeText(scope)}`}
       question=${t("roles-revoke-question", { role: roleTitle(role), who: name })} consequence=${t("roles-revoke-consequence", { scope: scopeText(scope) })} work=${revoke} />`}
+    ${holds && html`<${Question} question=${t("roles-holds-question", { who: name })} consequence=${t("roles-holds-consequence")} readDetails=${listHolds}
+      action=${t("roles-holds-end")} work=${() => revokeWith("REVOCATION_CHOICE_END")} close=${() => setHolds("")}
+      other=${{ action: t("roles-holds-take-over"), work: () => revokeWith("REVOCATION_CHOICE_TAKE_OVER") }} />`}
   </li>`;
 }
 

@@ -6,6 +6,8 @@ mod credentials;
 mod disclosure;
 mod erasure;
 mod explanation;
+mod holds;
+mod revocation;
 
 use kvarter_access::{Binding, ChangeError, Identity, Permission, Policy, Subject};
 use kvarter_actors::version::SAFE_DEFAULTS_VERSION;
@@ -19,6 +21,7 @@ use kvarter_api::v1::{
 use tonic::{Request, Response, Status};
 
 use self::conversion::{binding_to_public, scope_from_public, scope_to_public, subject_from_public, with_hold_max};
+use self::revocation::Revocation;
 use crate::access::SeenUses;
 use crate::api::caller::Caller;
 use crate::api::conversion::microseconds;
@@ -92,15 +95,16 @@ impl AccessService for AccessControl {
     }
 
     async fn revoke_role(&self, request: Request<RevokeRoleRequest>) -> Result<Response<RevokeRoleResponse>, Status> {
-        let (caller, RevokeRoleRequest { subject, role, scope }) = Caller::of(request)?;
+        let (caller, RevokeRoleRequest { subject, role, scope, holds }) = Caller::of(request)?;
         let subject = subject_from_public(&subject)?;
         let scope = scope.map(scope_from_public).transpose()?;
-        let revoked = change(&caller, |policy, _, now_us| {
+        let revoking = Revocation::Role(&subject).carry_out(&caller, holds, |policy, _, now_us| {
             let subject = policy.resolve(&subject).unwrap_or_default();
             let revoked = policy.revoke_role(caller.identity(), &subject, &role, scope.clone(), now_us)?;
             Ok(revoked.iter().map(|binding| binding_to_public(binding, policy)).collect())
         });
-        Ok(Response::new(RevokeRoleResponse { revoked: revoked.await? }))
+        let (revoked, holds) = Box::pin(revoking).await?;
+        Ok(Response::new(RevokeRoleResponse { revoked, holds: Some(holds) }))
     }
 
     async fn explain_access(
@@ -154,16 +158,23 @@ impl AccessService for AccessControl {
 /// the role `admin` from somebody, the sessions of the personal links that they made end with it.
 pub(super) async fn change<T>(
     caller: &Caller,
+    apply: impl FnMut(&mut Policy, &SeenUses, i64) -> Result<T, ChangeError>,
+) -> Result<T, Status> {
+    change_with_uses(caller, &caller.access().all_uses().await, apply).await
+}
+
+async fn change_with_uses<T>(
+    caller: &Caller,
+    uses: &SeenUses,
     mut apply: impl FnMut(&mut Policy, &SeenUses, i64) -> Result<T, ChangeError>,
 ) -> Result<T, Status> {
-    let uses = caller.access().all_uses().await;
     let changed = caller.access().change(|policy, now_us| {
         // The caller's credential may have been revoked since the call began.
         let admitted = policy.admit(caller.identity(), now_us);
         admitted.map_err(|refusal| ChangeError::Forbidden { problem: format!("your credential {refusal}") })?;
         let used: Vec<Identity> = uses.identities(now_us);
         let had_admin = policy.check_has_admin(&used, now_us).is_ok();
-        let result = apply(policy, &uses, now_us)?;
+        let result = apply(policy, uses, now_us)?;
         policy.limit_links_to_makers(now_us);
         if had_admin {
             policy.check_has_admin(&used, now_us)?;

@@ -191,6 +191,13 @@ pub(crate) fn limit(message: impl Into<String>) -> Status {
     answer(Code::FailedPrecondition, message, details(ErrorReason::Limit))
 }
 
+/// The status for a revocation that lacks a choice for the `holds` that it would leave behind. They are one on each line.
+pub(crate) fn holds_undecided(message: impl Into<String>, holds: &str) -> Status {
+    let metadata = HashMap::from([("holds".to_owned(), shortened(holds))]);
+    let details = ErrorDetails::with_error_info(ErrorReason::Held.as_str_name(), ERROR_DOMAIN, metadata);
+    answer(Code::FailedPrecondition, message, details)
+}
+
 /// The status for a change that no leader could be asked to make. Nothing was changed.
 pub(crate) fn not_leader(message: impl Into<String>) -> Status {
     answer(Code::Unavailable, message, details(ErrorReason::NotLeader))

@@ -108,13 +108,21 @@ pub(super) async fn get(caller: &Caller, request: GetTwinRequest) -> Result<GetT
 }
 
 pub(super) async fn patch(caller: &Caller, request: PatchDesiredRequest) -> Result<PatchDesiredResponse, Status> {
+    if let Some(foreign) = &request.clear_for {
+        check_foreign_clear(caller, &foreign.subject, request.set.len() + request.clear.len())?;
+    }
+    patch_for_anybody(caller, request).await
+}
+
+/// Like [`patch`], but allows `clear_for` to every caller who may steer the device.
+pub(super) async fn patch_for_anybody(
+    caller: &Caller,
+    request: PatchDesiredRequest,
+) -> Result<PatchDesiredResponse, Status> {
     let PatchDesiredRequest { name: public, set, clear, if_version, priority, hold_time, as_portal, clear_for } =
         request;
     let (subject, clear) = match clear_for {
-        Some(foreign) => {
-            check_foreign_clear(caller, &foreign.subject, set.len() + clear.len())?;
-            (foreign.subject, foreign.attributes)
-        }
+        Some(foreign) => (foreign.subject, foreign.attributes),
         None => (caller.identity().subject.clone(), clear),
     };
     let device = name::parse_device(&public, "name")?;

@@ -9,7 +9,8 @@ use kvarter_api::v1::twin_service_client::TwinServiceClient;
 use kvarter_api::v1::{
     AccessScope, BatchRegisterDevicesRequest, CommandAcknowledgements, DesiredAttribute, DesiredValue, Device,
     GetTwinRequest, GrantRoleRequest, HandBack, OpenStream, PatchDesiredRequest, Priority, Reading,
-    ReleaseConfirmation, RevokeRoleRequest, RoleBinding, Value, connect_request, connect_response, reading,
+    ReleaseConfirmation, RevocationChoice, RevokeRoleRequest, RoleBinding, Value, connect_request, connect_response,
+    reading,
 };
 use kvarter_cluster::ShardId;
 use kvarter_testing::eventually;
@@ -124,7 +125,12 @@ async fn every_node_enforces_a_change_of_roles_when_the_call_returns() {
     let (cluster, _) = town().await;
     let binding = RoleBinding { subject: CLERK.to_owned(), role: "operator".to_owned(), ..RoleBinding::default() };
     let grant = GrantRoleRequest { binding: Some(binding.clone()) };
-    let revocation = RevokeRoleRequest { subject: binding.subject, role: binding.role, scope: None };
+    let revocation = RevokeRoleRequest {
+        subject: binding.subject,
+        role: binding.role,
+        scope: None,
+        holds: RevocationChoice::End.into(),
+    };
     let codes_of_all_nodes = async || join_all(cluster.nodes.iter().map(|node| hold(node, CLERK, PUMP))).await;
     for node in &cluster.nodes {
         let mut access = AccessServiceClient::new(node.api_as(ADMIN));
@@ -153,7 +159,12 @@ async fn a_grant_and_its_revocation_are_enforced_on_every_node_across_a_failover
     let machine = cluster.cut_power(leader).await;
     let successor = cluster.leader(ShardId::META).await;
     clerk_gets(&cluster, with_role).await;
-    let revocation = RevokeRoleRequest { subject: binding.subject, role: binding.role, scope: binding.scope };
+    let revocation = RevokeRoleRequest {
+        subject: binding.subject,
+        role: binding.role,
+        scope: binding.scope,
+        holds: RevocationChoice::End.into(),
+    };
     AccessServiceClient::new(cluster.nodes[successor].api_as(ADMIN)).revoke_role(revocation).await.unwrap();
     cluster.restart(machine).await;
     clerk_gets(&cluster, without_role).await;

@@ -75,23 +75,32 @@ pub(super) async fn an_admin_leaves_and_her_work_stays_in_force(cluster: &Proces
     let partial = run_as(&reader.profile, "person leave client:ida", false).await;
     assert!(partial.contains("the hold on quay/lamp") && partial.contains("may be missing"), "{partial}");
 
+    let undecided = run_failing(cluster, "person leave client:ida --end").await;
+    assert!(undecided.contains("quay/lamp: dimmingLevel<=80") && undecided.contains("--holds"), "{undecided}");
+    let inventory = inventory_with(cluster, [1, 1, 2, 1, 1, 1, 1]).await;
+    run_listed(cluster, &inventory["holds"][0], directory.path()).await;
+    assert_eq!(hold_count(cluster, "client:ida").await, 0);
+    for command in ["twin set quay/lamp dimmingLevel=30 --for 2h", "twin set quay/lamp dimmingLevel<=80"] {
+        run_as(&ida.profile, command, true).await;
+    }
+
     for _ in 0..2 {
-        assert!(run(cluster, "person leave client:ida --end").await.contains("This has now ended"));
+        assert!(run(cluster, "person leave client:ida --end --holds take-over").await.contains("This has now ended"));
     }
     let is_refused =
         async |node: &Client| node.kinds().await.is_err_and(|it| it.reason() == Some(ErrorReason::Unauthenticated));
     cluster.everywhere(&ida.client, "her token is refused", is_refused).await;
     await_states(cluster, "bo@city.example", &[CredentialState::Revoked]).await;
     await_states(cluster, "client:lamps", &[CredentialState::Valid]).await;
-    let inventory = inventory_with(cluster, [0, 0, 0, 1, 1, 1, 1]).await;
-    assert_eq!(hold_count(cluster, "client:ida").await, 2);
+    let inventory = inventory_with(cluster, [0, 0, 0, 1, 0, 1, 1]).await;
+    assert_eq!(hold_count(cluster, "client:dev").await, 2);
     let is_scheduled = async || {
         let twin = cluster.read("quay/lamp").await?;
         twin.outranked.iter().any(|held| held.holder == "quay/schedule-night").then_some(())
     };
     cluster.eventually("her schedule still sets its value", is_scheduled).await;
 
-    for sort in ["tokens", "holds", "schedules", "duties"] {
+    for sort in ["tokens", "schedules", "duties"] {
         run_listed(cluster, &inventory[sort][0], directory.path()).await;
     }
     // The old token works for another day, and is now listed with the command that ends it and spares the new one.

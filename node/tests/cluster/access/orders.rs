@@ -160,7 +160,7 @@ async fn end_of_rights(cluster: &ProcessCluster, lamps: &mut Lamps, quay: &Clien
     let first = lamps.receive().await;
     assert!(!quay.order(&name_of(&order)).await.unwrap().steerable);
     assert_eq!(reason(quay.undo_order(&name_of(&order)).await), ErrorReason::Forbidden);
-    run(cluster, "role revoke operator client:park").await;
+    run(cluster, "role revoke operator client:park --holds take-over").await;
     lamps.acknowledge(first).await;
     let order = lamps.until(ended(cluster, &order)).await;
     assert_eq!((order.halt_cause(), order.totals.unwrap().devices), (HaltCause::Refused, 1));

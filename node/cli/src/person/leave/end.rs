@@ -4,17 +4,19 @@
 use std::collections::BTreeSet;
 
 use anyhow::{Context as _, ensure};
+use jiff::tz::TimeZone;
 use kvarter_access::Permission;
-use kvarter_api::Client;
-use kvarter_api::v1::{CredentialState, RevokeRoleRequest};
+use kvarter_api::v1::{CredentialState, RevocationChoice, RevokeCredentialsRequest, RevokeRoleRequest};
+use kvarter_api::{ApiError, Client};
 use kvarter_kit::time;
 use kvarter_records::kinds::link::Status;
 
 use super::access::{linked_sessions, portal_links};
 use super::colleague::Colleague;
 use super::holdings::Holdings;
-use super::inventory::Inventory;
+use super::inventory::{Inventory, ItemSort};
 use crate::link::set_status;
+use crate::role::holds::HoldsArgument;
 
 /// Fails if the caller could not finish the job, or would be locked out by it.
 pub(super) fn check_caller(colleague: &Colleague, holdings: &Holdings) -> anyhow::Result<()> {
@@ -40,19 +42,38 @@ pub(super) fn check_caller(colleague: &Colleague, holdings: &Holdings) -> anyhow
 pub(super) async fn end_access(
     colleague: &Colleague,
     holdings: &Holdings,
+    holds: HoldsArgument,
+    zone: &TimeZone,
     client: &Client,
     inventory: &mut Inventory,
 ) -> anyhow::Result<()> {
+    let choice = holds.choice();
     for subject in &colleague.subjects {
-        let revoked = client.revoke_credentials(subject, "").await;
-        revoked.with_context(|| format!("the sessions and credentials of {subject} could not be ended"))?;
+        let request = RevokeCredentialsRequest { subject: subject.clone(), id: String::new(), holds: choice.into() };
+        let answer = match client.revoke_credentials_and_holds(request).await {
+            // With a choice, the cluster revokes before it changes holds. The roles must end even if a shard is down.
+            Err(error @ ApiError::Unknown { .. }) => {
+                inventory.problems.push(format!("the access and the holds of {subject} may not have ended: {error}"));
+                continue;
+            }
+            answer => {
+                answer.with_context(|| format!("the sessions and credentials of {subject} could not be ended"))?
+            }
+        };
+        match holds.lines(answer.holds.as_ref(), zone) {
+            Ok(lines) => inventory.notes.extend(lines),
+            Err(ignored) => inventory.problems.push(ignored.to_string()),
+        }
+    }
+    if choice != RevocationChoice::Unspecified && inventory.problems.is_empty() {
+        inventory.items.retain(|item| item.sort != ItemSort::Hold);
     }
     let own = holdings.bindings.iter().filter(|it| colleague.subjects.contains(&it.subject) && !it.configured);
     for granted in own {
         let (subject, role) = (&granted.subject, &granted.role);
         // Name the scope even if it is the whole city. Otherwise a binding in the nodes' settings would be meant too.
         let scope = Some(granted.scope.clone().unwrap_or_default());
-        let request = RevokeRoleRequest { subject: subject.clone(), role: role.clone(), scope };
+        let request = RevokeRoleRequest { subject: subject.clone(), role: role.clone(), scope, holds: choice.into() };
         if let Err(error) = client.revoke_role(request).await {
             inventory.problems.push(format!("the role `{role}` of {subject} has not ended: {error}"));
         }

@@ -15,13 +15,13 @@ use kvarter_api::{ApiError, Client, TwinSelection};
 use kvarter_conventions::short;
 use kvarter_kit::holds_everywhere;
 use kvarter_records::catalog::Kinds;
+use kvarter_records::holds::holds_of;
 use kvarter_records::link::Link;
 use kvarter_records::{Kind, kinds};
 
 use super::colleague::Colleague;
 use super::makers;
 use crate::tour::twins_of;
-use crate::twin::take_over::holds_of;
 
 /// As the holder in a filter, it matches the values of all commands.
 const ANY_COMMAND: &str = "command";

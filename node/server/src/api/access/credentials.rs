@@ -16,6 +16,7 @@ use tonic::Status;
 
 use super::change;
 use super::conversion::{subject_filter, subject_from_public};
+use super::revocation::Revocation;
 use crate::access::SeenUses;
 use crate::api::authentication::Certificate;
 use crate::api::caller::Caller;
@@ -96,7 +97,8 @@ pub(super) async fn revoke(
     if !matches!(typed, Subject::Client(_) | Subject::Person(_)) {
         return Err(status::invalid("subject", "only clients and people have credentials: revoke the role instead"));
     }
-    let revoked = change(caller, |policy, uses, now_us| {
+    let revocation = Revocation::Credentials { subject: &typed, are_all: request.id.is_empty() };
+    let revoking = revocation.carry_out(caller, request.holds, |policy, uses, now_us| {
         let subject = policy.resolve(&typed).ok_or_else(|| unknown(&typed.to_string()))?;
         policy.check_may_act_as(caller.identity(), &subject, now_us)?;
         let mut meant = known(policy, uses);
@@ -119,7 +121,8 @@ pub(super) async fn revoke(
         }
         Ok(valid.iter().map(|identity| to_public(identity, policy, uses, now_us)).collect())
     });
-    Ok(RevokeCredentialsResponse { revoked: revoked.await? })
+    let (revoked, holds) = Box::pin(revoking).await?;
+    Ok(RevokeCredentialsResponse { revoked, holds: Some(holds) })
 }
 
 /// Returns one identity for each credential stored in the access `policy`, and one for each other certificate or login
