@@ -42,6 +42,8 @@ pub(crate) const TIME_VERSION: u32 = 11;
 pub(crate) const MACHINE_VERSION: u32 = 11;
 /// From this cluster version on, the replication factor can rise.
 const REPLICATION_VERSION: u32 = 12;
+/// Nodes that support this cluster version read the documents in the entry that forms a cluster.
+pub(crate) const FIRST_DOCUMENTS_VERSION: u32 = 13;
 
 /// The key in the meta group's `documents` that an operator sets to pin the cluster version. The version does not rise
 /// while the key exists. It is an ordinary document, so releases that predate this feature can store it too. See
@@ -306,6 +308,8 @@ impl MetaView {
         let before = Self::decode(formed.restored.clone()).expect(CHECKED);
         (self.districts, self.version) = (before.districts, before.version);
         (self.documents, self.documents_version) = (before.documents, before.documents_version);
+        let first = formed.documents.iter().filter_map(|first| Some((first.key.clone(), first.content.clone()?)));
+        self.documents.extend(first);
         self.time = before.time;
         self.is_restored = !formed.restored.is_empty();
     }

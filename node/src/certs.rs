@@ -19,6 +19,10 @@ use crate::certificates::{self, AUTHORITY, Holder, Identity, Renewal, Store, nor
 const LOOPBACK: [&str; 2] = ["localhost", "127.0.0.1"];
 /// Of new certificates, unless `--days` is given.
 pub(crate) const DAYS_DEFAULT: u32 = 365;
+/// The nodes' setting with the first admin.
+pub(crate) const GRANTS: &str = "access.grants";
+/// The first admin, unless a client is named.
+pub(crate) const OPERATOR: &str = "operator";
 /// The authorities that the edge trusts, in a directory from `kvarter setup`.
 pub(crate) const TRUSTED_BY_EDGE: &str = "edge/ca.pem";
 
@@ -29,6 +33,9 @@ Examples:
   kvarter certs city --node kv1=10.0.0.11 --node kv2=10.0.0.12 --node kv3=10.0.0.13
   kvarter certs city --client traffic                     one more client
   kvarter certs city                                      renew what is due
+
+In a new DIR, the first --client is the cluster's admin; without one, that is a new client `operator`. Other clients \
+have no rights until the admin runs `kvarter role grant`.
 
 Existing certificates are renewed when two thirds of their time have passed, or when their hosts have changed. \
 Unless --days is 42 or less, so are those that end within 14 days. The \
@@ -101,8 +108,19 @@ impl CertsArguments {
         let is_new = !store.has_certificate(AUTHORITY);
         let has_nodes = holders.keys().any(|role| role.starts_with("nodes/"));
         anyhow::ensure!(!is_new || has_nodes, "{} has no servers yet: name them with --node", store.dir.display());
+        let admin = clients.first().map_or(OPERATOR, String::as_str);
+        let grants = if is_new {
+            holders.extend([client(admin, days)]);
+            Some(admin_grants(admin))
+        } else {
+            store.grants(&holders)?
+        };
         store.keep(holders.clone(), renewal)?;
-        store.add_settings(&holders, &[])?;
+        store.add_settings(&holders, grants.map(|grants| (GRANTS, grants)).as_slice())?;
+        if is_new {
+            let others = "other clients need a role from `kvarter role grant`";
+            writeln!(std::io::stdout(), "client:{admin} is the admin; {others}")?;
+        }
         if store.written.get() == 0 {
             writeln!(std::io::stdout(), "{}: nothing is due", store.dir.display())?;
         }
@@ -119,6 +137,11 @@ pub(crate) fn node(name: &str, hosts: &[String], days: u32) -> (String, Holder) 
 /// The same for a client.
 pub(crate) fn client(name: &str, days: u32) -> (String, Holder) {
     (format!("clients/{name}"), Holder { subject: format!("client:{name}"), hosts: Vec::new(), days })
+}
+
+/// The value of the setting [`GRANTS`] that makes `client` an admin.
+pub(crate) fn admin_grants(client: &str) -> toml::Value {
+    vec![format!("admin=client:{client}")].into()
 }
 
 /// Certificates, with a directory for each role.
@@ -192,6 +215,16 @@ impl Directory {
             certificate: read_pem_text(certificate)?,
             key: read_pem_text(key)?,
         }))
+    }
+
+    /// The setting [`GRANTS`] of the existing nodes. A further node needs the same, or it would refuse their admin.
+    fn grants(&self, holders: &BTreeMap<String, Holder>) -> anyhow::Result<Option<toml::Value>> {
+        let mut files = holders.keys().map(|role| self.dir.join(role).join("node.toml"));
+        let Some(file) = files.find(|file| file.exists()) else { return Ok(None) };
+        let read =
+            || anyhow::Ok(std::fs::read_to_string(&file)?.trim_start_matches('\u{feff}').parse::<toml::Table>()?);
+        let settings = read().with_context(|| file.display().to_string())?;
+        Ok(settings.get("access").and_then(|access| access.get("grants")).cloned())
     }
 
     /// Writes missing `node.toml` and `client.toml` files. `further` are settings of nodes, by their dotted keys.
@@ -302,6 +335,21 @@ mod tests {
         call(dir, &["--renew"]).unwrap();
         assert_ne!(read(dir, held[0]), first[0]);
         assert_eq!(Holder::of(&read(dir, held[0]), 365).unwrap(), holder);
+    }
+
+    #[test]
+    fn only_the_first_client_of_a_new_directory_is_an_admin_also_on_later_nodes() {
+        for (clients, admin) in [(&["--client", "zoe", "--client", "dashboard"][..], "zoe"), (&[], OPERATOR)] {
+            let dir = tempfile::tempdir().unwrap();
+            let dir = dir.path();
+            call(dir, &[&["--node", "kv2.example"], clients].concat()).unwrap();
+            call(dir, &["--node", "kv1.example", "--client", "anna"]).unwrap();
+            for node in ["kv1", "kv2"] {
+                let settings: toml::Table = read(dir, &format!("nodes/{node}/node.toml")).parse().unwrap();
+                assert_eq!(settings["access"]["grants"], admin_grants(admin));
+            }
+            assert!(dir.join("clients").join(admin).join("client.toml").exists());
+        }
     }
 
     #[test]

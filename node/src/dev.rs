@@ -9,6 +9,7 @@ mod home;
 mod ideas;
 mod interrupt;
 mod metrics;
+mod migration;
 mod play;
 mod portal;
 mod session;

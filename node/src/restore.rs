@@ -205,7 +205,7 @@ impl RestoreArguments {
             filled.push(directory.display().to_string());
         }
         if let Some(home) = &home {
-            home.prepare_restore(!recovery.is_open_to_certificates)?;
+            home.prepare_restore()?;
         }
         data_dirs.iter().try_for_each(|data_dir| recovery.reserve_node(data_dir))?;
         for data_dir in &data_dirs {

@@ -22,11 +22,9 @@ use kvarter_server::Config;
 
 use self::town::Town;
 use crate::certificates::{AUTHORITY, Holder, Renewal};
-use crate::certs::{self, DAYS_DEFAULT, Directory, TRUSTED_BY_EDGE, parse_node};
+use crate::certs::{self, DAYS_DEFAULT, Directory, OPERATOR, TRUSTED_BY_EDGE, parse_node};
 use crate::servers::{Change, NamedHosts, Roster};
 
-/// The only admin of a new town.
-const OPERATOR: &str = "operator";
 pub(crate) const EDGE_FILE: &str = "edge/edge.toml";
 /// The town's own texts, if it has any.
 const LANGUAGES_DIR: &str = "languages";

@@ -16,10 +16,6 @@ impl Policy {
             return Err(ChangeError::Invalid { field: "until_time", problem: "is in the past".to_owned() });
         }
         self.check_holds(caller, &binding, now_us)?;
-        if binding.is_initial() && self.bindings.iter().any(|known| known.is_configured && known.role == Role::ADMIN) {
-            let problem = "the nodes' setting `access.grants` has an admin, which ends this binding".to_owned();
-            return Err(ChangeError::Limit { problem });
-        }
         self.bindings.retain(|known| !(known.has_ended(now_us) && known.is_same(&binding)));
         if let Some(index) = self.bindings.iter().position(|known| known.is_same(&binding) && !known.is_configured) {
             let known = &self.bindings[index];

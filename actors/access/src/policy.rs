@@ -33,17 +33,18 @@ pub enum ChangeError {
 }
 
 impl Policy {
-    /// The policy of a cluster that has never stored one: certificates have all rights, as before there were roles.
+    /// Key of the policy's document in the meta group.
+    pub const DOCUMENT: &str = "access/policy";
+
+    /// The policy of a cluster from release 0.3.0 or earlier that has never stored one: certificates have all rights. A
+    /// new cluster stores the empty [`Policy::default`] when it is formed.
     pub fn initial() -> Self {
         let binding = Binding { subject: CERTIFICATES.to_owned(), role: Role::ADMIN.to_owned(), ..Binding::default() };
         Self { bindings: vec![binding], ..Self::default() }
     }
 
-    /// This policy with the bindings of a node's settings. An admin among them ends the initial binding.
+    /// This policy with the bindings of a node's settings.
     pub fn with_configured(mut self, configured: &[Binding]) -> Self {
-        if configured.iter().any(|binding| binding.role == Role::ADMIN) {
-            self.bindings.retain(|binding| !binding.is_initial());
-        }
         self.bindings.extend(configured.iter().map(|binding| Binding { is_configured: true, ..binding.clone() }));
         self.sort_bindings();
         self
@@ -101,10 +102,12 @@ impl Policy {
     /// The bindings that hold for a caller now: its own, those of its groups, and those of all certificates.
     pub fn bindings_of(&self, identity: &Identity, now_us: i64) -> Vec<&Binding> {
         let mut bindings: Vec<_> = self.bindings_for(&identity.subject).collect();
+        // The Helm chart gives its portal a certificate. That process faces the public, so it must never be an admin.
+        let is_portal = bindings.iter().any(|binding| binding.is_configured && binding.role == Role::PORTAL);
         for group in &identity.groups {
             bindings.extend(self.bindings_for(&format!("group:{group}")));
         }
-        if identity.proof() == Proof::Certificate {
+        if identity.proof() == Proof::Certificate && !is_portal {
             bindings.extend(self.bindings_for(CERTIFICATES));
         }
         bindings.retain(|binding| !binding.has_ended(now_us));
@@ -154,9 +157,5 @@ impl Policy {
 impl Binding {
     pub fn has_ended(&self, now_us: i64) -> bool {
         self.until_us.is_some_and(|until_us| until_us <= now_us)
-    }
-
-    pub(crate) fn is_initial(&self) -> bool {
-        self.subject == CERTIFICATES && self.role == Role::ADMIN
     }
 }

@@ -57,10 +57,17 @@ fn the_initial_policy_allows_certificates_everything_and_tokens_nothing() {
 }
 
 #[test]
-fn a_configured_admin_ends_the_initial_binding_and_is_not_stored() {
-    let configured = |text| Policy::initial().with_configured(&[Binding::configured(text).unwrap()]);
-    assert!(configured("backup=client:nightly").is_open_to_certificates());
-    let mut policy = configured("admin=client:root");
+fn a_configured_portal_is_no_admin_where_all_other_certificates_are() {
+    let policy = Policy::initial().with_configured(&[Binding::configured("portal=client:public").unwrap()]);
+    let portal = Identity { subject: "client:public".to_owned(), ..root() };
+    assert!(policy.rights(&root(), NOW_US).is_unrestricted && !policy.rights(&portal, NOW_US).is_unrestricted);
+}
+
+#[test]
+fn a_configured_admin_takes_no_role_from_others_and_is_not_stored() {
+    let configured = [Binding::configured("admin=client:root").unwrap()];
+    assert!(Policy::initial().with_configured(&configured).is_open_to_certificates());
+    let mut policy = Policy::default().with_configured(&configured);
     assert!(!policy.is_open_to_certificates() && policy.rights(&root(), NOW_US).is_unrestricted);
     assert!(matches!(
         policy.revoke_role(&root(), "client:root", "admin", None, NOW_US),

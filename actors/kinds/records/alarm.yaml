@@ -390,6 +390,8 @@ texts:
     en: 'the latest backup has not been verified in time: check that the backup part runs, or raise its `verify_bytes_per_second` or `verify_within` in edge.toml'
   backup_unreadable:
     en: 'the latest backup has not been verified in time, so check that the backup part can use its store: {cause:detail}'
+  open_to_certificates:
+    en: 'every client with a certificate is an admin: grant each client its role, and then run `kvarter role revoke admin certificates`'
   portal_undeleted:
     en: 'the portal cannot delete photos or keys, so its store keeps erased personal data: allow deleting in the store of `--photos`; the log of the portal has the file and the reason'
   restore_waits:

@@ -2,9 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use kvarter_access::Policy;
 use kvarter_cluster::{Cluster, NodeId};
 use kvarter_control::first_of;
 use kvarter_control::kinds::alarm::text;
+use prost::Message as _;
 
 use crate::message::Condition;
 use crate::recovery::{
@@ -29,6 +31,8 @@ const STALL_S: u32 = 1;
 const LINK_BROKEN_S: u32 = 15;
 /// A replica must lag for this long before an alarm is raised, which gives it time to catch up after a restart.
 const REPLICA_LAGS_S: u32 = 60;
+/// All certificates must be admins for this long before an alarm is raised, which gives `kvarter dev` time to end that.
+const OPEN_ROLES_S: u32 = 30;
 const SHARDS_NAMED_MAX: usize = 6;
 
 pub(super) fn conditions(cluster: &Cluster) -> Vec<Condition> {
@@ -63,7 +67,17 @@ pub(super) fn conditions(cluster: &Cluster) -> Vec<Condition> {
     }));
     conditions.extend(of_links_and_replicas(cluster));
     conditions.extend(of_recovery(cluster));
+    conditions.extend(of_roles(cluster));
     conditions
+}
+
+/// Returns a condition while the stored roles make every client with a certificate an admin.
+fn of_roles(cluster: &Cluster) -> Option<Condition> {
+    let stored = cluster.meta().documents.get(Policy::DOCUMENT)?.clone();
+    // The node logs damaged roles, and they grant nothing.
+    let is_open = Policy::decode(stored).is_ok_and(|policy| policy.is_open_to_certificates());
+    let condition = Condition::new(COMPLAINT, "high", "roles", text::OPEN_TO_CERTIFICATES);
+    is_open.then_some(Condition { lasting_s: OPEN_ROLES_S, ..condition })
 }
 
 /// Returns one condition for each direction of a broken link, and one for each node whose replicas do not keep up.

@@ -118,8 +118,6 @@ impl RecoveryRun {
     async fn live_and_back_up(&mut self) -> anyhow::Result<(Moment, Moment, Round)> {
         tracing::info!("the town lives under load");
         let site = &self.site;
-        site.run(&["role", "grant", "admin", "client:dev"]).await?;
-        site.run(&["role", "revoke", "admin", "certificates"]).await?;
         site.run(&["client", "add", "backup", "--out", BACKUP_PROFILE]).await?;
         site.run(&["role", "grant", "backup", "client:backup"]).await?;
         Pump::register(site).await?;

@@ -388,7 +388,7 @@ fn config(node: u64, lasting: Option<LastingSeed>) -> Config {
         tls = {{ ca = 'unused', certificate = 'unused', key = 'unused' }}
         peer = {{ listen = '0.0.0.0:{PEER_PORT}', address = '{peer}' }}
         api.address = '{host}:7000'
-        access.grants = ['gateway={client} --kind {kind}']
+        access.grants = ['admin={client}', 'gateway={client} --kind {kind}']
         disk = {{ free_min_percent = 0, ballast_bytes = 0, sync_timeout_ms = 30000 }}
         city = {{ inbox_requests_max = 256, time_zone = 'UTC' }}
         history.file_rows = 100

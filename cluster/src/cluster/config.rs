@@ -4,6 +4,8 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use bytes::Bytes;
+
 use crate::NodeId;
 use crate::peer::{REACHABLE_WITHIN, TlsIdentity};
 
@@ -54,6 +56,8 @@ pub struct ClusterConfig {
     pub replace_silent_after: Option<Duration>,
     /// Number of shards when the cluster is formed without a backup.
     pub shards: u32,
+    /// The documents, by key, that a cluster has from its first entry on, if it is formed without a backup.
+    pub first_documents: Vec<(String, Bytes)>,
     /// Replicas of each shard. A formed cluster takes a higher value once all its members have it.
     pub replication_factor: usize,
     pub tls: TlsIdentity,

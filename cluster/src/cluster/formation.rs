@@ -13,7 +13,7 @@ use prost::Message as _;
 
 use super::joining::LoggedReason;
 use super::{Core, StartError, Who, identity, latest_meta, local_replicas, moves};
-use crate::meta::{MetaView, VERSION_MAX};
+use crate::meta::{FIRST_DOCUMENTS_VERSION, MetaView, VERSION_MAX};
 use crate::peer::{Expulsion, Own, is_final};
 use crate::shard::Raft;
 use crate::wire::meta_change::Change;
@@ -259,5 +259,10 @@ fn formed(
         .collect();
     let replication_factor = u32::try_from(config.replication_factor).unwrap_or(u32::MAX);
     let cluster = cluster.0.to_be_bytes().to_vec().into();
-    wire::ClusterFormed { cluster, nodes, shards, replication_factor, restored }
+    let mut documents = Vec::new();
+    if restored.is_empty() && nodes.iter().all(|node| node.version >= FIRST_DOCUMENTS_VERSION) {
+        let first = config.first_documents.iter().cloned();
+        documents.extend(first.map(|(key, content)| wire::Document { key, content: Some(content) }));
+    }
+    wire::ClusterFormed { cluster, nodes, shards, replication_factor, restored, documents }
 }

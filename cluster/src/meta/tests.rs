@@ -47,7 +47,7 @@ fn formed() -> MetaView {
         nodes: (1..=3).map(|node| identity(node, u128::from(node))).collect(),
         shards: vec![shard],
         replication_factor: 3,
-        restored: bytes::Bytes::new(),
+        ..wire::ClusterFormed::default()
     };
     assert!(change(&mut view, Change::Formed(formed)).unwrap());
     view

@@ -5,6 +5,7 @@
 mod client_clocks;
 pub(crate) mod erasures;
 pub(crate) mod expiry;
+mod migration;
 mod personal_kinds;
 mod propagation;
 mod uses;
@@ -21,7 +22,7 @@ use kvarter_conventions::upgrade;
 use kvarter_page::Neighbour;
 use prost::{DecodeError, Message as _};
 use tokio::sync::watch;
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 
 pub(crate) use self::client_clocks::ClientClocks;
 use self::personal_kinds::PersonalKinds;
@@ -29,7 +30,7 @@ pub(crate) use self::propagation::EnforcedVersion;
 pub(crate) use self::uses::{SeenUses, Uses};
 
 /// Name of the policy's document in the meta group. If the document does not exist, the policy is [`Policy::initial`].
-pub(crate) const DOCUMENT: &str = "access/policy";
+pub(crate) const DOCUMENT: &str = Policy::DOCUMENT;
 /// Maximum number of attempts to change a document in the meta group. An attempt fails if any of its documents was
 /// changed concurrently.
 const CHANGE_ATTEMPTS_MAX: u32 = 10;
@@ -75,20 +76,6 @@ impl Access {
         self.refresh();
         while changes.changed().await.is_ok() {
             self.refresh();
-        }
-    }
-
-    /// Removes the initial role binding from the stored policy once the node's settings name an admin.
-    ///
-    /// That binding makes every client with a certificate an admin of a new cluster. An admin in the settings only
-    /// hides it, so a node that starts without those settings would otherwise open the cluster again.
-    pub(crate) async fn store_end_of_initial_binding(self) {
-        let is_hidden =
-            || read(&self.cluster.meta(), &[]).is_open_to_certificates() && !self.policy().is_open_to_certificates();
-        // Storing the access policy fails until the cluster has a leader and has reached cluster version 9, so keep
-        // retrying.
-        while !self.configured.is_empty() && is_hidden() && self.change(|_, _| Ok(())).await.is_err() {
-            sleep(SEEN_MAX).await;
         }
     }
 
@@ -236,6 +223,12 @@ impl Access {
         drop(timeout(SEEN_MAX, changes.wait_for(|meta| meta.documents_version >= version)).await);
         self.refresh();
     }
+}
+
+/// The policy with which a new cluster is formed. It grants nothing, so the first admin is the one in the nodes' setting
+/// `access.grants`, whichever client calls first.
+pub(crate) fn first_document() -> (String, Bytes) {
+    (DOCUMENT.to_owned(), Policy::default().encode_to_vec().into())
 }
 
 pub(crate) fn stored_policy(documents: &BTreeMap<String, Bytes>) -> Result<Policy, DecodeError> {

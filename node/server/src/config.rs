@@ -340,6 +340,7 @@ impl Config {
                 .filter(|minutes| *minutes > 0)
                 .map(|minutes| Duration::from_secs(minutes * 60)),
             shards: self.cluster.shards,
+            first_documents: vec![crate::access::first_document()],
             replication_factor: self.cluster.replication_factor,
             tls,
             heartbeat: Duration::from_millis(self.cluster.heartbeat_ms),

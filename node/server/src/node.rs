@@ -331,7 +331,7 @@ fn start_access(
     let configured = config.access.bindings().expect("the settings were checked");
     let access = Access::new(Arc::clone(city.cluster()), configured, uses.clone(), enforced);
     background.spawn(access.clone().follow());
-    background.spawn(access.clone().store_end_of_initial_binding());
+    background.spawn(access.clone().store_implicit_policy());
     background.spawn(access.clone().repeat_erasures(city.clone()));
     access
 }

@@ -16,6 +16,7 @@ mod moves;
 mod names;
 mod new_kinds;
 mod reused_names;
+mod roles;
 mod test_harness;
 
 use std::time::Duration;

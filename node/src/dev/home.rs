@@ -84,9 +84,6 @@ impl Home {
             choose_portal_address(&dir, options.random, &mut reservation).context("cannot choose the portal's port")?;
         let map_file = options.map.map(|map| map.file_in(&dir)).transpose().context("cannot prepare the map")?;
         let home = Self { cluster, addresses, portal_address, map_file, _reservation: reservation, _lock: lock };
-        if std::env::var_os(RESTORE_VARIABLE).is_some_and(|place| !place.is_empty()) && !home.needs_grant() {
-            home.prepare_restore(true)?;
-        }
         settings::write(&home, options).context("cannot write the nodes' settings")?;
         Ok(home)
     }
@@ -143,14 +140,9 @@ impl Home {
         self.dir().join(PORTAL).join("photos")
     }
 
-    /// Prepares for the roles and tokens of a backup, which know neither this directory's portal nor perhaps its client.
-    pub(crate) fn prepare_restore(&self, needs_grant: bool) -> io::Result<()> {
-        remove(&self.dir().join(PORTAL).join("client.toml"))?;
-        if needs_grant { std::fs::write(self.dir().join(GRANT), "") } else { remove(&self.dir().join(GRANT)) }
-    }
-
-    fn needs_grant(&self) -> bool {
-        self.dir().join(GRANT).exists()
+    /// Prepares for the tokens of a backup, which do not include that of this directory's portal.
+    pub(crate) fn prepare_restore(&self) -> io::Result<()> {
+        remove(&self.dir().join(PORTAL).join("client.toml"))
     }
 
     /// The file with the simulated time of the built-in town.
@@ -165,9 +157,6 @@ const MAP: &str = "generated-map.geojson";
 /// The directory with the portal's profile, photos and log.
 pub(super) const PORTAL: &str = "dev-portal";
 const PORTAL_URL: &str = "portal.url";
-/// A file of this name says that the nodes' settings are to make [`CLIENT_NAME`] an admin.
-const GRANT: &str = "grant-admin";
-const RESTORE_VARIABLE: &str = "KVARTER_NODE__CLUSTER__RESTORE_FROM";
 
 fn lock(dir: &Path) -> anyhow::Result<File> {
     let file = dir.join(LOCK);
@@ -185,8 +174,7 @@ fn lock(dir: &Path) -> anyhow::Result<File> {
 fn clean(dir: &Path) -> io::Result<()> {
     let of_nodes = (1..=NODES_MAX).flat_map(|id| ["", ".toml", ".log"].map(|end| format!("node{id}{end}")));
     let of_cluster =
-        ["tls", ADDRESSES, MAP, PORTAL, PORTAL_URL, GRANT, "client.toml", LocalCluster::FILE, "clock.json"]
-            .map(str::to_owned);
+        ["tls", ADDRESSES, MAP, PORTAL, PORTAL_URL, "client.toml", LocalCluster::FILE, "clock.json"].map(str::to_owned);
     of_nodes.chain(of_cluster).try_for_each(|name| remove(&dir.join(name)))
 }
 

@@ -4,7 +4,6 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::sync::Arc;
 
 use clap::Parser;
-use kvarter_access::{Binding, Policy};
 use kvarter_edge::plan::{Plan, Selection};
 
 use super::*;
@@ -68,8 +67,6 @@ fn each_node_accepts_its_settings_and_only_the_operator_is_an_admin() {
         assert_eq!((city.title.as_str(), city.time_zone.as_str()), (title, "Europe/Copenhagen"));
         assert_eq!((city.language.as_str(), city.currency.as_str(), city.exchange_rate), ("da", "SEK", 11.0));
         assert_eq!(access.grants, ["admin=client:operator"]);
-        let admin = Binding::configured(&access.grants[0]).unwrap();
-        assert!(!Policy::initial().with_configured(&[admin]).is_open_to_certificates());
         let of_edge = dir.join("nodes").join(server).join(TRUSTED_BY_EDGE);
         assert_eq!(std::fs::read(of_edge).unwrap(), std::fs::read(tls.ca).unwrap());
     }

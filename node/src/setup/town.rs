@@ -11,6 +11,7 @@ use kvarter_server::config::{CitySettings, settings_of_server};
 use toml::Value;
 
 use super::{LANGUAGES_DIR, OPERATOR, SetupArguments};
+use crate::certs;
 use crate::servers::{NamedHosts, check_servers};
 
 const OBJECT_STORES: [&str; 3] = ["s3", "az", "gs"];
@@ -59,10 +60,10 @@ impl Town {
         Ok(town)
     }
 
-    /// By their dotted keys. An admin in `access.grants` ends the rights of all certificates before the first call.
+    /// By their dotted keys.
     pub(super) fn node_settings(&self) -> Vec<(&'static str, Value)> {
         vec![
-            ("access.grants", Value::Array(vec![Value::String(format!("admin=client:{OPERATOR}"))])),
+            (certs::GRANTS, certs::admin_grants(OPERATOR)),
             ("city.time_zone", Value::String(self.time_zone.clone())),
             ("city.title", Value::String(self.title.clone())),
             ("city.language", Value::String(self.language.clone())),

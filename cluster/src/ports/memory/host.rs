@@ -87,6 +87,7 @@ impl SimulatedHost {
             initial,
             restore_from: None,
             replace_silent_after: None,
+            first_documents: Vec::new(),
             shards,
             replication_factor: 3,
             tls,

@@ -11,7 +11,7 @@ use axum::extract::Request;
 use axum::middleware::Next;
 use axum::response::Response;
 use http::HeaderValue;
-use kvarter_access::Identity;
+use kvarter_access::{Identity, Role};
 use kvarter_actors::CallContext;
 use kvarter_api::{CLUSTER_KEY, TIME_KEY, TOWN_KEY};
 use kvarter_cluster::{Cluster, Opaque};
@@ -25,6 +25,9 @@ use super::methods::Method;
 use super::{Lifetime, Parts, call_context, status};
 use crate::access::Access;
 use crate::backup::town;
+
+const NO_ADMIN: &str = ". This cluster has no admin yet: set `access.grants = [\"admin=client:NAME\"]` on every node, and \
+    restart the nodes";
 
 #[derive(Clone)]
 pub(super) struct Boundary {
@@ -109,7 +112,9 @@ impl Boundary {
             Some(self.allowances.take(&identity.subject, method.calls, method.is_stream).await?)
         };
         if let Some(lack) = method.lack(&rights) {
-            return Err(status::forbidden(format!("{} {lack}", identity.subject)));
+            let has_admin = policy.bindings.iter().any(|binding| binding.role == Role::ADMIN);
+            let remedy = if has_admin { "" } else { NO_ADMIN };
+            return Err(status::forbidden(format!("{} {lack}{remedy}", identity.subject)));
         }
         self.check_clock(request, &identity);
         let context = call_context::context(request, method.deadline);

@@ -25,7 +25,7 @@ const ERASURE_MAX_US: i64 = 10 * MINUTE_US;
 
 const ADMIN_LOST: &str = "warning: no admin remains in the stored roles. Unless the nodes' settings have one, add \
     `access.grants = [\"admin=client:NAME\"]` for a client with a certificate";
-/// The message for a town whose admins are only in the node settings, as is the case after `kvarter setup`.
+/// The message for a town whose admins are only in the node settings, as in a new cluster.
 const ADMIN_IN_SETTINGS: &str = "a restored town takes its admins from the nodes' setting `access.grants`";
 
 pub(crate) type Documents = BTreeMap<String, Bytes>;

@@ -30,7 +30,7 @@ use super::state::{self, State};
 use super::town::Town;
 use super::{Vault, kinds, links, repairs, time};
 use crate::api::timestamp;
-use crate::{access, history};
+use crate::history;
 
 #[derive(Clone, Debug, Default)]
 pub struct Wanted {
@@ -60,8 +60,6 @@ pub struct Recovery {
     notes: Vec<String>,
     /// Whether any state that was read has entries dated after their backup, which means that a clock was wrong.
     has_wrong_dates: bool,
-    /// Whether the restored roles make every client with a certificate an admin.
-    pub is_open_to_certificates: bool,
 }
 
 /// The backup of a shard that a restore reads.
@@ -121,7 +119,6 @@ impl Recovery {
             town.restores.push(Restore { state_time, holds_orders: wanted.holds_orders, confirm_time: None });
             let used = choice.shards.values().chain(&choice.later).map(|manifest| manifest.began_us);
             town.origin = short_digest(format!("{town:?} {:?} {:?}", used.collect::<Vec<_>>(), wanted.until_us));
-            let is_open_to_certificates = access::stored_policy(&meta.documents)?.is_open_to_certificates();
             let meta = meta.encode().into();
             Ok(Self {
                 vault,
@@ -135,7 +132,6 @@ impl Recovery {
                 catalog,
                 notes,
                 has_wrong_dates: false,
-                is_open_to_certificates,
             })
         })
     }

@@ -21,8 +21,7 @@ struct NodeSettings {
     page: OpenPage,
     tls: TlsFiles,
     cluster: Formation,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    access: Option<Grants>,
+    access: Grants,
 }
 
 #[derive(Serialize)]
@@ -85,7 +84,7 @@ fn node_settings(home: &Home, node: NodeId, shards: u32, map: &Path) -> NodeSett
             replication_factor: REPLICATION_FACTOR.min(home.node_count()),
             initial: home.nodes().map(initial).collect(),
         },
-        access: home.needs_grant().then(|| Grants { grants: vec![format!("admin=client:{CLIENT_NAME}")] }),
+        access: Grants { grants: vec![format!("admin=client:{CLIENT_NAME}")] },
     }
 }
 
@@ -116,6 +115,7 @@ mod tests {
                 let cluster = &config.cluster;
                 assert_eq!((config.id, cluster.shards, cluster.initial.len() as u64), (node.0, 4, nodes));
                 assert_eq!(cluster.replication_factor, replicas);
+                assert_eq!(config.access.grants, ["admin=client:dev"]);
                 assert_eq!(config.api.address, home.addresses(node).api.to_string());
                 assert!(config.tls.key.exists() && config.tls.certificate.exists() && config.tls.ca.exists());
             }

@@ -85,11 +85,11 @@ async fn a_revoked_token_ends_its_streams_on_every_node_and_a_new_one_works() {
 #[tokio::test(flavor = "multi_thread")]
 async fn certificates_lose_their_rights_by_one_command_also_in_a_restored_cluster() {
     let cluster = ProcessCluster::start().await;
-    let request = RevokeRoleRequest { subject: "certificates".to_owned(), role: "admin".to_owned(), scope: None };
+    let request =
+        RevokeRoleRequest { subject: "certificates".to_owned(), role: "admin".to_owned(), ..Default::default() };
+    assert!(!cluster.client().cluster_status().await.unwrap().open_to_certificates);
+    run(&cluster, "role grant admin certificates").await;
     assert!(run(&cluster, "cluster status").await.contains("kvarter role revoke admin certificates"));
-    run(&cluster, "role grant admin client:mistyped").await;
-    let refused = cluster.client().revoke_role(request.clone()).await.unwrap_err();
-    assert!(refused.to_string().contains("without an admin"), "{refused}");
 
     let admin = Program::add(&cluster, "root", &["admin"]).await.client;
     run(&cluster, "role grant backup client:dev").await;
@@ -101,13 +101,8 @@ async fn certificates_lose_their_rights_by_one_command_also_in_a_restored_cluste
     let exported = cluster.eventually("the export has the person's role", export).await;
     assert!(!exported.contains("certificates"), "{exported}");
     admin.revoke_role(request).await.unwrap();
-    let is_closed = async |cluster: &ProcessCluster, node| {
-        let client = cluster.only(node);
-        let is_refused =
-            async || client.node_report().await.err().filter(|it| it.reason() == Some(ErrorReason::Forbidden));
-        cluster.eventually("the certificate is no admin", is_refused).await;
-        !client.cluster_status().await.unwrap().open_to_certificates
-    };
+    let is_closed =
+        async |cluster: &ProcessCluster, node| !cluster.only(node).cluster_status().await.unwrap().open_to_certificates;
     for node in NODES {
         assert!(is_closed(&cluster, node).await);
     }

@@ -396,8 +396,6 @@ async fn each_method_serves_its_roles_and_hides_foreign_twins() {
     let cluster = ProcessCluster::start().await;
     set_up(&cluster).await;
     let subjects = subjects(&cluster).await;
-    run(&cluster, "role grant admin client:dev").await;
-    run(&cluster, "role revoke admin certificates").await;
     let rules = [
         rules_of_the_cluster(),
         rules_of_twins(),

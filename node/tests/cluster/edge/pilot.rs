@@ -60,10 +60,8 @@ async fn a_pilot_runs_from_one_file_with_the_least_rights() {
     let lamps = town.mqtt_source("lamps", "luminaire");
     town.write(&[&lasting, POSTS, &lamps]);
 
-    let missing = [("roles", "critical"), ("backup", "critical"), ("receivers", "critical")];
+    let missing = [("backup", "critical"), ("receivers", "critical")];
     expect_diagnosis(&town, 2, &missing).await;
-    town.cluster.succeed(&["role", "grant", "admin", "client:dev"]).await;
-    town.cluster.command(&["role", "revoke", "admin", "certificates"]).await;
     Box::pin(enrol(&town)).await;
     town.write(&[&lasting.replace("waste_container", "waste_bin")]);
     expect_fault(&town, "there is no kind `waste_bin`; did you mean `waste_container`?").await;
