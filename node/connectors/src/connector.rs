@@ -101,6 +101,8 @@ pub(crate) struct Description {
     /// Set if the connector polls its devices at tags, which are the addresses in their bindings. It names the label that
     /// gives a device its tag if a person has stated none. Such a connector never binds a device by itself.
     pub(crate) address_label: Option<&'static str>,
+    /// The named levels of a device's topic, besides its id, that decide where its orders go.
+    pub(crate) levels: Vec<String>,
     /// Whether the connector finds registered devices of any kind by itself, so that their bindings need no address.
     pub(crate) has_no_senders: bool,
     /// Whether messages identify the physical sensor, which can be replaced while the device stays the same.

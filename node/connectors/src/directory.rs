@@ -26,7 +26,7 @@ use crate::bindings::freeze::FreezeGuard;
 use crate::bindings::watch::BoundTwin;
 use crate::health::Health;
 use crate::last_readings::LastReadings;
-use crate::naming::Naming;
+use crate::naming::{Naming, is_steerable};
 use crate::observation::{Address, Observation, Refusal, quoted};
 use crate::promises::Delivering;
 use crate::senders::spelt_for_topics;
@@ -229,6 +229,9 @@ impl<'a> Directory<'a> {
                 name.short()
             ));
         }
+        if is_steerable(&member.kind) && naming.bindings.contains(name) {
+            naming.check_levels(name, &member.address, &observation.address)?;
+        }
         let admitted = Admitted { kind: Arc::clone(&member.kind), is_new: std::mem::take(&mut member.is_new) };
         let is_stored = member.is_own && member.address.includes(&observation.address);
         let is_steered = admitted.kind.attributes.iter().any(|attribute| attribute.writable);
@@ -330,6 +333,10 @@ impl<'a> Directory<'a> {
     pub(crate) fn contact(&self, name: &DeviceName) -> Option<Contact> {
         let entries = self.entries();
         entries.members.get(name).or_else(|| entries.retired.get(name)).map(Member::contact)
+    }
+
+    pub(crate) fn kind_of(&self, name: &DeviceName) -> Option<Arc<Kind>> {
+        self.entries().members.get(name).map(|member| Arc::clone(&member.kind))
     }
 
     /// Sends future commands and desired values of devices whose hardware was replaced to the new hardware's id, even

@@ -42,7 +42,7 @@ use crate::promises::{Promise, Promises, Supply};
 
 /// A mapping may take a device's id from the payload instead of from the topic. The topic's `{device}` level is then
 /// kept under this name, in the device's address and as a label, because messages to the device still need it.
-const TOPIC_DEVICE: &str = "topic_device";
+pub(crate) const TOPIC_DEVICE: &str = "topic_device";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum, Deserialize)]
 #[serde(rename_all = "kebab-case")]

@@ -90,6 +90,7 @@ impl Connector for Mqtt {
         Description {
             source: format!("{} at {broker}", self.mapping.filter()),
             placement: if self.mapping.can_hand_back() { Placement::OnceWithHandBack } else { Placement::Once },
+            levels: self.mapping.levels(),
             ..self.mapping.describe("mqtt")
         }
     }

@@ -44,6 +44,8 @@ pub(crate) struct Naming {
     pub(crate) is_polled: bool,
     /// The label that gives a device its tag, if the connector polls tags. See [`Description::address_label`].
     pub(crate) tag_label: Option<&'static str>,
+    /// See [`Description::levels`].
+    pub(crate) levels: Vec<String>,
     /// Whether messages identify physical sensors, so that the connector must track which device has which sensor.
     pub(crate) has_sensor_ids: bool,
     pub(crate) senders: Senders,
@@ -69,6 +71,7 @@ impl Naming {
             has_local_ids: id_label.is_none() && (description.has_districts || !description.also_in.is_empty()),
             is_polled: description.has_no_senders || !description.served_kinds.is_empty(),
             tag_label: description.address_label,
+            levels: description.levels.clone(),
             has_sensor_ids: id_label.is_some() || description.has_sensor_ids,
             senders: Senders::new(id_label),
             bindings: Bindings::new(owner),
@@ -223,6 +226,11 @@ pub(crate) fn is_for_sources(kind: &Kind) -> bool {
     matches!(kind.class(), KindClass::Device | KindClass::Unspecified) && kind.name != health::KIND
 }
 
+/// Returns whether devices of this kind can be given orders. Setting a property is no order.
+pub(crate) fn is_steerable(kind: &Kind) -> bool {
+    !kind.commands.is_empty() || kind.attributes.iter().any(|attribute| attribute.writable && !attribute.property)
+}
+
 pub(crate) fn name_in(district: Option<&String>, id: &str) -> Result<DeviceName, Refusal> {
     let district = district.ok_or(text::WITHOUT_DISTRICT)?;
     let mut device = name_part(id);
@@ -274,6 +282,13 @@ pub(crate) mod tests {
             expected_delay_s: 0,
         };
         Naming::new(owner, None, &Description::default(), id_label.map(str::to_owned), Kinds::default(), template)
+    }
+
+    /// The naming of a connector whose orders to pumps go to a topic with the level `site`.
+    pub(crate) fn naming_of_sites() -> Naming {
+        let pump = Kind { commands: vec![kvarter_api::v1::CommandKind::default()], ..Kind::default() };
+        let kinds = [("pump".to_owned(), Arc::new(pump))].into();
+        Naming { levels: vec!["site".to_owned()], kinds, ..naming("pumps", None) }
     }
 
     pub(crate) fn pump(labels: &[(&str, &str)]) -> Device {

@@ -90,6 +90,15 @@ impl Address {
         self.id == other.id && other.parts.iter().all(|part| self.parts.contains(part))
     }
 
+    pub(crate) fn part(&self, name: &str) -> Option<&str> {
+        self.parts.iter().find(|(part, _)| part == name).map(|(_, value)| value.as_str())
+    }
+
+    /// Returns one of the `levels` for which both addresses have a value, and not the same.
+    pub(crate) fn differing_level<'l>(&self, other: &Self, levels: &'l [String]) -> Option<&'l String> {
+        levels.iter().find(|level| self.part(level).zip(other.part(level)).is_some_and(|(own, other)| own != other))
+    }
+
     /// Returns the id under which the source accepts messages for the device. See [`Observation::by_dev_eui`].
     pub(crate) fn source_id(&self) -> &str {
         let part = self.parts.iter().find(|(name, _)| name.strip_prefix(SOURCE_ID_PART) == Some(self.id.as_str()));

@@ -7,7 +7,8 @@ use kvarter_records::kinds::connector::text;
 
 use super::watch::BoundTwin;
 use super::{Bound, Ownership, Sender};
-use crate::naming::Naming;
+use crate::mapping::TOPIC_DEVICE;
+use crate::naming::{Naming, is_steerable};
 use crate::observation::{Address, Observation, Refusal, is_same_name, shortened};
 use crate::senders::{label_of, spelt_for_topics};
 use crate::version_11::is_named_by_source;
@@ -47,6 +48,18 @@ impl Naming {
         is_other_sender.then(|| text::bound_to_address(name, shortened(&binding.address)))
     }
 
+    /// Refuses a message for the bound plant `name` from another topic than the one at `bound`, where its orders go.
+    pub(crate) fn check_levels(&self, name: &DeviceName, bound: &Address, sender: &Address) -> Result<(), Refusal> {
+        let Some(level) = bound.differing_level(sender, &self.levels) else { return Ok(()) };
+        let [own, other] = [bound, sender].map(|address| shortened(address.part(level).unwrap_or_default()));
+        Err(format!(
+            "{0} is bound to {level}={own}, not to {level}={other}. If it has moved there, run `kvarter twin bind {0} \
+             --connector {1} --level {level}={other}`",
+            name.short(),
+            self.bindings.owner.connector.short()
+        ))
+    }
+
     /// Returns what the binding of `device` should say, given its `address`. `name` is the name from which that address
     /// may have been derived, and has the sender's district.
     pub(crate) fn binding_request(&self, name: &DeviceName, device: &Device, address: &Address) -> DeviceAddress {
@@ -58,6 +71,13 @@ impl Naming {
         }
         let is_labelled = |(part, value): &&(String, String)| device.labels.get(part) == Some(value);
         request.address_parts = address.parts.iter().filter(|part| !is_labelled(part)).cloned().collect();
+        // Editing a label needs no right to steer, so a label only gives a level of a plant's topic its first value.
+        if self.kinds().get(&device.kind).is_some_and(|kind| is_steerable(kind)) {
+            for level in self.levels.iter().map(String::as_str).chain([TOPIC_DEVICE]) {
+                let value = address.part(level).or(device.labels.get(level).map(String::as_str));
+                request.address_parts.extend(value.map(|value| (level.to_owned(), value.to_owned())));
+            }
+        }
         request.address_district = self.sender(&address.id, name.district()).district;
         request.address_label = self.address_label(name, device, &address.id);
         request.address.clone_from(&address.id);
@@ -149,7 +169,28 @@ mod tests {
     use kvarter_api::v1::Twin;
 
     use super::*;
-    use crate::naming::tests::{naming, pump};
+    use crate::naming::tests::{naming, naming_of_sites, pump};
+
+    #[test]
+    fn a_level_of_a_plants_topic_is_copied_from_its_label_once_and_then_follows_only_the_binding() {
+        let naming = naming_of_sites();
+        let name = DeviceName::from_short("quay/pump-1").unwrap();
+        let listed = |site: &str, address_parts| {
+            let device = Device { kind: "pump".to_owned(), ..pump(&[("site", site), ("street", "Algade")]) };
+            let binding = ConnectorBinding { address: "pump-1".to_owned(), address_parts, ..Default::default() };
+            BoundTwin::of(&Twin { device: Some(device), binding: Some(Box::new(binding)), ..Twin::default() }).unwrap()
+        };
+        let copied = naming.completed_request(&listed("mill", Default::default())).address_parts;
+        assert_eq!(copied, [("site".to_owned(), "mill".to_owned())].into());
+
+        let edited = listed("works", copied);
+        let bound = naming.bound_address(&name, &edited.device, &naming.completed_request(&edited));
+        assert_eq!(bound.part("site"), Some("mill"));
+        let sender =
+            |site: &str| Address { id: "pump-1".to_owned(), parts: vec![("site".to_owned(), site.to_owned())] };
+        assert_eq!(naming.check_levels(&name, &bound, &sender("mill")), Ok(()));
+        assert!(naming.check_levels(&name, &bound, &sender("works")).unwrap_err().contains("--level site=works"));
+    }
 
     #[test]
     fn a_claim_names_the_label_of_tags_and_two_devices_may_share_a_tag() {

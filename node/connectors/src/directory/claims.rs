@@ -16,7 +16,7 @@ use super::{Candidate, Directory};
 use crate::bindings::Ownership;
 use crate::bindings::watch::BoundTwin;
 use crate::last_readings::LastReadings;
-use crate::naming::Naming;
+use crate::naming::{Naming, is_steerable};
 use crate::observation::{Address, Observation, shortened};
 
 /// Pause before the connector confirms that it has stopped. In this time a write that was under way reaches its device, and
@@ -156,7 +156,12 @@ impl Directory<'_> {
         let present = self.entries().members.get(name).map(|member| member.address.clone());
         if let Some(present) = present {
             let bound = naming.bound_address(name, &twin.device, &request);
-            if naming.senders.key(&present.id) == naming.senders.key(&bound.id) {
+            let has_level = |level: &String| {
+                twin.binding.address_parts.get(level).is_none_or(|value| present.part(level) == Some(value))
+            };
+            let is_plant = self.kind_of(name).is_some_and(|kind| is_steerable(&kind));
+            let keeps_levels = !is_plant || naming.levels.iter().all(has_level);
+            if keeps_levels && naming.senders.key(&present.id) == naming.senders.key(&bound.id) {
                 if twin.binding.address.is_empty() && !naming.is_polled {
                     self.entries().unrouted.insert(name.clone(), present);
                 }

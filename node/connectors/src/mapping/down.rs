@@ -1,7 +1,7 @@
 //! Builds the messages that are sent to a device: desired values, commands, and releases, which return the device to
 //! its local control.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use jiff::Timestamp;
@@ -62,6 +62,18 @@ impl Mapping {
             states_end: names.any(|name| END_NAMES.contains(&name)),
             replaces: down.append_topic.is_some(),
         }
+    }
+
+    /// Returns the named levels of the incoming topic, besides `{device}`, that messages to a device contain.
+    pub(crate) fn levels(&self) -> Vec<String> {
+        let down = &self.file.down;
+        let release = self.own_release();
+        let topics = [down.topic.as_ref(), down.append_topic.as_ref(), release.and_then(|it| it.topic.as_ref())];
+        let topics: Vec<Json> = topics.into_iter().flatten().map(|topic| topic.as_str().into()).collect();
+        let messages = down.message.iter().chain(release.and_then(|it| it.message.as_ref()));
+        let names: BTreeSet<_> =
+            topics.iter().chain(messages).chain(down.commands.values()).flat_map(names_in).collect();
+        names.into_iter().filter(|name| *name != "device" && self.topic.has_part(name)).map(str::to_owned).collect()
     }
 
     /// Returns the minimum time between two messages to devices.
@@ -273,8 +285,11 @@ fn fill_text(template: &str, variables: &Variables) -> Result<String, Refusal> {
     let mut filled = String::new();
     let mut rest = template;
     while let Some((before, name, after)) = next_name(rest) {
-        let unknown =
-            || format!("{{{name}}} is not known before the device has sent a message, or has the label `{name}`");
+        let unknown = || {
+            format!(
+                "{{{name}}} is not known before the device has sent a message, or is bound with `--level {name}=VALUE`"
+            )
+        };
         let value = variables.get(name).ok_or_else(unknown)?;
         filled += before;
         match value {

@@ -110,7 +110,7 @@ fn a_things_stack_uplink_is_answered_in_its_application() {
         json!([{ "f_port": 10, "priority": "NORMAL", "decoded_payload": { "dimmingLevel": 30.5 } }])
     );
     let unseen = Address { id: "lamp-2".to_owned(), parts: Vec::new() };
-    assert!(dim(&mapping, &unseen, 1.0).unwrap_err().contains("the label `application`"));
+    assert!(dim(&mapping, &unseen, 1.0).unwrap_err().contains("`--level application=VALUE`"));
 }
 
 #[test]

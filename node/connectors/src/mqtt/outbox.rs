@@ -40,6 +40,8 @@ pub(super) enum Turn {
 
 pub(super) struct Outbox<'a> {
     mapping: &'a Mapping,
+    /// See [`Mapping::levels`].
+    levels: Vec<String>,
     directory: &'a Directory<'a>,
     devices: BTreeMap<DeviceName, Recipient>,
     commands: VecDeque<(DeviceCommand, OrderTrace)>,
@@ -107,6 +109,7 @@ impl<'a> Outbox<'a> {
     pub(super) fn new(mapping: &'a Mapping, directory: &'a Directory<'a>) -> Self {
         Self {
             mapping,
+            levels: mapping.levels(),
             directory,
             devices: BTreeMap::new(),
             commands: VecDeque::new(),
@@ -183,11 +186,6 @@ impl<'a> Outbox<'a> {
             }
         }
         self.advance(device);
-    }
-
-    fn follow_contact(&mut self, device: &DeviceName, contact: Contact) {
-        let recipient = self.devices.entry(device.clone()).or_default();
-        self.farewells.extend(recipient.follow(device, contact));
     }
 
     fn hold(&self, device: &DeviceName, setting: &DesiredSetting) -> Hold {

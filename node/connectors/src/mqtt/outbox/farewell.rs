@@ -1,6 +1,8 @@
-//! Follows a held device to another address: the new one gets its desired values at once, and the old one a release.
+//! Follows a held device to another address: the new one gets its desired values at once. The old one is handed back as
+//! a retired device is, with its kind's safe state or else a release.
 
 use kvarter_api::DeviceName;
+use kvarter_api::v1::{Kind, Value};
 use kvarter_conventions::sensor_key;
 use kvarter_kit::time;
 
@@ -9,39 +11,69 @@ use crate::directory::Contact;
 use crate::mapping::Timing;
 use crate::observation::{Address, Refusal, quoted};
 
-/// The release for the address that a device had while it was held. The cluster does not know of it.
+/// A last message for the address that a device had while it was held. The cluster does not know of it.
 pub(super) struct Farewell {
     device: DeviceName,
     address: Address,
-    attributes: Vec<String>,
+    order: LastOrder,
+}
+
+#[derive(Debug, PartialEq)]
+enum LastOrder {
+    Release(Vec<String>),
+    SafeState(Vec<(String, Value)>),
+}
+
+/// Returns what hands the held `attributes` back. A release goes first, because it may concern the whole device.
+fn last_orders(kind: Option<&Kind>, attributes: Vec<String>) -> Vec<LastOrder> {
+    let kind = kind.filter(|kind| kind.safe_after_s > 0);
+    let (mut released, mut safe_values) = (Vec::new(), Vec::new());
+    for attribute in attributes {
+        match kind.and_then(|kind| kind.safe_state.get(&attribute)) {
+            Some(value) => safe_values.push((attribute, value.clone())),
+            None => released.push(attribute),
+        }
+    }
+    let release = (!released.is_empty()).then_some(LastOrder::Release(released));
+    let safe_state = (!safe_values.is_empty()).then_some(LastOrder::SafeState(safe_values));
+    release.into_iter().chain(safe_state).collect()
 }
 
 impl Recipient {
-    /// Makes all values due again if the device has another id now, or was attached anew. Returns the release for the
-    /// old id.
-    pub(super) fn follow(&mut self, device: &DeviceName, contact: Contact) -> Option<Farewell> {
+    /// Makes all values due again if the device has another id or other `levels` now, or was attached anew. Returns the
+    /// old address with the attributes that are still held there.
+    fn follow(&mut self, contact: Contact, levels: &[String]) -> Option<(Address, Vec<String>)> {
         let Contact { address, attached_at, .. } = contact;
-        let mut farewell = None;
-        if self.address.source_id() != address.source_id() {
+        let has_other_level = self.address.differing_level(&address, levels).is_some();
+        let mut left = None;
+        if has_other_level || self.address.source_id() != address.source_id() {
             self.holds.renew_values();
             let attributes: Vec<_> = self.holds.unreleased().map(str::to_owned).collect();
-            if !attributes.is_empty() && sensor_key(&self.address.id) != sensor_key(&address.id) {
-                farewell = Some(Farewell { device: device.clone(), address: self.address.clone(), attributes });
+            if !attributes.is_empty() && (has_other_level || sensor_key(&self.address.id) != sensor_key(&address.id)) {
+                left = Some((self.address.clone(), attributes));
             }
         }
         if self.attached_at != Some(attached_at) {
             *self = Self { attached_at: Some(attached_at), ..Self::default() };
         }
         self.address = address;
-        farewell
+        left
     }
 }
 
 impl Outbox<'_> {
-    /// Returns `None` if the release could end the hold of another connector, or of another device that has the
+    pub(super) fn follow_contact(&mut self, device: &DeviceName, contact: Contact) {
+        let recipient = self.devices.entry(device.clone()).or_default();
+        let Some((address, attributes)) = recipient.follow(contact, &self.levels) else { return };
+        let orders = last_orders(self.directory.kind_of(device).as_deref(), attributes);
+        let farewell = |order| Farewell { device: device.clone(), address: address.clone(), order };
+        self.farewells.extend(orders.into_iter().map(farewell));
+    }
+
+    /// Returns `None` if the message could end the hold of another connector, or of another device that has the
     /// address now.
     pub(super) fn farewell_message(&self, farewell: &Farewell) -> Option<Result<Expiring, Refusal>> {
-        let Farewell { device, address, attributes } = farewell;
+        let Farewell { device, address, order } = farewell;
         let is_held_there = |(name, it): (&DeviceName, &Recipient)| {
             let is_there =
                 it.address.id == address.id && self.mapping.envelope(&it.address) == self.mapping.envelope(address);
@@ -52,16 +84,25 @@ impl Outbox<'_> {
         }
         let now = time::of(self.directory.client.clock());
         let timing = Timing { now, deadline: None, until: None, appends: false };
-        let releasable = attributes.iter().map(String::as_str).filter(|attribute| self.mapping.can_release(attribute));
-        if releasable.clone().next().is_none() {
-            return Some(Err("the mapping has no `down.release` for its values".to_owned()));
-        }
-        Some(self.mapping.release(address, releasable, timing).map(|downlink| (downlink, None)))
+        let downlink = match order {
+            LastOrder::Release(attributes) => {
+                let releasable = attributes.iter().map(String::as_str).filter(|it| self.mapping.can_release(it));
+                if releasable.clone().next().is_none() {
+                    return Some(Err("the mapping has no `down.release` for its values".to_owned()));
+                }
+                self.mapping.release(address, releasable, timing)
+            }
+            LastOrder::SafeState(values) => {
+                let values = values.iter().map(|(attribute, value)| (attribute.as_str(), value));
+                self.mapping.desired(address, values, timing)
+            }
+        };
+        Some(downlink.map(|downlink| (downlink, None)))
     }
 
     /// A failed one is not repeated, since the hardware at an old address is usually gone.
     pub(super) fn finish_farewell(&self, Farewell { device, address, .. }: &Farewell, result: Result<(), Refusal>) {
-        let named = |refusal| format!("its old address {} got no release: {refusal}", quoted(&address.id));
+        let named = |refusal| format!("its old address {} was not handed back: {refusal}", quoted(&address.id));
         self.count(device, &result.map_err(named));
     }
 }
@@ -78,8 +119,15 @@ mod tests {
     use crate::mqtt::holds::{Hold, Subject};
 
     #[test]
+    fn the_old_address_gets_the_safe_state_of_its_kind_and_a_release_for_the_rest() {
+        let full_light = ("dimmingLevel".to_owned(), Value::from(100.0));
+        let lamp = Kind { safe_state: [full_light.clone()].into(), safe_after_s: 900, ..Kind::default() };
+        let orders = last_orders(Some(&lamp), vec!["dimmingLevel".to_owned(), "colour".to_owned()]);
+        assert_eq!(orders, [LastOrder::Release(vec!["colour".to_owned()]), LastOrder::SafeState(vec![full_light])]);
+    }
+
+    #[test]
     fn new_hardware_gets_a_value_at_once_and_the_old_hardware_a_release() {
-        let device = DeviceName::from_short("quay/pump").unwrap();
         let rules = DownRules { repeat_after: Duration::from_hours(1), states_end: false, replaces: false };
         let hold = Hold {
             attribute: "speed".to_owned(),
@@ -96,7 +144,7 @@ mod tests {
         let is_sent = ["old", "old", "new", "new"].map(|id| {
             let address = Address { id: id.to_owned(), parts: Vec::new() };
             let contact = Contact { address, last_seen_at: None, is_offline: false, attached_at };
-            released.extend(recipient.follow(&device, contact).map(|farewell| farewell.address.id));
+            released.extend(recipient.follow(contact, &[]).map(|(address, _)| address.id));
             recipient.holds.update(vec![hold.clone()], rules, now);
             let draft = recipient.holds.take(Subject::Values, None, rules, now);
             recipient.holds.settle(Subject::Values, true, now);

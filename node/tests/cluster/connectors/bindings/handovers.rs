@@ -22,6 +22,7 @@ pub(super) async fn run_all(town: &Town) {
         Box::pin(a_frozen_connector_ends_no_hold_of_a_pump_that_it_has_lost(town)),
         Box::pin(a_frozen_connector_leaves_a_plant_alone_that_has_changed_hands_twice(town)),
         Box::pin(the_old_address_of_a_held_pump_is_released(town)),
+        Box::pin(only_a_binding_moves_a_lamp_to_another_site_and_the_old_one_gets_full_light(town)),
     );
 }
 
@@ -100,6 +101,33 @@ async fn the_old_address_of_a_held_pump_is_released(town: &Town) {
     let second = format!("twin bind swap/spare --connector swap/pumps --address {}", EUI.to_uppercase());
     let refusal = run_failing(&town.cluster, &second).await;
     assert!(refusal.contains("is the address of `swap/pump`"), "{refusal}");
+}
+
+async fn only_a_binding_moves_a_lamp_to_another_site_and_the_old_one_gets_full_light(town: &Town) {
+    const NAME: &str = "site/lamps";
+    let broker = Mosquitto::plain_pumps(&town.dir_of(NAME)).await;
+    let mapping = "topic: 'sites/{site}/{device}'\ndown: {topic: 'devices/{site}-{device}/set'}";
+    let arguments =
+        [broker.arguments(), vec!["--mapping".to_owned(), town.cluster.file("sites.yaml", mapping)]].concat();
+    town.run("twin register site/lamp --kind luminaire --label site=mill").await;
+    let mut connector = town.connect(NAME, arguments).await;
+    connector.eventually("it is ready", async || broker.is_ready()).await;
+    let report = async || assert!(broker.publish("sites/mill/lamp", r#"{"dimmingLevel": 50}"#).await);
+    let has_level = |lamp, level| broker.levels_sent_to(lamp).unwrap().last() == Some(&level);
+    report().await;
+    connector.serves("site/lamp").await;
+
+    town.run("twin set site/lamp --label site=elsewhere").await;
+    connector.restart().await;
+    town.run("twin set site/lamp dimmingLevel=0").await;
+    connector.eventually("the hold goes to the bound site", async || has_level("mill-lamp", 0.0)).await;
+
+    town.run(&format!("twin bind site/lamp --connector {NAME} --level site=works")).await;
+    connector.eventually("the new site is held", async || has_level("works-lamp", 0.0)).await;
+    connector.eventually("the old site has its safe state", async || has_level("mill-lamp", 100.0)).await;
+    report().await;
+    connector.logs("is bound to site=works").await;
+    assert_eq!(broker.messages("elsewhere-lamp").await, 0);
 }
 
 impl Town {
