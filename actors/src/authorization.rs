@@ -2,20 +2,24 @@
 //!
 //! A twin that the caller may not read is treated as if it did not exist. Requests about many twins are not refused as
 //! a whole: listings omit the unreadable twins, and registrations, attachments and readings are rejected one by one.
+//!
+//! [`steering`] has the changes that need an operator although they set no value.
 
 mod connectors;
 mod imports;
 mod moves;
+mod steering;
 
 use std::cell::LazyCell;
 
 use kvarter_access::{Permission, Rights, Role, Target};
 use kvarter_control::Kind as _;
 use kvarter_control::kinds::Alarm;
-use kvarter_model::fieldbus::plant;
 
-use self::connectors::ADDRESS_PROPERTIES;
+pub(crate) use self::connectors::{ADDRESS_PROPERTIES, changed_address_property, connector_districts};
 pub use self::connectors::{connector_denial, may_read_new_connector};
+use self::steering::Schedules;
+pub(crate) use self::steering::check_kind_change;
 use crate::external_inputs::kinds_seen_by;
 use crate::message::{self, Failure, FailureReason, shard_request::Request};
 use crate::operations::{RecordWrite, is_of_operations};
@@ -115,34 +119,10 @@ impl<'a> Authorization<'a> {
         Ok(())
     }
 
-    /// Checks that the caller may take a device from its connector. That decides who steers the device from now on, so
-    /// the role `vendor` is not enough.
-    pub(crate) fn check_rebinding(self, name: &str) -> Result<(), Failure> {
-        let target = self.twin(name, Permission::Read)?.access_target();
-        if self.rights.allows(Permission::Steer, target) && self.rights.hold_max(target).is_none() {
-            return Ok(());
-        }
-        Err(forbidden(format!(
-            "changing the binding of `{name}` needs both the roles `engineer` and `operator` for it"
-        )))
-    }
-
-    /// Checks that the caller may choose another mapping for a plant. Like another address, that sends its orders
-    /// elsewhere, and makes its connector hand it back.
-    fn check_plant_model(self, twin: TwinRef<'_>, kind: &Kind) -> Result<(), Failure> {
-        if twin.binding().is_none() || !kind.is_steerable() || self.check_rebinding(twin.name()).is_ok() {
-            return Ok(());
-        }
-        Err(forbidden(format!(
-            "changing `{}` of `{}` needs both the roles `engineer` and `operator` for it",
-            plant::MODEL,
-            twin.name()
-        )))
-    }
-
     fn check_retirement(self, name: &str) -> Result<(), Failure> {
         let twin = self.twin(name, Permission::Configure)?;
         let Some(kind) = self.catalog.kind(twin.kind()) else { return Ok(()) };
+        self.check_removal(twin, "retiring")?;
         self.check_operations(RecordWrite::of_retirement(kind, name, twin))
     }
 
@@ -157,11 +137,8 @@ impl<'a> Authorization<'a> {
             require_all_alarms(self.rights)?;
         }
         names.clone().try_for_each(|name| require(self.rights, needed(name), twin.access_target()))?;
-        if names.clone().any(|name| name.as_str() == plant::MODEL) {
-            self.check_plant_model(twin, kind)?;
-        }
-        if names.clone().any(|name| ADDRESS_PROPERTIES.contains(&name.as_str())) {
-            self.check_connectors_of(twin)?;
+        if let Some(property) = names.clone().find(|name| ADDRESS_PROPERTIES.contains(&name.as_str())) {
+            self.check_address_property(twin, kind, property)?;
         }
         self.check_operations(RecordWrite::of_patch(kind, patch, twin))?;
         check_personal(self.rights, kind, names, twin.access_target())
@@ -176,10 +153,11 @@ impl<'a> Authorization<'a> {
         // The caller also needs permission for a retired twin of the same name, because that twin's gateway would start
         // to serve the new twin.
         let retired = LazyCell::new(|| self.state.retired());
+        let schedules = Schedules::default();
         let check = |device: &message::DeviceRegistration| {
             self.check_is_not_forwarded(&device.name)?;
             let known = self.state.device_named(&device.name).map(TwinRef::access_target);
-            self.check_registration(device, known.or_else(|| retired.get(&*device.name).copied()))
+            self.check_registration(device, known.or_else(|| retired.get(&*device.name).copied()), &schedules)
         };
         devices.iter().map(check).collect()
     }
@@ -188,6 +166,7 @@ impl<'a> Authorization<'a> {
         self,
         device: &message::DeviceRegistration,
         before: Option<Target<'_>>,
+        schedules: &Schedules,
     ) -> Result<(), Failure> {
         // An unknown kind is rejected later, when the registration is decided.
         let Some(kind) = self.catalog.kind(&device.kind) else { return Ok(()) };
@@ -209,21 +188,11 @@ impl<'a> Authorization<'a> {
                 forbidden(text)
             })?;
         }
-        // Another value in the label that a plant's address follows would send its orders elsewhere.
-        if let Some(binding) = self.state.device_named(&device.name).and_then(TwinRef::binding)
-            && kind.is_steerable()
-            && before.labels.get(&binding.address_label) != device.labels.get(&binding.address_label)
-        {
-            self.check_rebinding(&device.name)?;
-        }
         if let Some(twin) = self.state.device_named(&device.name) {
-            if changes_property(twin, kind, device, plant::MODEL) {
-                self.check_plant_model(twin, kind)?;
+            if let Some(property) = changed_address_property(Some(twin), kind, device) {
+                self.check_address_property(twin, kind, property)?;
             }
-            if ADDRESS_PROPERTIES.iter().any(|property| changes_property(twin, kind, device, property)) {
-                self.check_connectors_of(twin)?;
-            }
-            self.check_address_labels(twin, kind, &device.labels)?;
+            self.check_description(twin, kind, device, schedules)?;
         }
         self.check_gains_nothing(before, target_of(device))
     }
@@ -277,7 +246,7 @@ impl<'a> Authorization<'a> {
             require(self.rights, Permission::RunService, target_of(record))?;
             let known = self.state.device_named(&record.name).map(TwinRef::access_target);
             if record.kind == Alarm::NAME || known.is_some_and(|known| *known.labels != record.labels) {
-                self.check_registration(record, known)?;
+                self.check_registration(record, known, &Schedules::default())?;
             }
         }
         let names = step.wishes.iter().map(|patch| &patch.name);
@@ -307,18 +276,6 @@ pub fn check_may_register(rights: &Rights, kind: &Kind, device: &message::Device
         require(rights, Permission::Configure, target_of(device))?;
     }
     check_personal(rights, kind, device.properties.keys(), target_of(device))
-}
-
-/// Whether a registration gives a device another value of `property`, at once or when a temporary value ends.
-fn changes_property(twin: TwinRef<'_>, kind: &Kind, device: &message::DeviceRegistration, property: &str) -> bool {
-    let Some(given) = device.properties.get(property) else { return false };
-    // An invalid value is rejected later, when the registration is decided.
-    let Ok((attribute, value)) = kind.accept_registered(property, given, &device.name) else { return false };
-    let present = twin.twin.desired_values.of(attribute.number);
-    if present.is_empty() {
-        return value.is_some();
-    }
-    present.iter().any(|desired| Some(&desired.value) != value.as_ref())
 }
 
 /// The permission that `patch` needs to set or clear `attribute`.

@@ -29,6 +29,9 @@ pub struct Description {
     pub availability: Option<Box<message::Availability>>,
     /// The connector that serves the device. A registration never changes that.
     pub binding: Option<Box<message::ConnectorBinding>>,
+    /// The connectors that may bind the device by themselves, or `None` if all may. The shard derives it from the rights
+    /// of those who have described the device.
+    pub claimants: Option<Box<message::Claimants>>,
 }
 
 macro_rules! described {
@@ -46,6 +49,7 @@ macro_rules! described {
                     sensor: self.sensor.clone(),
                     availability: self.availability.clone(),
                     binding: self.binding.clone(),
+                    claimants: self.claimants.clone(),
                 }
             }
         }
@@ -64,6 +68,7 @@ macro_rules! described {
                     sensor: description.sensor,
                     availability: description.availability,
                     binding: description.binding,
+                    claimants: description.claimants,
                     ..Self::default()
                 }
             }
@@ -86,6 +91,7 @@ impl message::DeviceRegistration {
             sensor: None,
             availability: None,
             binding: None,
+            claimants: None,
         }
     }
 }

@@ -30,7 +30,7 @@ use kvarter_control::Time;
 use crate::{Catalog, ShardState};
 
 pub(crate) use actor::SchedulerActor;
-pub(crate) use records::read;
+pub(crate) use records::{documents_of, read};
 pub(crate) use selection::count;
 pub use watch::sensor_of;
 

@@ -461,6 +461,11 @@ impl Kind {
         !self.commands.is_empty() || self.attributes.iter().any(|attribute| attribute.writable && !attribute.property)
     }
 
+    /// Whether its twins are devices that can be steered, and not services or records.
+    pub fn is_plant(&self) -> bool {
+        self.class == Class::Device && self.is_steerable()
+    }
+
     pub fn command(&self, name: &str) -> Option<&CommandKind> {
         self.commands.iter().find(|command| command.name == name)
     }

@@ -2,27 +2,43 @@
 //!
 //! A device's address selects equipment among all that its connector reaches, so rights to the device are not enough to
 //! change it. The node checks a request to bind a device, since the connector's twin may be in any shard. This module
-//! checks the other ways to an address: labels, properties, and the exchange of a sensor.
+//! checks the other ways to an address: labels, properties, and the exchange of a sensor. For a device that is not bound
+//! yet, `decide/bindings/claimants.rs` stores the result.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use kvarter_access::{Permission, Rights, Target};
+use kvarter_access::{Permission, Rights, Scope, Target};
 use kvarter_control::Kind as _;
 use kvarter_control::kinds::Connector;
-use kvarter_conventions::{DEV_EUI_LABEL, ID_LABEL, TAG_LABEL, district_of_short, sensor_key};
+use kvarter_conventions::{DEV_EUI_LABEL, ID_LABEL, TAG_LABEL, district_of_short};
 use kvarter_model::fieldbus::{modbus, plant};
 
 use super::{Authorization, forbidden};
-use crate::message::{ConnectorBinding, ExchangeSensor, Failure};
+use crate::message::{ConnectorBinding, DeviceRegistration, Failure};
 use crate::{DeviceNumber, Kind, TwinRef};
 
 /// The properties that choose the equipment of a polled device, or its registers and points.
-pub(super) const ADDRESS_PROPERTIES: [&str; 5] =
+pub(crate) const ADDRESS_PROPERTIES: [&str; 5] =
     [modbus::ADDRESS, modbus::UNIT, modbus::INDEX, modbus::MODEL, plant::MODEL];
 
 /// Whether the caller could read the twin that `connector` registers when it first starts.
 pub fn may_read_new_connector(rights: &Rights, connector: &str) -> bool {
     rights.allows(Permission::Read, Target::without_labels(connector, Connector::NAME))
+}
+
+/// The districts whose connectors the caller may bind devices to, or run itself. `None` stands for all districts.
+pub(crate) fn connector_districts(rights: &Rights) -> Option<BTreeSet<String>> {
+    let has_connectors = |scope: &&Scope| {
+        scope.labels.is_empty() && (scope.kinds.is_empty() || scope.kinds.iter().any(|kind| kind == Connector::NAME))
+    };
+    let mut districts = BTreeSet::new();
+    for scope in rights.scopes(Permission::Read).filter(has_connectors).chain(rights.scopes(Permission::Report)) {
+        if scope.districts.is_empty() {
+            return None;
+        }
+        districts.extend(scope.districts.iter().cloned());
+    }
+    Some(districts)
 }
 
 /// The refusal of a caller who may not read the twin of `connector`. It does not reveal whether that twin exists.
@@ -35,15 +51,6 @@ pub fn connector_denial(connector: &str) -> Failure {
 }
 
 impl Authorization<'_> {
-    /// Checks an exchange, whose new id becomes the device's address. That needs no right to a connector that only reads.
-    pub(super) fn check_exchange(self, exchange: &ExchangeSensor) -> Result<(), Failure> {
-        let twin = self.twin(&exchange.name, Permission::Configure)?;
-        let Some((binding, kind)) = twin.binding().zip(self.catalog.kind(twin.kind())) else { return Ok(()) };
-        let id = &exchange.sensor_id;
-        let is_new_id = !id.is_empty() && sensor_key(id) != sensor_key(&binding.address);
-        if is_new_id && gets_orders_at_id(twin, kind) { self.check_connectors_of(twin) } else { Ok(()) }
-    }
-
     /// Checks new `labels`, from which a bound device may get another tag or another id for its orders.
     pub(super) fn check_address_labels(
         self,
@@ -52,12 +59,7 @@ impl Authorization<'_> {
         labels: &BTreeMap<String, String>,
     ) -> Result<(), Failure> {
         let Some(binding) = twin.binding() else { return Ok(()) };
-        let is_changed = |label: &str| twin.labels().get(label) != labels.get(label);
-        let changes_address = match binding.address_label.as_str() {
-            "" => binding.address.is_empty() && [TAG_LABEL, DEV_EUI_LABEL, ID_LABEL].into_iter().any(is_changed),
-            ID_LABEL => is_changed(ID_LABEL) || is_changed(DEV_EUI_LABEL),
-            label => is_changed(label),
-        };
+        let changes_address = changes_address_label(twin, kind, labels);
         if changes_address && (binding.has_tag() || twin.awaits_connector() || gets_orders_at_id(twin, kind)) {
             return self.check_connectors_of(twin);
         }
@@ -84,7 +86,39 @@ impl Authorization<'_> {
     }
 }
 
+/// Whether new `labels` give a bound device another address, or may give it its first one.
+pub(super) fn changes_address_label(twin: TwinRef<'_>, kind: &Kind, labels: &BTreeMap<String, String>) -> bool {
+    let Some(binding) = twin.binding() else { return false };
+    let is_changed = |label: &str| twin.labels().get(label) != labels.get(label);
+    match binding.address_label.as_str() {
+        "" if !binding.address.is_empty() => false,
+        // Only the connector knows which label it takes ids from.
+        "" if gets_orders_at_id(twin, kind) => twin.labels() != labels,
+        "" => [TAG_LABEL, DEV_EUI_LABEL, ID_LABEL].into_iter().any(is_changed),
+        ID_LABEL => is_changed(ID_LABEL) || is_changed(DEV_EUI_LABEL),
+        label => is_changed(label),
+    }
+}
+
+/// Returns an address property to which a registration gives another value, at once or when a temporary value ends.
+pub(crate) fn changed_address_property(
+    known: Option<TwinRef<'_>>,
+    kind: &Kind,
+    device: &DeviceRegistration,
+) -> Option<&'static str> {
+    ADDRESS_PROPERTIES.into_iter().find(|property| {
+        let Some(given) = device.properties.get(*property) else { return false };
+        // An invalid value is rejected later, when the registration is decided.
+        let Ok((attribute, value)) = kind.accept_registered(property, given, &device.name) else { return false };
+        let present = known.map_or(&[][..], |twin| twin.twin.desired_values.of(attribute.number));
+        if present.is_empty() {
+            return value.is_some();
+        }
+        present.iter().any(|desired| Some(&desired.value) != value.as_ref())
+    })
+}
+
 /// Whether the device's connector sends orders to the id of its sensor, or may turn out to do so.
-fn gets_orders_at_id(twin: TwinRef<'_>, kind: &Kind) -> bool {
+pub(super) fn gets_orders_at_id(twin: TwinRef<'_>, kind: &Kind) -> bool {
     kind.is_steerable() && (twin.awaits_connector() || twin.binding().is_some_and(ConnectorBinding::sends_orders_to_id))
 }

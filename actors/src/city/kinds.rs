@@ -5,7 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures::future::try_join_all;
+use futures::future::{BoxFuture, try_join_all};
+use kvarter_access::Rights;
 use kvarter_cluster::{Cluster, MetaError, MetaView};
 use kvarter_conventions::Backoff;
 use kvarter_conventions::upgrade::HOLD_KIND;
@@ -13,9 +14,10 @@ use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 
+use crate::authorization::check_kind_change;
 use crate::blocking::blocking;
 use crate::catalog::Renewal;
-use crate::city::{CallContext, FeedEntry, Inner, Writes};
+use crate::city::{CallContext, City, FeedEntry, Inner, Writes};
 use crate::kind_changes::KindChanges;
 use crate::message::{self, Failure, FailureReason, shard_reply::Reply, shard_request::Request};
 use crate::version::{
@@ -156,6 +158,24 @@ pub(super) async fn change(
         FailureReason::Conflict,
         format!("kind `{name}`: other changes of the catalog kept conflicting; try again"),
     ))
+}
+
+impl City {
+    /// Fails if `kind` changes how existing devices are steered, and a caller with `rights` may not steer them all.
+    pub fn check_kind_change<'a>(&'a self, kind: &'a Kind, rights: &'a Rights) -> BoxFuture<'a, Result<(), Failure>> {
+        Box::pin(async move {
+            let catalog = Arc::clone(&self.inner.catalog.borrow());
+            let Some(old) = catalog.kind(&kind.name) else { return Ok(()) };
+            let new = kind.inheriting(old);
+            // A kind that breaks a rule is refused when it is put.
+            let Err(denial) = check_kind_change(rights, old, &new.clone().check().unwrap_or(new)) else {
+                return Ok(());
+            };
+            let context = CallContext { deadline: COUNT_MAX, ..CallContext::default() };
+            let counted = self.inner.count_devices(&kind.name, catalog.documents_version(), true, &context).await?;
+            if counted.devices == 0 { Ok(()) } else { Err(denial) }
+        })
+    }
 }
 
 impl Inner {

@@ -6,9 +6,10 @@
 //! that, a person confirms that it has stopped. It is then listed in `previous` until it yields the device after all.
 //!
 //! [`addresses`] keeps a binding's address in step with the device's sensor and labels, and [`handover`] has the checks
-//! for a change of the connector.
+//! for a change of the connector or the address. [`claimants`] decides which connectors may bind a device by themselves.
 
 mod addresses;
+mod claimants;
 mod handover;
 
 use std::collections::BTreeSet;
@@ -17,9 +18,10 @@ use kvarter_access::{Permission, Rights};
 use kvarter_control::{Kind as _, kinds};
 use kvarter_conventions::district_of_short;
 
-pub(super) use self::addresses::{check_labels, check_new_sensor};
+pub(super) use self::addresses::{check_new_sensor, check_registration};
 use self::addresses::{inherits_address, may_readdress, with_address, with_tag};
-use self::handover::{check_new_tag, with_previous};
+use self::claimants::check_claimant;
+use self::handover::{check_new_address, with_previous};
 use crate::decide::Decider;
 use crate::message::{self, BindingAction, BindingState, ChangeBindings, ConnectorBinding, Failure, FailureReason};
 use crate::message::{fact::Fact, shard_reply::Reply};
@@ -91,13 +93,15 @@ impl Decider<'_> {
             Some(present) => wanted.as_ref().is_none_or(|wanted| wanted.owner() != present.owner()),
             None => wanted.as_ref().is_some_and(|wanted| twin.streams().any(|(_, it)| !twin.keeps_stream(wanted, it))),
         };
-        if wanted.as_ref() != twin.binding() && (twin.binding().is_some() || changes_owner) {
+        if wanted.as_ref() != twin.binding()
+            && (twin.binding().is_some() || changes_owner || twin.is_held_by_person(kind))
+        {
             self.authorization(rights).check_rebinding(name)?;
         }
         if changes_owner {
             handover::check(twin, kind, wanted.as_ref(), request)?;
         } else if let Some(wanted) = &wanted {
-            check_new_tag(twin, kind, &wanted.address).map_err(|cause| Failure::new(FailureReason::Conflict, cause))?;
+            check_new_address(twin, kind, wanted).map_err(|cause| Failure::new(FailureReason::Conflict, cause))?;
         }
         let may_be_steered = kind.is_steerable() && twin.twin.session_us != 0;
         let can_yield = twin.open_sessions().any(|(_, stream)| stream.is_connector);
@@ -123,8 +127,13 @@ impl Decider<'_> {
             None if !rights.allows_in(Permission::Report, district_of_short(&asked.connector)) => {
                 return Ok(BindingState::Contested);
             }
-            None if self.is_contested(twin, &asked) => return Ok(BindingState::Contested),
-            None => asked.owner(),
+            None => {
+                check_claimant(twin, &asked.connector)?;
+                if self.is_contested(twin, &asked) {
+                    return Ok(BindingState::Contested);
+                }
+                asked.owner()
+            }
         };
         // An admin's credential needs no rights from a binding, and is often replaced by a client of its own later.
         if !rights.is_unrestricted {
@@ -281,13 +290,14 @@ fn completed(asked: ConnectorBinding, present: Option<&ConnectorBinding>) -> Opt
     let Some(present) = present else { return Some(asked) };
     let is_same_owner =
         asked.connector == present.connector && (asked.client.is_empty() || asked.client == present.client);
-    let kept = if is_same_owner {
+    let mut kept = if is_same_owner {
         ConnectorBinding { next: None, ..present.clone() }
     } else if inherits_address(&asked, present) {
         with_address(asked.clone(), present.clone())
     } else {
         asked.clone()
     };
+    kept.address_parts.extend(asked.address_parts);
     if asked.address.is_empty() || asked.address == kept.address {
         return Some(kept);
     }

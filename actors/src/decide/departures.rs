@@ -7,13 +7,13 @@
 
 use kvarter_access::{Permission, Rights};
 use kvarter_control::{MOVING_ITEMS, service_name};
-use kvarter_conventions::{FORMER_NAMES_MAX, HolderKind, InDistrict as _, district_of_short};
+use kvarter_conventions::{FORMER_NAMES_MAX, InDistrict as _, district_of_short};
 
 use crate::decide::Decider;
 use crate::message::{self, Arrival, Departure, DeviceMove, Failure, FailureReason, MoveOutcome};
 use crate::message::{fact::Fact, shard_reply::Reply};
 use crate::state::CommandState;
-use crate::{DesiredValue, DeviceNumber, Kind, Priority, StreamId, TwinRef};
+use crate::{DesiredValue, DeviceNumber, StreamId, TwinRef};
 
 impl Decider<'_> {
     pub(super) fn depart_devices(&mut self, request: &message::DepartDevices, rights: &Rights) -> Reply {
@@ -44,6 +44,7 @@ impl Decider<'_> {
         authorization.twin(&asked.from, Permission::Read)?;
         let twin = self.required_device(&asked.from)?;
         authorization.check_move(twin.access_target(), &asked.to)?;
+        authorization.check_removal(twin, "moving or renaming")?;
         check_stays_in_town(asked)?;
         check_has_room_for_name(twin)?;
         if self.is_rename(asked) {
@@ -54,7 +55,7 @@ impl Decider<'_> {
             self.check_holds_are_confirmed(twin, asked)?;
         }
         Ok(MoveOutcome {
-            holds: holds(twin, self.kind_of(twin)?).map(DesiredValue::to_message).collect(),
+            holds: twin.holds(self.kind_of(twin)?).map(DesiredValue::to_message).collect(),
             handed_back: twin
                 .desired_values()
                 .iter()
@@ -72,7 +73,7 @@ impl Decider<'_> {
         let is_confirmed =
             |hold: &DesiredValue| confirmed.iter().any(|it| it.place() == hold.place() && it.value == hold.value);
         let kind = self.kind_of(twin)?;
-        let Some(hold) = holds(twin, kind).find(|hold| !is_confirmed(hold)) else { return Ok(()) };
+        let Some(hold) = twin.holds(kind).find(|hold| !is_confirmed(hold)) else { return Ok(()) };
         let attribute = kind.attribute(hold.attribute).map_or("", |attribute| &attribute.name);
         let text =
             format!("`{attribute}` of `{}` is held: confirm that the hold comes along, or release it", twin.name());
@@ -170,15 +171,6 @@ impl MoveOutcome {
     pub(crate) fn new_departure(&self) -> Option<&Departure> {
         if self.failure.is_some() || self.is_repeated { None } else { self.departure.as_ref() }
     }
-}
-
-/// The desired values that people or API clients have set, in force or not. Settings are left out, and so are values
-/// set by services, by schedules or by the shard itself.
-fn holds<'a>(twin: TwinRef<'a>, kind: &Kind) -> impl Iterator<Item = &'a DesiredValue> {
-    twin.desired_values().iter().filter(|desired| {
-        let is_of_shard = desired.priority == Priority::Limit || desired.holder.kind() == HolderKind::SafeState;
-        !(is_of_shard || desired.is_setting(kind) || desired.is_of_service() || desired.is_of_schedule())
-    })
 }
 
 /// Refuses to move a real device into a district that is reserved for drills, where it would raise no alarms.

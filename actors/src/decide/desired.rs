@@ -323,7 +323,7 @@ impl Decider<'_> {
     }
 
     /// The twin's version, including this batch's readings.
-    fn version(&self, number: DeviceNumber) -> u64 {
+    pub(super) fn version(&self, number: DeviceNumber) -> u64 {
         self.scratch.version(number) + self.touched.get(&number).map_or(0, |touched| touched.stored())
     }
 }

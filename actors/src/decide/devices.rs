@@ -8,10 +8,11 @@ use kvarter_model::LabelLimits;
 use kvarter_model::interval::{check_delay, check_interval};
 use kvarter_schedule::SilentHours;
 
+use crate::authorization::changed_address_property;
 use crate::decide::record_change::RecordChange;
 use crate::decide::retirement::LastOrders;
 use crate::decide::{Decider, Effect, links, sensors};
-use crate::kind::Class;
+use crate::kind::{Class, Kind};
 use crate::message::{self, Failure, FailureReason, fact, shard_reply::Reply};
 use crate::operations::RecordWrite;
 use crate::state::CommandState;
@@ -40,6 +41,15 @@ fn silent_hours(
         return Err(format!("only devices have silent hours, and a `{}` is none", device.kind));
     }
     Ok(Some(hours))
+}
+
+/// Whether this registration states something new by which a connector may find the device's equipment.
+fn may_choose_equipment(device: &message::DeviceRegistration, kind: &Kind, known: Option<TwinRef<'_>>) -> bool {
+    let is_redescribed = match known {
+        Some(known) => known.is_redescribed_by(device),
+        None => !device.labels.is_empty() || device.route.is_some(),
+    };
+    is_redescribed || changed_address_property(known, kind, device).is_some()
 }
 
 impl Decider<'_> {
@@ -94,8 +104,11 @@ impl Decider<'_> {
         }
         self.retire_discarded(accepted);
         let recording = list.map(|list| (list, self.scratch.clone()));
-        let outcomes =
-            request.devices.iter().zip(permitted).map(|(device, permitted)| self.register_if(device, permitted, limit));
+        let outcomes = request
+            .devices
+            .iter()
+            .zip(permitted)
+            .map(|(device, permitted)| self.register_if(device, permitted, limit, rights));
         let outcomes: Vec<_> = outcomes.collect();
         if let Some((list, before)) = recording {
             let changed = request.devices.iter().zip(&outcomes).filter(|(_, it)| it.outcome == REGISTERED);
@@ -122,6 +135,7 @@ impl Decider<'_> {
         device: &message::DeviceRegistration,
         permitted: Result<(), Failure>,
         limit: u32,
+        rights: &Rights,
     ) -> message::RegistrationOutcome {
         if let Err(Failure { message: error, is_denial, moved, .. }) = permitted {
             return message::RegistrationOutcome { outcome: REJECTED, error, is_denial, moved, reuses_name: false };
@@ -130,7 +144,7 @@ impl Decider<'_> {
             |record: &message::NameRecord| !record.retired.is_empty() || !record.earlier_destinations.is_empty();
         let is_new = self.scratch.device_named(&device.name).is_none();
         let reuses_name = is_new && self.scratch.name_record(&device.name).is_some_and(had_bearer);
-        match self.register_device(device, limit) {
+        match self.register_as(device, limit, rights) {
             Ok(outcome) => message::RegistrationOutcome { outcome, reuses_name, ..Default::default() },
             Err(error) => message::RegistrationOutcome { outcome: REJECTED, error, ..Default::default() },
         }
@@ -140,6 +154,16 @@ impl Decider<'_> {
     /// changes. `limit` is the district's maximum number of twins of the same class (devices, or records such as
     /// alarms).
     pub(super) fn register_device(&mut self, device: &message::DeviceRegistration, limit: u32) -> Result<u32, String> {
+        self.register_as(device, limit, Rights::unrestricted())
+    }
+
+    /// Like [`Self::register_device`], for a description whose author has `rights`.
+    fn register_as(
+        &mut self,
+        device: &message::DeviceRegistration,
+        limit: u32,
+        rights: &Rights,
+    ) -> Result<u32, String> {
         let name = DeviceName::from_short(&device.name).map_err(|error| error.to_string())?;
         let kind = self.catalog.current(&device.kind);
         let kind = kind.ok_or_else(|| format!("kind `{}` is not in the catalog", device.kind))?;
@@ -173,7 +197,7 @@ impl Decider<'_> {
         if let (Some(known), Some(label)) = (known, device.labels.get(KNOWN_AS_LABEL)) {
             check_known_as(known, label)?;
         }
-        known.map_or(Ok(()), |known| super::bindings::check_labels(known, kind, &description.labels))?;
+        known.map_or(Ok(()), |known| super::bindings::check_registration(known, kind, device))?;
         let title = description.title.or_else(|| known?.description().title);
         description.title = title.filter(|title| !title.is_empty());
         let route = description.route.or_else(|| known?.description().route);
@@ -187,6 +211,10 @@ impl Decider<'_> {
         description.silent_hours = silent_hours(device, kind.class, known)?;
         description.availability = known.and_then(|known| known.description().availability);
         description.binding = known.and_then(|known| known.description().binding);
+        description.claimants = known.and_then(|known| known.description().claimants);
+        if may_choose_equipment(device, kind, known) {
+            self.restrict_claimants(&mut description, kind, rights);
+        }
         let mut changes = self.property_changes(kind, device, known)?;
         let is_described = known.is_some_and(|known| known.description() == description);
         if is_described && changes.is_empty() {
@@ -262,6 +290,14 @@ impl Decider<'_> {
         if twin.desired_values().iter().any(crate::DesiredValue::is_kept) {
             twin.check_in_service()?;
         }
+        if !request.with_holds && self.kind_of(twin).is_ok_and(|kind| twin.is_held_by_person(kind)) {
+            let text = format!(
+                "`{}` is held, and retiring it ends the hold, which can start a pump: release it first, or confirm that \
+                 with `--with-holds`",
+                twin.name()
+            );
+            return Err(Failure::new(FailureReason::Conflict, text));
+        }
         let number = twin.number();
         let is_service = twin.twin.identity.class == Class::Service;
         let is_bound = twin.binding().is_some();
@@ -326,7 +362,7 @@ impl Decider<'_> {
 
     /// Returns when a record (a twin without a device, such as a work order) is due to be retired if it gets a closed
     /// status now.
-    pub(super) fn record_kept_until_us(&self, kind: &crate::Kind) -> i64 {
+    pub(super) fn record_kept_until_us(&self, kind: &Kind) -> i64 {
         self.now.0.saturating_add(i64::from(kind.kept_days) * DAY_US)
     }
 

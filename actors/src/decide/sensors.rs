@@ -11,6 +11,7 @@ mod totals;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use kvarter_access::Rights;
 use kvarter_control::ValueRef;
 use kvarter_conventions::{DEV_EUI_LABEL, NAME_PART_BYTES_MAX, one_of_kind, sensor_key};
 
@@ -63,7 +64,7 @@ impl From<Sensor> for Exchanged {
 }
 
 impl Decider<'_> {
-    pub(super) fn exchange_sensor(&mut self, request: &ExchangeSensor) -> Result<Reply, Failure> {
+    pub(super) fn exchange_sensor(&mut self, request: &ExchangeSensor, rights: &Rights) -> Result<Reply, Failure> {
         let twin = self.scratch.required(&request.name)?;
         let kind = self.kind_of(twin)?;
         check_request(request, kind)?;
@@ -79,6 +80,7 @@ impl Decider<'_> {
         }
         if !request.dry_run && !request.sensor_id.is_empty() {
             self.follow_sensor(device, &request.sensor_id);
+            self.note_author(&request.name, rights);
         }
         Ok(Reply::Done(message::Done { position: None }))
     }

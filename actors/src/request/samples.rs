@@ -28,7 +28,7 @@ pub(crate) fn register(devices: impl IntoIterator<Item = message::DeviceRegistra
 }
 
 pub(crate) fn retire(name: &str) -> Request {
-    Request::RetireDevice(message::RetireDevice { name: name.into() })
+    Request::RetireDevice(message::RetireDevice { name: name.into(), with_holds: true })
 }
 
 /// A request to open a stream, from a client that does not count its connections.

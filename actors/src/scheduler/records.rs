@@ -4,9 +4,10 @@
 use kvarter_control::kinds::Schedule;
 use kvarter_control::kinds::schedule::{CONDITIONS, DOCUMENT, STATUS};
 use kvarter_control::{AttributeKey, Kind as _, Value};
+use kvarter_schedule::Document;
 use prost::Message as _;
 
-use crate::{AttributeNumber, CITY, Catalog, DeviceNumber, Reader, TwinRef, message};
+use crate::{AttributeNumber, CITY, Catalog, DeviceNumber, Reader, ShardState, TwinRef, message};
 
 pub(super) const KIND: &str = Schedule::NAME;
 
@@ -34,6 +35,15 @@ pub(super) fn stored(record: TwinRef<'_>) -> message::ScheduleContent {
         document: text(record.in_force(number(DOCUMENT.key))),
         conditions: conditions.unwrap_or_default().to_owned(),
     }
+}
+
+/// The definitions of the schedules of `district`, whether they are paused or not.
+pub(crate) fn documents_of(state: &ShardState, catalog: &Catalog, district: &str) -> Vec<Document> {
+    if !has_schedules(catalog) {
+        return Vec::new();
+    }
+    let records = state.of_kind_in(KIND, district, DeviceNumber(0));
+    records.filter_map(|record| Document::parse(&stored(record).document).ok()).collect()
 }
 
 pub(crate) fn read(reader: &Reader<'_>, request: &message::ReadSchedules) -> message::SchedulesRead {

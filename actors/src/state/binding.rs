@@ -7,7 +7,7 @@ use kvarter_access::{Permission, Rights};
 use kvarter_conventions::{district_of_short, last_part};
 use kvarter_model::part::SUBJECT_PREFIX;
 
-use crate::message::{ConnectorBinding, Departure};
+use crate::message::{ConnectorBinding, Departure, DeviceRegistration};
 use crate::state::{Stream, TwinRef};
 use crate::{StreamId, version_11};
 
@@ -94,6 +94,23 @@ impl<'a> TwinRef<'a> {
     pub(crate) fn awaits_connector(self) -> bool {
         let Some(binding) = self.binding() else { return false };
         binding.awaits_protocol() && !self.streams().any(|(_, stream)| self.is_named_by(binding, stream))
+    }
+
+    /// Whether a connector may yet take the device's address, or a level of its topic, from the device's description.
+    pub(crate) fn awaits_address(self) -> bool {
+        let Some(binding) = self.binding() else { return true };
+        match binding.protocol.as_str() {
+            MODBUS => false,
+            // The connector declares points as soon as it knows the whole topic.
+            MQTT => binding.address.is_empty() || binding.points.is_empty(),
+            _ => binding.address.is_empty() && !binding.connector.is_empty(),
+        }
+    }
+
+    /// Whether `device` has other labels or another route, by which connectors find unbound devices.
+    pub(crate) fn is_redescribed_by(self, device: &DeviceRegistration) -> bool {
+        let route = device.route.as_deref().map_or(self.route(), |it| Some(it).filter(|it| !it.gateway.is_empty()));
+        *self.labels() != device.labels || route != self.route()
     }
 
     /// Whether `stream` belongs to the connector that `binding` names, whichever client has opened it.

@@ -43,6 +43,7 @@ struct Details {
 /// The fields that even a twin with labels and a title usually lacks.
 #[derive(Clone, Debug, Default, PartialEq)]
 struct RareDetails {
+    claimants: Option<Box<message::Claimants>>,
     route: Option<Box<message::Route>>,
     sensor: Option<Box<message::Sensor>>,
     availability: Option<Box<message::Availability>>,
@@ -118,6 +119,10 @@ impl Identity {
         self.details.as_ref()?.binding.as_deref()
     }
 
+    pub(crate) fn claimants(&self) -> Option<&message::Claimants> {
+        self.details.as_ref()?.rare.as_ref()?.claimants.as_deref()
+    }
+
     pub(crate) fn description(&self) -> Description {
         Description {
             location: self.location,
@@ -130,6 +135,7 @@ impl Identity {
             sensor: self.sensor().cloned().map(Box::new),
             availability: self.availability().cloned().map(Box::new),
             binding: self.binding().cloned().map(Box::new),
+            claimants: self.claimants().cloned().map(Box::new),
         }
     }
 
@@ -145,9 +151,10 @@ impl Identity {
             sensor,
             availability,
             binding,
+            claimants,
         } = description;
         let labels = (!labels.is_empty()).then_some(labels);
-        let rare = RareDetails { route, sensor, availability, silent_hours, expected_delay_s };
+        let rare = RareDetails { claimants, route, sensor, availability, silent_hours, expected_delay_s };
         let details = Details {
             labels,
             title: title.map(String::into_boxed_str),

@@ -3,12 +3,14 @@
 use std::collections::BTreeMap;
 
 use kvarter_access::Target;
-use kvarter_conventions::{Point, sensor_id, stated_sensor_id};
+use kvarter_conventions::{HolderKind, Point, sensor_id, stated_sensor_id};
 
 use crate::message::HandBack;
 use crate::state::desired_values::DesiredValue;
 use crate::state::{ShardState, Stream, TwinValue, commands, page, recent, twins};
-use crate::{Attribute, AttributeNumber, Class, Description, DeviceNumber, Kind, ReportedValue, StreamId, message};
+use crate::{
+    Attribute, AttributeNumber, Class, Description, DeviceNumber, Kind, Priority, ReportedValue, StreamId, message,
+};
 use kvarter_control::{Identity, Time, Value, resolve};
 
 /// A borrowed view of a twin. Only `ShardState::handed_back` gives one of a retired twin.
@@ -212,6 +214,26 @@ impl<'a> TwinRef<'a> {
     /// The desired value in force for each attribute, which the device should report.
     pub fn desired(self) -> impl Iterator<Item = &'a DesiredValue> {
         self.twin.desired_values.in_force().filter(|desired| !desired.is_property)
+    }
+
+    /// The desired values that people or API clients have set, in force or not. Settings are left out, and so are values
+    /// set by services, by schedules or by the shard itself.
+    pub(crate) fn holds(self, kind: &Kind) -> impl Iterator<Item = &'a DesiredValue> {
+        self.desired_values().iter().filter(|desired| {
+            let is_of_shard = desired.priority == Priority::Limit || desired.holder.kind() == HolderKind::SafeState;
+            !(is_of_shard || desired.is_setting(kind) || desired.is_of_service() || desired.is_of_schedule())
+        })
+    }
+
+    /// Whether a person or an API client steers the device, by a hold or an open command. A value that has ended, and
+    /// only continues until the safe state follows, does not count.
+    pub(crate) fn is_held_by_person(self, kind: &Kind) -> bool {
+        let has_ended = |hold: &DesiredValue| {
+            let is_continued = hold.priority == Priority::Default && hold.holder.kind() == HolderKind::Unknown;
+            is_continued && hold.until_us.is_some() && hold.safe_value(kind).is_some()
+        };
+        let has_hold = self.holds(kind).any(|hold| hold.steers(kind) && !has_ended(hold));
+        kind.is_plant() && (has_hold || self.open_commands().any(|command| command.service.is_empty()))
     }
 
     /// Desired values in force that the device does not report.

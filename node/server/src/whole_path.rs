@@ -17,6 +17,7 @@ mod names;
 mod new_kinds;
 mod reused_names;
 mod roles;
+mod steering;
 mod test_harness;
 
 use std::time::Duration;
@@ -165,11 +166,15 @@ impl TestGateway {
         response.expect("the stream stays open").message.unwrap()
     }
 
-    /// Sends `readings` as one batch, and waits until they are acknowledged.
-    async fn report(&mut self, readings: &[Reading]) {
+    async fn send_readings(&mut self, readings: &[Reading]) {
         self.sequence += 1;
         let batch = ReadingBatch { sequence: self.sequence, readings: readings.to_vec(), ..Default::default() };
         self.send(connect_request::Message::Readings(batch)).await;
+    }
+
+    /// Sends `readings` as one batch, and waits until they are acknowledged.
+    async fn report(&mut self, readings: &[Reading]) {
+        self.send_readings(readings).await;
         loop {
             if let connect_response::Message::Acknowledged(acknowledged) = self.response().await {
                 self.stored = acknowledged.totals.expect("the devices are attached").stored;

@@ -47,7 +47,7 @@ async fn a_device_goes_on_after_a_second_gateway_and_after_it_was_retired() {
     cluster.command(&["command", "send", LAMP, "set_level", "level=50", "--watch"]).await;
     await_line(&mut lines, "set_level").await;
 
-    cluster.command(&["twin", "retire", LAMP]).await;
+    cluster.command(&["twin", "retire", LAMP, "--with-holds"]).await;
     typed.write_all(b"dimmingLevel=1\n").await.unwrap();
     await_line(&mut lines, "no longer registered").await;
     cluster.command(&register).await;

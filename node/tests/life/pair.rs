@@ -191,7 +191,7 @@ impl Tracked {
     }
 
     pub(crate) async fn retire(&mut self, town: &Town) -> anyhow::Result<()> {
-        town.client().retire(&self.name).await?;
+        town.client().retire_with_holds(&self.name).await?;
         self.is_retired = true;
         self.gateway = None;
         Ok(())

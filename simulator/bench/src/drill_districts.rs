@@ -115,7 +115,7 @@ async fn retire(client: &Client, selection: TwinSelection, is_meant: fn(&v1::Dev
     let mut pages = client.twins(selection);
     while let Some(twins) = or_empty(pages.next().await)? {
         let meant = twins.into_iter().filter_map(|twin| twin.device).filter(is_meant);
-        let mut outcomes = pin!(client.retire_each(meant.filter_map(|device| device.name.parse().ok()).collect()));
+        let mut outcomes = pin!(client.retire_all(meant.filter_map(|device| device.name.parse().ok()).collect(), true));
         while let Some((_, outcome)) = outcomes.next().await {
             outcome?;
         }
@@ -137,7 +137,7 @@ pub async fn require_no_drill(client: &Client) -> anyhow::Result<()> {
         while let Some(twins) = or_empty(pages.next().await)? {
             let Some(device) = twins.into_iter().find_map(|twin| twin.device) else { continue };
             let name = short(&device.name);
-            let retire = format!("kvarter twin retire --district {}", short(&district.name));
+            let retire = format!("kvarter twin retire --with-holds --district {}", short(&district.name));
             if is_of_drill(&device) {
                 bail!(
                     "`{name}` belongs to another drill. If that drill is running, wait for its end. If it was killed, \

@@ -82,7 +82,7 @@ impl ModbusPlan {
         }
         connector.kill().await?;
         let names = [stations.live.as_slice(), stations.dead.as_slice()].concat();
-        let mut retirements = Box::pin(client.retire_each(names));
+        let mut retirements = Box::pin(client.retire_all(names, true));
         while let Some((_, retired)) = retirements.next().await {
             retired?;
         }

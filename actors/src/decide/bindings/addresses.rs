@@ -10,9 +10,10 @@ use std::collections::BTreeMap;
 use kvarter_conventions::{DEV_EUI_LABEL, ID_LABEL, TAG_LABEL, sensor_key};
 
 use super::ChangedBy;
-use super::handover::check_new_tag;
+use super::handover::{check_new_address, check_old_address};
+use crate::authorization::changed_address_property;
 use crate::decide::Decider;
-use crate::message::{ConnectorBinding, Failure, FailureReason, RegisterDevices};
+use crate::message::{ConnectorBinding, DeviceRegistration, Failure, FailureReason, RegisterDevices};
 use crate::{DeviceNumber, Kind, TwinRef};
 
 impl Decider<'_> {
@@ -107,16 +108,25 @@ pub(in crate::decide) fn check_new_sensor(twin: TwinRef<'_>, id: &str) -> Result
     Err(Failure::new(FailureReason::Conflict, text))
 }
 
-/// Checks the tag that a registered device would get from its new `labels`.
-pub(in crate::decide) fn check_labels(
+/// Checks the address that a bound device would get from the labels and properties in `device`.
+pub(in crate::decide) fn check_registration(
     twin: TwinRef<'_>,
     kind: &Kind,
-    labels: &BTreeMap<String, String>,
+    device: &DeviceRegistration,
 ) -> Result<(), String> {
-    match twin.binding().map(|binding| binding.address_label.as_str()) {
-        None | Some("") => Ok(()),
-        Some(label) => check_new_tag(twin, kind, labels.get(label).map_or("", String::as_str)),
+    let Some(binding) = twin.binding() else { return Ok(()) };
+    if changed_address_property(Some(twin), kind, device).is_some() {
+        check_old_address(twin, kind)?;
     }
+    let address = device.labels.get(&binding.address_label);
+    if address == twin.labels().get(&binding.address_label) {
+        return Ok(());
+    }
+    check_new_address(
+        twin,
+        kind,
+        &ConnectorBinding { address: address.cloned().unwrap_or_default(), ..binding.clone() },
+    )
 }
 
 /// Returns `binding` with the address of `other`.

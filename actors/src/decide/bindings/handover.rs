@@ -1,10 +1,10 @@
-//! Decides whether a person may give a device to another connector, and remembers the connectors that have lost it.
+//! Decides whether a person may give a device to another connector or address, and remembers the connectors that have lost it.
 
 use kvarter_control::{Kind as _, kinds};
 
 use super::addresses::is_same_id;
 use crate::message::{ChangeBindings, ConnectorBinding, ConnectorStatus, Failure, FailureReason, HandBack};
-use crate::{Kind, Priority, TwinRef};
+use crate::{DesiredValue, Kind, Priority, TwinRef};
 
 /// Maximum number of connectors in `previous`. One that is stopped for good never leaves that list by itself.
 const PREVIOUS_MAX: usize = 8;
@@ -51,22 +51,47 @@ pub(super) fn check(
     }
 }
 
-/// Refuses a new `tag` while the plant at the present one may follow a hold and its connector is away. Only a running
-/// connector remembers the old tag, so nobody would ever release that plant.
-pub(super) fn check_new_tag(twin: TwinRef<'_>, kind: &Kind, tag: &str) -> Result<(), String> {
-    let Some(present) = twin.binding().filter(|binding| binding.has_tag()) else { return Ok(()) };
-    let leaves_plant = !present.address.is_empty() && present.address != tag;
-    let may_be_steered = twin.twin.session_us != 0 && (is_held(twin, kind) || twin.awaits_confirmation());
-    let (is_connected, _) = twin.connectivity();
-    if !leaves_plant || !may_be_steered || is_connected {
+/// Checks a binding to the device's present connector, which may have another address.
+pub(super) fn check_new_address(twin: TwinRef<'_>, kind: &Kind, wanted: &ConnectorBinding) -> Result<(), String> {
+    let gets_orders = |binding: &&ConnectorBinding| binding.has_tag() || binding.sends_orders_to_id();
+    match twin.binding().filter(gets_orders) {
+        Some(present) if leaves_address(present, wanted) => check_old_address(twin, kind),
+        _ => Ok(()),
+    }
+}
+
+/// Refuses to leave the device's address while the equipment there may follow a hold, and nobody would hand it back.
+/// Only a running connector remembers the old address.
+pub(super) fn check_old_address(twin: TwinRef<'_>, kind: &Kind) -> Result<(), String> {
+    let is_safe = |desired: &DesiredValue| desired.safe_value(kind).is_some_and(|safe| safe.value == desired.value);
+    let held: Vec<_> = twin.desired().filter(|desired| desired.steers(kind) && !is_safe(desired)).collect();
+    if twin.twin.session_us == 0 || (held.is_empty() && !twin.awaits_confirmation()) {
         return Ok(());
     }
+    let (is_connected, _) = twin.connectivity();
+    let needs_release = held.iter().any(|desired| desired.safe_value(kind).is_none());
+    let obstacle = if !is_connected {
+        "is not connected to release it: start the connector"
+    } else if needs_release && twin.hand_back() == HandBack::Impossible {
+        "cannot release it: end the hold, and hand the plant back on site,"
+    } else {
+        return Ok(());
+    };
     Err(format!(
-        "`{}` may still follow a hold at `{}`, and its connector is not connected to release it: start the connector \
-         before you change the tag",
-        twin.name(),
-        present.address
+        "`{}` may still follow a hold at its present address, and its connector {obstacle} before you change the address",
+        twin.name()
     ))
+}
+
+/// Whether orders would go to other equipment. An address or a level that is only added changes nothing.
+fn leaves_address(present: &ConnectorBinding, wanted: &ConnectorBinding) -> bool {
+    let is_same = if present.has_tag() {
+        present.address == wanted.address
+    } else {
+        is_same_id(&present.address, &wanted.address)
+    };
+    let is_changed = |(level, value): (&String, &String)| wanted.address_parts.get(level).is_some_and(|it| it != value);
+    (!present.address.is_empty() && !is_same) || present.address_parts.iter().any(is_changed)
 }
 
 fn is_held(twin: TwinRef<'_>, kind: &Kind) -> bool {
@@ -83,10 +108,8 @@ fn obstacle_to_holds(twin: TwinRef<'_>, wanted: &ConnectorBinding, status: Conne
         ConnectorStatus::CannotHandBack if can_hand_back => Some("cannot hand devices back".to_owned()),
         _ => {
             let present = twin.binding()?;
-            let changes_tag = present.has_tag() && !present.address.is_empty() && present.address != wanted.address;
-            let readdresses = changes_tag || differ(&present.address, &wanted.address);
             protocol_change(present, wanted)
-                .or_else(|| readdresses.then(|| "would not release its old address".to_owned()))
+                .or_else(|| leaves_address(present, wanted).then(|| "would not release its old address".to_owned()))
         }
     }
 }

@@ -273,7 +273,8 @@ impl Decider<'_> {
             self.register_device(registration, self.limits.district_devices_max)?;
         }
         if reversal.retires {
-            self.retire_device(&message::RetireDevice { name: name.to_owned() }).map_err(|failure| failure.message)?;
+            self.retire_device(&message::RetireDevice { name: name.to_owned(), with_holds: false })
+                .map_err(|failure| failure.message)?;
         }
         Ok(())
     }

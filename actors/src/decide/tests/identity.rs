@@ -220,7 +220,7 @@ fn only_the_first_registration_under_the_name_of_a_retired_device_reports_the_re
     let mut shard = Shard::with_lamps(1).with_ids();
     let reuses_name = |shard: &mut Shard| shard.register([device("a/well", "luminaire")]).outcomes[0].reuses_name;
     assert!(!reuses_name(&mut shard));
-    shard.ask(Request::RetireDevice(message::RetireDevice { name: "a/well".to_owned() }));
+    shard.ask(Request::RetireDevice(message::RetireDevice { name: "a/well".to_owned(), with_holds: false }));
     assert!(reuses_name(&mut shard));
     assert!(!reuses_name(&mut shard));
 }

@@ -307,7 +307,7 @@ fn with_annas_meters() -> Shard {
     let labels = labels.map(|(key, value)| (key.to_owned(), value));
     let meter = |name| message::DeviceRegistration { labels: labels.clone().into(), ..device(name, "water_meter") };
     shard.ask(register([meter("a/old"), meter("a/new")]));
-    shard.ask(Request::RetireDevice(message::RetireDevice { name: "a/old".to_owned() }));
+    shard.ask(Request::RetireDevice(message::RetireDevice { name: "a/old".to_owned(), with_holds: false }));
     shard
 }
 
@@ -327,7 +327,7 @@ fn an_erasure_removes_the_labels_of_retired_devices_that_contain_the_text() {
     assert_eq!(retired_labels(&shard), ["street"]);
     assert!(shard.state.device_named("a/new").unwrap().labels().contains_key("owner"));
 
-    shard.ask(Request::RetireDevice(message::RetireDevice { name: "a/new".to_owned() }));
+    shard.ask(Request::RetireDevice(message::RetireDevice { name: "a/new".to_owned(), with_holds: false }));
     assert_eq!(erase(&mut shard, ANNA, false), (1, 0));
     sweep_after(&mut shard, 30 * DAY);
     assert!(!has(&shard, ANNA));
@@ -337,7 +337,7 @@ fn an_erasure_removes_the_labels_of_retired_devices_that_contain_the_text() {
 fn an_erasure_removes_the_labels_that_a_device_had_when_it_was_renamed() {
     let mut shard = with_annas_meters();
     shard.rename("a/new", "a/newer");
-    shard.ask(Request::RetireDevice(message::RetireDevice { name: "a/newer".to_owned() }));
+    shard.ask(Request::RetireDevice(message::RetireDevice { name: "a/newer".to_owned(), with_holds: false }));
     assert_eq!(erase(&mut shard, ANNA, false), (3, 0));
     sweep_after(&mut shard, 30 * DAY);
     assert!(!has(&shard, ANNA));

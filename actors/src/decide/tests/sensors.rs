@@ -347,7 +347,7 @@ fn a_retired_meter_keeps_its_offsets() {
     let mut shard = meter();
     shard.commit(|decider| decider.assign_ids());
     shard.ask(exchange("new", Some(102.0), Some(2.0)));
-    shard.ask(Request::RetireDevice(message::RetireDevice { name: METER.to_owned() }));
+    shard.ask(Request::RetireDevice(message::RetireDevice { name: METER.to_owned(), with_holds: false }));
     shard.restart();
     let sensor = shard.state.retired_lives().next().unwrap().sensor.as_ref().unwrap();
     assert_eq!(sensor.counters["waterConsumption"].offset(), Some(100.0));

@@ -25,7 +25,7 @@ impl Instance {
     /// unknown, the instance must be created again from the shard's state.
     pub(in crate::service) fn due_request(&mut self, now: Timestamp) -> Option<Request> {
         if self.is_over() {
-            return Some(Request::RetireDevice(message::RetireDevice { name: self.name.clone() }));
+            return Some(Request::RetireDevice(message::RetireDevice { name: self.name.clone(), with_holds: false }));
         }
         let age = Time(now.0).since(self.stored_at);
         let is_due = self.pending.is_due

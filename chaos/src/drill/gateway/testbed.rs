@@ -88,7 +88,7 @@ impl<'a> Testbed<'a> {
         let client = &self.target.client;
         for name in names {
             let register = async || {
-                if let Err(error) = client.retire(&name.parse()?).await {
+                if let Err(error) = client.retire_with_holds(&name.parse()?).await {
                     ensure!(error.is_not_found(), error);
                 }
                 let device = Device { name: name.to_owned(), kind: KIND.to_owned(), ..Device::default() };

@@ -5,7 +5,7 @@ use kvarter_conventions::{DeviceName, district_of};
 
 use super::Client;
 use crate::error::ApiError;
-use crate::v1::{Device, RegistrationOutcome};
+use crate::v1::{Device, RegistrationOutcome, RetireDeviceRequest};
 
 /// Few enough that a call meets its deadline even when the cluster is busy with other calls.
 const DEVICES_PER_CALL: usize = 500;
@@ -62,8 +62,17 @@ impl Client {
     /// Retires devices while the stream is read, and yields their outcomes in any order: `false` for a device that was
     /// no longer registered.
     pub fn retire_each(&self, names: Vec<DeviceName>) -> impl Stream<Item = (DeviceName, Result<bool, ApiError>)> {
-        let retire = move |name| async move {
-            match self.retire(&name).await {
+        self.retire_all(names, false)
+    }
+
+    /// Like [`Self::retire_each`]. If `with_holds` is true, it ends the holds of people too, which can start pumps.
+    pub fn retire_all(
+        &self,
+        names: Vec<DeviceName>,
+        with_holds: bool,
+    ) -> impl Stream<Item = (DeviceName, Result<bool, ApiError>)> {
+        let retire = move |name: DeviceName| async move {
+            match self.call(Some(name.district()), RetireDeviceRequest { name: name.to_string(), with_holds }).await {
                 Err(error) if !error.is_not_found() => (name, Err(error)),
                 answer => (name, Ok(answer.is_ok())),
             }

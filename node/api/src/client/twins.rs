@@ -165,10 +165,15 @@ impl Client {
         self.call(district_of(&name), request).await
     }
 
-    /// Retires a device. Retried automatically only if certainly not applied: a late repeat might retire a device that
+    /// Retires a device that no person holds. Retried automatically only if certainly not applied: a late repeat might retire a device that
     /// was registered again.
     pub async fn retire(&self, name: &DeviceName) -> Result<RetireDeviceResponse, ApiError> {
-        self.call(Some(name.district()), RetireDeviceRequest { name: name.to_string() }).await
+        self.call(Some(name.district()), RetireDeviceRequest { name: name.to_string(), with_holds: false }).await
+    }
+
+    /// Like [`Self::retire`], but ends the holds of people too, which can start a pump.
+    pub async fn retire_with_holds(&self, name: &DeviceName) -> Result<RetireDeviceResponse, ApiError> {
+        self.call(Some(name.district()), RetireDeviceRequest { name: name.to_string(), with_holds: true }).await
     }
 }
 

@@ -34,6 +34,7 @@ const POLL_PAUSE: Duration = Duration::from_secs(1);
 Examples:
   kvarter twin bind quay/bin-7 --connector city/lorawan --address 24E124136B324566
   kvarter twin bind quay/pump-1 --connector quay/scada --address Station1.Pump1
+  kvarter twin bind quay/pump-1 --connector quay/pumps --level site=mill
   kvarter twin bind --station quay/pump-1 --connector quay/scada --dry-run
   kvarter twin bind --from quay/pumps --connector quay/scada                 replace a connector
   kvarter twin bind --from quay/pumps --connector quay/scada --old-is-stopped
@@ -53,7 +54,7 @@ holds continue. The command waits up to 30 s for that. If the old connector cann
 yourself, and add --old-is-stopped; otherwise both could steer the plant. To withdraw a change that is still waiting, \
 bind the device to its present connector.
 
-A first binding needs the role `engineer`. A change, and --station, also need `operator`. It is safe to repeat. The exit \
+A first binding needs the role `engineer`. A change, a held device, and --station also need `operator`. It is safe to repeat. The exit \
 code is 1 if a device is refused or still waiting.")]
 pub(crate) struct Bind {
     /// DISTRICT/DEVICE, or districts/DISTRICT/devices/DEVICE
@@ -67,6 +68,10 @@ pub(crate) struct Bind {
     /// id follows from the device's sensor or name, and a new tag from its label `tag`
     #[arg(long, value_name = "ID", value_parser = parse_address, conflicts_with_all = ["Query", "from", "station"])]
     address: Option<String>,
+    /// A named level of the devices' MQTT topic, such as site=mill for the topic sites/{site}/{device}. Repeatable.
+    /// Default: the levels stay
+    #[arg(long = "level", value_name = "NAME=VALUE", value_parser = parse_level, requires = "connector")]
+    levels: Vec<(String, String)>,
     /// The client that gets the rights to the devices, e.g. client:lumen. Default: the one that runs the connector.
     /// Without --connector, every gateway of this client may serve them
     #[arg(long, value_name = "NAME", value_parser = parse_client)]
@@ -95,6 +100,11 @@ pub(super) fn parse_address(text: &str) -> Result<String, &'static str> {
     if text.trim().is_empty() { Err("write the id in the device's messages, or its tag") } else { Ok(text.to_owned()) }
 }
 
+fn parse_level(text: &str) -> Result<(String, String), &'static str> {
+    let level = text.split_once('=').filter(|(name, value)| !name.is_empty() && !value.is_empty());
+    level.map(|(name, value)| (name.to_owned(), value.to_owned())).ok_or("write a level and its value, e.g. site=mill")
+}
+
 /// Reads `lumen` or `client:lumen`. An empty client could remove the bindings.
 fn parse_client(text: &str) -> Result<String, &'static str> {
     match text.strip_prefix("client:").unwrap_or(text) {
@@ -112,7 +122,12 @@ impl Bind {
         }
         let (names, left) = Box::pin(self.names(connector.as_ref(), client)).await?;
         let address = self.address.unwrap_or_default();
-        let with_address = |device| DeviceAddress { device, address: address.clone(), ..DeviceAddress::default() };
+        let with_address = |device| DeviceAddress {
+            device,
+            address: address.clone(),
+            address_parts: self.levels.iter().cloned().collect(),
+            ..DeviceAddress::default()
+        };
         let request = BindDevicesRequest {
             devices: names.into_iter().map(with_address).collect(),
             connector: self.connector.map(String::from).unwrap_or_default(),

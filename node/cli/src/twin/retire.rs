@@ -30,11 +30,14 @@ pub(crate) struct Retirement {
     /// Retire the matching devices without asking for confirmation
     #[arg(long)]
     yes: bool,
+    /// Also retire devices that a person holds. That ends the holds, which can start a pump, and needs the role `operator`
+    #[arg(long)]
+    with_holds: bool,
     /// Retire nothing; list what depends on the devices
     #[arg(long)]
     dry_run: bool,
     /// Let another device have this old name of a device that was moved and then retired
-    #[arg(long, conflicts_with_all = ["Query", "dry_run"])]
+    #[arg(long, conflicts_with_all = ["Query", "dry_run", "with_holds"])]
     free_name: bool,
 }
 
@@ -56,7 +59,9 @@ impl Retirement {
             let twin = client.twin(device, Duration::ZERO).await.ok().and_then(|found| found.twin);
             Box::pin(warn_of_devices(twin.as_slice(), client)).await?;
             warn(vec![device.to_string()], client).await?;
-            let position = json::position(client.retire(device).await?.position.as_ref());
+            let retired =
+                if self.with_holds { client.retire_with_holds(device).await? } else { client.retire(device).await? };
+            let position = json::position(retired.position.as_ref());
             let text = format!("{} is retired", device.short());
             return Ok(output.print(&json!({ "device": device.to_string(), "position": position }), text)?);
         }
@@ -92,7 +97,7 @@ impl Retirement {
                 Err(refusal) => refused.push((name, Err(refusal))),
             }
         }
-        let mut retirements = stream::iter(refused).chain(client.retire_each(permitted));
+        let mut retirements = stream::iter(refused).chain(client.retire_all(permitted, self.with_holds));
         while let Some((device, answer)) = retirements.next().await {
             match answer {
                 Ok(was_registered) => retired += u64::from(was_registered),

@@ -73,7 +73,7 @@ async function save(device, { title, street, position }, properties) {
 /** @param {{device: Device}} props */
 function Retire({ device }) {
   const retire = async () => {
-    await change("TwinService/RetireDevice", { name: device.name });
+    await change("TwinService/RetireDevice", { name: device.name, withHolds: true });
     go("/devices");
   };
   return html`<${Confirmed} action=${t("add-retire")} question=${t("add-retire-question", { title: twinTitle(device) })} consequence=${t("add-retire-consequence")}

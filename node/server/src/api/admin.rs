@@ -6,7 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures::StreamExt;
 use futures::stream::{self, BoxStream};
-use kvarter_access::Permission::{BackUp, ManageNodes, Read};
+use kvarter_access::Permission::{BackUp, ManageNodes, Read, Steer};
 use kvarter_actors::{ActorState, City, ShardState};
 use kvarter_api::v1::cluster_admin_server::ClusterAdmin;
 use kvarter_api::v1::{
@@ -238,6 +238,12 @@ impl ClusterAdmin for Admin {
     async fn confirm_restore(&self, request: Request<ConfirmRestoreRequest>) -> Result<Response<Restore>, Status> {
         let (caller, _) = Caller::of(request)?;
         let city = caller.whole_city(&[ManageNodes])?;
+        if !caller.rights().without_vendor().allows_everywhere(Steer) {
+            return Err(status::forbidden(
+                "confirming a restore sends the backup's holds to the plants, so it also needs the role operator for the \
+                 whole city: ask an admin for `kvarter role grant operator`",
+            ));
+        }
         if !backup::moves::wait_until_reconciled(city.cluster()).await {
             return Err(status::not_leader("not every shard has checked its moved devices yet: try again"));
         }

@@ -12,7 +12,7 @@ use kvarter_access::{Scope, Subject};
 use kvarter_actors::message::{
     self, BindingAction, ChangeBindings, ConnectorBinding, ConnectorStatus, Failure, NamedBinding,
 };
-use kvarter_actors::version::BINDINGS_VERSION;
+use kvarter_actors::version::{BINDINGS_VERSION, SAFE_DEFAULTS_VERSION};
 use kvarter_actors::{connector_denial, may_read_new_connector};
 use kvarter_api::v1::connector_service_server::ConnectorService;
 use kvarter_api::v1::{
@@ -49,12 +49,19 @@ impl ConnectorService for Connectors {
             return Err(status::limit(version_refusal(&caller)));
         }
         let BindDevicesRequest { devices, connector, client, confirmed, dry_run } = request;
+        let has_levels = devices.iter().any(|device| !device.address_parts.is_empty());
+        if has_levels && !caller.catalog().knows(SAFE_DEFAULTS_VERSION) {
+            return Err(status::limit(
+                caller.catalog().refusal("stating the levels of a topic", SAFE_DEFAULTS_VERSION),
+            ));
+        }
         let (mut owner, status) = owner_named(&caller, &connector).await?;
         if !client.is_empty() {
             owner.client = parse_client(&client)?;
         }
         let asked = |device: DeviceAddress| {
-            let binding = ConnectorBinding { address: device.address.trim().to_owned(), ..owner.clone() };
+            let address = device.address.trim().to_owned();
+            let binding = ConnectorBinding { address, address_parts: device.address_parts, ..owner.clone() };
             Ok((name::parse_device(&device.device, "devices.device")?, binding))
         };
         let devices: Vec<Asked> = devices.into_iter().map(asked).collect::<Result<_, Status>>()?;

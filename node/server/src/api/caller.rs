@@ -204,6 +204,7 @@ impl Caller {
         {
             return Err(status::forbidden(format!("only an admin may change the kind `{}`", kind.name)));
         }
+        self.node.city.check_kind_change(&kind, self.rights()).await.map_err(|failure| status::of_failure(&failure))?;
         self.node.city.put_kind(kind, self.writes().clone()).await.map_err(|failure| status::of_failure(&failure))
     }
 

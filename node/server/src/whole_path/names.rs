@@ -51,7 +51,7 @@ impl Town {
         town.count("quay/second", 101.0).await;
         town.rename("quay/second", NAME).await;
         town.count(NAME, 103.0).await;
-        let retire = RetireDeviceRequest { name: DeviceName::in_full(NAME) };
+        let retire = RetireDeviceRequest { name: DeviceName::in_full(NAME), with_holds: false };
         TwinServiceClient::new(town.api(ADMIN)).retire_device(retire).await.unwrap();
         town.new = town.register("hill/delivered", "school").await;
         town.count("hill/delivered", 500.0).await;
@@ -239,7 +239,7 @@ async fn an_import_by_name_goes_to_the_earlier_bearer_although_the_present_one_e
     let time_us = town.now_us();
     sleep(Duration::from_secs(5)).await;
     TwinServiceClient::new(town.api(ADMIN))
-        .retire_device(RetireDeviceRequest { name: DeviceName::in_full("dock/a") })
+        .retire_device(RetireDeviceRequest { name: DeviceName::in_full("dock/a"), with_holds: false })
         .await
         .unwrap();
     town.rename("dock/b", "dock/a").await;
@@ -252,7 +252,7 @@ async fn an_import_by_name_goes_to_the_earlier_bearer_although_the_present_one_e
 async fn retired_devices_are_listed_page_by_page_with_their_names() {
     let town = Box::pin(Town::start(1)).await;
     let mut twins = TwinServiceClient::new(town.api(ADMIN));
-    twins.retire_device(RetireDeviceRequest { name: DeviceName::in_full(NAME) }).await.unwrap();
+    twins.retire_device(RetireDeviceRequest { name: DeviceName::in_full(NAME), with_holds: false }).await.unwrap();
     let mut request =
         ListTwinsRequest { parent: "districts/-".to_owned(), page_size: 1, retired: true, ..Default::default() };
     let mut listed = Vec::new();

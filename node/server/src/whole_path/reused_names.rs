@@ -50,7 +50,7 @@ impl Town {
     }
 
     async fn retire(&self, name: &str) {
-        let request = RetireDeviceRequest { name: DeviceName::in_full(name) };
+        let request = RetireDeviceRequest { name: DeviceName::in_full(name), with_holds: false };
         TwinServiceClient::new(self.api()).retire_device(request).await.unwrap();
     }
 

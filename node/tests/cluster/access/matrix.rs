@@ -91,9 +91,7 @@ fn rules_of_the_cluster() -> Vec<Rule> {
         rule("ClusterAdmin/NotePortalStore", "operator engineer admin portal", "{}").for_whole_city(),
         rule("ClusterAdmin/ListBackupFiles", "admin backup", "{}").for_whole_city(),
         rule("ClusterAdmin/ReadBackupFile", "admin backup", r#"{"shard": 1}"#).for_whole_city(),
-        rule("ClusterAdmin/ConfirmRestore", "admin maintainer", "{}")
-            .for_whole_city()
-            .answers(Code::NotFound, "not restored"),
+        rule("ClusterAdmin/ConfirmRestore", "admin", "{}").for_whole_city().answers(Code::NotFound, "not restored"),
         rule("ClusterAdmin/ConfirmTime", "admin maintainer", "{}")
             .for_whole_city()
             .answers(Code::InvalidArgument, "is required"),
@@ -158,11 +156,6 @@ fn rules_of_twins() -> Vec<Rule> {
         no_order("OrderService/UndoOrder", STEERERS),
         rule("ServiceResults/CheckInputs", READERS, check).answers(Code::Ok, OWN),
         rule("ServiceResults/ListGains", READERS, gains).answers(Code::Ok, "retentionDays"),
-        rule(
-            "SensorService/ExchangeSensor",
-            "engineer admin",
-            r#"{"name": "TWIN", "sensorId": "new", "dryRun": true}"#,
-        ),
         rule("AvailabilityService/TakeOutOfService", "operator admin", r#"{"name": "TWIN", "dryRun": true}"#),
         rule("AvailabilityService/PutBackInService", "operator admin", r#"{"name": "TWIN"}"#),
         rule(
@@ -191,7 +184,13 @@ fn rules_of_twins() -> Vec<Rule> {
         rule("TwinService/GetTwinHistory", READERS, r#"{"name": "TWIN", "attribute": "dimmingLevel"}"#),
         rule("TwinService/PatchDesired", STEERERS, patch),
         rule("TwinService/BatchRegisterDevices", "gateway engineer admin", registration).answers(Code::Ok, "UNCHANGED"),
+        // From here on, the own twin has no holds.
         rule("TwinService/RetireDevice", "engineer admin", r#"{"name": "TWIN"}"#),
+        rule(
+            "SensorService/ExchangeSensor",
+            "engineer admin",
+            r#"{"name": "TWIN", "sensorId": "new", "dryRun": true}"#,
+        ),
     ]
 }
 
@@ -416,6 +415,10 @@ async fn each_method_serves_its_roles_and_hides_foreign_twins() {
     let mut faults = Vec::new();
     for rule in &rules {
         for subject in &subjects {
+            if rule.method.ends_with("RetireDevice") {
+                cluster.client().retire_with_holds(&name(OWN)).await.unwrap();
+                register(cluster.client(), [device(OWN, "luminaire", "a")]).await;
+            }
             faults.extend(subject.faults(rule, shard).await);
             if rule.method.ends_with("RetireDevice") {
                 register(cluster.client(), [device(OWN, "luminaire", "a")]).await;

@@ -167,7 +167,7 @@ async fn end_of_rights(cluster: &ProcessCluster, lamps: &mut Lamps, quay: &Clien
 }
 
 async fn death_of_the_node(cluster: &mut ProcessCluster, lamps: &mut Lamps) {
-    run(cluster, "twin retire quay/offline").await;
+    run(cluster, "twin retire quay/offline --with-holds").await;
     let order = cluster.client().start_order(dimming("all", &[])).await.unwrap();
     lamps.obey(2).await;
     let open = lamps.receive().await;

@@ -132,7 +132,7 @@ async fn a_district_is_merged_with_its_schedule_and_a_hold(cluster: &ProcessClus
     assert!(!run(cluster, "schedule list").await.contains("north/dim"));
     let is_audited = async || run(cluster, "audit --json").await.contains("north/lamp>park/n-lamp").then_some(());
     cluster.eventually("the audit entry", is_audited).await;
-    run(cluster, "twin retire park/n-lamp").await;
+    run(cluster, "twin retire park/n-lamp --with-holds").await;
     run(cluster, "twin retire north/lamp --free-name").await;
     assert!(!run(cluster, "twin register north/lamp --kind luminaire").await.contains("warning"));
 

@@ -164,7 +164,7 @@ async fn holds_end_while_the_connector_is_dead(case: &Case, cluster: &ProcessClu
     expired.set(first, Some(1), cluster).await;
     released.release(cluster).await;
     imported.release(cluster).await;
-    cluster.client().retire(&retired.name).await.unwrap();
+    cluster.client().retire_with_holds(&retired.name).await.unwrap();
     let has_ended = async || expired.twin(cluster).await.is_some_and(|twin| !has_hold(&twin));
     expired.eventually("has no hold in its twin", has_ended).await;
 

@@ -4,7 +4,7 @@ use super::*;
 
 const DENIAL: &str = "behind the connector `a/old`";
 
-fn role_in(district: &str, name: &str, kind: Option<&str>) -> Binding {
+pub(super) fn role_in(district: &str, name: &str, kind: Option<&str>) -> Binding {
     let mut binding = role(name, kind, None);
     binding.scope.as_mut().unwrap().districts.push(district.to_owned());
     binding

@@ -30,7 +30,8 @@ fn an_instance_that_restarts_without_a_twin_gets_the_readings_since_its_twin_was
         let mut shard = lamp(TestShard::automatic::<Echo>());
         shard.report("lamp", "temperature", 40.0, minute(1));
         let [id] = shard.router.instances().try_into().unwrap();
-        let retire = |name: &str| Request::RetireDevice(message::RetireDevice { name: name.to_owned() });
+        let retire =
+            |name: &str| Request::RetireDevice(message::RetireDevice { name: name.to_owned(), with_holds: false });
         shard.ask(retire(SERVICE));
         // Simulate that the instance's actor fails, as it would when its next step conflicts with the retirement of its
         // twin.

@@ -158,7 +158,7 @@ impl<'a> Holder<'a> {
     }
 
     pub(super) async fn retire_twin(&self, name: &DeviceName) -> anyhow::Result<()> {
-        let retire = async || match self.client.retire(name).await {
+        let retire = async || match self.client.retire_with_holds(name).await {
             Err(error) if !error.is_not_found() => Err(error.into()),
             _ => Ok(()),
         };

@@ -1,4 +1,4 @@
-//! Sends and receives gRPC messages as plain bytes. The tests of access in `node` include this file too.
+//! Sends and receives gRPC messages as plain bytes. Tests in `node` and `node/server` include this file too.
 
 use bytes::{Buf as _, BufMut as _, Bytes};
 use tonic::Status;

@@ -152,7 +152,7 @@ impl Chain {
                 }
             }
             StreamEvent::Retire(alias) => {
-                let retire = message::RetireDevice { name: format!("d/{alias}") };
+                let retire = message::RetireDevice { name: format!("d/{alias}"), with_holds: false };
                 // The device may be retired already.
                 drop(self.shard(ShardId(1 + alias % SHARDS)).answer(Request::RetireDevice(retire)));
                 self.unsteady.insert(alias);

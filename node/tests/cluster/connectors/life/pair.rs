@@ -109,7 +109,7 @@ impl<'a> Pair<'a> {
                 self.run_for_both("twin exempt", &format!("--from {service} {undo}")).await;
             }
             Step::RestartConnector => self.case.restart_connector().await,
-            Step::Retire => self.run_for_both("twin retire", "--yes").await,
+            Step::Retire => self.run_for_both("twin retire", "--yes --with-holds").await,
             Step::Rename => {
                 let device = format!("{}-step-{}", self.subject.id, self.steps.len());
                 self.move_subject(self.subject.district.clone(), device).await;
