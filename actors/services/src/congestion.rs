@@ -245,7 +245,7 @@ impl Congestion {
         let mut sensors = BTreeMap::new();
         for twin in twins {
             if let Some(other) = sensors.insert(key(twin.stable_full_name()), twin) {
-                scope.report_problem(text::same_key(other.full_name(), twin.full_name()));
+                scope.report_problem_in_any_mode(text::same_key(other.full_name(), twin.full_name()));
             }
         }
         if self.is_full() {
@@ -254,7 +254,7 @@ impl Congestion {
             self.relearn_requests.retain(|key, _| sensors.contains_key(key));
         }
         if self.is_full() && sensors.len() > self.roads.len() {
-            scope.report_problem(text::too_many_roads(self.roads.len(), sensors.len()));
+            scope.report_problem_in_any_mode(text::too_many_roads(self.roads.len(), sensors.len()));
         }
     }
 }

@@ -329,7 +329,7 @@ fn ignore_outlier<'a>(scope: &mut Scope<'_, DistrictHeating>, forwards: &mut Vec
         return None;
     }
     forwards.remove(0);
-    scope.report_problem(text::too_cold(name, next_c - coldest_c));
+    scope.report_problem_in_any_mode(text::too_cold(name, next_c - coldest_c));
     Some(name)
 }
 

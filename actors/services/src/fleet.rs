@@ -97,7 +97,7 @@ impl Service for Fleet {
         let Some(mut roster) = self.dispatcher.roster(scope, ServiceProvided::CargoTransport) else { return };
         self.learn(&roster);
         if self.demands.len() >= CELLS_KEPT {
-            scope.report_problem(text::too_many_areas(CELLS_KEPT));
+            scope.report_problem_in_any_mode(text::too_many_areas(CELLS_KEPT));
         }
         let jobs: Vec<Job<'_>> = scope.twins().into_iter().filter_map(|job| Job::read(scope, &roster, job)).collect();
         let mut errands: Errands<'_> =

@@ -207,7 +207,7 @@ impl Station {
             if scope.now.since(late_since) < LATE_MAX {
                 return gain;
             }
-            scope.report_problem(text::lagging(transformer.name()));
+            scope.report_problem_in_any_mode(text::lagging(transformer.name()));
             load_kw = None;
         }
         let mut batteries = battery::usable(scope, area, load_kw);

@@ -78,7 +78,7 @@ impl Service for Ideas {
             self.count(scope, &all, &votes);
             rounds::fix_ballots(scope, &all);
         } else if all.iter().any(|(idea, stage)| idea.status() != Some(*stage) || *stage == Status::Ready) {
-            scope.report_problem(ideas::text::NOT_AUTOMATIC.to_owned());
+            scope.report_problem_in_any_mode(ideas::text::NOT_AUTOMATIC.to_owned());
         }
         self.report_metrics(scope, &all);
         rounds::report_last(scope);

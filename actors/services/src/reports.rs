@@ -157,7 +157,7 @@ impl Reports {
         let learnt = self.history.len();
         scope.report_learning(&if learnt < LEARNT_FROM { text::learnt(learnt) } else { String::new() });
         if scope.mode() != Mode::Automatic && open().next().is_some() {
-            scope.report_problem(text::NOT_AUTOMATIC.to_owned());
+            scope.report_problem_in_any_mode(text::NOT_AUTOMATIC.to_owned());
         }
         let held = open().filter(|report| report.ordered(kinds::report::STATUS).is_some_and(is_closed));
         let held: Vec<&str> = held.map(|report| report.name()).collect();

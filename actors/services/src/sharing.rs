@@ -239,7 +239,7 @@ impl Sharing {
         let keys: BTreeSet<u32> = stations.iter().map(|station| key(station.stable_full_name())).collect();
         self.counts.retain(|key, _| keys.contains(key));
         if keys.len() > STATIONS_MAX {
-            scope.report_problem(text::too_many_stations(STATIONS_MAX, keys.len()));
+            scope.report_problem_in_any_mode(text::too_many_stations(STATIONS_MAX, keys.len()));
         }
     }
 }

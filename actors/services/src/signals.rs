@@ -147,7 +147,7 @@ impl Service for Signals {
             }
         }
         if !failed_detectors.is_empty() {
-            scope.report_problem(text::failed_detectors(first_few(&failed_detectors)));
+            scope.report_problem_in_any_mode(text::failed_detectors(first_few(&failed_detectors)));
         }
         self.count_gain(scope);
         scope.report(signals::TIME_SAVED, self.saved_h);

@@ -81,8 +81,20 @@ impl<S: Service> Scope<'_, S> {
         self.gain_remarks.push(text::about(relative_name(twin.full_name(), self.ctx.service), what));
     }
 
-    /// Reports a limit that is reached, and what is left out. It is an alarm until a run no longer reports it.
+    /// Reports what keeps the service from acting as it should, such as a limit on its work orders. In the mode
+    /// `automatic`, that is an alarm until a run no longer reports it. In other modes the service does not act, so the
+    /// text only appears in `fallback`.
     pub fn report_problem(&mut self, problem: String) {
+        if self.mode() == Mode::Automatic {
+            self.decisions.problems.push(problem);
+        } else if !self.fallbacks.contains(&problem) {
+            self.fallbacks.push(problem);
+        }
+    }
+
+    /// Like [`Self::report_problem`], but also an alarm while the service advises. It is for faults of what the service
+    /// observes or learns, and must not be about an action.
+    pub fn report_problem_in_any_mode(&mut self, problem: String) {
         self.decisions.problems.push(problem);
     }
 

@@ -3,7 +3,7 @@
 use kvarter_control::kinds::HeatSource;
 use kvarter_control::kinds::district_heating::{reason, text};
 use kvarter_control::kinds::heat_source::POWER_SETPOINT;
-use kvarter_control::{Mode, Scope, Time, Twin};
+use kvarter_control::{Scope, Time, Twin};
 
 use super::{DistrictHeating, HOLD, Plant, WATER_KWH};
 
@@ -94,9 +94,7 @@ pub(super) fn lift_limits(scope: &mut Scope<'_, DistrictHeating>, least_kw: f64,
     if !sources.is_empty() {
         let text = text::not_limited(cause);
         scope.report_fallback(&text);
-        if scope.mode() == Mode::Automatic {
-            scope.report_problem(text);
-        }
+        scope.report_problem(text);
     }
 }
 

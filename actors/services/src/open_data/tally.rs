@@ -57,7 +57,7 @@ impl Tally {
             self.count_devices(scope, set, kind);
         }
         if self.closed.len() > COUNTS_BYTES_MAX {
-            scope.report_problem(open_data::text::too_many_districts(kind));
+            scope.report_problem_in_any_mode(open_data::text::too_many_districts(kind));
         } else if scope.now.since(Time(self.closed_us?)) >= DELAY {
             scope.derive(set, data_set::COUNTS, &self.closed);
             self.published_us = self.closed_us;

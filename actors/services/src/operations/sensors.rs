@@ -108,7 +108,7 @@ pub(super) fn report_doubts(
         }
     }
     if !unseen.is_empty() {
-        city.report_problem(text::unconfirmed_rain(first_of(&Vec::from_iter(unseen), NAMED)));
+        city.report_problem_in_any_mode(text::unconfirmed_rain(first_of(&Vec::from_iter(unseen), NAMED)));
     }
 }
 

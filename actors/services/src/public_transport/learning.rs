@@ -34,7 +34,7 @@ impl PublicTransport {
     pub(super) fn learn(&mut self, scope: &mut Scope<'_, Self>, timetable: &Timetable, twins: &BusTwins<'_>) {
         self.forget_stretches(scope, timetable);
         if self.phases.len() >= PHASES_MAX {
-            scope.report_problem(text::too_many_movements(PHASES_MAX));
+            scope.report_problem_in_any_mode(text::too_many_movements(PHASES_MAX));
         }
         for (phase, next) in self.take_phases() {
             if let Some(twin) = twins.get(&phase.bus)
@@ -53,7 +53,7 @@ impl PublicTransport {
         let used: BTreeSet<u32> = timetable.stretch_keys().collect();
         self.stretches.retain(|key, _| used.contains(key));
         if self.stretches.len() >= STRETCHES_MAX && used.len() > STRETCHES_MAX {
-            scope.report_problem(text::too_many_stretches(STRETCHES_MAX, used.len()));
+            scope.report_problem_in_any_mode(text::too_many_stretches(STRETCHES_MAX, used.len()));
         }
     }
 

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use kvarter_control::Mode;
 use kvarter_control::kinds::heat_meter::{FLOW, FORWARD_TEMPERATURE, RETURN_TEMPERATURE};
 use kvarter_control::kinds::work_order::{STATUS, Status};
 use kvarter_control::kinds::{HeatMeter, WorkOrder, district_heating};
@@ -144,6 +145,26 @@ fn a_closed_order_stays_closed_and_the_next_defect_gets_its_own() {
         play(&mut town, 4, 70.0, &SOUND);
         assert_eq!(town.in_force("cooling-school-again-1", STATUS), Some(Status::Withdrawn));
     }
+}
+
+#[test]
+fn a_limit_on_work_orders_is_no_problem_while_the_service_only_advises() {
+    let mut town = Harness::new::<DistrictHeating>();
+    town.set_mode(&town.name(), Mode::Advise);
+    (0..25).for_each(|number| town.register::<HeatMeter>(&format!("meter-{number}"), None));
+    for hour in 0..48 {
+        town.advance(Duration::from_hours(1));
+        for number in 0..25 {
+            let return_c = if number < 11 { 60.0 } else { 35.0 };
+            town.report(&format!("meter-{number}"), RETURN_TEMPERATURE, return_c + f64::from(hour % 2) / 10.0);
+        }
+        town.run();
+    }
+    let limit = "only the worst 10 of 11 bad installations get a work order";
+    assert_eq!((town.problem().as_str(), town.fallback()), ("", limit));
+    town.set_mode(&town.name(), Mode::Automatic);
+    town.run();
+    assert_eq!((town.problem().as_str(), town.fallback()), (limit, ""));
 }
 
 #[test]
