@@ -130,11 +130,11 @@ impl Service for Leaks {
         let was_leaking = self.has_leak_on_map();
         let gauges = used_gauges(scope);
         if let Some(limit) = gauge_limit(scope) {
-            scope.report_problem(text::at_limit(limit));
+            scope.report_problem_in_any_mode(text::at_limit(limit));
         }
         let survey = Survey::new(&scope.all(), &gauges);
         if !survey.left_out.is_empty() {
-            scope.report_problem(text::incomplete_map(first_few(&survey.left_out)));
+            scope.report_problem_in_any_mode(text::incomplete_map(first_few(&survey.left_out)));
         }
         self.network.0.update(&survey.pipes, &survey.gauges, survey.nodes.len());
         self.adopt_earlier_order(&survey, &gauges);
@@ -253,7 +253,11 @@ impl Leaks {
     fn keep_work_orders(&mut self, comparison: &Comparison<'_>, scope: &mut Scope<'_, Self>) {
         self.ended_orders.retain(|order| is_open(scope, order));
         self.ended_tasks.retain(|order, _| self.ended_orders.contains(order));
-        self.suspicions.retain(|suspicion| !suspicion.has_lost_its_device(scope, self.hour));
+        let unmeasured: Vec<Suspicion> =
+            self.suspicions.extract_if(.., |suspicion| suspicion.has_lost_its_device(scope, self.hour)).collect();
+        for mut suspicion in unmeasured {
+            suspicion.forget_loss(scope);
+        }
         let is_over = |suspicion: &mut Suspicion| {
             let hour = comparison.late_hours.get(suspicion.meter.as_str()).copied().unwrap_or(self.hour);
             !suspicion.keep_work_order(comparison, scope, hour)

@@ -64,7 +64,8 @@ pub(crate) fn withdraw_work<S: Service>(scope: &mut Scope<'_, S>, name: &str) {
     }
 }
 
-/// Like [`order_work`] in a district, with what the fault is losing as a value of `loss_attribute`.
+/// Like [`order_work`] in a district, with what the fault is losing as a value of `loss_attribute`. Without a `loss`,
+/// the order's earlier one is removed.
 pub(crate) fn order_work_with_loss<S: Service, K: Kind>(
     scope: &mut Scope<'_, S>,
     name: &str,
@@ -83,4 +84,7 @@ pub(crate) fn order_work_with_loss<S: Service, K: Kind>(
         content.extend(loss.map(|loss| loss_attribute.with(loss)));
     }
     scope.keep_record::<WorkOrder>(name, device.place(), &content);
+    if let (None, Some(order)) = (loss, scope.find::<WorkOrder>(name)) {
+        scope.unset(order, loss_attribute);
+    }
 }

@@ -139,6 +139,11 @@ impl RecentFlows {
         mean((DAY_SLOTS..KEPT_HOURS).filter_map(|ago| self.flow_m3_h(ago))).map(f64::abs)
     }
 
+    /// Whether the last day has no reading.
+    pub(super) fn is_silent(&self) -> bool {
+        (0..DAY_SLOTS).all(|ago| self.flow_m3_h(ago).is_none())
+    }
+
     /// The flow in a local hour, m³/h.
     pub(super) fn at(&self, hour: i64) -> Option<f64> {
         self.flow_m3_h(usize::try_from(self.hour - hour).ok()?)
@@ -176,7 +181,8 @@ impl RecentFlows {
         Some(self.flow_m3_h(ago)? - self.baseline_m3_h(ago, days)?)
     }
 
-    fn noise_m3_h(&self) -> Option<f64> {
+    /// The median difference between an hour and the same hour a day before.
+    pub(super) fn noise_m3_h(&self) -> Option<f64> {
         let difference = |ago| Some((self.flow_m3_h(ago)? - self.flow_m3_h(ago + DAY_SLOTS)?).abs());
         Some(median((DAY_SLOTS..KEPT_HOURS).filter_map(difference))?.max(DEVIATION_MIN_M3_H))
     }

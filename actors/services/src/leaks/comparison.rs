@@ -74,6 +74,9 @@ pub(crate) struct Record {
     suspected_h: i64,
     #[prost(message, optional, boxed, tag = "15")]
     late: Option<Box<Late>>,
+    /// What is left of `night_excess_m3_h`, if the last night looked like a repair.
+    #[prost(double, optional, tag = "16")]
+    remaining_excess_m3_h: Option<f64>,
 }
 
 /// The device of a [`Record`].
@@ -225,7 +228,7 @@ pub(super) fn compare<'a>(
 fn used_influences<'a>(scope: &mut Scope<'a, Leaks>) -> Vec<Sensor<'a>> {
     let mut influences = Sensor::influences(scope);
     if influences.len() > INFLUENCES_MAX {
-        scope.report_problem(text::too_many_influences(INFLUENCES_MAX, influences.len()));
+        scope.report_problem_in_any_mode(text::too_many_influences(INFLUENCES_MAX, influences.len()));
         influences.truncate(INFLUENCES_MAX);
     }
     influences
@@ -362,13 +365,14 @@ impl Record {
         let recent = self.recent_flows.get_or_insert_default();
         recent.add(day, hour.number);
         let known_since = suspicion::known_since(suspicions, meter, hour.number);
+        let latest_excess_m3_h = self.remaining_excess_m3_h.unwrap_or(self.night_excess_m3_h).max(0.0);
         Zone {
             meter,
             is_on_map,
             burst: recent.until_newest().burst(known_since, day.unobserved_variance, days),
             recent: recent.clone(),
             excess_m3_h: if has_leak { recent.median_excess_m3_h(days) } else { None },
-            night_excess_m3_h: self.night_flow.is_found().then_some(self.night_excess_m3_h),
+            night_excess_m3_h: self.night_flow.is_found().then_some(latest_excess_m3_h),
         }
     }
 
@@ -385,6 +389,7 @@ impl Record {
         }
         if let Some(excess) = self.steady_flow.get_or_insert_default().evaluate(day, hour) {
             self.night_excess_m3_h = excess.flow_m3_h;
+            self.remaining_excess_m3_h = None;
             self.night_flow.observe(excess.score);
             self.night_flow.confirm();
         }
@@ -401,6 +406,7 @@ impl Record {
         let has_fallen = excess.flow_m3_h < REPAIRED_SHARE * self.night_excess_m3_h;
         let is_repaired = self.night_flow.is_found() && has_fallen && excess.score < LEAK_SCORE;
         self.night_flow.observe(if is_repaired && alarm.is_none() { 0.0 } else { excess.score });
+        self.remaining_excess_m3_h = is_repaired.then_some(excess.flow_m3_h);
         if !is_repaired {
             self.night_excess_m3_h = excess.flow_m3_h;
         }

@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use kvarter_control::kinds::water_gauge::INFLOW;
-use kvarter_control::kinds::work_order::{DESCRIPTION, STATUS, Status};
+use kvarter_control::kinds::work_order::{DESCRIPTION, STATUS, Status, WATER_LOSS};
 use kvarter_control::kinds::{WaterGauge, WorkOrder, leaks};
 use kvarter_control::test_harness::Harness;
 use kvarter_conventions::time::DAY_H;
@@ -64,6 +64,17 @@ fn a_late_meter_shows_a_small_steady_leak_in_the_same_hour_as_a_live_one() {
         assert_eq!(orders(&town, "late"), expected);
         assert_eq!(statuses(&town, "late").last(), Some(&Status::Open));
     }
+}
+
+#[test]
+fn the_loss_of_a_small_leak_ends_with_the_first_night_after_its_repair() {
+    let mut town = town(1);
+    play_until(&mut town, 56, 1.5, &(50..56));
+    let order = orders(&town, "live").pop().unwrap();
+    assert!(town.harness.in_force(&order, WATER_LOSS).unwrap() > 1.0);
+    play_until(&mut town, 57, 1.5, &(50..56));
+    let loss_m3_h = town.harness.in_force(&order, WATER_LOSS).unwrap();
+    assert!(loss_m3_h < 0.5, "{loss_m3_h} m³/h");
 }
 
 #[test]

@@ -4,7 +4,8 @@
 //! of its own, since people may have closed the first.
 //!
 //! No order ends because it is old. Measurements must show that the flow is back, or a person must close the order.
-//! Only a closed order's flow is accepted as a new use.
+//! Only a closed order's flow is accepted as a new use. The loss that an order states does not wait for that end: it
+//! follows the latest measurements, and is removed when there are none.
 
 use jiff::Timestamp;
 use kvarter_control::kinds::leaks::text;
@@ -16,9 +17,9 @@ use prost::Message;
 
 use super::burst::Burst;
 use super::comparison::{Comparison, Zone};
-use super::quiet::QuietHours;
+use super::quiet::{LATEST_H, QuietHours};
 use super::{FOUND_SCORE, Leaks};
-use crate::work_orders::{closed_as, order_work_with_loss};
+use crate::work_orders::{closed_as, is_open, order_work_with_loss};
 
 /// For so many hours, what another method finds is the same leak, and its place is corrected.
 const REFINED_H: i64 = DAY_H;
@@ -34,6 +35,9 @@ const LASTING_H: i64 = 3 * DAY_H;
 
 /// A leak is not repaired while it has more than this share of its flow.
 pub(super) const REPAIRED_SHARE: f64 = 1.0 / 3.0;
+
+/// The latest hours overrule the last night if their loss is lower by this multiple of the zone's noise.
+const OVERRULING_SCORE: f64 = 3.0;
 
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct Suspicion {
@@ -59,7 +63,7 @@ pub(super) struct Suspicion {
     /// As they were before its burst.
     #[prost(message, optional, tag = "8")]
     pub(super) quiet_hours: Option<QuietHours>,
-    /// From the latest measurement that has shown it.
+    /// From the latest measurements. `None` while there are none.
     #[prost(double, optional, tag = "9")]
     pub(super) loss_m3_h: Option<f64>,
     /// The local hour in which a person closed its work order.
@@ -109,7 +113,7 @@ pub(super) fn follow_zone(all: &mut Vec<Suspicion>, zone: &Zone<'_>, hour: i64, 
     all[oldest].last_hour = hour;
     // Bursts measure their own loss, which is part of the night's excess.
     if !all.iter().any(|one| is_followed(one) && one.burst.is_some()) {
-        all[oldest].loss_m3_h = Some(excess_m3_h);
+        all[oldest].loss_m3_h = (!zone.recent.is_silent()).then_some(excess_m3_h);
     }
 }
 
@@ -194,8 +198,18 @@ impl Suspicion {
         !has_meter && !is_seen_on_map
     }
 
+    /// Leaves its work order open, without a loss.
+    pub(super) fn forget_loss(&mut self, scope: &mut Scope<'_, Leaks>) {
+        self.loss_m3_h = None;
+        let Some(order) = scope.find::<WorkOrder>(&self.order) else { return };
+        if is_open(scope, &self.order) {
+            scope.set(order, DESCRIPTION, &self.task);
+            scope.unset(order, WATER_LOSS);
+        }
+    }
+
     /// Updates its work order. Returns `false` instead if the hour shows that the leak is over.
-    /// The order stays as it is while the gauges that could show the leak are silent or out of service.
+    /// The order stays open while the gauges that could show the leak are silent or out of service.
     /// `hour` is the last one that was evaluated for its meter.
     pub(super) fn keep_work_order(
         &mut self,
@@ -214,6 +228,7 @@ impl Suspicion {
             let lacks_gauges = comparison.has_repair || comparison.missing_gauges > self.missing_gauges;
             let may_be_hidden = is_out_of_service || pipe.is_some() && lacks_gauges;
             if may_be_hidden && !self.is_accepted(hour) {
+                self.forget_loss(scope);
                 return true;
             }
         }
@@ -253,7 +268,6 @@ impl Suspicion {
 
     fn begin_burst(&mut self, burst: Burst, scope: &Scope<'_, Leaks>) {
         self.burst = Some(burst);
-        self.loss_m3_h = Some(burst.flow_m3_h);
         if self.pipe.is_empty() {
             self.task = text::burst(burst.flow_m3_h, &self.meter, start_of(burst.first_hour, scope));
         }
@@ -265,6 +279,7 @@ impl Suspicion {
         if self.quiet_hours.is_none() {
             self.quiet_hours = QuietHours::before(burst, &zone.recent);
         }
+        self.loss_m3_h = self.measured_loss_m3_h(burst, zone, later, hour);
         let age_h = hour - burst.first_hour;
         if let Some(quiet) = &self.quiet_hours
             && age_h >= DAY_H
@@ -275,13 +290,24 @@ impl Suspicion {
             let was_usual =
                 age_h < LASTING_H || quiet.loss_m3_h(&zone.recent, hour - DAY_H, later).is_none_or(is_usual);
             let own_excess_m3_h = zone.excess_m3_h.unwrap_or_default() - burst.known_m3_h;
-            if !is_usual(loss_m3_h) {
-                self.loss_m3_h = Some(loss_m3_h);
-            } else if was_usual && own_excess_m3_h < repaired_m3_h {
+            if is_usual(loss_m3_h) && was_usual && own_excess_m3_h < repaired_m3_h {
                 return;
             }
         }
         self.last_hour = hour;
+    }
+
+    /// The last night's loss, unless the burst is too young to have one, or the latest hours clearly show less.
+    fn measured_loss_m3_h(&self, burst: Burst, zone: &Zone<'_>, later: Option<&QuietHours>, hour: i64) -> Option<f64> {
+        let quiet = self.quiet_hours.as_ref()?;
+        let latest_m3_h = quiet.latest_loss_m3_h(burst, &zone.recent, hour, later);
+        if hour - burst.first_hour < DAY_H + LATEST_H {
+            return latest_m3_h;
+        }
+        let Some(night_m3_h) = quiet.loss_m3_h(&zone.recent, hour, later) else { return latest_m3_h };
+        let margin_m3_h = OVERRULING_SCORE * zone.recent.noise_m3_h().unwrap_or_default();
+        let lower_m3_h = latest_m3_h.filter(|latest_m3_h| *latest_m3_h < night_m3_h - margin_m3_h);
+        Some(lower_m3_h.unwrap_or(night_m3_h.max(0.0)))
     }
 }
 

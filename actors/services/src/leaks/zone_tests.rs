@@ -75,6 +75,37 @@ fn each_burst_has_its_own_work_order_until_it_is_repaired() {
 }
 
 #[test]
+fn the_loss_of_a_burst_ends_within_hours_of_its_repair() {
+    for burst_h in [10, DAY_H + 8, 10 * DAY_H + 8] {
+        let mut town = town(&["east"]);
+        pass(&mut town, burst_h, leaking(60.0, 0.0));
+        let order = newest_order(&town);
+        let loss_m3_h = |town: &Harness| town.in_force(&order, work_order::WATER_LOSS).unwrap();
+        assert!((loss_m3_h(&town) - 60.0).abs() < 5.0, "{} m³/h", loss_m3_h(&town));
+        assert_eq!(pass(&mut town, 2, leaking(0.0, 0.0)).len(), 1, "only a night confirms the repair");
+        for hour in 0..3 * DAY_H {
+            assert!(loss_m3_h(&town) < 5.0, "{} m³/h, {hour} h after a burst of {burst_h} h", loss_m3_h(&town));
+            pass(&mut town, 1, leaking(0.0, 0.0));
+        }
+    }
+}
+
+#[test]
+fn a_work_order_states_no_loss_while_nothing_measures_it() {
+    let ends: [fn(&mut Harness); 3] = [|_| {}, |town| town.take_out_of_service("east"), |town| town.retire("east")];
+    for end_measuring in ends {
+        let mut town = town(&["east"]);
+        pass(&mut town, 2 * DAY_H, leaking(20.0, 0.0));
+        let order = newest_order(&town);
+        assert_loses(&town, &order, 20.0);
+        end_measuring(&mut town);
+        let tasks = pass(&mut town, DAY_H + 1, |_, _, _| None);
+        assert!(tasks[0].ends_with("Look for a leak in its zone."), "{tasks:?}");
+        assert_eq!(town.in_force(&order, work_order::WATER_LOSS), None);
+    }
+}
+
+#[test]
 fn a_work_order_stays_open_for_as_long_as_its_meter_is_out_of_service() {
     let mut town = town(&["east"]);
     assert_eq!(pass(&mut town, 4, leaking(20.0, 0.0)).len(), 1);
