@@ -12,6 +12,7 @@ mod generation;
 mod health;
 mod inverters;
 mod power;
+mod snow;
 mod trend;
 
 use std::collections::BTreeMap;
@@ -57,6 +58,9 @@ pub(crate) struct Maintenance {
     /// The hour of the last decision, since 1970.
     #[prost(int64, tag = "3")]
     decided_hour: i64,
+    /// The last day since 1970 on which the forecast had frost.
+    #[prost(int64, optional, tag = "4")]
+    frost_day: Option<i64>,
 }
 
 /// What one run finds in the devices of all kinds.
@@ -151,7 +155,8 @@ impl Service for Maintenance {
         survey.add_kind(scope, batteries, &days, battery::DAYS_LEFT, battery::UPSTREAM);
         let mut plants = devices(scope, solar::TEMPERATURE);
         let days = self.take_due_days(scope, &plants);
-        inverters::compare(scope, &mut plants, &days);
+        self.note_frost(scope);
+        inverters::compare(scope, &mut plants, &days, self.frost_day);
         survey.add_kind(scope, plants, &days, solar::DAYS_LEFT, solar::UPSTREAM);
 
         scope.report_count(maintenance::WATCHED_DEVICES, survey.watched);
@@ -175,6 +180,15 @@ impl Service for Maintenance {
 }
 
 impl Maintenance {
+    fn note_frost(&mut self, scope: &Scope<'_, Self>) {
+        let today = day_of(scope.now);
+        // A later day is left from a wrong clock.
+        self.frost_day.take_if(|frost_day| *frost_day > today);
+        if scope.forecast().temperatures.at(scope.now.seconds()).is_some_and(|air_c| air_c <= snow::FROST_C) {
+            self.frost_day = Some(today);
+        }
+    }
+
     /// The days that this run evaluates for a kind. The range ends at the first day that has to wait.
     fn take_due_days<K: Kind>(&mut self, scope: &Scope<'_, Self>, devices: &[Device<'_, K>]) -> Range<i64> {
         let today = day_of(scope.now);

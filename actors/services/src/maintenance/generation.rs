@@ -47,6 +47,8 @@ const SOUND: f64 = 0.8;
 const SOUND_DAYS: u32 = 7;
 /// After a shortfall of so many days, the usual share is that of another season.
 const SEASON_DAYS: u32 = 60;
+/// After snow has stopped the whole roof, a panel has so many days that are not dark to shed it. Assumed.
+const THAW_DAYS: u32 = 10;
 
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct Generation {
@@ -82,6 +84,9 @@ pub(super) struct Generation {
     power_kw: f64,
     #[prost(bool, tag = "12")]
     is_power_repeated: bool,
+    /// What is left of [`THAW_DAYS`]. Until then, it gets no work order. A sound day ends that time.
+    #[prost(uint32, tag = "13")]
+    thaw_days: u32,
 }
 
 stored_times!(Generation { observed_us: forget });
@@ -151,9 +156,25 @@ impl Generation {
         self.excuses.retain(|day, _| days.contains(day));
     }
 
+    /// Notes that snow may have covered its panels. That does not explain a shortfall that began earlier.
+    pub(super) fn cover(&mut self) {
+        if self.shortfall.is_none() {
+            self.thaw_days = THAW_DAYS;
+        }
+    }
+
     /// The day's energy, if the inverter can serve as a peer: it has produced, and has no work order.
     pub(super) fn peer_kwh(&self, day: i64) -> Option<f64> {
-        if self.has_order() { None } else { self.energy_kwh(day).filter(|kwh| *kwh >= IDLE_KWH) }
+        if self.has_order() || !self.has_produced(day) { None } else { self.energy_kwh(day) }
+    }
+
+    pub(super) fn has_produced(&self, day: i64) -> bool {
+        self.energy_kwh(day).is_some_and(|kwh| kwh >= IDLE_KWH)
+    }
+
+    /// Whether it has reported on that day, but has produced nothing.
+    pub(super) fn was_idle(&self, day: i64) -> bool {
+        self.energy_kwh(day).is_some_and(|kwh| kwh < IDLE_KWH)
     }
 
     fn energy_kwh(&self, day: i64) -> Option<f64> {
@@ -185,8 +206,12 @@ impl Generation {
         }
     }
 
-    fn best_reference_kwh(&self) -> Option<f64> {
+    pub(super) fn best_reference_kwh(&self) -> Option<f64> {
         self.references_kwh.iter().copied().reduce(f64::max)
+    }
+
+    pub(super) fn median_reference_kwh(&self) -> Option<f64> {
+        median(self.references_kwh.iter().copied())
     }
 
     /// Undoes the effects of references that repaired inverters have raised. `common_kwh` is the day's true reference,
@@ -228,6 +253,9 @@ impl Generation {
         push_keeping(&mut self.references_kwh, reference_kwh, REFERENCE_DAYS);
         let best_reference_kwh = self.best_reference_kwh().unwrap_or(reference_kwh);
         let is_bright = reference_kwh >= BRIGHT * best_reference_kwh;
+        let is_dark = reference_kwh < DARK * best_reference_kwh;
+        let may_be_covered = self.thaw_days > 0;
+        self.thaw_days = self.thaw_days.saturating_sub(u32::from(!is_dark));
 
         let energy_kwh = self.energy_kwh(day).unwrap_or(0.0);
         let is_idle = energy_kwh < IDLE_KWH;
@@ -239,13 +267,14 @@ impl Generation {
         // Until its share is learnt, any production is sound.
         let expected_kwh = if is_idle || self.learnt_days() >= DAYS { share * reference_kwh } else { energy_kwh };
         let due_kwh = (1.0 - excused) * expected_kwh;
-        let is_low = energy_kwh < LOW * due_kwh && reference_kwh >= DARK * best_reference_kwh;
+        let is_low = energy_kwh < LOW * due_kwh && !is_dark;
         let is_sound = energy_kwh >= SOUND * expected_kwh;
         // A curtailed inverter that stays within its limit shows neither a fault nor its share.
         let is_telling = is_bright && !is_low && (is_sound || excused == 0.0);
 
         if is_telling && !self.has_order() {
             self.shortfall = None;
+            self.thaw_days = 0;
             if !is_idle {
                 push_keeping(&mut self.shares, energy_kwh / reference_kwh, SHARE_DAYS);
             }
@@ -269,7 +298,7 @@ impl Generation {
         }
         let is_lasting = shortfall.low_days >= LOW_DAYS && shortfall.bright_low_days >= BRIGHT_LOW_DAYS;
         let has_lost_a_best_day = shortfall.lost_kwh >= share * best_reference_kwh;
-        shortfall.has_order |= is_low && is_lasting && has_lost_a_best_day;
+        shortfall.has_order |= is_low && is_lasting && has_lost_a_best_day && !may_be_covered;
         self.shortfall = (shortfall.sound_days < SOUND_DAYS).then_some(shortfall);
     }
 

@@ -6,26 +6,39 @@ use std::ops::Range;
 
 use kvarter_control::kinds::work_order::{POWER_LOSS, Status};
 use kvarter_control::kinds::{Solar, solar};
-use kvarter_control::{Scope, Twin, mean, record_name};
+use kvarter_control::{Scope, Twin, mean, median, record_name};
 
 use super::generation::{CLIPPED_MIN_KW, Generation, LOW};
 use super::health::{KEPT_DAYS, day_of, has_ended};
-use super::{Device, Maintenance};
+use super::{Device, Maintenance, snow};
 use crate::work_orders::{closed_as, is_open, name_new_order, order_work_with_loss, withdraw_work};
 
 /// The comparison needs this many inverters. If there are only two and they differ, either may have failed.
 pub(super) const INVERTERS_MIN: usize = 3;
 
-/// Evaluates the `days`, whose end is the first day that is left for a later run.
-pub(super) fn compare(scope: &mut Scope<'_, Maintenance>, plants: &mut [Device<'_, Solar>], days: &Range<i64>) {
+/// The roof has stopped on a day whose reference is below this fraction of the best day's.
+const STOPPED: f64 = 0.05;
+
+/// Most inverters have failed if their reference is below this fraction of the best inverter's. Light and shade make
+/// sound inverters differ less.
+const MOST_FAILED: f64 = 1.0 / 3.0;
+
+/// Evaluates the `days`, whose end is the first day that is left for a later run. `frost_day` is the last day with frost.
+pub(super) fn compare(
+    scope: &mut Scope<'_, Maintenance>,
+    plants: &mut [Device<'_, Solar>],
+    days: &Range<i64>,
+    frost_day: Option<i64>,
+) {
     let has_peers = plants.iter().filter(|plant| plant.health.generation.is_some()).count() >= INVERTERS_MIN;
     for Device { twin, health, .. } in plants.iter_mut() {
         let Some(generation) = &mut health.generation else { continue };
         read_status(scope, generation, days.start);
         excuse(*twin, generation, days.end, day_of(scope.now));
     }
+    let place = plants.iter().find_map(|plant| plant.twin.place());
     for day in days.clone() {
-        evaluate_day(scope, plants, day);
+        evaluate_day(scope, plants, day, snow::is_possible(day, frost_day, place));
     }
     for Device { twin, health, is_compared, .. } in plants {
         let Some(generation) = &health.generation else { continue };
@@ -53,10 +66,19 @@ fn read_status(scope: &Scope<'_, Maintenance>, generation: &mut Generation, firs
     }
 }
 
-fn evaluate_day(scope: &Scope<'_, Maintenance>, plants: &mut [Device<'_, Solar>], day: i64) {
+fn evaluate_day(scope: &Scope<'_, Maintenance>, plants: &mut [Device<'_, Solar>], day: i64, may_have_snow: bool) {
     let mut generations: Vec<_> = plants.iter_mut().filter_map(|plant| plant.health.generation.as_mut()).collect();
     let has_repairs = accept_repairs(&mut generations, day);
-    let reference_kwh = reference_kwh(&generations, day);
+    let mut reference_kwh = reference_kwh(&generations, day);
+    if let Some(best_kwh) = generations.iter().filter_map(|one| one.best_reference_kwh()).reduce(f64::max) {
+        // Inverters that all have work orders are no peers for each other, but their repair must show in winter too.
+        let has_peer = generations.iter().any(|one| one.share().is_some() && !one.has_order());
+        if !may_have_snow || !has_peer {
+            reference_kwh = reference_of_survivors_kwh(&generations, day, reference_kwh, best_kwh).or(reference_kwh);
+        } else if reference_kwh.is_none_or(|reference_kwh| reference_kwh < STOPPED * best_kwh) {
+            generations.iter_mut().for_each(|generation| generation.cover());
+        }
+    }
     for Device { twin, health, .. } in plants {
         let Some(generation) = &mut health.generation else { continue };
         let had_order = generation.has_order();
@@ -112,6 +134,28 @@ fn reference_kwh(generations: &[&mut Generation], day: i64) -> Option<f64> {
     estimates.sort_by(|one, other| other.total_cmp(one));
     let standard = *estimates.get(peers.saturating_sub(1) / 3)?;
     mean(estimates.into_iter().filter(|estimate| (LOW * standard..=standard / LOW).contains(estimate)))
+}
+
+/// The day's reference if most inverters have failed together, so that their own reference `common_kwh` is wrong.
+///
+/// The best inverter sets it, unless that one is far above the best day's reference `best_kwh`, as after a repair. If
+/// none has produced, a median day is assumed. A roof that is only silent shows nothing, since its logger may have failed.
+fn reference_of_survivors_kwh(
+    generations: &[&mut Generation],
+    day: i64,
+    common_kwh: Option<f64>,
+    best_kwh: f64,
+) -> Option<f64> {
+    if generations.len() < INVERTERS_MIN {
+        return None;
+    }
+    let estimates = generations.iter().filter(|one| one.has_produced(day)).filter_map(|one| one.estimate_kwh(day));
+    if let Some(common_kwh) = common_kwh {
+        let highest_kwh = estimates.filter(|estimate_kwh| LOW * estimate_kwh <= best_kwh).reduce(f64::max)?;
+        return (common_kwh < MOST_FAILED * highest_kwh).then_some(highest_kwh);
+    }
+    let idle = generations.iter().filter(|one| one.was_idle(day));
+    estimates.reduce(f64::max).or_else(|| median(idle.filter_map(|one| one.median_reference_kwh())))
 }
 
 /// Notes the energy that may be missing without a fault. The days from `waiting_day` on are not evaluated in this run.

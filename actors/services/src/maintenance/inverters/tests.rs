@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use kvarter_control::Mode;
 use kvarter_control::kinds::{WorkOrder, maintenance, work_order};
 use kvarter_control::test_harness::Harness;
+use kvarter_control::{Mode, Series};
 
 use super::*;
 
@@ -30,6 +30,13 @@ impl Roof {
 
     fn learnt(inverters: u8) -> Self {
         let mut roof = Self::new(inverters);
+        roof.run(21, |_| Some(1.0));
+        roof
+    }
+
+    fn learnt_in_summer(inverters: u8) -> Self {
+        let mut roof = Self::new(inverters);
+        roof.harness.advance(Duration::from_hours(150 * 24));
         roof.run(21, |_| Some(1.0));
         roof
     }
@@ -142,6 +149,50 @@ fn snow_on_all_panels_gets_no_order_although_it_melts_unevenly() {
         roof.run(20, |_| Some(1.0));
         assert_eq!(roof.harness.names::<WorkOrder>(), [""; 0]);
     }
+}
+
+#[test]
+fn after_snow_has_stopped_the_roof_only_the_inverter_that_stays_dead_gets_an_order() {
+    for under_snow in [Some(0.0), Some(0.02), None] {
+        let mut roof = Roof::learnt(12);
+        roof.run(2, |_| under_snow);
+        roof.run(8, |index| Some(if index < 4 { 0.1 * f64::from(index) } else { 1.0 }));
+        assert_eq!(roof.orders(), 0);
+        roof.run_with_first_at(5, 0.0);
+        assert_eq!(roof.harness.names::<WorkOrder>(), ["a/generation-inverter-0-1"]);
+    }
+}
+
+#[test]
+fn snow_delays_no_order_for_a_failure_before_it_or_after_the_thaw() {
+    let mut roof = Roof::learnt(12);
+    roof.run_with_first_at(1, 0.0);
+    roof.run(1, |_| Some(0.0));
+    roof.run_with_first_at(1, 0.0);
+    roof.run(4, |index| Some(if index < 2 { 0.0 } else { 1.0 }));
+    assert_eq!(roof.harness.names::<WorkOrder>(), ["a/generation-inverter-0-1", "a/generation-inverter-1-1"]);
+}
+
+#[test]
+fn inverters_that_fail_together_in_summer_get_orders_until_they_are_repaired() {
+    for (failed, output) in [(10, Some(0.0)), (10, Some(0.2)), (11, None), (12, Some(0.0))] {
+        let mut roof = Roof::learnt_in_summer(12);
+        roof.run(5, |index| if index < failed { output } else { Some(1.0) });
+        assert_eq!(roof.orders(), usize::from(failed), "{failed} at {output:?}");
+        roof.run(14, |_| Some(1.0));
+        assert_eq!((roof.status(FIRST), roof.orders()), (Some(Status::Withdrawn), usize::from(failed)));
+    }
+}
+
+#[test]
+fn frost_in_summer_explains_a_stopped_roof_and_a_silent_logger_orders_no_work() {
+    let mut roof = Roof::learnt_in_summer(12);
+    roof.run(7, |_| None);
+    let now_s = roof.harness.now.seconds();
+    let frosty_day = (0..24).map(|hour| [now_s + 3_600.0 * f64::from(hour), -2.0]);
+    roof.harness.forecast.temperatures = Series::new(frosty_day.collect());
+    roof.run(5, |index| Some(if index < 10 { 0.0 } else { 1.0 }));
+    assert_eq!(roof.orders(), 0);
 }
 
 #[test]
