@@ -181,7 +181,7 @@ impl Service for PublicTransport {
     fn decide(&mut self, scope: &mut Scope<'_, Self>) {
         let timetable = self.timetable.0.read(scope);
         if let Some(first) = timetable.incomplete.first() {
-            scope.report_problem(text::incomplete_timetables(first, timetable.incomplete.len()));
+            scope.report_problem_in_any_mode(text::incomplete_timetables(first, timetable.incomplete.len()));
         }
         let twins = bus_twins(scope);
         self.learn(scope, &timetable, &twins);
@@ -191,7 +191,8 @@ impl Service for PublicTransport {
         for tour in &mut tours {
             tour.drop_cancelled_visits(&timetable, &cancellations);
         }
-        let holds = connections::holds(scope, &tours, self.now_s.into());
+        let planned = connections::PlannedDepartures { timetable: &timetable, cancellations: &cancellations };
+        let holds = connections::holds(scope, &tours, planned, self.now_s.into());
         for (index, hold) in &holds {
             tours[*index].hold = Some(hold.clone());
             tours[*index].visits = self.forecast(&tours[*index], &timetable);
@@ -228,7 +229,7 @@ impl PublicTransport {
         let is_silent = |seen_s: u32| i64::from(whole(now.seconds())) - i64::from(seen_s) > SILENT_MAX_S;
         self.buses.retain(|_, bus| !is_silent(bus.seen_s));
         if self.buses.len() >= BUSES_MAX && twins.len() > BUSES_MAX {
-            scope.report_problem(text::too_many_buses(BUSES_MAX, twins.len()));
+            scope.report_problem_in_any_mode(text::too_many_buses(BUSES_MAX, twins.len()));
         }
     }
 
@@ -276,7 +277,7 @@ impl PublicTransport {
             tours.push(tour);
         }
         if let Some(first) = ambiguous.first() {
-            scope.report_problem(text::ambiguous_trip(first, DISTRICT_LABEL, ambiguous.len()));
+            scope.report_problem_in_any_mode(text::ambiguous_trip(first, DISTRICT_LABEL, ambiguous.len()));
         }
         scope.report_count(public_transport::UNKNOWN_TRIPS, unknown);
         tours
@@ -335,7 +336,7 @@ fn bus_twins<'a>(scope: &mut Scope<'a, PublicTransport>) -> BusTwins<'a> {
     let mut twins = BTreeMap::new();
     for bus in scope.all::<kinds::Bus>() {
         if let Some(other) = twins.insert(key(bus.stable_full_name()), bus) {
-            scope.report_problem(text::same_key(other.full_name(), bus.full_name()));
+            scope.report_problem_in_any_mode(text::same_key(other.full_name(), bus.full_name()));
         }
     }
     twins

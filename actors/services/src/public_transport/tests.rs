@@ -294,6 +294,25 @@ fn a_bus_waits_for_a_connection_if_transferring_passengers_gain_more_than_others
 }
 
 #[test]
+fn only_the_last_bus_of_the_timetable_waits_for_more_than_three_minutes() {
+    let wait_s = |trips: Json, feeder_leaves_s: i64| {
+        let mut town = Town::new();
+        town.city.set("a/line-1", record::TRIPS, &trips.to_string());
+        town.city.report("a/bus-1", OCCUPANCY, 0.05);
+        town.report("1", "ten", 3, StoppedAt, 230);
+        town.report("2", "ten", 2, InTransitTo, feeder_leaves_s);
+        town.departures_s("a/bus-1")[2] - 240
+    };
+    let last = json!(["1-ten", 36_000, ""]);
+    assert!((181..=600).contains(&wait_s(last, 400)));
+    let with_noon = json!(["1-ten", 36_000, "", "1-noon", 43_200, ""]);
+    assert_eq!(wait_s(with_noon.clone(), 400), 0);
+    assert!((60..=180).contains(&wait_s(with_noon, 235)));
+    let with_close_follower = json!(["1-ten", 36_000, "", "1-next", 36_300, ""]);
+    assert_eq!(wait_s(with_close_follower, 235), 0, "the next bus comes in five minutes");
+}
+
+#[test]
 fn a_bus_that_is_only_tracked_gets_no_departures_and_is_not_expected_to_wait() {
     let mut town = Town::new();
     town.report("1", "ten", 3, InTransitTo, 130);

@@ -7,7 +7,7 @@ use jiff::civil::Date;
 use kvarter_control::kinds::{self, timetable::Status};
 use kvarter_control::{Scope, Time, Twin};
 use kvarter_conventions::district_of_short;
-use kvarter_routing::{Pattern, repeated_trip};
+use kvarter_routing::{Cancellations, Pattern, repeated_trip};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::{Bus, PublicTransport};
@@ -19,6 +19,7 @@ pub(super) const DISTRICT_LABEL: &str = "timetable";
 #[derive(Default)]
 pub(super) struct Timetable {
     patterns: Vec<Pattern>,
+    /// In the order of their patterns.
     trips: Vec<Trip>,
     /// By [`trip_key`], indices into `trips`. An id is unique only within a feed, so operators and seasons may share one.
     by_id: BTreeMap<u64, Vec<usize>>,
@@ -60,7 +61,8 @@ pub(super) struct Journey<'a> {
     /// As the bus reports it.
     pub(super) id: &'a str,
     pub(super) pattern: &'a Pattern,
-    day: Date,
+    /// The operating day, which may end after midnight.
+    pub(super) day: Date,
     /// Seconds since 1970.
     pub(super) start_s: i64,
 }
@@ -133,7 +135,7 @@ impl Timetable {
     }
 
     /// The name of its trip in the timetable. A bus may report a repeated trip by a shorter id.
-    pub(super) fn name_of(&self, journey: &Journey<'_>) -> &str {
+    fn name_of(&self, journey: &Journey<'_>) -> &str {
         &self.trips[journey.trip].id
     }
 
@@ -142,6 +144,39 @@ impl Timetable {
         let trip = &self.trips[journey.trip];
         let mut later = self.blocks.get(&trip.block)?.iter().filter(|(start_s, _)| *start_s > trip.start_s);
         later.find_map(|(_, trip)| self.on(*trip, journey.day))
+    }
+
+    /// The other departures that passengers at a stop of `journey` could take instead, with the stop's index
+    /// in each: those of the same line and destination, on its day and the days before and after.
+    pub(super) fn alternatives<'a>(&'a self, journey: &Journey<'_>, place: usize) -> Vec<(Journey<'a>, usize)> {
+        let own = journey.pattern;
+        let days = [journey.day.yesterday(), Ok(journey.day), journey.day.tomorrow()];
+        let days: Vec<Date> = days.into_iter().flatten().collect();
+        let mut alternatives = Vec::new();
+        for (index, pattern) in self.patterns.iter().enumerate().filter(|(_, pattern)| pattern.line == own.line) {
+            let is_same_way = |other: &usize| {
+                pattern.stops[*other] == own.stops[place]
+                    && pattern.head_sign(*other) == own.head_sign(place)
+                    && pattern.has_pickup(*other)
+            };
+            let Some(other) = (0..pattern.stops.len().saturating_sub(1)).find(is_same_way) else { continue };
+            let first = self.trips.partition_point(|trip| trip.pattern < index);
+            for day in days.iter().copied().filter(|day| pattern.runs_on(*day)) {
+                let Some(midnight_s) = pattern.midnight_s(day) else { continue };
+                for (trip, known) in (first..).zip(&self.trips[first..]).take_while(|(_, it)| it.pattern == index) {
+                    let start_s = midnight_s + known.start_s;
+                    alternatives.push((Journey { trip, id: &known.id, pattern, day, start_s }, other));
+                }
+            }
+        }
+        alternatives.retain(|(other, _)| other.trip != journey.trip || other.day != journey.day);
+        alternatives
+    }
+
+    /// Whether the operator has cancelled the visit of a journey at a stop.
+    pub(super) fn is_cancelled(&self, journey: &Journey<'_>, place: usize, cancellations: &Cancellations) -> bool {
+        let omission = cancellations.find(&journey.pattern.district, self.name_of(journey), journey.start_s);
+        omission.is_some_and(|omission| omission.leaves_out(journey.pattern.sequences[place]))
     }
 
     /// The runs of a trip within about a day of `at_s`.

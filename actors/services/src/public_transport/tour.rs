@@ -63,10 +63,7 @@ impl<'a> Tour<'a> {
 
     /// No stop announces a visit that the operator has cancelled, and no bus waits for one.
     pub(super) fn drop_cancelled_visits(&mut self, timetable: &Timetable, cancellations: &Cancellations) {
-        self.visits.retain(|Visit { journey, place, .. }| {
-            let omission = cancellations.find(&journey.pattern.district, timetable.name_of(journey), journey.start_s);
-            !omission.is_some_and(|omission| omission.leaves_out(journey.pattern.sequences[*place]))
-        });
+        self.visits.retain(|visit| !timetable.is_cancelled(&visit.journey, visit.place, cancellations));
     }
 
     /// Zero if it waits for nobody at this stop of its trip.
