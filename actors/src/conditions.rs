@@ -238,7 +238,7 @@ impl<'a> Scan<'a> {
     /// Adds an alarm condition for each district that is close to `records_max`, its limit on stored records, and for
     /// each limit of the citizen portal that is nearly reached.
     pub(crate) fn add_capacity_conditions(&mut self, catalog: &Catalog, records_max: u32) {
-        self.conditions.extend(capacity::conditions(self.state, catalog, records_max as usize));
+        self.conditions.extend(capacity::conditions(self.state, catalog, records_max));
     }
 
     /// Returns the alarm conditions (current problems), the most severe first. For each `active` alarm whose problem

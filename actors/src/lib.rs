@@ -13,6 +13,7 @@ mod apply;
 mod authorization;
 mod availability;
 mod blocking;
+mod charging_records;
 mod city;
 mod conditions;
 mod criticality;

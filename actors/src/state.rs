@@ -205,6 +205,11 @@ impl ShardState {
         twins.filter(move |twin| twin.kind() == kind && kvarter_conventions::district_of_short(twin.name()) == district)
     }
 
+    /// The number of twins in [`Self::of_kind_in`], from the index alone.
+    pub(crate) fn count_of_kind_in(&self, kind: &str, district: &str) -> u32 {
+        u32::try_from(self.groups.candidates(&names::group(district, kind)).count()).unwrap_or(u32::MAX)
+    }
+
     /// Returns the twins of `kind` in all districts. The kind must describe records, which are twins without a device,
     /// such as alarms.
     pub(crate) fn records_of_kind<'a>(&'a self, kind: &'a str) -> impl Iterator<Item = TwinRef<'a>> {

@@ -4,7 +4,8 @@ class: record
 description: One transaction of a charging station, as `kvarter connect ocpp` stores it.
 source: OCPP 2.0.1 (TransactionEvent)
 closed: [ended, incomplete]
-kept_days: 62
+# Six years, since accounts are commonly kept for five years after the end of their year.
+kept_days: 2192
 attributes:
   - number: 1
     name: status

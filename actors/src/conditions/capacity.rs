@@ -10,6 +10,7 @@ use kvarter_control::kinds::{Idea, Report, ReportComment, ReportFollower};
 use kvarter_conventions::citizens::{IDEAS_MAX, NEW_IDEAS_MAX, REPORT_RECORDS_MAX};
 use kvarter_conventions::without_drills;
 
+use crate::charging_records::Usage;
 use crate::discarded::{discarded, with_status};
 use crate::message::Condition;
 use crate::{CITY, Catalog, Class, DeviceNumber, ShardState};
@@ -18,15 +19,12 @@ const NEARLY_FULL_PERCENT: usize = 90;
 
 /// Returns an alarm condition for each limit that is nearly reached. `records_max` is how many records (twins that hold
 /// data, such as citizens' reports) a district may have.
-pub(super) fn conditions(state: &ShardState, catalog: &Catalog, records_max: usize) -> Vec<Condition> {
+pub(super) fn conditions(state: &ShardState, catalog: &Catalog, records_max: u32) -> Vec<Condition> {
     let Some(header) = state.header() else { return Vec::new() };
     let mut conditions = Vec::new();
     for district in without_drills(header.districts_with_records()) {
-        let count = header.count_of(Class::Record, district) as usize;
-        if is_nearly_full(count, records_max) {
-            let count = count - discarded(state, catalog, district).len();
-            let text = text::records_nearly_full(count, records_max);
-            conditions.extend(condition("records_nearly_full", district, count, records_max, &text));
+        if is_nearly_full(header.count_of(Class::Record, district) as usize, records_max as usize) {
+            conditions.extend(of_district(state, catalog, district, records_max));
         }
     }
     // Count the portal's reports and ideas only if there are enough records to come close to its lowest limit.
@@ -34,6 +32,17 @@ pub(super) fn conditions(state: &ShardState, catalog: &Catalog, records_max: usi
         conditions.extend(of_portal(state, catalog));
     }
     conditions
+}
+
+/// Charging sessions have a limit of their own. The condition is about the limit that the district is closer to.
+fn of_district(state: &ShardState, catalog: &Catalog, district: &str, records_max: u32) -> Option<Condition> {
+    let sessions = Usage::of_sessions(state, catalog, district, records_max);
+    let mut others = Usage::of_other_records(state, catalog, district, records_max);
+    others.count = others.count.saturating_sub(u32::try_from(discarded(state, catalog, district).len()).ok()?);
+    let share = |usage: Usage| f64::from(usage.count) / f64::from(usage.limit);
+    let Usage { count, limit } = if share(sessions) > share(others) { sessions } else { others };
+    let text = text::records_nearly_full(count as usize, limit as usize);
+    condition("records_nearly_full", district, count as usize, limit as usize, &text)
 }
 
 fn of_portal(state: &ShardState, catalog: &Catalog) -> impl Iterator<Item = Condition> {

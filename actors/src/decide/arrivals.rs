@@ -81,7 +81,7 @@ impl<'a> Decider<'a> {
             return Err(Failure::new(FailureReason::Limit, text));
         }
         let number =
-            self.next_number(&name, kind.class, u32::MAX).map_err(|text| Failure::new(FailureReason::Limit, text))?;
+            self.next_number(&name, kind, u32::MAX).map_err(|text| Failure::new(FailureReason::Limit, text))?;
         Ok(AdmittedDevice { device: DeviceNumber(number), kind })
     }
 

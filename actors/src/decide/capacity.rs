@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use kvarter_conventions::district_of_short;
 use kvarter_conventions::time::DAY_US;
 
+use crate::charging_records::{Usage, is_session};
 use crate::decide::Decider;
 use crate::discarded::discarded;
 use crate::kind::Class;
@@ -27,8 +28,9 @@ impl Decider<'_> {
     pub(super) fn retire_discarded<'t>(&mut self, twins: impl IntoIterator<Item = &'t message::DeviceRegistration>) {
         let mut counts = BTreeMap::<&str, usize>::new();
         for twin in twins {
-            let is_record = self.catalog.current(&twin.kind).is_some_and(|kind| kind.class == Class::Record);
-            if is_record && self.scratch.device_named(&twin.name).is_none() {
+            let kind = self.catalog.current(&twin.kind);
+            let shares_limit = kind.is_some_and(|kind| kind.class == Class::Record && !is_session(kind));
+            if shares_limit && self.scratch.device_named(&twin.name).is_none() {
                 *counts.entry(district_of_short(&twin.name)).or_default() += 1;
             }
         }
@@ -38,9 +40,10 @@ impl Decider<'_> {
     }
 
     fn retire_discarded_in(&mut self, district: &str, new_count: usize) {
-        let limit = self.limits.district_devices_max as usize;
+        let usage = Usage::of_other_records(&self.scratch, self.catalog, district, self.limits.district_devices_max);
+        let limit = usage.limit as usize;
         let share = limit / DISCARDED_PARTS;
-        let count = self.scratch.header().map_or(0, |header| header.count_of(Class::Record, district)) as usize;
+        let count = usage.count as usize;
         if count + new_count <= share {
             return;
         }

@@ -2,6 +2,7 @@
 
 use kvarter_conventions::{HolderKind, one_of_kind};
 
+use crate::charging_records::is_card_renewal;
 use crate::decide::commands::priority_of;
 use crate::decide::record_change::RecordChange;
 use crate::decide::town_settings::inherited_value;
@@ -76,6 +77,7 @@ impl Decider<'_> {
                 return Err(Failure::invalid("set", text));
             }
             if replaced.is_none_or(|replaced| *replaced != desired && *self.without_lifetime(kind, replaced) != desired)
+                || is_card_renewal(kind, request, device)
             {
                 set.push(desired);
             }

@@ -9,6 +9,7 @@ use kvarter_model::interval::{check_delay, check_interval};
 use kvarter_schedule::SilentHours;
 
 use crate::authorization::changed_address_property;
+use crate::charging_records::{Usage, is_session};
 use crate::decide::record_change::RecordChange;
 use crate::decide::retirement::LastOrders;
 use crate::decide::{Decider, Effect, links, sensors};
@@ -244,7 +245,7 @@ impl Decider<'_> {
                     device.name
                 ));
             }
-            None => self.next_number(&name, kind.class, limit)?,
+            None => self.next_number(&name, kind, limit)?,
         };
         if !is_described {
             self.push(fact::Fact::DeviceRegistered(message::DeviceRegistered {
@@ -268,11 +269,15 @@ impl Decider<'_> {
         Ok(REGISTERED)
     }
 
-    pub(super) fn next_number(&self, name: &DeviceName, class: Class, limit: u32) -> Result<u32, String> {
-        let twins = self.scratch.header().map_or(0, |header| header.count_of(class, name.district()));
-        if twins >= limit {
-            let what = if class == Class::Record { "records" } else { "devices" };
-            return Err(format!("district `{}` has {twins} {what} and may have {limit}", name.district()));
+    pub(super) fn next_number(&self, name: &DeviceName, kind: &crate::Kind, limit: u32) -> Result<u32, String> {
+        let Usage { count, limit } = Usage::of_kind(&self.scratch, self.catalog, name.district(), kind, limit);
+        if count >= limit {
+            let what = match kind.class {
+                Class::Record if is_session(kind) => "charging sessions",
+                Class::Record => "records",
+                Class::Device | Class::Service => "devices",
+            };
+            return Err(format!("district `{}` has {count} {what} and may have {limit}", name.district()));
         }
         match self.scratch.next_device() {
             u32::MAX => Err("the shard has no device numbers left".to_owned()),
@@ -364,6 +369,22 @@ impl Decider<'_> {
     /// status now.
     pub(super) fn record_kept_until_us(&self, kind: &Kind) -> i64 {
         self.now.0.saturating_add(i64::from(kind.kept_days) * DAY_US)
+    }
+
+    /// Like [`Self::end_twin`], but keeps a closed record whose kind's `kept_days` were raised after it was closed. The
+    /// time of closing is not stored, so the longer period counts from the record's registration.
+    pub(super) fn end_twin_unless_kept_longer(&mut self, number: DeviceNumber) {
+        let kept_until_us = self.scratch.device(number).and_then(|record| {
+            let kept_days = self.catalog.kind(record.kind())?.kept_days;
+            let until_us = record.registered_us().saturating_add(i64::from(kept_days) * DAY_US);
+            (until_us > self.confirmed.0).then_some(until_us)
+        });
+        match kept_until_us {
+            Some(until_us) => {
+                self.push(fact::Fact::RecordClosed(message::RecordClosed { device: number.0, until_us }));
+            }
+            None => self.end_twin(number),
+        }
     }
 
     /// Handles a twin whose retention has ended. An active one, such as a finished work order, is retired. For one that

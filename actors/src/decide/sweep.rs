@@ -40,7 +40,7 @@ impl Decider<'_> {
             self.inherit_settings(service);
         }
         let over: Vec<_> = self.scratch.twins_over(self.confirmed).take(facts_max).map(|(device, _)| device).collect();
-        over.iter().for_each(|device| self.end_twin(*device));
+        over.iter().for_each(|device| self.end_twin_unless_kept_longer(*device));
         let has_forgotten = over.iter().any(|device| self.scratch.twin(*device).is_none());
         if has_forgotten && self.catalog.knows(FREED_PAGES_VERSION) {
             self.push(fact::Fact::PagesFreed(message::PagesFreed {}));

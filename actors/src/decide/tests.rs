@@ -19,6 +19,7 @@ mod availability;
 mod batches;
 mod bindings;
 mod capacity;
+mod charging_records;
 mod commands;
 mod conditions;
 mod delays;

@@ -6,8 +6,8 @@
 //!                  └──── steering ◄─ commands, and the limits in the twins
 //! ```
 //!
-//! `frame`, `request`, `clock`, `meter`, `outlet`, `counter`, `fault`, `session`, `call`, `allowance` and `profile` are
-//! pure. What OCPP 1.6 calls a connector, and 2.0.1 an EVSE, is an *outlet* here. Each outlet has a twin.
+//! `frame`, `request`, `clock`, `meter`, `outlet`, `counter`, `fault`, `session`, `call`, `allowance`, `profile` and
+//! `renewal` are pure. What OCPP 1.6 calls a connector, and 2.0.1 an EVSE, is an *outlet* here. Each outlet has a twin.
 //! `sharing` is for a connector that runs on several servers.
 
 mod admission;
@@ -24,6 +24,7 @@ mod outlet;
 mod presence;
 mod profile;
 mod records;
+mod renewal;
 mod request;
 mod session;
 mod sharing;

@@ -11,7 +11,9 @@ use kvarter_kit::or_empty;
 use kvarter_kit::progress::Progress;
 use kvarter_model::interval::{check_delay, check_interval};
 use kvarter_model::{Class, Kind, check_description, message};
+use kvarter_records::Kind as _;
 use kvarter_records::conversion::{Registration, kind_from_public};
+use kvarter_records::kinds::ChargingSession;
 use prost::Message as _;
 use serde::Serialize;
 
@@ -73,7 +75,7 @@ impl ImportPlan {
             let all = known.values().filter_map(|twin| twin.device.as_ref());
             let all = all.chain(devices.iter().filter(|device| !known.contains_key(&device.name)));
             for (counted, what) in [(Class::Device, "devices"), (Class::Record, "records")] {
-                let count = all.clone().filter(|device| class(device) == Some(counted)).count();
+                let count = all.clone().filter(|device| class(device) == Some(counted) && shares_limit(device)).count();
                 check_capacity(&district, count, what, twins_max)?;
             }
             plan.add(devices, &known, &kinds).context("nothing was changed")?;
@@ -123,6 +125,11 @@ impl ImportPlan {
         }
         Ok(())
     }
+}
+
+/// Whether a twin counts towards its district's limit. Charging sessions have a limit of their own.
+pub(crate) fn shares_limit(twin: &Device) -> bool {
+    twin.kind != ChargingSession::NAME
 }
 
 /// Fails if a district may not have `count` devices or records. Nodes of earlier releases give 0 for `twins_max`.

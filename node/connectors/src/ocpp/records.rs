@@ -1,22 +1,23 @@
-//! Reads twins and tokens from the cluster, and writes charging sessions to it. All calls wait while the cluster is
-//! unavailable.
+//! Reads twins and tokens from the cluster, writes charging sessions to it, and renews the cards that are used. All calls
+//! wait while the cluster is unavailable.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::convert::Infallible;
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
 use jiff::Timestamp;
-use kvarter_api::v1::{AttributeCondition, Comparison, Device, KindClass, Twin, TwinFilter};
+use kvarter_api::v1::{AttributeCondition, Comparison, Device, Kind, KindClass, PatchDesiredRequest, Twin, TwinFilter};
 use kvarter_api::{ApiError, Client, DeviceName, DistrictName, TwinSelection};
 use kvarter_conventions::name_part;
 use kvarter_kit::{or_empty, through_outages};
 use kvarter_records::kinds::charging_token::{EXPIRES_AT, STATUS, Status, TOKEN};
 use kvarter_records::kinds::{self, ChargingToken, charging_session};
 use kvarter_records::{Kind as _, Record};
-use tokio::sync::{Mutex, mpsc, oneshot};
+use tokio::sync::{Mutex, Notify, mpsc, oneshot};
 use tokio::time::{Instant, sleep};
 
+use super::renewal::renewal;
 use super::session::{ChargingSession, Stage, Transaction, record_name};
 use crate::connector::CITY;
 use crate::health::Health;
@@ -26,10 +27,8 @@ use crate::version_11::moves;
 const TOKENS_KEPT: Duration = Duration::from_secs(10);
 /// Maximum number of twin reads that are batched into one call.
 const READS_PER_CALL: usize = 1_000;
-/// Pause between two counts of the district's records.
-const COUNT_PAUSE: Duration = Duration::from_mins(15);
-/// The connector reports a failure once the district has this percentage of its maximum number of records.
-const NEARLY_FULL_PERCENT: usize = 80;
+/// A failure to store a session is reported for at most this long. The station's next attempt reports it again.
+const FAILURE_KEPT: Duration = Duration::from_mins(15);
 
 pub(super) type TwinRead = (DeviceName, oneshot::Sender<Option<Twin>>);
 
@@ -37,8 +36,12 @@ pub(super) struct Records {
     client: Client,
     district: String,
     health: Health,
+    card_kind: Kind,
     reads: mpsc::Sender<TwinRead>,
     tokens: Mutex<Option<TokenList>>,
+    /// The renewals of used cards that are not sent yet, by the card's name.
+    renewals: Mutex<BTreeMap<String, PatchDesiredRequest>>,
+    has_renewals: Notify,
 }
 
 /// The status of a token, named as in OCPP. If several records have the same token, the variant that is declared last
@@ -54,6 +57,8 @@ pub(super) enum TokenStatus {
 struct TokenList {
     asked_at: Instant,
     by_token: HashMap<String, TokenStatus>,
+    /// By token: the renewals that are due when it is used.
+    renewals: HashMap<String, Vec<PatchDesiredRequest>>,
 }
 
 impl Records {
@@ -64,23 +69,27 @@ impl Records {
         district: &str,
         health: &Health,
     ) -> anyhow::Result<(Self, mpsc::Receiver<TwinRead>)> {
-        for name in [kinds::ChargingSession::NAME, ChargingToken::NAME] {
-            let kind = client.kind(name).await.with_context(|| format!("the nodes need the kind `{name}`"))?;
-            let protects_tokens = kind.attributes.iter().any(|it| it.name == TOKEN.key.name && it.personal_days > 0);
-            ensure!(protects_tokens, "the cluster's kind `{name}` is not the built-in one: it has no personal `token`");
-        }
+        kind_with_token(client, kinds::ChargingSession::NAME).await?;
+        let card_kind = kind_with_token(client, ChargingToken::NAME).await?;
         let (reads, reads_rx) = mpsc::channel(READS_PER_CALL);
-        let district = district.to_owned();
-        Ok((
-            Self { client: client.clone(), district, health: health.clone(), reads, tokens: Mutex::default() },
-            reads_rx,
-        ))
+        let records = Self {
+            client: client.clone(),
+            district: district.to_owned(),
+            health: health.clone(),
+            card_kind,
+            reads,
+            tokens: Mutex::default(),
+            renewals: Mutex::default(),
+            has_renewals: Notify::new(),
+        };
+        Ok((records, reads_rx))
     }
 
     pub(super) async fn run(&self, reads: mpsc::Receiver<TwinRead>) -> Result<Infallible, ApiError> {
         tokio::select! {
             failed = self.read_all(reads) => failed,
-            failed = self.watch_capacity() => failed,
+            never = self.clear_failures() => Ok(never),
+            never = self.renew_cards() => Ok(never),
         }
     }
 
@@ -97,22 +106,23 @@ impl Records {
         }
     }
 
-    /// Periodically checks that the district can store more records, such as charging sessions, and marks the connector
-    /// as failing if it is nearly full. Otherwise marks the connector as healthy, even if storing a session has failed:
-    /// the station's next attempt will report that failure again.
-    async fn watch_capacity(&self) -> Result<Infallible, ApiError> {
+    async fn clear_failures(&self) -> Infallible {
         loop {
-            let limit = through_outages(|| self.client.cluster_status()).await?.district_devices_max as usize;
-            let records = self.list(&self.district, None, TwinFilter::default()).await?.len();
-            if records * 100 >= limit * NEARLY_FULL_PERCENT {
-                self.health.fail(format_args!(
-                    "the district has {records} of {limit} records, and then takes no more sessions: export and retire \
-                     old ones, or raise `city.district_devices_max`"
-                ));
-            } else {
-                self.health.succeed();
+            self.health.succeed();
+            sleep(FAILURE_KEPT).await;
+        }
+    }
+
+    /// Sends the renewals of used cards, so that no station waits for one. A card's next use repeats one that has failed.
+    async fn renew_cards(&self) -> Infallible {
+        loop {
+            self.has_renewals.notified().await;
+            let renewals = std::mem::take(&mut *self.renewals.lock().await);
+            for (card, renewal) in renewals {
+                if let Err(error) = self.client.patch_desired(renewal).await {
+                    self.health.keep_refusal(&format!("the renewal of {card}"), &error.to_string());
+                }
             }
-            sleep(COUNT_PAUSE).await;
         }
     }
 
@@ -151,27 +161,41 @@ impl Records {
     }
 
     /// Returns the status of a token. The cache is used only to accept a token: a refusal needs a list that was read
-    /// after this call began, so a new card works at once.
+    /// after this call began, so a new card works at once. An accepted card is renewed.
     pub(super) async fn token_status(&self, token: &str) -> Result<TokenStatus, ApiError> {
         let asked_at = Instant::now();
         let status_in = |list: &TokenList| list.by_token.get(&plain(token)).copied().unwrap_or(TokenStatus::Invalid);
         let mut tokens = self.tokens.lock().await;
-        match tokens.as_ref().map(|list| (list.asked_at, status_in(list))) {
-            Some((listed_at, status)) if listed_at > asked_at => Ok(status),
-            Some((listed_at, TokenStatus::Accepted)) if listed_at.elapsed() < TOKENS_KEPT => Ok(TokenStatus::Accepted),
-            _ => Ok(status_in(tokens.insert(self.list_tokens().await?))),
+        let status = match tokens.as_ref().map(|list| (list.asked_at, status_in(list))) {
+            Some((listed_at, status)) if listed_at > asked_at => status,
+            Some((listed_at, TokenStatus::Accepted)) if listed_at.elapsed() < TOKENS_KEPT => TokenStatus::Accepted,
+            _ => status_in(tokens.insert(self.list_tokens().await?)),
+        };
+        if status == TokenStatus::Accepted
+            && let Some(due) = tokens.as_mut().and_then(|list| list.renewals.remove(&plain(token)))
+        {
+            self.renewals.lock().await.extend(due.into_iter().map(|renewal| (renewal.name.clone(), renewal)));
+            self.has_renewals.notify_one();
         }
+        Ok(status)
     }
 
     async fn list_tokens(&self) -> Result<TokenList, ApiError> {
-        let mut list = TokenList { asked_at: Instant::now(), by_token: HashMap::new() };
+        let mut list = TokenList { asked_at: Instant::now(), by_token: HashMap::new(), renewals: HashMap::new() };
+        let now = kvarter_kit::time::of(self.client.clock());
         for district in [self.district.as_str(), CITY] {
-            for record in self.list(district, Some(ChargingToken::NAME), TwinFilter::default()).await? {
-                let record = Record::owning(record);
+            for card in self.list(district, Some(ChargingToken::NAME), TwinFilter::default()).await? {
+                let record = Record::of(&card);
                 let token = record.get(TOKEN).map(plain);
                 let Some(token) = token.filter(|token| !token.is_empty()) else { continue };
+                let own_status = status_of(&record, now);
+                if own_status == TokenStatus::Accepted
+                    && let Some(renewal) = renewal(&card, &self.card_kind, now)
+                {
+                    list.renewals.entry(token.clone()).or_default().push(renewal);
+                }
                 let status = list.by_token.entry(token).or_insert(TokenStatus::Invalid);
-                *status = status_of(&record, kvarter_kit::time::of(self.client.clock())).max(*status);
+                *status = own_status.max(*status);
             }
         }
         Ok(list)
@@ -256,6 +280,14 @@ impl Records {
         self.health.fail(&failure);
         Err(failure)
     }
+}
+
+/// Fails unless the kind treats its token as personal data.
+async fn kind_with_token(client: &Client, name: &str) -> anyhow::Result<Kind> {
+    let kind = client.kind(name).await.with_context(|| format!("the nodes need the kind `{name}`"))?;
+    let protects_tokens = kind.attributes.iter().any(|it| it.name == TOKEN.key.name && it.personal_days > 0);
+    ensure!(protects_tokens, "the cluster's kind `{name}` is not the built-in one: it has no personal `token`");
+    Ok(kind)
 }
 
 /// Normalises a token, because card numbers are written in either case and with separators.

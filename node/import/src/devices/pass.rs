@@ -107,7 +107,7 @@ impl<'c> Cluster<'c> {
             let district = Some(DistrictName::new(district)?);
             let mut pages = self.client.twins(TwinSelection { district, class, ..TwinSelection::default() });
             while let Some(twins) = pages.next().await? {
-                count += twins.len();
+                count += twins.iter().filter(|twin| twin.device.as_ref().is_some_and(plan::shares_limit)).count();
             }
         }
         let what = if class == KindClass::Record { "records" } else { "devices" };
