@@ -110,11 +110,12 @@ attributes:
     name: keyState
     title: {en: Key of the ballots}
     type: enum
-    values: [escrowed, unescrowed, missing]
+    values: [escrowed, unescrowed, missing, waived]
     value_titles:
       escrowed: {en: Sealed for backups}
       unescrowed: {en: In no backup}
       missing: {en: Missing}
+      waived: {en: In no backup by choice}
     description: Set by the portal until the count.
 safe_state:
   status: planned

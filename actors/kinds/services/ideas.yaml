@@ -86,6 +86,12 @@ attributes:
     maximum: 365
     writable: true
     description: The town's answer is due this many days after an idea has gained enough supporters.
+  - number: 23
+    name: roundsWithoutEscrow
+    title: {en: Rounds without an escrow}
+    type: integer
+    minimum: 0
+    description: This is the number of voting rounds whose key no backup could restore, because the portal has no escrow. Such a round does not open.
 safe_state:
   mode: automatic
   supportNeeded: 50
@@ -94,18 +100,24 @@ safe_state:
 alarms:
   - 'overdue medium: overdueAnswers > 0'
   - 'key_missing high: roundsWithoutKey > 0'
+  - 'escrow_missing high: roundsWithoutEscrow > 0'
 alarm_titles:
   overdue: {en: The answer to a citizen's idea is overdue}
   key_missing: {en: The key of a vote is missing; run kvarter vote unseal}
+  escrow_missing: {en: A vote has no escrow; run kvarter vote escrow}
 texts:
   rule_overdue:
     en: the answer is overdue for {count} of the ideas
   rule_key_missing:
     en: the key is missing for {count} of the voting rounds
+  rule_escrow_missing:
+    en: the portal has no escrow for {count} of the voting rounds
   not_automatic:
     en: moves no idea on and opens no round until its `mode` is `automatic`
   empty_round:
     en: cannot open {round:name} without a budget and an idea that is ready for a vote
+  no_escrow:
+    en: cannot open {round:name} until a portal runs with the key from `kvarter vote escrow` in `vote_escrow`, or with `no_vote_escrow`
   unaffordable:
     en: cannot open {round:name}, since {idea:name} costs more than the budget or has another currency
   long_ballot:

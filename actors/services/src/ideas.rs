@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use kvarter_control::kinds::idea::{self, Status};
 use kvarter_control::kinds::{self, Idea, IdeaRound, ideas};
-use kvarter_control::{Attribute, Kind as _, Mode, Reach, Scope, Service, Twin, Unstored};
+use kvarter_control::{Attribute, Kind as _, Mode, Reach, Scope, Service, Time, Twin, Unstored};
 use prost::Message;
 
 use self::rounds::Votes;
@@ -30,6 +30,8 @@ pub(crate) struct Ideas {
     /// When it last gave an idea a deadline, seconds since 1970.
     #[prost(double, tag = "5")]
     promised_s: f64,
+    #[prost(message, required, tag = "6")]
+    waiting_since: Unstored<Option<Time>>,
 }
 
 /// Counts each idea once, even if staff undo and repeat a decision.
@@ -76,13 +78,13 @@ impl Service for Ideas {
                 self.promised_s = scope.now.seconds();
             }
             self.count(scope, &all, &votes);
-            rounds::fix_ballots(scope, &all);
+            rounds::fix_ballots(scope, &all, &mut self.waiting_since.0);
         } else if all.iter().any(|(idea, stage)| idea.status() != Some(*stage) || *stage == Status::Ready) {
             scope.report_problem_in_any_mode(ideas::text::NOT_AUTOMATIC.to_owned());
         }
         self.report_metrics(scope, &all);
         rounds::report_last(scope);
-        rounds::report_missing_keys(scope);
+        rounds::report_keys(scope);
         self.listed.0 = all.len();
     }
 

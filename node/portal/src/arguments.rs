@@ -57,9 +57,12 @@ pub(crate) struct PortalOptions {
     /// Take reports without photos
     #[arg(long, env = "KVARTER_PORTAL_NO_PHOTOS")]
     pub(crate) no_photos: bool,
-    /// Public key from `kvarter vote escrow`, or a file with it. Without it, no backup has the keys of open votes
+    /// Public key from `kvarter vote escrow`, or a file with it. It lets backups restore the keys of open votes, so no vote opens without it
     #[arg(long, value_name = "PUBLIC_KEY_OR_FILE", env = "KVARTER_PORTAL_VOTE_ESCROW")]
     vote_escrow: Option<String>,
+    /// Open votes without an escrow. Their ballots are lost if --photos is lost
+    #[arg(long, env = "KVARTER_PORTAL_NO_VOTE_ESCROW")]
+    pub(crate) no_vote_escrow: bool,
     /// TOML file with a `[mail_server]`, as for `alarm notify`. Without it, citizens get only their link
     #[arg(long, value_name = "FILE", env = "KVARTER_PORTAL_MAIL")]
     pub(crate) mail: Option<PathBuf>,

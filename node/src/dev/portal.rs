@@ -32,6 +32,7 @@ pub(super) fn start(
     let mut serve = Command::new(program);
     serve.args(["portal", "--stop-with-stdin", "--listen", &address.to_string(), "--profile"]).arg(&profile);
     serve
+        .arg("--no-vote-escrow")
         .arg("--photos")
         .arg(home.portal_store())
         .stdin(Stdio::piped())

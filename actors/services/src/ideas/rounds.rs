@@ -1,12 +1,13 @@
 //! The ballots of rounds. A ballot is a derived value, which no person can set, and the service derives it only once.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use kvarter_control::kinds::idea::{self, Status};
-use kvarter_control::kinds::idea_round::{self, BALLOT, BALLOT_BUDGET};
+use kvarter_control::kinds::idea_round::{self, BALLOT, BALLOT_BUDGET, KeyState};
 use kvarter_control::kinds::ideas::{self, text};
 use kvarter_control::kinds::{Idea, IdeaRound};
-use kvarter_control::{Scope, Twin};
+use kvarter_control::{Scope, Time, Twin};
 use serde_json::{Value, json};
 
 use super::{Ideas, number};
@@ -17,6 +18,8 @@ const BALLOT_IDEAS_MAX: usize = 150;
 const BALLOT_BYTES_MAX: usize = 12_500;
 const WINNERS_BYTES_MAX: usize = 2_300;
 const BALLOT_COLUMNS: usize = 3;
+/// A portal needs a few seconds to notice a round that opens, and to write whether it has an escrow.
+const PORTAL_WAIT: Duration = Duration::from_secs(20);
 
 /// What the rounds say about ideas, by their numbers.
 #[derive(Default)]
@@ -58,13 +61,26 @@ impl<'a> Votes<'a> {
     }
 }
 
-pub(super) fn fix_ballots(scope: &mut Scope<'_, Ideas>, all: &[(Twin<'_, Idea>, Status)]) {
+/// `waiting_since` is when a round began to wait for a portal with an escrow, if one does.
+pub(super) fn fix_ballots(
+    scope: &mut Scope<'_, Ideas>,
+    all: &[(Twin<'_, Idea>, Status)],
+    waiting_since: &mut Option<Time>,
+) {
+    let since = waiting_since.take().unwrap_or(scope.now);
     for round in scope.twins::<IdeaRound>() {
         if round.status() != Some(idea_round::Status::Open) || round.observed(BALLOT).is_some() {
             continue;
         }
         let chosen = all.iter().filter(|(idea, stage)| *stage == Status::Ready && idea.refers_to(idea::ROUND, round));
         match ballot(round, &chosen.map(|(idea, _)| *idea).collect::<Vec<_>>()) {
+            // Without an escrow, the loss of the portal's store would lose the ballots, although the town has backups.
+            Ok(_) if !matches!(round.key_state(), Some(KeyState::Escrowed | KeyState::Waived)) => {
+                *waiting_since = Some(since);
+                if scope.now.since(since) >= PORTAL_WAIT {
+                    scope.report_problem(text::no_escrow(round.name()));
+                }
+            }
             Ok((list, budget)) => {
                 scope.derive(round, BALLOT, &list);
                 scope.derive(round, BALLOT_BUDGET, budget);
@@ -92,12 +108,13 @@ fn ballot(round: Twin<'_, IdeaRound>, chosen: &[Twin<'_, Idea>]) -> Result<(Stri
     Ok((list, budget))
 }
 
-/// Such a round takes no ballots, and cannot be counted.
-pub(super) fn report_missing_keys(scope: &mut Scope<'_, Ideas>) {
+/// Counts the rounds whose key is missing, and those whose key no backup could restore.
+pub(super) fn report_keys(scope: &mut Scope<'_, Ideas>) {
     let mut rounds = scope.twins::<IdeaRound>();
     rounds.retain(|round| matches!(round.status(), Some(idea_round::Status::Open | idea_round::Status::Closed)));
-    rounds.retain(|round| round.key_state() == Some(idea_round::KeyState::Missing));
-    scope.report_count(ideas::ROUNDS_WITHOUT_KEY, rounds.len());
+    let count = |state| rounds.iter().filter(|round| round.key_state() == Some(state)).count();
+    scope.report_count(ideas::ROUNDS_WITHOUT_KEY, count(KeyState::Missing));
+    scope.report_count(ideas::ROUNDS_WITHOUT_ESCROW, count(KeyState::Unescrowed));
 }
 
 pub(super) fn report_last(scope: &mut Scope<'_, Ideas>) {

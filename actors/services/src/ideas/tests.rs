@@ -30,6 +30,7 @@ fn town_with_round() -> Harness {
     let mut town = town();
     town.register::<IdeaRound>(ROUND, None);
     town.set(ROUND, idea_round::BUDGET, 100);
+    town.set(ROUND, idea_round::KEY_STATE, idea_round::KeyState::Escrowed);
     town.set(ROUND, idea_round::STATUS, idea_round::Status::Open);
     put_on_ballot(&mut town, BENCH, 40);
     put_on_ballot(&mut town, POND, 90);
@@ -86,6 +87,22 @@ fn a_round_without_its_key_is_counted_until_the_round_ends() {
         town.set(ROUND, idea_round::STATUS, status);
         stages_after(&mut town, 0);
         assert_eq!(town.metric(ideas::ROUNDS_WITHOUT_KEY), Some(rounds));
+    }
+}
+
+#[test]
+fn a_round_opens_only_once_the_portal_has_an_escrow_or_declines_one() {
+    for accepted in [idea_round::KeyState::Escrowed, idea_round::KeyState::Waived] {
+        let mut town = town_with_round();
+        town.set(ROUND, idea_round::KEY_STATE, idea_round::KeyState::Unescrowed);
+        assert_eq!(stages_after(&mut town, 0), [Status::Ready; 2]);
+        assert_eq!(town.metric(ideas::ROUNDS_WITHOUT_ESCROW), Some(1));
+        assert_eq!(town.problem(), "", "the portal may not have seen the round yet");
+        town.run_after(Duration::from_mins(1));
+        assert!(town.problem().contains("kvarter vote escrow"), "{}", town.problem());
+        town.set(ROUND, idea_round::KEY_STATE, accepted);
+        assert_eq!(stages_after(&mut town, 0), [Status::Voting; 2]);
+        assert_eq!(town.metric(ideas::ROUNDS_WITHOUT_ESCROW), Some(0));
     }
 }
 

@@ -19,6 +19,7 @@ impl Plant for Staff {
 
     fn build(harness: &mut Harness) -> Self {
         harness.register::<IdeaRound>(ROUND, None);
+        harness.set(ROUND, idea_round::KEY_STATE, idea_round::KeyState::Escrowed);
         harness.set(ROUND, idea_round::STATUS, idea_round::Status::Open);
         harness.register::<Idea>("city/idea-0", None);
         harness.set("city/idea-0", idea::STATUS, idea::Status::Done);

@@ -31,7 +31,7 @@ page-ideas-is-on = On the ballot
 page-ideas-does-not-fit = Above the budget, or another currency
 page-ideas-cannot-open = The ballot needs at least one idea, and each must fit the budget.
 page-ideas-is-opening = The vote opens in a few seconds. If it does not, the system Citizens shows why.
-page-ideas-key-unescrowed = No backup has the key of these ballots, so they are lost if the portal's store is lost. Have the portal started with --vote-escrow.
+page-ideas-key-unescrowed = No backup could restore the key of these ballots. A new vote therefore does not open, and an open one is lost if the portal's store is lost. Have the portal started with --vote-escrow.
 page-ideas-key-missing = A portal lacks the key of these ballots, so it takes and counts none. After a restore, run kvarter vote unseal. All portals must have the same --photos.
 # Marks an idea that has won a vote.
 page-ideas-won = Funded

@@ -1,4 +1,5 @@
 //! Gives rounds their keys, seals those for the escrow, and warns staff when a key is in no backup or is missing.
+//! The service `ideas` opens a round only once this module has written that its key will be sealed, or need not be.
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -68,7 +69,8 @@ fn needs_key(round: &Round, now: Timestamp) -> bool {
     match round.stage(now) {
         Stage::Open | Stage::Counting => true,
         Stage::Cancelled => !round.twin.is_abandoned(now),
-        Stage::Planned | Stage::Counted => false,
+        Stage::Planned => round.twin.is_open(now),
+        Stage::Counted => false,
     }
 }
 
@@ -76,15 +78,16 @@ async fn check(portal: &Portal, round: &Round, last: Option<KeyState>) -> Result
     town::ask(portal).await?;
     let round = round.current(&portal.city).await?;
     let state = secure(portal, &round).await?;
-    let is_running = matches!(round.stage(portal.city.now()), Stage::Open | Stage::Counting);
+    let now = portal.city.now();
+    let is_running = needs_key(&round, now) && !matches!(round.stage(now), Stage::Cancelled);
     if !is_running || portal.vault.is_final(&round).await? {
         return Ok(state);
     }
     match state {
         _ if last == Some(state) => {}
-        KeyState::Escrowed => {}
+        KeyState::Escrowed | KeyState::Waived => {}
         KeyState::Unescrowed => log(format_args!(
-            "warning: no backup has the key of the round `{}`, so its ballots are lost if --photos is lost: \
+            "warning: without an escrow, the round `{}` does not open, or loses its ballots if --photos is lost: \
              run `kvarter vote escrow`, and start the portal with --vote-escrow",
             round.id
         )),
@@ -106,5 +109,6 @@ async fn secure(portal: &Portal, round: &Round) -> Result<KeyState, Problem> {
         let Some(key) = vault.key_text(round).await? else { return Ok(KeyState::Missing) };
         vault.seal(round, &key).await?
     };
-    Ok(if is_sealed { KeyState::Escrowed } else { KeyState::Unescrowed })
+    let unsealed = if portal.settings.no_vote_escrow { KeyState::Waived } else { KeyState::Unescrowed };
+    Ok(if is_sealed { KeyState::Escrowed } else { unsealed })
 }
