@@ -175,8 +175,9 @@ edge:
   # How long the tokens of a replaced key stay valid, e.g. 0s for a stolen one. Empty: a day.
   grace: ""
   portal:
-    # true: the portal runs in the pods {release}-edge-portal-0, …, which have only its key and what is named here.
-    apart: false
+    # A [portal] runs in the pods {release}-edge-portal-0, …, which have only its key and what is named here. false: it runs with the other
+    # parts, where it can read their secrets. Beside a [backup], that raises an alarm.
+    apart: true
     secrets: []
     env: ""
     volumes: {}
@@ -219,7 +220,7 @@ portal:
   # Do not use the bucket of the backups. Two portals then run. Empty: one portal runs, with a volume like a node's.
   photos: ""
   # Further arguments of `kvarter portal`, e.g. [--mail, /secrets/mail/mail.toml].
-  # Open votes are in backups only with [--vote-escrow, PUBLIC_KEY], from `kvarter vote escrow`.
+  # A vote opens only with [--vote-escrow, PUBLIC_KEY], from `kvarter vote escrow`.
   arguments: []
   # Their entries are the files /secrets/{secret}/{entry}.
   secrets: []
@@ -230,11 +231,13 @@ portal:
 
 # Backups of state, history, the audit log and the portal's store, to an object store. The entries of the Secret {release}-backup are
 # variables: AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION, …, and KVARTER_BACKUP_KEY, a long secret that encrypts the backups.
-# Keep a copy of that key outside of Kubernetes.
+# Keep a copy of that key outside of Kubernetes, and confirm it with `kvarter confirm-backup-key`.
 backup:
   # E.g. s3://city/kvarter. Empty: none are taken.
   to: ""
   schedule: "*/10 * * * *"
+  # true: backups need no KVARTER_BACKUP_KEY, and anybody with access to them can read personal data.
+  unencrypted: false
   # Backups and restores include the portal's photos and votes. With `portal.photos`, the credentials above need access to that bucket.
   portalStore: true
   # All backups of two days are kept, and one a day for `keepDays`, by default 30. `keep` keeps only that many of the newest instead.

@@ -15,6 +15,33 @@ connect publish notifier portal archive backup
 {{- if regexMatch (printf `(?m)^\s*\[\s*%s\s*\]` (regexQuoteMeta .table)) $config }}yes{{ end }}
 {{- end }}
 
+{{- /* Fails if the portal relies on something that only the pods of the other parts have. */}}
+{{- define "kvarter.checkPortalApart" -}}
+{{- $edge := .Values.edge }}
+{{- $portal := $edge.portal | default dict }}
+{{- $config := regexReplaceAll `(?m)^\s*#.*$` $edge.config "" }}
+{{- $table := regexFind `(?ms)^\s*\[\s*portal\s*\].*?(^\s*\[|\z)` $config }}
+{{- $mail := regexFind `(?ms)^\s*\[\s*mail_server\s*\].*?(^\s*\[|\z)` $config }}
+{{- $photos := regexFind `(?m)^\s*photos\s*=.*` $table }}
+{{- $servers := regexFind `(?m)^\s*servers\s*=\s*(\[[^\]]*\]|.*)` $table }}
+{{- $steps := list }}
+{{- if and (contains "://" $photos) $edge.env (not $portal.env) }}
+{{- $steps = append $steps "name a Secret with the variables of its store in edge.portal.env" }}
+{{- end }}
+{{- range $path, $_ := $edge.volumes }}
+{{- if and (contains $path $photos) (not $portal.volumes) }}{{ $steps = append $steps "name the claim of its store in edge.portal.volumes" }}{{ end }}
+{{- end }}
+{{- if and (contains "secrets/" (print $table $mail)) (not $portal.secrets) }}
+{{- $steps = append $steps "name a Secret with only its own files in edge.portal.secrets" }}
+{{- end }}
+{{- if and $servers (not (contains "-portal-" $servers)) }}
+{{- $steps = append $steps "name one of those pods in its `servers`, and copy its store there" }}
+{{- end }}
+{{- with $steps }}
+{{- fail (printf "the portal runs in pods of its own, so %s. See \"Portal\" in deploy/README.md" (join ", and " .)) }}
+{{- end }}
+{{- end }}
+
 {{- /* The name of the volume for a directory of `edge.files`, and the end of its ConfigMap's name. */}}
 {{- define "kvarter.edgeDirectory" -}}
 files{{ if ne . "." }}-{{ sha256sum . | trunc 8 }}{{ end }}

@@ -228,6 +228,10 @@ spec:
     {{- if .context.Values.languages }}
     - {name: KVARTER_LANGUAGES, value: /languages}
     {{- end }}
+    {{- /* A variable, since earlier programs would refuse the option. */}}
+    {{- if .isRegularBackup }}
+    - {name: KVARTER_BACKUP_REGULAR, value: "true"}
+    {{- end }}
     {{- if .cache }}
     - {name: CACHE_DIRECTORY, value: /cache}
     {{- end }}

@@ -12,6 +12,7 @@
 {{- end }}
 {{- if .Values.backup.to }}
 {{- $command := concat (list "kvarter" "backup" .Values.backup.to) $store }}
+{{- if .Values.backup.unencrypted }}{{ $command = append $command "--unencrypted" }}{{ end }}
 {{- with .Values.backup.keep }}{{ $command = append $command (printf "--keep=%d" (int .)) }}{{ end }}
 {{- with .Values.backup.keepDays }}{{ $command = append $command (printf "--keep-days=%d" (int .)) }}{{ end }}
 apiVersion: {{ include "kvarter.cron" . }}
@@ -26,7 +27,7 @@ spec:
       backoffLimit: 0
       activeDeadlineSeconds: 3600
       template:
-        {{- include "kvarter.caller" (merge (dict "command" $command "isClaimReadOnly" true) $pod) | nindent 8 }}
+        {{- include "kvarter.caller" (merge (dict "command" $command "isClaimReadOnly" true "isRegularBackup" true) $pod) | nindent 8 }}
 {{- end }}
 {{- if and .Values.restore.from $store }}
 {{- $command := concat (list "kvarter" "restore" .Values.restore.from) $store }}

@@ -24,11 +24,13 @@
 
 {{- /* The StatefulSets, by the ends of their names. */}}
 {{- $groups := dict "edge" (dict "values" $edge "replicas" ($edge.replicas | default 3) "sorts" $sorts "selection" list) }}
-{{- if $portal.apart }}
+{{- $isApart := ne (toString $portal.apart) "false" }}
+{{- if and $isApart (regexMatch `(?m)^\s*(\[+\s*portal\s*[\].]|portal\s*[.=])` $edge.config) }}
+{{- include "kvarter.checkPortalApart" . }}
 {{- $_ := set $groups.edge "sorts" (without $sorts "portal") }}
 {{- $_ := set $groups.edge "selection" (list "--except=portal") }}
 {{- $_ := set $groups "edge-portal" (dict "values" $portal "replicas" ($portal.replicas | default 2) "sorts" (list "portal") "selection" (list "--only=portal")) }}
-{{- else if or $portal.secrets $portal.env $portal.volumes }}
+{{- else if and (not $isApart) (or $portal.secrets $portal.env $portal.volumes) }}
 {{- fail "edge.portal.secrets, env and volumes need edge.portal.apart=true: otherwise the portal has those of `edge`" }}
 {{- end }}
 

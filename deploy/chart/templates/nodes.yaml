@@ -158,8 +158,8 @@ data:
   restoreFrom: {{ .Values.restore.from | quote }}
   restoreAt: {{ .Values.restore.at | quote }}
   {{- /* Only for a restore: earlier programs refuse the setting. */}}
-  {{- if and .Values.restore.from .Values.restore.holdOrders }}
-  restoreHoldsOrders: "true"
+  {{- if .Values.restore.from }}
+  restoreHoldsOrders: {{ ne (toString .Values.restore.holdOrders) "false" | quote }}
   {{- end }}
   client.toml: |
     endpoints = ["{{ $name }}.{{ .Release.Namespace }}.svc:7400"]
