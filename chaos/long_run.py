@@ -241,7 +241,7 @@ class Town:
             report = ["--kind", "report", "--at", PLACE, "status=done", "description=The lamp at my door is dark."]
             cluster.run("twin", "register", f"{district}/report-{step}", *report)
         cluster.run("twin", "set", LAMPS[step % len(LAMPS)], "dimmingLevel=100", "--for", "2h")
-        cluster.run("backup", "backups")
+        cluster.run("backup", "backups", "--regular")
 
     @staticmethod
     def readings(device: str, times: list[datetime], step: int) -> bytes:

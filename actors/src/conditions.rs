@@ -6,6 +6,7 @@
 //! alarms, and the response says which of them cannot be checked.
 
 mod absences;
+mod backups;
 mod capacity;
 mod condition;
 mod connectors;

@@ -1,5 +1,5 @@
 //! The keys of the meta group's documents about backups and restores. The node writes these documents; this crate only
-//! checks whether they exist.
+//! reads them.
 
 use kvarter_cluster::{MetaView, ShardId};
 
@@ -11,6 +11,16 @@ pub const ORDERS_HELD: &str = "restore/holds-orders";
 /// Key of the cluster-wide document that lists the devices that were under repair, and that a restored cluster has yet
 /// to mark as out of service again. While the document exists, nothing is sent to any device.
 pub const PENDING_REPAIRS: &str = "restore/repairs";
+/// Key of the document with the time of the latest backup, as a `google.protobuf.Timestamp`.
+pub const LATEST_BACKUP: &str = "backup/latest";
+/// Key of the document that says since when the cluster expects backups, in microseconds since 1970 as a decimal text.
+pub const BACKUPS_EXPECTED: &str = "backup/expected-since";
+/// Key of the document that exists if the latest backup is not encrypted, and the operator has not declined that.
+pub const BACKUP_UNENCRYPTED: &str = "backup/unencrypted";
+/// Key of the document that exists if the process that took the latest backup also runs the public portal.
+pub const BACKUP_BESIDE_PORTAL: &str = "backup/beside-portal";
+/// The beginning of the key of a document for each encryption key of backups of which no admin has confirmed a copy.
+pub const BACKUP_KEY_UNCONFIRMED: &str = "backup/key-unconfirmed/";
 /// Key of the document that exists if the latest backup is incomplete, and lists what is missing.
 pub const BACKUP_LACKS: &str = "backup/lacks";
 /// Key of the document that exists from a failed backup until the next successful one.

@@ -16,8 +16,8 @@ use kvarter_languages::Source;
 use kvarter_telemetry::ExportDefaults;
 
 use crate::{
-    backup, certs, dev, doctor, edge, kubernetes, languages, packaging, replay, restore, server, servers, setup,
-    telemetry,
+    backup, certs, dev, doctor, edge, kubernetes, languages, packaging, privacy, replay, restore, server, servers,
+    setup, telemetry,
 };
 pub use groups::COMMAND_GROUPS;
 
@@ -70,6 +70,8 @@ enum Subject {
     Backup(Box<backup::BackupArguments>),
     /// Check that a new cluster can be restored from a backup
     CheckBackup(backup::CheckBackupArguments),
+    /// Confirm that the key of the backups has a copy outside of the servers
+    ConfirmBackupKey(backup::ConfirmKeyArguments),
     #[command(flatten)]
     Other(Box<kvarter_cli::Command>),
     /// Write all files that a new town needs on its servers
@@ -139,6 +141,9 @@ fn dispatch(
         .map_err(|_installed| anyhow::anyhow!("another cryptography provider is installed"))?;
     let _providers = export.map(telemetry::start);
     let languages = Source::of_environment(locales);
+    if matches!(subject, Subject::Node(_) | Subject::Portal(_) | Subject::Restore(_)) {
+        privacy::protect_new_files();
+    }
     match subject {
         Subject::Node(arguments) => server::run(&arguments, &languages),
         Subject::Dev(arguments) => runtime()?.block_on(dev::run(arguments, &languages)),
@@ -150,6 +155,7 @@ fn dispatch(
         Subject::Doctor(arguments) => arguments.run(&languages),
         Subject::Backup(arguments) => arguments.run(),
         Subject::CheckBackup(arguments) => arguments.run(),
+        Subject::ConfirmBackupKey(arguments) => arguments.run(),
         Subject::Other(command) => command.run(&languages),
         Subject::Setup(arguments) => arguments.run(&languages),
         Subject::Server(command) => command.run(),

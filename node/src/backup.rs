@@ -1,6 +1,8 @@
 //! `kvarter backup` and `kvarter check-backup`: stores a town's data in a safe place, and checks what is stored.
-//! `part` takes the same backups regularly, for `kvarter edge`, and runs their `verification`.
+//! `part` takes the same backups regularly, for `kvarter edge`, and runs their `verification`. `key` confirms a copy of
+//! their key.
 
+mod key;
 mod part;
 mod schedule;
 mod verification;
@@ -20,6 +22,9 @@ use kvarter_server::backup::{
 };
 use serde_json::{Value as Json, json};
 
+use crate::privacy;
+
+pub(crate) use self::key::ConfirmKeyArguments;
 pub(crate) use self::part::sort;
 
 /// Where backups are, and how they are sealed.
@@ -61,7 +66,7 @@ Examples:
   head -c 32 /dev/urandom | base64 > backup.key
   kvarter backup /mnt/backups --key-file backup.key --portal-store /var/lib/kvarter/photos
   kvarter backup s3://city/kvarter --key-file backup.key --include /etc/kvarter
-  AZURE_STORAGE_ACCOUNT_NAME=city AZURE_STORAGE_ACCOUNT_KEY=… kvarter backup az://kvarter/backups
+  AZURE_STORAGE_ACCOUNT_NAME=city AZURE_STORAGE_ACCOUNT_KEY=… kvarter backup az://kvarter/backups --key-file backup.key
   kvarter check-backup /mnt/backups --key-file backup.key    read and verify all of it
 
 A backup has the state, history and the audit log, and with --portal-store the photos and votes. Each one adds only \
@@ -76,6 +81,10 @@ pub(super) struct BackupArguments {
     /// Copy everything again, and at once delete all that no kept backup needs
     #[arg(long)]
     full: bool,
+    /// For scripts that run on a schedule: after two days, keep only each day's last backup. Without it, the backup
+    /// counts as taken by hand, and stays for the whole period
+    #[arg(long, env = "KVARTER_BACKUP_REGULAR")]
+    regular: bool,
     /// Print JSON
     #[arg(long)]
     json: bool,
@@ -86,6 +95,9 @@ pub(super) struct BackupArguments {
 struct BackupOptions {
     #[command(flatten)]
     place: Place,
+    /// Decline encryption, which a new destination otherwise needs. Anybody with access to it can read personal data
+    #[arg(long, conflicts_with = "key_file")]
+    unencrypted: bool,
     /// Also copy photos, results of votes and sealed keys from here: the --photos of `kvarter portal`
     #[arg(long, value_name = "PLACE")]
     portal_store: Option<String>,
@@ -101,14 +113,25 @@ struct BackupOptions {
     keep: Option<u32>,
 }
 
+/// How one backup comes about.
+#[derive(Clone, Copy)]
+struct Occasion {
+    is_whole: bool,
+    is_regular: bool,
+    /// Whether this process also runs the public portal.
+    is_beside_portal: bool,
+}
+
 impl BackupArguments {
     pub(super) fn run(self) -> anyhow::Result<ExitCode> {
+        privacy::protect_new_files_in(Path::new(&self.options.place.place));
         kvarter_cli::with_client(&self.connection, self.json, async |client, output| self.back_up(client, output).await)
     }
 
     async fn back_up(&self, client: &Client, output: Output) -> anyhow::Result<ExitCode> {
         kvarter_kit::warn_of_admin(client, "a backup", "backup").await;
-        let taken = Box::pin(self.options.back_up(client, self.full, |line| note(line))).await?;
+        let occasion = Occasion { is_whole: self.full, is_regular: self.regular, is_beside_portal: false };
+        let taken = Box::pin(self.options.back_up(client, occasion, |line| note(line))).await?;
         let text = format!(
             "{}\nThe files of earlier backups are not read again; `kvarter check-backup` verifies them.\n{}",
             summary(&self.options.place.place, &taken),
@@ -154,8 +177,8 @@ impl BackupOptions {
     }
 
     /// Takes one backup, and notes its outcome in the cluster. `show` gets progress and warnings.
-    async fn back_up(&self, client: &Client, is_whole: bool, show: fn(&str)) -> anyhow::Result<Taken> {
-        let taken = match Box::pin(self.take(client, is_whole, show)).await {
+    async fn back_up(&self, client: &Client, occasion: Occasion, show: fn(&str)) -> anyhow::Result<Taken> {
+        let taken = match Box::pin(self.take(client, occasion, show)).await {
             Ok(taken) => taken,
             Err(error) => {
                 // A write with `client` would make the command report the failed read as perhaps applied.
@@ -178,6 +201,9 @@ impl BackupOptions {
             deletion_failed,
             deletion_postponed,
             place_id: taken.place_id.clone(),
+            key_id: taken.key_id.clone().unwrap_or_default(),
+            lacks_encryption: taken.lacks_encryption,
+            beside_portal: occasion.is_beside_portal,
             ..Default::default()
         };
         if let Err(error) = client.note_backup_outcome(outcome).await {
@@ -186,11 +212,16 @@ impl BackupOptions {
         Ok(taken)
     }
 
-    async fn take(&self, client: &Client, is_whole: bool, show: fn(&str)) -> anyhow::Result<Taken> {
+    async fn take(&self, client: &Client, occasion: Occasion, show: fn(&str)) -> anyhow::Result<Taken> {
         let vault = Vault::open(&self.place.place, self.place.key_file.as_deref())?;
-        let retention = self.retention();
-        let portal_store = self.portal_store.clone();
-        let options = TakeOptions { retention, is_whole, portal_store, included: self.include.clone() };
+        let options = TakeOptions {
+            retention: self.retention(),
+            is_whole: occasion.is_whole,
+            portal_store: self.portal_store.clone(),
+            included: self.include.clone(),
+            is_regular: occasion.is_regular,
+            declines_encryption: self.unencrypted,
+        };
         take(client, &vault, Ports::system().clock.now().0, &options, &Progress::new(show)).await
     }
 }

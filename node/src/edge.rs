@@ -6,11 +6,12 @@ mod enrol;
 use std::path::{PathBuf, absolute};
 use std::process::ExitCode;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::Context as _;
 use clap::builder::NonEmptyStringValueParser;
 use kvarter_edge::plan::{OtherNodes, PlanSource, Selection, host_server};
-use kvarter_kit::part::Sort;
+use kvarter_kit::part::{Settings, Sort};
 use kvarter_languages::Source;
 
 pub(crate) const INSTALLED_FILE: &str = "/etc/kvarter/edge/edge.toml";
@@ -116,13 +117,21 @@ enum EdgeCommand {
 /// All that `edge.toml` can run.
 pub(crate) fn sorts(languages: &Source) -> Vec<Sort> {
     let languages = languages.load();
+    // A process reads only the parts that it runs, so this tells its backups whether the portal can reach their key.
+    let runs_portal = Arc::new(AtomicBool::new(false));
+    let backup = crate::backup::sort(Arc::clone(&runs_portal));
+    let portal = kvarter_portal::sort(languages);
+    let read_portal = move |settings: Settings| {
+        runs_portal.store(true, Ordering::Relaxed);
+        (portal.read)(settings)
+    };
     vec![
         kvarter_connectors::sort(),
         kvarter_publish::sort(),
         kvarter_edge::notify::sort(languages),
-        kvarter_portal::sort(languages),
+        Sort { read: Box::new(read_portal), ..portal },
         kvarter_edge::archive::sort(),
-        crate::backup::sort(),
+        backup,
     ]
 }
 
@@ -147,6 +156,7 @@ impl EdgeArguments {
             Some(EdgeCommand::Check(arguments)) => runtime.block_on(Box::pin(arguments.run(&source))),
             Some(EdgeCommand::Enrol(arguments)) => runtime.block_on(Box::pin(arguments.run(&source))),
             None => {
+                crate::privacy::protect_new_files();
                 let server = source.selection.server.get_or_insert_with(host_server).clone();
                 runtime.block_on(kvarter_edge::serve(&source, server, self.watch)).map(|()| ExitCode::SUCCESS)
             }

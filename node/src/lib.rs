@@ -14,6 +14,7 @@ mod languages;
 #[cfg(test)]
 mod locales;
 mod packaging;
+mod privacy;
 mod replay;
 mod restore;
 mod server;

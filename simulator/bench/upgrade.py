@@ -212,6 +212,7 @@ def main() -> None:
         if not shutil.which(program):
             parser.error(f"there is no program {program}")
     os.environ["KVARTER_NODE__HISTORY__FILE_ROWS"] = str(FILE_ROWS)
+    os.environ["KVARTER_BACKUP_KEY"] = os.urandom(32).hex()
     directory = Path(tempfile.mkdtemp(prefix="kvarter-upgrade-"))
     os.chdir(directory)
     print(f"data and logs are in {directory}", flush=True)

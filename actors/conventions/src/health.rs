@@ -4,7 +4,7 @@ use crate::time::DAY_S;
 
 /// A certificate should be renewed this long before it expires.
 pub const CERTIFICATE_LEFT_MIN_S: i64 = 14 * DAY_S;
-/// Once there are backups, the latest should be younger than this.
+/// The latest backup should be younger than this, and so should a town that has none.
 pub const BACKUP_AGE_MAX_S: i64 = DAY_S;
 /// A backup or rehearsal that is dated further ahead was noted while the clocks were wrong.
 pub const BACKUP_AHEAD_MAX_S: i64 = 5 * 60;

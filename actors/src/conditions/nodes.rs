@@ -18,7 +18,7 @@ const LINK: &str = "link_broken";
 const REPLICA: &str = "replica_lags";
 const COMPLAINT: &str = "cluster";
 const RESTORE: &str = "restore_waits";
-const BACKUP: &str = "backup";
+pub(super) const BACKUP: &str = "backup";
 const PORTAL_STORE: &str = "portal_store";
 pub(super) const RULES: [&str; 7] = [GONE, LINK, REPLICA, COMPLAINT, RESTORE, BACKUP, PORTAL_STORE];
 
@@ -68,6 +68,7 @@ pub(super) fn conditions(cluster: &Cluster) -> Vec<Condition> {
     conditions.extend(of_links_and_replicas(cluster));
     conditions.extend(of_recovery(cluster));
     conditions.extend(of_roles(cluster));
+    conditions.extend(super::backups::conditions(&cluster.meta().documents, cluster.ports().clock.now()));
     conditions
 }
 

@@ -6,7 +6,9 @@
 mod arguments;
 mod part;
 
+use std::fs::DirBuilder;
 use std::io;
+use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 use std::pin::{Pin, pin};
 use std::time::Duration;
@@ -69,7 +71,8 @@ pub async fn run(
     filter.districts.sort();
     filter.kinds.sort();
     let dir = arguments.dir.clone();
-    std::fs::create_dir_all(&dir).with_context(|| dir.display().to_string())?;
+    // The feed has personal data, so other users get no access.
+    DirBuilder::new().recursive(true).mode(0o770).create(&dir).with_context(|| dir.display().to_string())?;
     let starting = async {
         town::keep(client, &dir).await?;
         anyhow::Ok(client.cluster_status().await?.cluster)

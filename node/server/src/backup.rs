@@ -13,7 +13,7 @@
 //! carries over the revocations of `later` backups, including revoked `links` and ongoing `repairs`. It then writes the
 //! result to a node's directory for `staging`.
 //!
-//! `town`, `latest` and `deletions` hold what the cluster itself knows about its restores and backups.
+//! `town`, `latest`, `deletions` and `precautions` hold what the cluster itself knows about its restores and backups.
 
 mod choice;
 mod cleanup;
@@ -27,6 +27,7 @@ pub(crate) mod latest;
 pub(crate) mod links;
 mod manifest;
 pub(crate) mod moves;
+pub(crate) mod precautions;
 mod recovery;
 pub(crate) mod repairs;
 mod replicas;

@@ -152,6 +152,7 @@ pub struct Cluster {
     /// The point in time to restore. If empty, the newest backup is used.
     pub restore_at: String,
     pub restore_holds_orders: bool,
+    pub expects_backups: bool,
     /// How long a new node waits before it replaces an unreachable node of the same name. With 0, only an operator can
     /// allow that.
     pub replace_silent_minutes: u64,

@@ -12,7 +12,7 @@ pub const COMMAND_GROUPS: &[(&str, &[&str])] = &[
     ("Manage access", &["login", "logout", "whoami", "role", "client", "audit", "person", "erase"]),
     ("Install and configure", &["setup", "server", "certs", "kubernetes", "config", "languages", "completions"]),
     ("Operate the cluster", &["node", "edge", "cluster", "health", "doctor", "debug"]),
-    ("Back up and restore", &["backup", "check-backup", "restore"]),
+    ("Back up and restore", &["backup", "check-backup", "confirm-backup-key", "restore"]),
 ];
 
 pub(super) fn help_template(program: &Command) -> String {

@@ -4,6 +4,8 @@
 
 use std::convert::Infallible;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use anyhow::{Context as _, bail, ensure};
@@ -19,7 +21,7 @@ use tokio::time::{Instant, sleep};
 
 use super::schedule::Schedule;
 use super::verification::VerificationOptions;
-use super::{BackupOptions, note_failure, summary};
+use super::{BackupOptions, Occasion, note_failure, summary};
 
 /// The name of the table, and of the part.
 pub(super) const TABLE: &str = "backup";
@@ -35,12 +37,14 @@ struct RegularBackup {
     every: Duration,
     #[command(flatten)]
     verification: VerificationOptions,
+    #[arg(skip)]
+    runs_portal: Arc<AtomicBool>,
 }
 
-/// The table `[backup]`.
-pub(crate) fn sort() -> Sort {
-    let read = |settings: Settings| -> Result<Box<dyn Part>, Vec<Fault>> {
-        let backup: RegularBackup = parse_options(&settings.table)?;
+/// The table `[backup]`. `runs_portal` says whether this process also runs the public portal.
+pub(crate) fn sort(runs_portal: Arc<AtomicBool>) -> Sort {
+    let read = move |settings: Settings| -> Result<Box<dyn Part>, Vec<Fault>> {
+        let backup = RegularBackup { runs_portal: Arc::clone(&runs_portal), ..parse_options(&settings.table)? };
         let faults = backup.faults();
         if faults.is_empty() { Ok(Box::new(backup)) } else { Err(faults) }
     };
@@ -160,7 +164,9 @@ impl RegularBackup {
             note_failure(client).await;
             return Err(error);
         }
-        let taken = Box::pin(self.options.back_up(client, false, |line| log(line))).await?;
+        let is_beside_portal = self.runs_portal.load(Ordering::Relaxed);
+        let occasion = Occasion { is_whole: false, is_regular: true, is_beside_portal };
+        let taken = Box::pin(self.options.back_up(client, occasion, |line| log(line))).await?;
         log(summary(&self.options.place.place, &taken));
         let incomplete = taken.contents.parts.iter().filter(|part| !part.is_complete);
         for part in incomplete {
@@ -184,6 +190,12 @@ impl RegularBackup {
         Ok(())
     }
 
+    fn check_new_place(&self) -> anyhow::Result<()> {
+        let has_key = Vault::open("memory:///", self.options.place.key_file.as_deref())?.key_id().is_some();
+        ensure!(has_key || self.options.unencrypted, "a new destination needs `key_file`, or `unencrypted = true`");
+        Ok(())
+    }
+
     /// Tries to write in the place, and opens the latest backup with the key.
     async fn probe_place(&self, client: Option<&Client>) -> anyhow::Result<()> {
         let store = &self.options.place.place;
@@ -193,7 +205,7 @@ impl RegularBackup {
         if let Some(directory) = place::directory(store) {
             place::try_writing(directory)?;
             if !directory.exists() {
-                return Ok(());
+                return self.check_new_place();
             }
         }
         let vault = Vault::open(store, self.options.place.key_file.as_deref())?;
@@ -201,7 +213,7 @@ impl RegularBackup {
             Box::pin(vault.try_writing()).await?;
         }
         if !has_backups(&vault).await? {
-            return Ok(());
+            return self.check_new_place();
         }
         let recovery = Recovery::open(vault, Wanted::default(), Progress::new(|_line| {})).await?;
         let Some(client) = client else { return Ok(()) };

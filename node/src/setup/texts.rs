@@ -63,6 +63,7 @@ With the package installed on each server, start the town:
   kvarter edge enrol --yes
 {start_edges}
 
+After the first backup, confirm your copy of its key with `kvarter confirm-backup-key COPY`.
 Then `kvarter doctor` says what is missing. {dir}/README.txt explains the files.",
         export(&dir, has_own_texts)
     )

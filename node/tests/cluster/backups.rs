@@ -1,5 +1,6 @@
 //! A town that continues in another cluster from its backup, and how long its backups are kept.
-use std::path::Path;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
 use futures::FutureExt as _;
@@ -43,7 +44,7 @@ fn damage(folder: &Path) {
 async fn expect_no_reuse_of_damaged_objects(cluster: &ProcessCluster, town: &str) {
     let place = tempfile::tempdir().unwrap();
     let to = place.path().to_str().unwrap();
-    run(cluster, &format!("backup {to}")).await;
+    run(cluster, &format!("backup {to} --unencrypted")).await;
     damage(place.path());
     let pace = VerificationPace { every: Duration::MAX, bytes_per_second: 1 << 30 };
     let mut verifier = Verifier::new(Vault::open(to, None).unwrap(), pace);
@@ -52,7 +53,7 @@ async fn expect_no_reuse_of_damaged_objects(cluster: &ProcessCluster, town: &str
     }
     assert!(!verifier.record().unwrap().damaged.is_empty());
 
-    run(cluster, &format!("backup {to}")).await;
+    run(cluster, &format!("backup {to} --unencrypted")).await;
     assert!(kvarter().args(["check-backup", to, "--complete"]).output().await.unwrap().status.success());
     verifier.step(town, 0).await.unwrap();
     assert_eq!(verifier.record().unwrap().damaged.first(), None);
@@ -75,7 +76,7 @@ async fn a_backup_by_hand_keeps_what_the_regular_ones_keep() {
             std::fs::write(&path, manifest.to_string()).unwrap();
             path
         });
-        run(&cluster, &format!("backup {to} {options}")).await;
+        run(&cluster, &format!("backup {to} --unencrypted {options}")).await;
         paths.iter().filter(|path| path.exists()).count()
     };
     assert_eq!(kept_after("--keep-days 60").await, 3);
@@ -85,7 +86,62 @@ async fn a_backup_by_hand_keeps_what_the_regular_ones_keep() {
     assert_eq!(kept_after("--keep 100").await, 3);
     assert_eq!(kept_after("").await, 3);
     assert_eq!(kept_after("--full --keep-days 0").await, 0);
-    assert_eq!(kept_after("").await, 1);
+    assert_eq!(kept_after("").await, 3, "no period is recorded");
+    assert_eq!(kept_after("--regular").await, 1);
+}
+
+/// The files and directories at and below `path` to which other users have any access.
+fn open_to_others(path: &Path) -> Vec<PathBuf> {
+    let below = std::fs::read_dir(path).into_iter().flatten().flat_map(|entry| open_to_others(&entry.unwrap().path()));
+    let is_open = path.metadata().is_ok_and(|found| found.mode() & 0o007 != 0);
+    below.chain(is_open.then(|| path.to_owned())).collect()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_new_destination_is_encrypted_and_private_and_has_an_alarm_until_a_copy_of_its_key_is_confirmed() {
+    let dir = tempfile::tempdir().unwrap();
+    let place = dir.path().join("backups");
+    let to = place.to_str().unwrap();
+    let cluster = ProcessCluster::single().await;
+    let refusal = async |arguments: &[&str]| {
+        let output = cluster.program(arguments).output().await.unwrap();
+        assert!(!output.status.success(), "{arguments:?}");
+        String::from_utf8(output.stderr).unwrap()
+    };
+    assert!(refusal(&["backup", to]).await.contains("--unencrypted"));
+    let key = cluster.file("backup.key", &"a".repeat(32));
+    cluster.command(&["backup", to, "--key-file", &key]).await;
+    assert_eq!(open_to_others(&place), Vec::<PathBuf>::new());
+    assert_eq!(open_to_others(&cluster.data_dir(1).join("audit")), Vec::<PathBuf>::new());
+
+    expect_alarm(&cluster, "only on the servers", true).await;
+    let wrong = cluster.file("wrong.key", &"b".repeat(32));
+    assert!(refusal(&["confirm-backup-key", &wrong]).await.contains("no backup of this town has used that key"));
+    cluster.command(&["confirm-backup-key", &key]).await;
+    expect_alarm(&cluster, "only on the servers", false).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_unencrypted_destination_of_an_earlier_release_keeps_working_with_an_alarm_until_encryption_is_declined() {
+    let place = tempfile::tempdir().unwrap();
+    let to = place.path().to_str().unwrap();
+    let cluster = ProcessCluster::single().await;
+    let id = cluster.client().cluster_status().await.unwrap().cluster;
+    let began_us = Ports::system().clock.now().0 - DAY_US;
+    let manifest = json!({"format": 1, "cluster": id, "began_us": began_us, "shards": {}});
+    std::fs::create_dir(place.path().join("manifests")).unwrap();
+    std::fs::write(place.path().join(format!("manifests/{began_us:020}.json")), manifest.to_string()).unwrap();
+
+    cluster.command(&["backup", to]).await;
+    expect_alarm(&cluster, "are not encrypted", true).await;
+    cluster.command(&["backup", to, "--unencrypted"]).await;
+    cluster.command(&["backup", to]).await;
+    expect_alarm(&cluster, "are not encrypted", false).await;
+}
+
+pub(crate) async fn expect_alarm(cluster: &ProcessCluster, text: &str, is_active: bool) {
+    let is_so = async || (cluster.succeed(&["alarm", "list"]).await.contains(text) == is_active).then_some(());
+    cluster.eventually(&format!("`{text}` is among the alarms: {is_active}"), is_so).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -100,9 +156,10 @@ async fn a_restored_town_has_its_state_history_and_audit_log_and_steers_once_it_
     run(&cluster, "twin register quay/spare --kind pump").await;
     run(&cluster, "twin set quay/spare speed=80").await;
     let link = run(&cluster, "link create --crew roads --portal https://town.example").await;
-    run(&cluster, &format!("backup {to}")).await;
+    run(&cluster, &format!("backup {to} --unencrypted")).await;
     sensors.report().await;
-    let second: Json = serde_json::from_str(&run(&cluster, &format!("backup {to} --json")).await).unwrap();
+    let second: Json =
+        serde_json::from_str(&run(&cluster, &format!("backup {to} --unencrypted --json")).await).unwrap();
     assert_eq!((&second["states"], &second["complete"]), (&1.into(), &true.into()), "only the meta group: {second}");
     // The node that answers may learn of the backup later.
     let latest = async || Some(cluster.client().cluster_status().await.unwrap().latest_backup?.to_string());
@@ -122,7 +179,7 @@ async fn a_restored_town_has_its_state_history_and_audit_log_and_steers_once_it_
     run(&cluster, "twin set quay/spare speed=0").await;
     run(&cluster, "twin take-out quay/spare --note impeller --for 2d --keep all").await;
     run(&cluster, &format!("link revoke {}", link.trim())).await;
-    run(&cluster, &format!("backup {to}")).await;
+    run(&cluster, &format!("backup {to} --unencrypted")).await;
     Box::pin(expect_no_reuse_of_damaged_objects(&cluster, &before.town)).await;
     drop((gateway, cluster));
     assert!(kvarter().args(["check-backup", to, "--complete"]).output().await.unwrap().status.success());
@@ -130,7 +187,6 @@ async fn a_restored_town_has_its_state_history_and_audit_log_and_steers_once_it_
     let cluster = ProcessCluster::start_with(|settings| {
         set(settings, "cluster", "restore_from", to);
         set(settings, "cluster", "restore_at", chosen.to_string());
-        set(settings, "cluster", "restore_holds_orders", true);
     })
     .await;
     let pump = DeviceName::new("quay", "pump").unwrap();

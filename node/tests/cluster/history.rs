@@ -362,7 +362,7 @@ async fn sums_outlive_history_a_damaged_file_and_a_restore() {
 
     let place = tempfile::tempdir().unwrap();
     let to = place.path().to_str().unwrap();
-    cluster.succeed(&["backup", to]).await;
+    cluster.succeed(&["backup", to, "--unencrypted"]).await;
     drop((sensors, cluster));
     assert!(kvarter().args(["check-backup", to, "--complete"]).output().await.unwrap().status.success());
     let cluster = ProcessCluster::start_with(|settings| set(settings, "cluster", "restore_from", to)).await;

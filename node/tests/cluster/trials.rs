@@ -132,7 +132,7 @@ async fn pass_day_with_restore(
     let ended = cluster.client().trial(SERVICE).await.unwrap().block_count + 1;
     street.pass_part_of_day(0..NOON_HOURS, level_percent).await;
     let saved = trial_when(&cluster, "the end of the block", |trial| trial.block_count == ended).await;
-    run(&cluster, &format!("backup {place}")).await;
+    run(&cluster, &format!("backup {place} --unencrypted")).await;
     let saved_hours = street.hours;
     let saved_kwh = street.count_kwh;
     street.pass_day(0.0).await;
@@ -140,6 +140,7 @@ async fn pass_day_with_restore(
     drop(cluster);
 
     let cluster = ProcessCluster::start_with(|settings| set(settings, "cluster", "restore_from", place)).await;
+    cluster.succeed(&["restore", "confirm"]).await;
     assert_eq!(trial_when(&cluster, "the restored trial", |_| true).await, saved);
     let (gateway, _deliveries) = Gateway::open(cluster.client()).await.unwrap();
     gateway.add_one(&street.cabinet).await.unwrap();

@@ -188,6 +188,7 @@ calls! {
         confirm_time(ConfirmTimeRequest) -> v1::ConfirmTimeResponse: IdempotentWrite,
         confirm_restore(ConfirmRestoreRequest) -> v1::Restore: IdempotentWrite,
         note_backup(NoteBackupRequest) -> v1::NoteBackupResponse: IdempotentWrite,
+        confirm_backup_key(ConfirmBackupKeyRequest) -> v1::ConfirmBackupKeyResponse: IdempotentWrite,
         note_portal_store(NotePortalStoreRequest) -> v1::NotePortalStoreResponse: IdempotentWrite,
         remove_node(RemoveNodeRequest) -> v1::RemoveNodeResponse: IdempotentWrite,
         hold_upgrade(HoldUpgradeRequest) -> v1::HoldUpgradeResponse: IdempotentWrite,

@@ -9,13 +9,13 @@ use tonic::Streaming;
 use super::Client;
 use crate::error::ApiError;
 use crate::v1::{
-    BackUpShardRequest, BackUpShardResponse, ClusterStatus, ConfirmRestoreRequest, ConfirmTimeRequest,
-    CreatePersonalLinkRequest, DeclareNodeLostRequest, DrainNodeRequest, FinishUpgradeRequest, FinishUpgradeResponse,
-    GetClusterStatusRequest, GetNodeReportRequest, HoldUpgradeRequest, Kind, ListBackupFilesRequest,
-    ListBackupFilesResponse, ListLocalActorsRequest, ListLocalActorsResponse, ListLocalReplicasRequest,
-    ListLocalReplicasResponse, LogOutRequest, MapUpdate, NodeReport, NodeStatus, NoteBackupRequest,
-    NotePortalStoreRequest, OpenPageRequest, PersonalLink, ReadBackupFileRequest, ReadBackupFileResponse,
-    RebuildNodeRequest, RemoveNodeRequest, Restore, WatchMapRequest,
+    BackUpShardRequest, BackUpShardResponse, ClusterStatus, ConfirmBackupKeyRequest, ConfirmRestoreRequest,
+    ConfirmTimeRequest, CreatePersonalLinkRequest, DeclareNodeLostRequest, DrainNodeRequest, FinishUpgradeRequest,
+    FinishUpgradeResponse, GetClusterStatusRequest, GetNodeReportRequest, HoldUpgradeRequest, Kind,
+    ListBackupFilesRequest, ListBackupFilesResponse, ListLocalActorsRequest, ListLocalActorsResponse,
+    ListLocalReplicasRequest, ListLocalReplicasResponse, LogOutRequest, MapUpdate, NodeReport, NodeStatus,
+    NoteBackupRequest, NotePortalStoreRequest, OpenPageRequest, PersonalLink, ReadBackupFileRequest,
+    ReadBackupFileResponse, RebuildNodeRequest, RemoveNodeRequest, Restore, WatchMapRequest,
 };
 
 impl ClusterStatus {
@@ -110,6 +110,11 @@ impl Client {
     /// The same for one that may be partial, or have failed.
     pub async fn note_backup_outcome(&self, outcome: NoteBackupRequest) -> Result<(), ApiError> {
         self.call(None, outcome).await.map(|_noted| ())
+    }
+
+    /// Says that the backups' key with the digest `key_id` has a copy outside of the servers, which ends an alarm.
+    pub async fn confirm_backup_key(&self, key_id: String) -> Result<(), ApiError> {
+        self.call(None, ConfirmBackupKeyRequest { key_id }).await.map(drop)
     }
 
     /// Records whether a portal keeps failing to delete in its store, which raises or ends an alarm.

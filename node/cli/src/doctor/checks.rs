@@ -237,7 +237,7 @@ fn backup(facts: &Facts) -> Checked<'_> {
     let mut findings = Vec::new();
     match status.latest_backup.map(time::from_message) {
         None => {
-            findings.push(Critical.of("there is none\n  add `[backup]` to edge.toml or `backup.to` to the chart's values, or run `kvarter backup PLACE`"))
+            findings.push(Critical.of("there is none\n  add `[backup]` to edge.toml or `backup.to` to the chart's values, or run `kvarter backup PLACE --key-file FILE`"))
         }
         Some(begun) if facts.now.duration_since(begun) > BACKUP_AGE_MAX => findings.push(Critical.of(text::BACKUP_OLD)),
         Some(begun) if begun.duration_since(facts.now) > AHEAD_MAX => findings.push(Critical.of(text::BACKUP_AHEAD)),

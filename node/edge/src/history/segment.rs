@@ -6,6 +6,7 @@
 
 use std::fs::{File, OpenOptions};
 use std::io::{Seek, SeekFrom, Write};
+use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::Path;
 
 use kvarter_api::v1::{FeedFilter, FeedMessage, HistoryFacts, HistoryHeader, Position, history_record::Record};
@@ -43,7 +44,7 @@ impl Segment {
         };
         let account = Account::begin(header.clone())
             .map_err(|reason| HistoryError::Misplaced { path: file.path.clone(), reason })?;
-        let opened = OpenOptions::new().create_new(true).write(true).open(&file.path);
+        let opened = OpenOptions::new().create_new(true).write(true).mode(0o660).open(&file.path);
         let written = opened.map_err(|reason| HistoryError::io(&file.path, reason))?;
         let mut segment = Self { file, written, account, sum: 0, bytes: 0 };
         segment.write(Record::Header(header))?;

@@ -244,7 +244,7 @@ test("nothing that the cluster keeps has a choice, a voter or the key", async ()
   assert.equal(new Set(single.map(({ envelopes }) => envelopes.text.length)).size, 1, "the length shows a choice");
   assert.equal(new Set(single.map(({ envelopes }) => envelopes.text.slice(0, 16))).size, single.length, "a nonce is used twice");
   const key = await readFile(inData(`dev-portal/photos/votes/${(await keyFiles())[0]}`), "utf8");
-  await cluster.run("backup", inData("backups"), "--portal-store", inData(STORE));
+  await cluster.run("backup", inData("backups"), "--unencrypted", "--portal-store", inData(STORE));
   const records = {
     feed,
     audit: await until("all nodes answer", () => cluster.run("audit", "--json").catch(() => null)),

@@ -6,18 +6,18 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures::StreamExt;
 use futures::stream::{self, BoxStream};
-use kvarter_access::Permission::{BackUp, ManageNodes, Read, Steer};
+use kvarter_access::Permission::{BackUp, ManageClients, ManageNodes, Read, Steer};
 use kvarter_actors::{ActorState, City, ShardState};
 use kvarter_api::v1::cluster_admin_server::ClusterAdmin;
 use kvarter_api::v1::{
-    ActorStatus, BackUpShardRequest, BackUpShardResponse, ClusterStatus, ConfirmRestoreRequest, ConfirmTimeRequest,
-    ConfirmTimeResponse, DeclareNodeLostRequest, DeclareNodeLostResponse, DrainNodeRequest, DrainNodeResponse,
-    FinishUpgradeRequest, FinishUpgradeResponse, GetClusterStatusRequest, GetNodeReportRequest, HoldUpgradeRequest,
-    HoldUpgradeResponse, ListBackupFilesRequest, ListBackupFilesResponse, ListLocalActorsRequest,
-    ListLocalActorsResponse, ListLocalReplicasRequest, ListLocalReplicasResponse, NodeReport, NoteBackupRequest,
-    NoteBackupResponse, NotePortalStoreRequest, NotePortalStoreResponse, ReadBackupFileRequest, ReadBackupFileResponse,
-    RebuildNodeRequest, RebuildNodeResponse, RemoveNodeRequest, RemoveNodeResponse, ReplicaStatus, Restore,
-    actor_status,
+    ActorStatus, BackUpShardRequest, BackUpShardResponse, ClusterStatus, ConfirmBackupKeyRequest,
+    ConfirmBackupKeyResponse, ConfirmRestoreRequest, ConfirmTimeRequest, ConfirmTimeResponse, DeclareNodeLostRequest,
+    DeclareNodeLostResponse, DrainNodeRequest, DrainNodeResponse, FinishUpgradeRequest, FinishUpgradeResponse,
+    GetClusterStatusRequest, GetNodeReportRequest, HoldUpgradeRequest, HoldUpgradeResponse, ListBackupFilesRequest,
+    ListBackupFilesResponse, ListLocalActorsRequest, ListLocalActorsResponse, ListLocalReplicasRequest,
+    ListLocalReplicasResponse, NodeReport, NoteBackupRequest, NoteBackupResponse, NotePortalStoreRequest,
+    NotePortalStoreResponse, ReadBackupFileRequest, ReadBackupFileResponse, RebuildNodeRequest, RebuildNodeResponse,
+    RemoveNodeRequest, RemoveNodeResponse, ReplicaStatus, Restore, actor_status,
 };
 use kvarter_cluster::{Backup, Cluster, LogIndex, NodeId, ShardHandle, ShardId, Timestamp, VERSION_MAX};
 use kvarter_conventions::DeviceName;
@@ -56,9 +56,9 @@ fn node_id(node: u64) -> Result<NodeId, Status> {
     if node == 0 { Err(status::invalid("node", "ids begin with 1")) } else { Ok(NodeId(node)) }
 }
 
-fn check_place_id(id: &str) -> Result<(), Status> {
+fn check_id(field: &'static str, id: &str) -> Result<(), Status> {
     if id.len() > PLACE_ID_BYTES_MAX {
-        return Err(status::invalid("place_id", format!("must have at most {PLACE_ID_BYTES_MAX} bytes")));
+        return Err(status::invalid(field, format!("must have at most {PLACE_ID_BYTES_MAX} bytes")));
     }
     Ok(())
 }
@@ -208,9 +208,27 @@ impl ClusterAdmin for Admin {
         if parts.len() > MISSING_PARTS_MAX || parts.iter().any(|part| part.len() > PART_NAME_BYTES_MAX) {
             return Err(status::invalid("missing_parts", "has too many names, or one that is too long"));
         }
-        check_place_id(&request.place_id)?;
+        check_id("place_id", &request.place_id)?;
+        check_id("key_id", &request.key_id)?;
         backup::latest::note(city.cluster(), &request).await.map_err(|error| status::of_meta_error(&error))?;
         Ok(Response::new(NoteBackupResponse {}))
+    }
+
+    async fn confirm_backup_key(
+        &self,
+        request: Request<ConfirmBackupKeyRequest>,
+    ) -> Result<Response<ConfirmBackupKeyResponse>, Status> {
+        let (caller, request) = Caller::of(request)?;
+        let cluster = caller.whole_city(&[ManageClients])?.cluster();
+        // Another node may have just recorded the first backup with this key.
+        cluster.catch_up_meta().await;
+        let confirmed = backup::precautions::confirm_key(cluster, &request.key_id).await;
+        if !confirmed.map_err(|error| status::of_meta_error(&error))? {
+            return Err(status::not_found(
+                "no backup of this town has used that key: check the copy, or take a backup",
+            ));
+        }
+        Ok(Response::new(ConfirmBackupKeyResponse {}))
     }
 
     async fn note_portal_store(
@@ -218,7 +236,7 @@ impl ClusterAdmin for Admin {
         request: Request<NotePortalStoreRequest>,
     ) -> Result<Response<NotePortalStoreResponse>, Status> {
         let (caller, request) = Caller::of(request)?;
-        check_place_id(&request.place_id)?;
+        check_id("place_id", &request.place_id)?;
         caller.note_portal_store(&request).await?;
         Ok(Response::new(NotePortalStoreResponse {}))
     }

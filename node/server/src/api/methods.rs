@@ -125,6 +125,7 @@ fn need(service: &str, method: &str) -> Option<Need> {
         }
         ("ClusterAdmin", "HoldUpgrade" | "FinishUpgrade" | "ConfirmTime" | "RebuildNode") => Everywhere(&[ManageNodes]),
         ("ClusterAdmin", "BackUpShard" | "ListBackupFiles" | "ReadBackupFile" | "NoteBackup") => Everywhere(&[BackUp]),
+        ("ClusterAdmin", "ConfirmBackupKey") => Everywhere(&[ManageClients]),
         ("ClusterAdmin", "NotePortalStore") => Somewhere(&[EditRecords]),
 
         ("CommandService", "GetCommand" | "WatchCommand") => Somewhere(&[Read]),

@@ -23,6 +23,8 @@ const OVERTAKEN: &str = "warning: another backup was taken during this one, and 
     earlier ones: repeat the backup with --full";
 const UNKNOWN_NEEDS: &str = "warning: the files of expired backups stay until each damaged manifest has expired, or you \
     have deleted it";
+const UNKNOWN_PERIOD: &str = "warning: backups of an earlier release stay beyond 30 days, since they do not say how long \
+    the town keeps them: give the regular backups --keep-days, or --regular for the default";
 const UNCONFIRMED: &str = "warning: the backups from before the restore stay until `kvarter restore confirm`";
 
 /// Whether a backup has deleted everything that was due for deletion.
@@ -93,6 +95,14 @@ impl Cleanup<'_> {
             None => retention::expired_by_default(inventory, self.objects.town, self.confirmed_us),
         };
         expired.remove(&self.taken);
+        let is_by_hand = inventory.manifests.iter().any(|it| it.number() == self.taken && !it.is_regular);
+        if is_by_hand && self.retention.is_none() {
+            let spared = retention::of_unknown_period(inventory, self.objects.town);
+            if !expired.is_disjoint(&spared) {
+                expired = &expired - &spared;
+                outcome.postpone(UNKNOWN_PERIOD);
+            }
+        }
         if !self.delete(expired.iter().copied().map(manifest::name_of).collect(), &known).await? {
             outcome.postpone(POSTPONED);
             return Ok(outcome);

@@ -21,7 +21,7 @@ const OF_BACKUPS: [&str; 3] = [UNDELETED, POSTPONED, DELETION_KEEPS_FAILING];
 const POSTPONED_MAX_US: i64 = 6 * HOUR_US;
 /// A place without a backup for this long is no longer in use, so no success there could end its alarm. This is longer
 /// than the time between monthly backups.
-const UNUSED_PLACE_US: i64 = 35 * DAY_US;
+pub(super) const UNUSED_PLACE_US: i64 = 35 * DAY_US;
 /// The same for a portal's store, about which a running portal reports every hour.
 const UNUSED_STORE_US: i64 = DAY_US;
 

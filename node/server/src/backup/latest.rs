@@ -2,25 +2,23 @@
 //! when they stop, fail, lack parts, or cannot delete old backups.
 
 use bytes::Bytes;
-use kvarter_actors::recovery::{BACKUP_FAILED, BACKUP_LACKS};
+use kvarter_actors::recovery::{BACKUP_FAILED, BACKUP_LACKS, LATEST_BACKUP};
 use kvarter_api::v1::NoteBackupRequest;
 use kvarter_cluster::{Cluster, MetaError, MetaView};
 use prost::Message as _;
 use prost_types::Timestamp;
 
-use super::deletions;
+use super::{deletions, precautions};
 use crate::api::{microseconds, timestamp};
 
-/// The key of the meta group's document with the time of the latest backup. Like [`BACKUP_FAILED`], it holds a
-/// `google.protobuf.Timestamp`. [`BACKUP_LACKS`] holds one line for each part that the backup lacks, such as the
-/// history.
-const LATEST: &str = "backup/latest";
-/// The key of the document with the time at which a restore was last rehearsed, also as a timestamp.
+/// The key of the meta group's document with the time at which a restore was last rehearsed. Like [`LATEST_BACKUP`] and
+/// [`BACKUP_FAILED`], it holds a `google.protobuf.Timestamp`. [`BACKUP_LACKS`] holds one line for each part that the
+/// backup lacks, such as the history.
 const REHEARSED: &str = "backup/rehearsed";
 
 /// When the latest known backup began, microseconds since 1970.
 pub(crate) fn latest_us(meta: &MetaView) -> Option<i64> {
-    time_us(meta, LATEST)
+    time_us(meta, LATEST_BACKUP)
 }
 
 /// Returns the time of a backup that failed after the latest successful one, in microseconds since 1970.
@@ -46,7 +44,7 @@ pub(super) fn time_us(meta: &MetaView, document: &str) -> Option<i64> {
 }
 
 /// Records the outcome of a backup or of a rehearsed restore. A run that began before the latest known backup counts only
-/// for the deletions in its own place, unless that backup is dated in the future. A start time in the future counts as
+/// for its precautions and for the deletions in its own place, unless that backup is dated in the future. A start time in the future counts as
 /// now.
 pub(crate) async fn note(cluster: &Cluster, outcome: &NoteBackupRequest) -> Result<(), MetaError> {
     let now_us = cluster.ports().clock.now().0;
@@ -54,6 +52,7 @@ pub(crate) async fn note(cluster: &Cluster, outcome: &NoteBackupRequest) -> Resu
     let mut changes = Vec::new();
     if !outcome.rehearsed && !outcome.failed {
         changes = deletions::after_backup(&cluster.meta(), outcome, began_us, now_us);
+        changes.extend(precautions::after_backup(&cluster.meta(), outcome, began_us));
     }
     let is_overtaken = latest_us(&cluster.meta()).is_some_and(|latest_us| (began_us..=now_us).contains(&latest_us));
     if !is_overtaken {
@@ -74,7 +73,7 @@ fn documents_of(outcome: &NoteBackupRequest, began_us: i64) -> Vec<(&'static str
     } else if outcome.failed {
         vec![(BACKUP_FAILED, began)]
     } else {
-        vec![(LATEST, began), (BACKUP_LACKS, lacks), (BACKUP_FAILED, None)]
+        vec![(LATEST_BACKUP, began), (BACKUP_LACKS, lacks), (BACKUP_FAILED, None)]
     }
 }
 

@@ -62,6 +62,14 @@ pub(super) struct Manifest {
     /// that are given none respect it. Earlier releases wrote none, and ignore it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) retention: Option<Retention>,
+    /// The cluster's version when the backup was taken. Releases up to 0.3.0 wrote none, nor the fields below.
+    pub(super) cluster_version: Option<u32>,
+    /// Whether the backup was taken on a schedule, rather than by hand.
+    #[serde(default)]
+    pub(super) is_regular: bool,
+    /// Whether the operator has declined encryption, for this backup or for an earlier one in the same place.
+    #[serde(default)]
+    pub(super) declines_encryption: bool,
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -133,6 +141,7 @@ impl Manifest {
             restored_to_us: status.restores.iter().filter_map(|it| it.state_time).map(microseconds).collect(),
             is_unconfirmed: unconfirmed.is_some(),
             holds_orders: status.is_holding_back_orders(),
+            cluster_version: Some(status.cluster_version),
             ..Self::default()
         }
     }
@@ -186,7 +195,7 @@ impl Manifest {
 
 #[cfg(test)]
 impl Manifest {
-    /// Returns a sample backup of the town `t`, with the full state of one shard.
+    /// Returns a sample of a regular backup of the town `t`, with the full state of one shard.
     pub(super) fn sample(cluster: &str, began_us: i64) -> Self {
         let shards = [(1, vec![Piece { began_us, ..Piece::default() }])].into();
         Self {
@@ -195,6 +204,8 @@ impl Manifest {
             town: Some("t".to_owned()),
             began_us,
             shards,
+            cluster_version: Some(1),
+            is_regular: true,
             ..Self::default()
         }
     }

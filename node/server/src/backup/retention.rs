@@ -1,6 +1,6 @@
 //! Determines which backups have expired. The backups of other installations (towns) never expire. Pure.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use kvarter_conventions::time::DAY_US;
 use serde::{Deserialize, Serialize};
@@ -8,8 +8,11 @@ use serde::{Deserialize, Serialize};
 use super::inventory::BackupInventory;
 use super::manifest::Manifest;
 
-/// All backups up to this age are kept. Of older ones, only the last backup of each day is kept.
+/// All backups up to this age are kept. Of older ones, only the last backup of each day and the [`milestones`] are kept.
 const ALL_KEPT_US: i64 = 2 * DAY_US;
+/// A day with more backups by hand has them from a script that lacks `--regular`. Keeping all of those would slow down
+/// every backup, since each reads all manifests.
+const BY_HAND_PER_DAY: usize = 24;
 
 /// Also stored in manifests, so fields are only ever added.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -49,6 +52,7 @@ impl Retention {
         let mut expired = BTreeSet::new();
         let mut beyond: Vec<&Manifest> = Vec::new();
         let mut seen_days = BTreeSet::from([(&newest.cluster, day(newest))]);
+        let milestones = milestones(newest, earlier);
         let mut own_count = 1;
         let mut date_us = newest.began_us;
         for manifest in earlier.iter().rev() {
@@ -70,7 +74,7 @@ impl Retention {
                     beyond.extend((is_last_of_day && !is_ahead).then_some(*manifest));
                     false
                 }
-                _ => is_last_of_day || confirmed_us - date_us <= ALL_KEPT_US,
+                _ => is_last_of_day || milestones.contains(&manifest.number()) || confirmed_us - date_us <= ALL_KEPT_US,
             };
             if !is_kept {
                 expired.insert(manifest.number());
@@ -92,6 +96,35 @@ impl Retention {
     fn is_beyond(self, date_us: i64, confirmed_us: i64) -> bool {
         self.days == 0 || confirmed_us.saturating_sub(date_us) > i64::from(self.days).saturating_mul(DAY_US)
     }
+}
+
+/// Returns the numbers of the `earlier` backups that stay for the whole retention period: those that were taken by hand,
+/// and the last one before each rise of the cluster version, since no later one suits the earlier release. A backup of
+/// release 0.3.0 or older does not say how it was taken, so it stays too.
+fn milestones(newest: &Manifest, earlier: &[&Manifest]) -> BTreeSet<i64> {
+    let mut milestones = BTreeSet::new();
+    let mut by_hand_counts = BTreeMap::<i64, usize>::new();
+    let mut next_version = newest.cluster_version;
+    for manifest in earlier.iter().rev() {
+        let by_hand_count = by_hand_counts.entry(day(manifest)).or_default();
+        *by_hand_count += usize::from(!manifest.is_regular);
+        let is_by_hand = !manifest.is_regular && *by_hand_count <= BY_HAND_PER_DAY;
+        if is_by_hand || manifest.cluster_version.is_none() || manifest.cluster_version < next_version {
+            milestones.insert(manifest.number());
+        }
+        next_version = manifest.cluster_version;
+    }
+    milestones
+}
+
+/// Returns the numbers of the backups that may have been given any retention period: those of release 0.3.0 or older, if
+/// no backup of the town has recorded a period.
+pub(super) fn of_unknown_period(inventory: &BackupInventory, town: &str) -> BTreeSet<i64> {
+    let of_town = || inventory.manifests.iter().filter(|manifest| manifest.town() == town);
+    if of_town().any(|manifest| manifest.retention.is_some()) {
+        return BTreeSet::new();
+    }
+    of_town().filter(|manifest| manifest.cluster_version.is_none()).map(Manifest::number).collect()
 }
 
 /// Like [`Retention::expired`], for a backup that was given no retention. A backup then expires only if it does so both
@@ -210,6 +243,42 @@ mod tests {
         for day in 70..140 {
             assert_eq!(back_up(&mut manifests, "a", day..day + 1, None), 31, "day {day}");
         }
+    }
+
+    /// Takes hourly backups for `days`, after `change` has edited each. Returns the hours of the first day that are kept.
+    fn kept_of_first_day(days: i64, change: impl Fn(i64, &mut Manifest)) -> Vec<i64> {
+        let mut manifests = Vec::new();
+        for hour in 0..days * 24 {
+            let mut manifest = Manifest::sample("a", hour * HOUR_US);
+            change(hour, &mut manifest);
+            manifests.push(manifest);
+            keep(&mut manifests, MONTH);
+        }
+        manifests.iter().filter(|manifest| day(manifest) == 0).map(|manifest| manifest.began_us / HOUR_US).collect()
+    }
+
+    #[test]
+    fn a_backup_by_hand_and_the_last_one_before_an_upgrade_stay_for_the_whole_period() {
+        let change = |hour: i64, manifest: &mut Manifest| {
+            manifest.is_regular = hour != 3;
+            manifest.cluster_version = Some(if hour <= 7 { 12 } else { 13 });
+        };
+        assert_eq!(kept_of_first_day(30, change), [3, 7, 23]);
+        assert_eq!(kept_of_first_day(33, change), [0_i64; 0]);
+    }
+
+    #[test]
+    fn the_backups_of_an_earlier_release_are_not_thinned_out() {
+        let change = |hour: i64, manifest: &mut Manifest| manifest.cluster_version = (hour > 2).then_some(13);
+        assert_eq!(kept_of_first_day(30, change), [0, 1, 2, 23]);
+    }
+
+    #[test]
+    fn the_backups_of_a_frequent_script_are_thinned_out_although_they_count_as_taken_by_hand() {
+        let by_hand = |step: i64| Manifest { is_regular: false, ..Manifest::sample("a", step * HOUR_US / 4) };
+        let mut manifests: Vec<_> = (0..4 * 24 * 4).map(by_hand).collect();
+        keep(&mut manifests, MONTH);
+        assert_eq!(manifests.iter().filter(|manifest| day(manifest) == 0).count(), BY_HAND_PER_DAY);
     }
 
     #[test]

@@ -16,7 +16,7 @@ use tokio::time::Instant;
 use super::cleanup::{Cleanup, CleanupOutcome, Deletion, Sweep};
 use super::contents::{self, Contents};
 use super::files::{File, FileList, Objects, Part, Progress};
-use super::inventory::BackupInventory;
+use super::inventory::{BackupInventory, has_backups};
 use super::manifest::Manifest;
 use super::replicas::Survey;
 use super::running::Marker;
@@ -25,6 +25,7 @@ use super::{Retention, Vault, VerificationRecord, moves, retention, state, time}
 use crate::access::Uses;
 use crate::api::microseconds;
 
+#[derive(Default)]
 pub struct TakeOptions {
     /// Without one, the backup keeps all that the default or the town's last recorded retention would keep.
     pub retention: Option<Retention>,
@@ -33,6 +34,10 @@ pub struct TakeOptions {
     pub portal_store: Option<String>,
     /// Files and directories with settings to include in the backup.
     pub included: Vec<PathBuf>,
+    /// Whether the backup is taken on a schedule. Others count as taken by hand, and are not thinned out.
+    pub is_regular: bool,
+    /// Whether the operator accepts backups without encryption.
+    pub declines_encryption: bool,
 }
 
 impl TakeOptions {
@@ -50,6 +55,10 @@ pub struct Taken {
     pub deletion: Deletion,
     /// Identifies the vault, since the cluster records the outcome of deletions for each one.
     pub place_id: String,
+    /// Identifies the encryption key, if there is one.
+    pub key_id: Option<String>,
+    /// Whether the backup is not encrypted, although the operator has not declined encryption.
+    pub lacks_encryption: bool,
     /// Messages about damaged and foreign files, and about what could not be deleted.
     pub notes: Vec<String>,
 }
@@ -92,6 +101,11 @@ pub fn take<'a>(
             options.included.is_empty() || vault.is_encrypted(),
             "settings have secrets, so --include needs --key-file"
         );
+        ensure!(
+            vault.is_encrypted() || options.declines_encryption || has_backups(vault).await?,
+            "backups contain personal data, so those in a new destination need a key. Create one with `head -c 32 \
+             /dev/urandom | base64 > backup.key`, and name it with --key-file, or decline encryption with --unencrypted"
+        );
         let marker = Marker::set(vault).await?;
         let stored = marker.renew_during(Box::pin(store(client, vault, local_us, options, progress))).await;
         let removed = marker.remove().await;
@@ -128,7 +142,16 @@ pub fn take<'a>(
         }
         let contents = contents::of(vault, &inventory.manifests, &manifest, &lists);
         let has_failed_part = lists.values().any(|list| list.failure.is_some());
-        Ok(Taken { contents, added, has_failed_part, deletion: outcome.deletion, place_id: vault.id(), notes })
+        Ok(Taken {
+            contents,
+            added,
+            has_failed_part,
+            deletion: outcome.deletion,
+            place_id: vault.id(),
+            key_id: vault.key_id().map(str::to_owned),
+            lacks_encryption: !vault.is_encrypted() && !manifest.declines_encryption,
+            notes,
+        })
     })
 }
 
@@ -148,6 +171,9 @@ async fn store(
     let confirmed_us = calendar.confirmed_time.map_or(0, microseconds);
     let mut manifest = Manifest::new(status, now_us, inventory.numbers().max());
     manifest.retention = options.retention.filter(|retention| !retention.keeps_only_newest());
+    manifest.is_regular = options.is_regular;
+    manifest.declines_encryption =
+        options.declines_encryption || inventory.manifests.iter().any(|earlier| earlier.declines_encryption);
     let objects = Objects { vault, town: status.town_id(), progress };
     check_key(objects, &inventory).await?;
     check_place(vault, &inventory.manifests, &manifest)?;
@@ -382,7 +408,7 @@ mod tests {
     fn only_a_full_backup_that_keeps_no_earlier_one_erases_at_once() {
         let erases = |is_whole: bool, days: u32, count: Option<usize>| {
             let retention = Some(Retention { days, count });
-            TakeOptions { retention, is_whole, portal_store: None, included: Vec::new() }.erases_at_once()
+            TakeOptions { retention, is_whole, ..TakeOptions::default() }.erases_at_once()
         };
         assert!(erases(true, 0, None) && erases(true, 30, Some(1)));
         assert!(!erases(true, 30, None) && !erases(true, 0, Some(2)) && !erases(false, 0, None));

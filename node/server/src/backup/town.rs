@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use kvarter_actors::kind_changes::KindChanges;
-use kvarter_actors::recovery::{BACKUP_FAILED, BACKUP_LACKS, ORDERS_HELD, RESTORE_WAITS};
+use kvarter_actors::recovery::{BACKUP_FAILED, BACKUP_LACKS, BACKUPS_EXPECTED, ORDERS_HELD, RESTORE_WAITS};
 use kvarter_api::v1::Restore;
 use kvarter_cluster::{Cluster, MetaError, MetaView};
 use prost::Message;
@@ -62,7 +62,7 @@ impl Town {
     /// its last restore.
     pub(super) fn store_in(&self, documents: &mut BTreeMap<String, Bytes>) {
         documents.retain(|key, _| !deletions::is_document(key));
-        for of_earlier_cluster in [ORDERS_HELD, BACKUP_FAILED, BACKUP_LACKS, KindChanges::DOCUMENT] {
+        for of_earlier_cluster in [ORDERS_HELD, BACKUP_FAILED, BACKUP_LACKS, BACKUPS_EXPECTED, KindChanges::DOCUMENT] {
             documents.remove(of_earlier_cluster);
         }
         let content = Bytes::from(self.encode_to_vec());

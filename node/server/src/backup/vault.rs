@@ -26,6 +26,8 @@ use super::files::short_digest;
 const KEY_VARIABLE: &str = "KVARTER_BACKUP_KEY";
 /// Minimum length of the encryption key, since shorter keys can be guessed.
 const KEY_BYTES_MIN: usize = 32;
+/// The encryption key is the digest of the bare secret, so the public id of the key must be that of something else.
+const KEY_ID_PREFIX: &[u8] = b"id of a key of Kvarter's backups:";
 const MARKED_KEY_ADVICE: &str = ". The key begins with a byte order mark, which counts as part of it: if an editor has \
     added the mark, try a copy that is saved as UTF-8 without it";
 /// Larger objects are uploaded and downloaded in parts of this size, because the object store client applies the same
@@ -47,6 +49,8 @@ pub struct Vault {
     /// The vault's directory, or `None` if the vault is in an object store.
     local: Option<PathBuf>,
     key: Option<LessSafeKey>,
+    /// See [`Vault::key_id`].
+    key_id: Option<String>,
     /// Whether the key begins with a byte order mark. The mark is part of the key, since existing backups may have been
     /// encrypted with it.
     is_key_marked: bool,
@@ -69,8 +73,10 @@ impl Vault {
             None => std::env::var_os(KEY_VARIABLE).map(OsString::into_encoded_bytes),
         };
         let is_key_marked = secret.as_deref().is_some_and(has_byte_order_mark);
-        let key = secret.map(|secret| key(secret.trim_ascii())).transpose()?;
-        Ok(Self { key, is_key_marked, ..Self::open_plain(place)? })
+        let secret = secret.as_deref().map(<[u8]>::trim_ascii);
+        let key = secret.map(key).transpose()?;
+        let key_id = secret.map(|secret| short_digest([KEY_ID_PREFIX, secret].concat()));
+        Ok(Self { key, key_id, is_key_marked, ..Self::open_plain(place)? })
     }
 
     /// Like [`Vault::open`], but without encryption, for data that other programs read.
@@ -93,7 +99,7 @@ impl Vault {
         // Sync local files, since later backups build on them and they must survive a power cut.
         let store = if url.scheme() == "file" { Box::new(LocalFileSystem::new().with_fsync(true)) } else { store };
         let local = if url.scheme() == "file" { url.to_file_path().ok() } else { None };
-        Ok(Self { place: place.to_owned(), store, directory, local, key: None, is_key_marked: false })
+        Ok(Self { place: place.to_owned(), store, directory, local, key: None, key_id: None, is_key_marked: false })
     }
 
     /// Identifies the place without revealing its address, however the path of a directory was written.
@@ -102,6 +108,11 @@ impl Vault {
             Some(directory) => short_digest(directory.as_os_str().as_encoded_bytes()),
             None => short_digest(self.place.trim_end_matches('/')),
         }
+    }
+
+    /// Identifies the encryption key without revealing it.
+    pub fn key_id(&self) -> Option<&str> {
+        self.key_id.as_deref()
     }
 
     pub(super) fn is_encrypted(&self) -> bool {

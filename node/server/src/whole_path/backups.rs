@@ -1,7 +1,7 @@
 //! Tests of what a cluster stores for backups and restores.
 
 use kvarter_actors::kind_changes::KindChanges;
-use kvarter_actors::recovery::{DELETION_KEEPS_FAILING, PORTAL_CANNOT_DELETE};
+use kvarter_actors::recovery::{BACKUP_KEY_UNCONFIRMED, DELETION_KEEPS_FAILING, PORTAL_CANNOT_DELETE};
 use kvarter_actors::{Kind, Writes};
 use kvarter_api::v1::{NoteBackupRequest, NotePortalStoreRequest};
 use kvarter_conventions::time::HOUR_US;
@@ -12,7 +12,7 @@ use tokio::time::Instant;
 use super::HOUR_END_US;
 use super::test_harness::SimulatedCluster;
 use crate::api::timestamp;
-use crate::backup::{deletions, latest};
+use crate::backup::{deletions, latest, precautions};
 
 #[tokio::test(start_paused = true)]
 async fn a_backup_dated_in_the_future_does_not_hide_later_backup_results() {
@@ -110,6 +110,29 @@ async fn the_failed_deletions_of_a_portal_are_recorded_until_its_own_store_delet
         })
         .await;
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_key_stays_unconfirmed_whatever_other_backups_are_taken_until_its_own_copy_is_confirmed() {
+    let town = SimulatedCluster::start(1, Instant::now(), &[]).await;
+    let cluster = town.nodes[0].city.cluster();
+    let first_us = cluster.ports().clock.now().0 - 1_000 * HOUR_US;
+    let unconfirmed_after = async |hour: i64, key_id: &str| {
+        let began_us = first_us + hour * HOUR_US;
+        let begin_time = Some(timestamp(began_us));
+        let outcome = NoteBackupRequest { begin_time, key_id: key_id.to_owned(), ..Default::default() };
+        latest::note(cluster, &outcome).await.unwrap();
+        eventually("the backup", async || latest::latest_us(&cluster.meta()).filter(|it| *it == began_us)).await;
+        cluster.meta().documents.keys().filter_map(|key| key.strip_prefix(BACKUP_KEY_UNCONFIRMED)).collect::<String>()
+    };
+    assert_eq!(unconfirmed_after(0, "a").await, "a");
+    assert_eq!(unconfirmed_after(1, "b").await, "ab");
+    assert!(!precautions::confirm_key(cluster, "c").await.unwrap());
+    assert!(precautions::confirm_key(cluster, "b").await.unwrap());
+    cluster.catch_up_meta().await;
+    assert_eq!(unconfirmed_after(2, "b").await, "a");
+    assert_eq!(unconfirmed_after(900, "a").await, "a");
+    assert_eq!(unconfirmed_after(901, "").await, "a");
 }
 
 #[tokio::test(start_paused = true)]

@@ -9,7 +9,12 @@ fn read(dir: &Path, table: &str) -> Result<Box<dyn Part>, Vec<Fault>> {
     std::fs::write(dir.join("key"), [b'a'; 32]).unwrap();
     std::fs::write(dir.join("other-key"), [b'b'; 32]).unwrap();
     let table = table.replace("DIR", dir.to_str().unwrap()).parse().unwrap();
-    (sort().read)(Settings { name: "backup".to_owned(), table, state_dir: dir.join("state"), server: None })
+    (sort(Arc::default()).read)(Settings {
+        name: "backup".to_owned(),
+        table,
+        state_dir: dir.join("state"),
+        server: None,
+    })
 }
 
 #[test]
@@ -45,6 +50,14 @@ fn a_fault_names_its_key() {
         assert!(faults.len() == 1 && faults[0].key == key, "{table}: {faults:?}");
     }
     assert!(read(dir.path(), "place = '../b'\ninclude = ['.']\nkey_file = 'DIR/key'").is_ok());
+}
+
+#[tokio::test]
+async fn a_probe_refuses_a_new_place_without_a_key_unless_encryption_is_declined() {
+    let dir = tempfile::tempdir().unwrap();
+    let faults = read(dir.path(), "place = 'DIR/backups'").unwrap().probe(None).await;
+    assert!(faults[0].cause.contains("needs `key_file`"), "{faults:?}");
+    assert_eq!(read(dir.path(), "place = 'DIR/backups'\nunencrypted = true").unwrap().probe(None).await, Vec::new());
 }
 
 #[tokio::test]

@@ -67,6 +67,7 @@ impl Supervisor {
     fn start(&self) -> io::Result<Life> {
         let mut command = self.cluster.node_command(self.node.0, &self.program, self.launcher.as_deref());
         command.arg("--stop-with-stdin").stdin(Stdio::piped()).process_group(0);
+        command.env("KVARTER_NODE__CLUSTER__EXPECTS_BACKUPS", "false");
         if std::env::var_os(WORKER_THREADS).is_none() {
             command.env(WORKER_THREADS, self.threads.to_string());
         }

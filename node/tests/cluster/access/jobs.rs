@@ -109,9 +109,9 @@ async fn certificates_lose_their_rights_by_one_command_also_in_a_restored_cluste
 
     let place = tempfile::tempdir().unwrap();
     let place = place.path().to_str().unwrap();
-    let first = cluster.json(&["backup", place, "--json"]).await;
+    let first = cluster.json(&["backup", place, "--unencrypted", "--json"]).await;
     assert_eq!(admin.erase_personal_data("anna@example.org", false).await.unwrap().value_count, 1);
-    cluster.command(&["backup", place]).await;
+    cluster.command(&["backup", place, "--unencrypted"]).await;
     let town = admin.cluster_status().await.unwrap().town;
     admin.revoke_credentials("client:dev", "").await.unwrap();
     refused_everywhere(&cluster, cluster.client(), ErrorReason::Unauthenticated).await;

@@ -88,6 +88,7 @@ fn rules_of_the_cluster() -> Vec<Rule> {
         rule("ClusterAdmin/GetNodeReport", "admin maintainer", "{}").for_whole_city(),
         rule("ClusterAdmin/BackUpShard", "admin backup", r#"{"shard": 1}"#).for_whole_city(),
         rule("ClusterAdmin/NoteBackup", "admin backup", r#"{"beginTime": "2026-01-01T00:00:00Z"}"#).for_whole_city(),
+        rule("ClusterAdmin/ConfirmBackupKey", "admin", "{}").for_whole_city().answers(Code::NotFound, "no backup"),
         rule("ClusterAdmin/NotePortalStore", "operator engineer admin portal", "{}").for_whole_city(),
         rule("ClusterAdmin/ListBackupFiles", "admin backup", "{}").for_whole_city(),
         rule("ClusterAdmin/ReadBackupFile", "admin backup", r#"{"shard": 1}"#).for_whole_city(),

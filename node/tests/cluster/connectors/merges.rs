@@ -105,7 +105,7 @@ async fn a_moved_plant_keeps_its_connector_when_a_restore_loses_its_binding() {
     pumps.set_up(&cluster).await;
     pumps.add("pump").await;
     run(&cluster, &format!("twin move {DISTRICT}/pump --to north/pump --yes")).await;
-    run(&cluster, &format!("backup {backup}")).await;
+    run(&cluster, &format!("backup {backup} --unencrypted")).await;
     let mut command = cluster.program(&["connect"]);
     command.args(pumps.arguments()).args(["--district", "north"]);
     let _connector = start_logged(&mut command, &dir.path().join(CONNECTOR_LOG)).unwrap();

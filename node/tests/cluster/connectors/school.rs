@@ -175,7 +175,7 @@ async fn a_hold_goes_to_the_tag_in_a_backup_only_when_the_restore_is_confirmed()
     has_slots(&school, SETPOINT, [(12, 17.5)]).await;
     let dir = tempfile::tempdir().unwrap();
     let backup = dir.path().join("backup").display().to_string();
-    run(&cluster, &format!("backup {backup}")).await;
+    run(&cluster, &format!("backup {backup} --unencrypted")).await;
     run(&cluster, &format!("twin bind {TWIN} --connector north/bms --address north-school/2")).await;
     has_slots(&school, OTHER_SETPOINT, [(12, 17.5)]).await;
     has_slots(&school, SETPOINT, []).await;
@@ -203,7 +203,7 @@ async fn a_connector_that_starts_during_a_restore_steers_only_the_tag_that_was_c
     has_slots(&school, SETPOINT, [(12, 17.5)]).await;
     let dir = tempfile::tempdir().unwrap();
     let backup = dir.path().join("backup").display().to_string();
-    run(&cluster, &format!("backup {backup}")).await;
+    run(&cluster, &format!("backup {backup} --unencrypted")).await;
     connector.kill().await.unwrap();
     school.command(SETPOINT, None, 12).unwrap();
 
@@ -232,7 +232,7 @@ async fn a_slot_whose_hold_was_lost_in_a_restore_is_reported_until_a_person_empt
     has_slots(&school, MODE, [(12, 3.0)]).await;
     let dir = tempfile::tempdir().unwrap();
     let backup = dir.path().join("backup").display().to_string();
-    run(&cluster, &format!("backup {backup}")).await;
+    run(&cluster, &format!("backup {backup} --unencrypted")).await;
     run(&cluster, &format!("twin set {TWIN} temperatureSetpoint=17")).await;
     has_slots(&school, SETPOINT, [(12, 17.0)]).await;
     connector.kill().await.unwrap();

@@ -74,6 +74,7 @@ async fn a_pilot_runs_from_one_file_with_the_least_rights() {
     Box::pin(prune_lamps(&town)).await;
     Box::pin(expect_no_trace_of_renewals(&town)).await;
     Box::pin(expect_verified_backup(&town)).await;
+    crate::backups::expect_alarm(&town.cluster, "the public portal runs in the process", true).await;
 
     let passed = ["roles", "rights", "backup", "receivers"].map(|check| (check, "ok"));
     expect_diagnosis(&town, 1, &[passed.as_slice(), &[("rehearsal", "warning")]].concat()).await;

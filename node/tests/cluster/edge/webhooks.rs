@@ -195,13 +195,12 @@ async fn a_publisher_waits_until_a_restore_is_confirmed_and_counts_it_as_one_gap
     let publisher = start_logged(&mut cluster.program(&arguments), &log).unwrap();
     expect_stored(&cluster, "levels", "publishedReadings", BINS.len() as f64).await;
     assert!(terminate(publisher).await.success());
-    cluster.command(&["backup", to]).await;
+    cluster.command(&["backup", to, "--unencrypted"]).await;
     drop((bins, cluster));
     let sent = webhook.accepted().len();
 
     let cluster = ProcessCluster::start_with(|settings| {
         set(settings, "cluster", "restore_from", to);
-        set(settings, "cluster", "restore_holds_orders", true);
     })
     .await;
     let publisher = start_logged(&mut cluster.program(&arguments), &log).unwrap();

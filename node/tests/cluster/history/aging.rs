@@ -64,7 +64,7 @@ async fn selected_and_declared_meters_keep_their_use_and_marks_after_expiry_and_
 
     let place = dir.path().join("backups");
     let to = place.to_str().unwrap();
-    cluster.succeed(&["backup", to]).await;
+    cluster.succeed(&["backup", to, "--unencrypted"]).await;
     drop((sensors, cluster));
     let cluster = ProcessCluster::start_with(|settings| set(settings, "cluster", "restore_from", to)).await;
     let has_rows = async |rows: &[&str]| (november(&cluster, "--label use=school").await.0 == rows).then_some(());
@@ -92,7 +92,7 @@ async fn merged_files_are_repaired_and_restored_and_repeat_nothing_in_the_object
     cluster.eventually("there are files to merge", has_files).await;
     let place = dir.path().join("backups");
     let to = place.to_str().unwrap();
-    cluster.succeed(&["backup", to]).await;
+    cluster.succeed(&["backup", to, "--unencrypted"]).await;
     let merged =
         cluster.eventually("they are merged", async || Some(own(&cluster)).filter(|files| files.len() < 30)).await;
 
@@ -105,7 +105,7 @@ async fn merged_files_are_repaired_and_restored_and_repeat_nothing_in_the_object
     let copied: Vec<_> = ranges(&folder, 1).into_keys().collect();
     assert!(copied.len() > 24 && copied.is_sorted_by(|one, next| one.1 + 1 == next.0), "{copied:?}");
 
-    cluster.succeed(&["backup", to]).await;
+    cluster.succeed(&["backup", to, "--unencrypted"]).await;
     let export = ["twin", "history", "--kind", "probe", "--csv", "--since", "2000-01-01"];
     let expected = cluster.command(&export).await;
     assert!(expected.lines().count() > 500);

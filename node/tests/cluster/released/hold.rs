@@ -49,7 +49,7 @@ async fn a_held_cluster_keeps_its_version_across_restarts_until_the_upgrade_is_f
         let printed = failure(&city, command).await;
         assert!(printed.contains("is held") && printed.contains(FINISH), "{command}: {printed}");
     }
-    city.run("backup held").await;
+    city.run("backup held --unencrypted").await;
     let status = city.run("cluster status").await.remove(0);
     assert_eq!(status["cluster_version"], 9);
     assert_eq!(status["upgrade_held"], true);
