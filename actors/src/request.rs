@@ -3,6 +3,8 @@
 //!
 //! A new request is one line in [`Request::properties`], and its handler in [`crate::Decider`] or [`crate::Reader`].
 
+mod reserve;
+
 use std::time::Duration;
 
 use kvarter_access::{Permission, Rights};
@@ -32,7 +34,7 @@ pub(crate) enum RequestKind {
     /// A write that ends or changes something that exists. It needs little space, so it is accepted even when the disk
     /// is full.
     Change,
-    /// A write that adds something new.
+    /// A write that may add something new. A full disk refuses it, unless it [may use the reserve](Request::may_use_reserve).
     Intake,
 }
 
@@ -119,11 +121,8 @@ impl Request {
                 // lease. Its devices then get no more commands.
                 let is_renewal = patch.if_version != 0 && patch.name.starts_with(part::RECORD_PREFIX);
                 let criticality = if is_urgent(patch.priority) || is_renewal { Vital } else { High };
-                // Clearing a desired value or renewing a lease adds no data, so both are accepted even when the disk is
-                // full.
-                let kind = if patch.set.is_empty() || is_renewal { RequestKind::Change } else { RequestKind::Intake };
                 let has_bounds = patch.set.iter().any(|named| named.bound > 0);
-                kind.of(criticality).since(match (has_bounds, is_plain) {
+                RequestKind::Intake.of(criticality).since(match (has_bounds, is_plain) {
                     (true, _) => LIMITS_VERSION,
                     (false, true) => 1,
                     (false, false) => PRIORITY_ARRAYS_VERSION,

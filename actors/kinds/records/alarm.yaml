@@ -359,11 +359,11 @@ texts:
   disk_filling:
     en: 'its disk is filling up: give it a larger one'
   disk_full:
-    en: 'its disk is nearly full, so it accepts no data and leads no shards: give it a larger one'
+    en: 'its disk is nearly full, so it hands over its shards, and accepts no readings or other new data; stops, releases and alarms still work: make room, or give it a larger disk'
   disk_hangs:
     en: 'writes to its disk hang, so it leads no shards: check the disk'
   memory_short:
-    en: 'its memory is nearly used up, so it accepts no more devices: give it more memory'
+    en: 'its memory is nearly used up, so it registers no devices and no records, such as schedules, reports and delivered files: give it more memory'
   clocks_disagree:
     en: 'the clocks of the nodes disagree, and none has a majority: find the wrong one with `kvarter cluster time`, and synchronise it'
   clocks_jumped:
@@ -415,11 +415,11 @@ texts:
   history_damaged:
     en: 'no replica has replaced a damaged file of its history: check the disk, then restore or delete `history/*/*.damaged`'
   history_lacks_room:
-    en: 'its history lacks room, and is deleted early: raise `history.bytes`, enlarge the disk, or lower `history.days`'
+    en: 'its history lacks room, so the oldest readings will be deleted early: enlarge the disk, raise `history.bytes` if it is set, or lower `history.days`'
   summaries_undecided:
     en: 'the readings of devices about people will expire without summaries: an admin can keep those of public buildings with `kvarter twin declare not-personal`, and accept the loss of the others with `kvarter summaries confirm`'
   summaries_lack_room:
-    en: 'its summaries lack room, so hours end early: raise `history.summary_bytes`, or lower `history.hourly_days`'
+    en: 'its summaries lack room, so the oldest hours will be deleted early: enlarge the disk, raise `history.summary_bytes` if it is set, or lower `history.hourly_days`'
   cannot_scrub:
     en: 'it cannot remove erased and expired data from its files: give its disk more room; its log has the reason'
   oidc_unusable:

@@ -79,22 +79,35 @@ impl Inner {
         let kind = request.request.as_ref().map(|request| request.properties().kind);
         if kind == Some(RequestKind::Read) {
             self.read_confirmed(shard, &led, request, deadline).await
-        } else if kind == Some(RequestKind::Intake) && self.cluster.disk().borrow().is_full {
-            let retry_after_ms = u32::try_from(DISK_FULL_RETRY.as_millis()).unwrap_or(u32::MAX);
-            let text = format!("{shard}: the disk of {} is nearly full: it accepts no data", self.cluster.node());
-            let failure = Failure { retry_after_ms, ..Failure::new(FailureReason::DiskFull, text) };
+        } else if let Some(failure) = request.request.as_ref().and_then(|asked| self.lack_of_room(shard, asked)) {
             Here::Answered(Reply::Failure(failure))
-        } else if matches!(request.request, Some(Request::RegisterDevices(_)))
-            && self.is_memory_short.load(Ordering::Relaxed)
-        {
-            let text = format!(
-                "{} has nearly used up its memory, and accepts no more devices: give it more memory",
-                self.cluster.node()
-            );
-            Here::Answered(Reply::Failure(Failure::new(FailureReason::Limit, text)))
         } else {
             self.write(&led, request, deadline).await
         }
+    }
+
+    /// Returns the refusal of a request that needs disk space or memory which this node keeps in reserve.
+    fn lack_of_room(&self, shard: ShardId, request: &Request) -> Option<Failure> {
+        if request.may_use_reserve() {
+            return None;
+        }
+        let node = self.cluster.node();
+        if self.cluster.disk().borrow().is_full && request.properties().kind == RequestKind::Intake {
+            let retry_after_ms = u32::try_from(DISK_FULL_RETRY.as_millis()).unwrap_or(u32::MAX);
+            let text = format!(
+                "{shard}: the disk of {node} is nearly full: it accepts no new data, and commands and desired values only \
+                 at the priorities `emergency` and `operator`"
+            );
+            return Some(Failure { retry_after_ms, ..Failure::new(FailureReason::DiskFull, text) });
+        }
+        if matches!(request, Request::RegisterDevices(_)) && self.is_memory_short.load(Ordering::Relaxed) {
+            let text = format!(
+                "{node} has nearly used up its memory, and registers no devices and no records, such as schedules, \
+                 reports and delivered files: give it more memory"
+            );
+            return Some(Failure::new(FailureReason::Limit, text));
+        }
+        None
     }
 
     /// Waits until this node's catalog of kinds has caught up with the meta group, to at least `version`. Device

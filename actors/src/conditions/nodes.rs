@@ -56,13 +56,11 @@ pub(super) fn conditions(cluster: &Cluster) -> Vec<Condition> {
         }
         cluster.complaints(*node).into_iter().for_each(|it| complaints.entry(it).or_default().push(node.to_string()));
     }
-    // Raise no alarm when the history has reached its size limit, because operators may rely on that limit to bound the
-    // history. The node's complaint about it is only displayed.
-    complaints.remove(text::HISTORY_LACKS_ROOM);
     conditions.extend(complaints.into_iter().map(|(complaint, nodes)| {
         let cause = complaint.split([':', ',']).next().unwrap_or_default();
         let nodes = nodes.join(", ");
-        let condition = Condition::new(COMPLAINT, "high", cause, &text::complaint(&nodes, &complaint));
+        let severity = if complaint == text::DISK_FULL { "critical" } else { "high" };
+        let condition = Condition::new(COMPLAINT, severity, cause, &text::complaint(&nodes, &complaint));
         Condition { text_pattern: text::complaint(&nodes, ""), ..condition }
     }));
     conditions.extend(of_links_and_replicas(cluster));

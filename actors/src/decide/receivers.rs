@@ -18,7 +18,7 @@ use crate::state::desired_values::DesiredValue;
 use crate::{Attribute, Catalog, DeviceNumber, Kind, ShardState, TwinRef, setting};
 
 /// The beginning of the name of each receiver's record.
-const RECORD_PREFIX: &str = "city/receiver-";
+pub(crate) const RECEIVER_PREFIX: &str = "city/receiver-";
 
 /// Returns `request` as it is stored. If it patches a receiver, the address moves to its own attribute.
 pub(super) fn with_address_apart<'r>(kind: &Kind, request: &'r PatchDesired) -> Cow<'r, PatchDesired> {
@@ -111,7 +111,7 @@ pub(super) fn is_of_notifier(twin: TwinRef<'_>, kind: &Kind, desired: &DesiredVa
         return false;
     }
     let source = setting::value(kind, Some(twin), alarm::ALERT_SOURCE.key.name).and_then(Value::text);
-    source.is_some_and(|source| source.starts_with(RECORD_PREFIX))
+    source.is_some_and(|source| source.starts_with(RECEIVER_PREFIX))
 }
 
 /// The texts wait until the kind has a place for the address, so that an erasure can still find its receiver.

@@ -409,7 +409,8 @@ async fn a_full_disk_rejects_writes_and_reports_it_until_space_is_freed() {
 
     disk.set_capacity(Some(disk.used() + (1 << 10)));
     eventually("the disk is full", async || is_full()).await;
-    let failure = call(&city, shard, set_level(LAMP.0, "c1", 10.0)).await.unwrap_err();
+    let ordinary = Request::IssueCommand(samples::dimming(LAMP.0, "c1", 10.0, 60_000));
+    let failure = call(&city, shard, ordinary).await.unwrap_err();
     assert_eq!(failure.reason(), FailureReason::DiskFull);
     assert!(failure.retry_after_ms > 0 && failure.message.contains("the disk of node-1 is nearly full"), "{failure:?}");
     let release = samples::clearing(LAMP.0, "dimmingLevel", Priority::Default);

@@ -102,7 +102,7 @@ groups:
     annotations:
       summary: The disk of {{ $labels.instance }} is full, or will be within a day
       description: >-
-        A node with a full disk accepts no data. Enlarge it, or lower the settings `history.bytes` and `retention.bytes`.
+        A node with a full disk accepts no new data. Enlarge the disk, or delete what else fills it.
   - alert: KvarterMemoryShort
     expr: process_memory_usage_bytes{job="kvarter"} / process_memory_limit_bytes{job="kvarter"} > 0.8
     for: 10m
@@ -110,7 +110,7 @@ groups:
     annotations:
       summary: '{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory'
       description: >-
-        From 85 %, it accepts no more devices. Give it more memory, or add nodes.
+        From 85 %, it registers no devices and no records. Give it more memory, or add nodes.
   - alert: KvarterOverloaded
     expr: sum by (namespace, job, pod, instance) (rate(kvarter_requests_refused_total{job="kvarter"}[5m])) > 1
     for: 5m

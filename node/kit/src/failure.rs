@@ -103,7 +103,7 @@ fn advice_by_reason(error: &ApiError) -> Option<&'static str> {
         }
         (_, Some(ErrorReason::Overloaded)) => Some("the cluster is busy: try again later"),
         (_, Some(ErrorReason::DiskFull)) => {
-            Some("the disks are nearly full: make room, or lower `retention.bytes` and restart the node")
+            Some("the disks are nearly full: make room or enlarge them, and the cluster goes on by itself")
         }
         (_, Some(ErrorReason::Unauthenticated)) => {
             Some("use another profile with --profile, or ask an admin for a new one (`kvarter client rotate`)")

@@ -96,7 +96,7 @@ fn observe_node(show: &Instruments<'_>, readiness: watch::Receiver<Readiness>) {
     show.bytes("kvarter.disk.free", "Disk space that is available to the node", |city| {
         one(city.cluster().disk().borrow().free_bytes)
     });
-    let description = "1 while less of the disk is free than `disk.free_min_percent`: no data is accepted";
+    let description = "1 while less of the disk is free than `disk.free_min_percent`: no new data is accepted";
     show.gauge("kvarter.disk.full", description, |city| one(u64::from(city.cluster().disk().borrow().is_full)));
     show.gauge("kvarter.peer.reachable", "1 while the peer answers this node", |city| {
         by_peer(city, |id| Some(u64::from(city.cluster().is_reachable(id))))

@@ -13,11 +13,13 @@ pub(crate) enum Topic {
     ClientCertificate,
     History,
     Backup,
+    /// The node refuses new data, since its disk or its memory is nearly full.
+    Full,
     Other,
 }
 
 /// By codes in the kind `alarm`.
-const TOPICS: [(Topic, &[&str]); 5] = [
+const TOPICS: [(Topic, &[&str]); 6] = [
     (Topic::NodeCertificate, &["certificate_ends", "certificate_expired", "certificate_early"]),
     (
         Topic::OtherCertificate,
@@ -33,8 +35,16 @@ const TOPICS: [(Topic, &[&str]); 5] = [
     (Topic::ClientCertificate, &["client_certificate_ends", "client_certificate_expired", "more_client_certificates"]),
     (
         Topic::History,
-        &["history_lacks_room", "history_damaged", "history_not_copied", "history_of_other_town", "history_undeleted"],
+        &[
+            "history_lacks_room",
+            "summaries_lack_room",
+            "history_damaged",
+            "history_not_copied",
+            "history_of_other_town",
+            "history_undeleted",
+        ],
     ),
+    (Topic::Full, &["disk_full", "memory_short"]),
     (Topic::Backup, &["backup_old", "backup_ahead"]),
 ];
 

@@ -7,6 +7,7 @@ use kvarter_conventions::short;
 use kvarter_kit::calendar::Calendar;
 use serde_json::{Value as Json, json};
 
+use super::complaint::{Topic, complaints_of};
 use super::concentration::{self, REMEDY};
 use super::links::duration;
 use super::parts::{self, ShownPart};
@@ -21,6 +22,7 @@ const DISTRICTS_SHOWN_MAX: usize = 6;
 
 pub(super) fn is_healthy(status: &ClusterStatus) -> bool {
     status.nodes.iter().all(|node| node.reachable && !node.stalled)
+        && status.nodes.iter().flat_map(complaints_of).all(|complaint| complaint.topic != Topic::Full)
         && status.shards.iter().all(|shard| shard.leader.is_some() && shard.lagging.is_empty())
         && status.broken_links.is_empty()
 }
@@ -276,6 +278,21 @@ mod tests {
             assert!(!is_healthy(&status));
             assert!(status_text(&status, &[]).lines().next().unwrap().contains(expected));
         }
+    }
+
+    #[test]
+    fn a_node_with_a_full_disk_or_memory_is_not_healthy() {
+        let is_healthy_with = |code: &str| {
+            let complaints = vec![code.to_owned()];
+            let node = NodeStatus {
+                reachable: true,
+                complaint_codes: complaints.clone(),
+                complaints,
+                ..NodeStatus::default()
+            };
+            is_healthy(&ClusterStatus { nodes: vec![node], ..ClusterStatus::default() })
+        };
+        assert_eq!(["disk_filling", "disk_full", "memory_short"].map(is_healthy_with), [true, false, false]);
     }
 
     #[test]

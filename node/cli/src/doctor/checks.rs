@@ -85,6 +85,8 @@ fn nodes(facts: &Facts) -> Checked<'_> {
     let level = if has_stopped || waiting_since(facts).is_some() { Critical } else { Warning };
     let troubles = troubles_about(status, |topic| topic == Topic::Other);
     let mut findings: Vec<Finding> = troubles.into_iter().map(|trouble| level.of(trouble)).collect();
+    let of_full = complaints_by_node(facts).into_iter().filter(|(complaint, _)| complaint.topic == Topic::Full);
+    findings.extend(of_full.map(|(_, text)| Critical.of(text)));
     if let Some(restore) = status.unconfirmed_restore() {
         findings.push(Critical.of(if restore.holds_orders { text::RESTORE_HOLDS_ORDERS } else { text::RESTORE_WAITS }));
     }
@@ -101,6 +103,11 @@ pub(super) fn waiting_since(facts: &Facts) -> Option<Timestamp> {
 /// Each complaint, and its text with the name of its node.
 pub(super) fn complaints(facts: &Facts) -> Result<Vec<(Complaint<'_>, String)>, &Finding> {
     facts.sees_complaints.as_ref()?;
+    Ok(complaints_by_node(facts))
+}
+
+/// The complaints that the caller can see. All callers see that a node is full.
+fn complaints_by_node(facts: &Facts) -> Vec<(Complaint<'_>, String)> {
     let mut all = Vec::new();
     for node in &facts.status.nodes {
         let name = if node.name.is_empty() { format!("node {}", node.id) } else { node.name.clone() };
@@ -109,7 +116,7 @@ pub(super) fn complaints(facts: &Facts) -> Result<Vec<(Complaint<'_>, String)>, 
             all.push((complaint, text));
         }
     }
-    Ok(all)
+    all
 }
 
 fn history(facts: &Facts) -> Checked<'_> {

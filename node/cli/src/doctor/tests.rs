@@ -187,6 +187,8 @@ fn what_could_not_be_checked_is_never_healthy() {
 fn each_problem_in_the_status_is_reported_once() {
     let complaining = |complaint: &str| faults(|facts| facts.status.nodes[0].complaints = vec![complaint.to_owned()]);
     assert_eq!(complaining(text::DISK_FILLING), ["warning nodes"]);
+    assert_eq!(complaining(text::DISK_FULL), ["critical nodes"]);
+    assert_eq!(complaining(text::MEMORY_SHORT), ["critical nodes"]);
     assert_eq!(complaining(&text::oidc_unusable("`oidc.ca` cannot be used")), ["warning nodes"]);
     assert_eq!(complaining(text::HISTORY_LACKS_ROOM), ["warning history"]);
     assert_eq!(complaining(&text::certificate_ends(NOW)), ["warning certificates"]);
@@ -210,7 +212,7 @@ fn a_complaint_is_classified_by_its_code_and_not_by_its_words() {
     assert_eq!(complaining("reworded", "certificate_expired"), ["critical certificates"]);
     assert_eq!(complaining("reworded", "authority_ends"), ["warning certificates"]);
     assert_eq!(complaining("reworded", "history_damaged"), ["warning history"]);
-    assert_eq!(complaining(&text::certificate_expired(NOW), "disk_full"), ["warning nodes"]);
+    assert_eq!(complaining(&text::certificate_expired(NOW), "disk_filling"), ["warning nodes"]);
 }
 
 #[test]

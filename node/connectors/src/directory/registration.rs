@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
 
-use kvarter_api::v1::{Device, Twin};
+use kvarter_api::v1::{Device, ErrorReason, Twin};
 use kvarter_api::{ApiError, DeviceName};
 use kvarter_conventions::short;
 use kvarter_kit::through_outages;
@@ -97,7 +97,17 @@ impl Directory<'_> {
     /// Registers `devices` and returns those that the cluster accepted.
     async fn register(&self, devices: Vec<Device>) -> Result<Vec<(DeviceName, Device)>, ApiError> {
         let mut registered = Vec::new();
-        let registrations = through_outages(|| self.client.register(devices.clone())).await?;
+        let registrations = match through_outages(|| self.client.register(devices.clone())).await {
+            // A node is short of memory. The connector goes on, since its other devices must still get their orders.
+            Err(error) if error.reason() == Some(ErrorReason::Limit) => {
+                for name in devices.iter().filter_map(|device| device.name.parse::<DeviceName>().ok()) {
+                    let refusal = format!("{} cannot be registered: {error}", name.short());
+                    self.entries().refuse(name, refusal);
+                }
+                Vec::new()
+            }
+            registrations => registrations?,
+        };
         for (registration, device) in registrations.into_iter().zip(devices) {
             let Ok(name) = registration.name.parse::<DeviceName>() else { continue };
             if registration.error.is_empty() {

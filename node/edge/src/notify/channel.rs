@@ -48,6 +48,7 @@ pub(super) struct Channel<'a> {
     ledger: Ledger,
     /// The ledger as it is on disk.
     saved: Ledger,
+    is_saving_failing: bool,
     /// When the receiver last accepted a request.
     sent: Option<Instant>,
     pace: Pace,
@@ -75,6 +76,7 @@ impl<'a> Channel<'a> {
             store,
             glossary,
             saved: ledger.clone(),
+            is_saving_failing: false,
             ledger,
             sent: None,
             pace: Pace::default(),
@@ -118,10 +120,8 @@ impl<'a> Channel<'a> {
             let view = views.borrow().clone();
             let role = view.role(&self.receiver.record);
             let notice = self.next_notice(&view, &role);
-            // A full disk must not stop alarms, so this error waits until they are delivered.
-            let saved = self.save();
+            self.save()?;
             let Some(notice) = notice else {
-                saved?;
                 let delivered = view.latest().filter(|_| role == Role::Holder);
                 self.outcome
                     .send_replace(delivered.map_or(Outcome::Unknown, |it| Outcome::Delivered(it.digest.clone())));
@@ -245,10 +245,18 @@ impl<'a> Channel<'a> {
         Ok(())
     }
 
-    fn save(&mut self) -> anyhow::Result<()> {
-        if self.ledger != self.saved {
-            self.store.save(self.receiver, &self.ledger)?;
-            self.saved = self.ledger.clone();
+    /// Fails only if the output cannot be written. A full disk must not delay alarms, so a ledger that cannot be written
+    /// stays in memory until the next call.
+    fn save(&mut self) -> std::io::Result<()> {
+        if self.ledger == self.saved {
+            return Ok(());
+        }
+        let saved = self.store.save(self.receiver, &self.ledger);
+        let was_failing = std::mem::replace(&mut self.is_saving_failing, saved.is_err());
+        match saved {
+            Ok(()) => self.saved = self.ledger.clone(),
+            Err(_) if was_failing => {}
+            Err(error) => self.log.error(&format!("messages may arrive twice after a restart: {error:#}"))?,
         }
         Ok(())
     }

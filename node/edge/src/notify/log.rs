@@ -17,7 +17,11 @@ pub(super) enum Log {
 impl Log {
     pub(super) fn write(self, json: &Value, text: impl Display) -> io::Result<()> {
         match self {
-            Self::Command(output) => output.print(json, text)?,
+            Self::Command(output) => match output.print(json, text) {
+                // The output may go to a file on the disk that an alarm is about.
+                Err(error) if error.kind() == io::ErrorKind::StorageFull => {}
+                printed => printed?,
+            },
             Self::Part => kvarter_kit::log(text),
         }
         Ok(())

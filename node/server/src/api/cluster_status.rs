@@ -39,7 +39,9 @@ pub(super) async fn of(city: &City, rights: &Rights, roll_call: &RollCall) -> Cl
     statuses.insert(0, shard_status(cluster, &health, ShardId::META, None, &everywhere));
     let nodes = meta.nodes.values().map(|node| {
         let reachable = node.id == cluster.node() || answering.contains(&node.id);
-        let complaints = if sees_all { complaints(cluster, node.id) } else { Vec::new() };
+        let mut complaints = complaints(cluster, node.id);
+        // Every caller may know that a node is full, since its refusals say so too.
+        complaints.retain(|complaint| sees_all || [text::DISK_FULL, text::MEMORY_SHORT].contains(&&**complaint));
         NodeStatus {
             id: node.id.0,
             zone: node.zone.clone(),

@@ -118,14 +118,16 @@ async fn an_outage_that_could_not_be_reported_in_time_is_sent_only_as_ended() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_ledger_that_cannot_be_written_is_a_failure_but_stops_and_repeats_nothing() {
+async fn a_ledger_that_cannot_be_written_delays_and_repeats_nothing_and_is_written_later() {
     let setup = Setup::new("kvarter", &[]).await;
     let mut channel = setup.channel();
     std::fs::remove_dir_all(setup.dir.path()).unwrap();
     for _ in 0..2 {
-        let error = setup.poll(&mut channel, &[alarm("a")], Role::Holder).await.unwrap_err();
-        assert!(error.to_string().starts_with("cannot write "), "{error}");
+        setup.poll(&mut channel, &[alarm("a")], Role::Holder).await.unwrap();
     }
+    std::fs::create_dir(setup.dir.path()).unwrap();
+    setup.poll(&mut channel, &[alarm("a")], Role::Holder).await.unwrap();
+    assert_eq!(std::fs::read_dir(setup.dir.path()).unwrap().count(), 1);
     assert_eq!(setup.received(), ["raised a"]);
 }
 

@@ -365,7 +365,14 @@ impl ShardSession {
 
     fn failed(&mut self, failure: Failure, ctx: &mut StreamContext) -> Result<(), Ended> {
         self.failures = self.failures.saturating_add(1);
+        let has_other_work = self.is_refresh_due || !self.attaches.is_empty();
         match failure.reason() {
+            // The disk may stay full for days. Readings wait for room, but devices must be attached to get a stop.
+            FailureReason::DiskFull if has_other_work && matches!(self.in_flight, InFlight::Submit(_)) => {
+                if let InFlight::Submit(shard_batch) = std::mem::replace(&mut self.in_flight, InFlight::Nothing) {
+                    self.shard_batches.push_front(shard_batch);
+                }
+            }
             reason if is_passing(reason) => {
                 let pause = PAUSES.longest(self.failures).max(Duration::from_millis(u64::from(failure.retry_after_ms)));
                 self.put(pause, ctx);

@@ -20,6 +20,7 @@ fn steps() -> impl Strategy<Value = Vec<StreamEvent>> {
         4 => Just(Fate::Answered),
         1 => Just(Fate::NotLeader),
         1 => Just(Fate::Overloaded),
+        1 => Just(Fate::DiskFull),
         1 => Just(Fate::AppliedUnknown),
         1 => Just(Fate::DelayedUnknown),
     ];
@@ -353,6 +354,20 @@ fn retries_back_off_and_respect_the_shards_retry_delay() {
         pauses.push(pause);
     }
     assert_eq!(pauses, [25, 50, 100, 700].map(Duration::from_millis));
+}
+
+#[test]
+fn a_device_is_attached_and_gets_commands_while_readings_wait_for_a_full_disk() {
+    let mut test_harness = Chain::settled();
+    test_harness.send(vec![0]);
+    test_harness.attach(vec![attaching(12, "other")]);
+    test_harness.answer(0, Fate::DiskFull);
+    test_harness.answer(0, Fate::Answered);
+    test_harness.deliver(test_harness.device("d/other"), 5);
+    assert_eq!(test_harness.commands(), [(12, "e5".to_owned())]);
+    assert_eq!(test_harness.open.len(), 1);
+    test_harness.settle();
+    assert!(test_harness.open.is_empty());
 }
 
 #[test]

@@ -71,6 +71,7 @@ pub(super) enum Fate {
     Answered,
     NotLeader,
     Overloaded,
+    DiskFull,
     /// The shard applies the request, and its answer is lost.
     AppliedUnknown,
     /// The request is lost before the shard, or arrives there much later.
@@ -189,6 +190,7 @@ impl Chain {
             Fate::Answered => self.shard(shard).answer(request),
             Fate::NotLeader => failure(FailureReason::NotLeader),
             Fate::Overloaded => failure(FailureReason::Overloaded),
+            Fate::DiskFull => failure(FailureReason::DiskFull),
             Fate::AppliedUnknown => {
                 drop(self.shard(shard).answer(request));
                 failure(FailureReason::Unknown)
