@@ -13,7 +13,7 @@ image:
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# Volume of each node. The log and history take up to 2 GiB each, unless `settings` allow more: see node/docs/reference/performance.md.
+# Volume of each node. History takes what the volume can spare, and an alarm says when that is too little. For sizes, see node/docs/reference/performance.md.
 storage:
   # To change it later, follow deploy/docs/machines.md.
   size: 10Gi

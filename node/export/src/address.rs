@@ -61,7 +61,7 @@ struct HistoryParameters {
     group: Option<Grouping>,
     #[arg(long, action = ArgAction::Set, value_parser = BoolishValueParser::new(), default_value = "false")]
     decimal_comma: bool,
-    /// Accept a file although a node warns that values may be missing.
+    /// Accept a file although a node warns that values may be missing, or readings were deleted early.
     #[arg(long, action = ArgAction::Set, value_parser = BoolishValueParser::new(), default_value = "false")]
     incomplete: bool,
 }
@@ -128,6 +128,10 @@ impl HistoryParameters {
         let export =
             Export { client, span, resolution: by, attributes, grouping: group, dialect: Dialect { decimal_comma } };
         let remarks = Box::pin(export.write(device, &query, file, |_, _| ())).await?;
+        if !incomplete && let Some(cut) = remarks.cut {
+            let message = format!("{cut}. Begin later, or add incomplete=true to get the values that there are");
+            return Err(status(Code::OutOfRange, ErrorReason::Gone, &message).into());
+        }
         match remarks.gaps.first() {
             Some(gap) if !incomplete => {
                 let message = format!("{gap}. Try again, or add incomplete=true to get the values that there are");

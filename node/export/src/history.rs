@@ -20,8 +20,8 @@ use kvarter_import::sheet::{Dialect, Writer};
 
 use self::columns::Columns;
 pub use self::groups::Grouping;
-pub use self::remarks::Remarks;
 use self::remarks::Totals;
+pub use self::remarks::{Remarks, cut_warning};
 pub use self::span::{Period, Resolution, Span, read_time};
 use self::times::Times;
 use crate::mistake::Mistake;
@@ -96,7 +96,8 @@ impl Export<'_> {
             None => write_devices(&mut writer, &outline, &mut stream, &times, &mut totals, progress).await?,
         }
         writer.finish()?;
-        Ok(totals.into_remarks(&self.span, times.begin(), if self.grouping.is_some() { "group" } else { "device" }))
+        let subject = if self.grouping.is_some() { "group" } else { "device" };
+        Ok(totals.into_remarks(&self.span, times.begin(), subject, self.resolution == Resolution::Raw))
     }
 
     async fn open(&self, device: Option<NameOrId>, query: &Query) -> anyhow::Result<(HistoryOutline, HistoryStream)> {

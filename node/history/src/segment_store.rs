@@ -229,6 +229,23 @@ impl SegmentStore {
         sets.into_iter().map(|set| set.into_iter().map(name).collect()).collect()
     }
 
+    /// Whether another replica's files, given by their names, have all log entries of the undamaged files.
+    pub fn is_covered_by(&self, others: &[String]) -> bool {
+        let mut others: Vec<_> = others.iter().filter_map(|name| range(Path::new(name))).collect();
+        others.sort_unstable();
+        self.entries().into_iter().all(|(first, last)| ranges::gaps(&others, first, last + 1).is_empty())
+    }
+
+    /// Deletes the files and their directory.
+    pub fn delete_all(&mut self) -> Result<(), HistoryError> {
+        // The newest files go first. What a crash leaves is then a history that ends early, which a replica can continue.
+        while let Some(newest) = self.segments.len().checked_sub(1) {
+            self.delete(newest)?;
+        }
+        self.damaged.clear();
+        std::fs::remove_dir_all(&self.dir).map_err(HistoryError::at(&self.dir))
+    }
+
     /// Writes a file under a temporary name, for [`SegmentStore::install`].
     pub fn stage(&self, name: &str, content: &[u8]) -> Result<(), HistoryError> {
         let path = self.staged_path(name);

@@ -32,12 +32,12 @@ pub(crate) async fn watch(
     login_complaint: Receiver<Option<String>>,
     free_min_percent: u8,
 ) {
-    let memory_limit = memory::limit_bytes();
     let (mut published, mut is_memory_short, mut interval) = (Vec::new(), false, INTERVAL);
     loop {
         tokio::time::sleep(interval).await;
         let cluster = city.cluster();
-        if let (Some(resident), Some(limit)) = (memory::resident_bytes(), memory_limit) {
+        // The limit is read each time, since it can be raised while the node runs.
+        if let (Some(resident), Some(limit)) = (memory::resident_bytes(), memory::limit_bytes()) {
             is_memory_short = memory::is_short(resident, limit, is_memory_short);
             interval = if resident > limit / 2 { INTERVAL_SHORT } else { INTERVAL };
         }
@@ -56,8 +56,8 @@ pub(crate) async fn watch(
             is_copying_late: history.is_copying_late(),
             has_undeleted_copies: history.has_undeleted_copies(),
             is_history_damaged: history.has_damaged_files(),
-            lacks_space_for_history: history.lacks_space(),
-            lacks_space_for_summaries: history.summaries_lack_space(),
+            lacks_space_for_history: history.lacks_space(disk),
+            lacks_space_for_summaries: history.summaries_lack_space(disk),
             is_scrub_put_off: cluster.is_scrub_put_off(),
         };
         let mut complaints = found.complaints(cluster.ports().clock.now().0 / SECOND_US);

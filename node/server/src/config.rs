@@ -189,6 +189,7 @@ impl Retention {
 pub struct History {
     /// How many days of history to keep. With 0, no history is kept.
     pub days: u64,
+    /// With 0, only the disk limits the size. The same holds for `summary_bytes`.
     pub bytes: u64,
     pub hourly_days: u64,
     pub daily_days: u64,

@@ -1,7 +1,8 @@
 //! Keeps the history of the shards that have a replica on this node, and answers queries.
 //!
 //! The crate `kvarter_history` implements the files. Each [`Replica`] runs three tasks: `recorder` follows the log,
-//! `upkeep` merges and expires old files, and `repair` verifies and replaces them.
+//! `upkeep` merges and expires old files, and `repair` verifies and replaces them. `room` limits their size, and
+//! `departure` deletes those of a shard that has left the node.
 //!
 //! `query` finds a replica that can answer, `lookup` searches its files, and `pages` reads many series. `past` lists
 //! the names under which a device's history is stored, and `moved` joins them. `peers` calls other nodes, `uploads`
@@ -10,6 +11,7 @@
 
 pub(crate) mod answer;
 mod backup;
+mod departure;
 mod lookup;
 mod moved;
 mod pages;
@@ -21,6 +23,7 @@ mod query;
 mod recorder;
 mod repair;
 mod replica;
+mod room;
 pub(crate) mod rows;
 mod sums;
 mod upkeep;
@@ -33,7 +36,8 @@ use std::time::Duration;
 
 pub(crate) use answer::with_summary;
 use kvarter_actors::City;
-use kvarter_cluster::ShardId;
+use kvarter_cluster::{DiskState, ShardId};
+use kvarter_conventions::time::DAY;
 use kvarter_history::SegmentStore;
 use kvarter_languages::Languages;
 use parking_lot::Mutex;
@@ -41,12 +45,13 @@ pub(crate) use past::{CLOCK_MARGIN_US, Past};
 pub(crate) use policy::{Choice, SELECTED_MAX, SummaryPolicy};
 pub(crate) use query::{HistoryQuery, WantedSeries};
 use replica::Replica;
+use room::Room;
 use tokio::sync::Semaphore;
 use tokio::task::{AbortHandle, JoinSet, spawn_blocking};
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
-use crate::config::History as Settings;
+use crate::config::{Config, History as Settings};
 
 /// Delay before a failed operation is retried.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
@@ -65,8 +70,11 @@ pub(crate) struct History(Arc<Inner>);
 struct Inner {
     dir: PathBuf,
     settings: Settings,
+    readings_room: Room,
+    summaries_room: Room,
     /// The languages in which answers give titles and reasons.
     languages: Languages,
+    /// Includes the shards that have left this node, until their files are deleted.
     replicas: Mutex<BTreeMap<ShardId, Arc<Replica>>>,
     /// Limits the number of concurrent searches.
     searches: Arc<Semaphore>,
@@ -85,11 +93,13 @@ struct Inner {
 }
 
 impl History {
-    pub(crate) fn new(dir: PathBuf, settings: Settings, languages: Languages) -> Self {
+    pub(crate) fn new(dir: PathBuf, config: &Config, languages: Languages) -> Self {
         let searches = Arc::new(Semaphore::new(query::SEARCHES_MAX));
         Self(Arc::new(Inner {
             dir,
-            settings,
+            settings: config.history.clone(),
+            readings_room: Room::for_readings(config),
+            summaries_room: Room::for_summaries(config),
             languages,
             replicas: Mutex::default(),
             searches,
@@ -113,8 +123,10 @@ impl History {
             // A recorder that has ended, for whatever reason, is started again below and continues from its files.
             recorders.retain(|_, recorder| !recorder.is_finished());
             self.0.replicas.lock().retain(|shard, _| recorders.contains_key(shard));
-            let here: Vec<ShardId> =
-                shards.borrow_and_update().keys().copied().filter(|shard| *shard != ShardId::META).collect();
+            let dir = self.0.dir.clone();
+            let mut here = run_blocking(&city, move || departure::shards_in(&dir)).await.unwrap_or_default();
+            here.extend(shards.borrow_and_update().keys());
+            here.remove(&ShardId::META);
             for shard in here {
                 if !recorders.contains_key(&shard)
                     && let Some(replica) = self.open(&city, shard).await
@@ -149,18 +161,24 @@ impl History {
         self.0.replicas.lock().values().any(|replica| replica.has_damaged_files())
     }
 
-    /// Whether any shard's files are being deleted before `history.days` for lack of space, or soon will be.
-    pub(crate) fn lacks_space(&self) -> bool {
-        self.replicas().iter().any(|replica| replica.store().outgrows(self.bounds(replica)))
+    /// Whether readings are being deleted before `history.days` for lack of space, or soon will be.
+    pub(crate) fn lacks_space(&self, disk: DiskState) -> bool {
+        let replicas = self.replicas();
+        let used = replicas.iter().map(|replica| replica.store().bytes()).sum();
+        self.0.readings_room.is_short(disk, used, |limit| {
+            let projected = replicas.iter().map(|replica| replica.store().projected_bytes(self.age()));
+            projected.fold(0, u64::saturating_add) > limit || replicas.iter().any(|it| self.cut_us(it).is_some())
+        })
     }
 
-    /// Whether any shard's hourly summaries are reduced to daily ones early, for lack of space.
-    pub(crate) fn summaries_lack_space(&self) -> bool {
-        self.replicas().iter().any(|replica| {
-            let confirmed_us = replica.city.cluster().confirmed_time().0;
-            self.with_sums(replica, |sums| replica.store().summaries_outgrow(confirmed_us, sums.summaries))
-                == Some(true)
-        })
+    /// Whether summaries are being deleted early for lack of space, or soon will be. They grow for years, so nearly
+    /// full room counts as too small.
+    pub(crate) fn summaries_lack_space(&self, disk: DiskState) -> bool {
+        self.0.summaries_room.is_short(disk, self.summary_bytes(), |_limit| true)
+    }
+
+    pub(crate) fn summary_bytes_max(&self, disk: DiskState) -> u64 {
+        self.0.summaries_room.limit(disk, self.summary_bytes(), Vec::new())
     }
 
     pub(crate) fn summary_bytes(&self) -> u64 {
@@ -169,6 +187,16 @@ impl History {
 
     pub(crate) fn settings(&self) -> &Settings {
         &self.0.settings
+    }
+
+    /// How long readings are kept.
+    fn age(&self) -> Duration {
+        Duration::from_secs(self.0.settings.days * DAY.as_secs())
+    }
+
+    /// The commit time up to which the replica's readings were deleted, if that was before `history.days`.
+    fn cut_us(&self, replica: &Replica) -> Option<i64> {
+        replica.store().cut_us(replica.city.cluster().confirmed_time().0, self.age())
     }
 
     async fn open(&self, city: &City, shard: ShardId) -> Option<Arc<Replica>> {
@@ -181,8 +209,8 @@ impl History {
         Some(Arc::new(Replica::new(city.clone(), shard, store)))
     }
 
-    /// Records, repairs and maintains the history of one replica. Returns when the shard no longer has a replica on
-    /// this node.
+    /// Records, repairs and maintains the history of one replica. After the shard has left this node, returns when its
+    /// files are deleted or it is back.
     async fn keep_replica(self, replica: Arc<Replica>) {
         tokio::select! {
             _ended = self.record(&replica) => {}
@@ -191,9 +219,14 @@ impl History {
             () = self.keep_up(&replica) => {}
             () = self.watch_undecided(&replica) => {}
         }
+        departure::delete_when_copied(&replica).await;
     }
 
     fn replica(&self, shard: ShardId) -> Option<Arc<Replica>> {
+        self.present_or_departed(shard).filter(|replica| replica.city.cluster().shard(shard).is_some())
+    }
+
+    fn present_or_departed(&self, shard: ShardId) -> Option<Arc<Replica>> {
         self.0.replicas.lock().get(&shard).cloned()
     }
 

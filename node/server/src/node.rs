@@ -129,7 +129,7 @@ impl Node {
         tracing::info!(node = %config.who(), zone = config.zone, data = %config.data_dir.display(), "starting");
 
         let restored = backup::staging::prepare(&config).await.map_err(|reason| NodeError::Restore { reason })?;
-        let history = History::new(config.data_dir.join("history"), config.history.clone(), languages);
+        let history = History::new(config.data_dir.join("history"), &config, languages);
         let uses = Uses::open(config.data_dir.join(Uses::FILE));
         let audit = AuditLog::open(config.data_dir.join("audit"), config.audit, Ports::system());
         let audit = Arc::new(audit.map_err(|reason| NodeError::Audit { reason })?);

@@ -64,7 +64,7 @@ impl TestNode {
             let settings = ClusterConfig { version_max, ..config.for_cluster(identity, restore_from) };
             config.data_dir = dir.to_owned();
             let telemetry = Telemetry::start(&config.telemetry, &config.who())?;
-            let history = History::new(dir.join(HISTORY), config.history.clone(), languages);
+            let history = History::new(dir.join(HISTORY), &config, languages);
             let uses = Uses::open(dir.join("uses"));
             let audit = AuditLog::open(dir.join("audit"), config.audit, ports.clone());
             let audit = Arc::new(audit.map_err(|reason| NodeError::Audit { reason })?);

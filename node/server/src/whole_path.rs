@@ -17,6 +17,7 @@ mod names;
 mod new_kinds;
 mod reused_names;
 mod roles;
+mod room;
 mod steering;
 mod test_harness;
 

@@ -183,6 +183,7 @@ fn to_json(history: &TwinHistory) -> serde_json::Value {
         "points": history.points.iter().map(point).collect::<Vec<_>>(),
         "events": history.events.iter().map(event).collect::<Vec<_>>(),
         "first_time": json::time(history.first_time.as_ref()),
+        "cut_until_time": json::time(history.cut_until_time.as_ref()),
         "hours_until_time": json::time(history.hours_until_time.as_ref()),
         "sums_until_time": json::time(history.sums_until_time.as_ref()),
         "summary": history.attribute.as_ref().map(|attribute| &attribute.summary),

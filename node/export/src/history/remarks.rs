@@ -17,6 +17,8 @@ pub struct Remarks {
     pub lines: Vec<String>,
     /// Why values may be missing. Empty: the file has all that the cluster keeps.
     pub gaps: BTreeSet<String>,
+    /// Says up to when readings were deleted early, unless summaries stand in for them in the file.
+    pub cut: Option<String>,
 }
 
 /// A device or a group.
@@ -62,7 +64,7 @@ impl Totals {
     }
 
     /// `from` is the begin of the first period, and `subject` the word for what has rows.
-    pub(super) fn into_remarks(self, span: &Span, from: Timestamp, subject: &str) -> Remarks {
+    pub(super) fn into_remarks(self, span: &Span, from: Timestamp, subject: &str, is_raw: bool) -> Remarks {
         let TwinHistory { out_of_range_count, uncertain_count, retention_days, ref warnings, .. } = self.remarks;
         let show = |time: Timestamp| time::show(time, span.zone());
         let rows: usize = self.subjects.iter().map(|subject| subject.rows).sum();
@@ -98,18 +100,29 @@ impl Totals {
         if let Some(until) = hours_until {
             lines.push(format!("up to {}, only summaries by hour remain: single readings, and devices that keep no summaries, may be missing", show(until)));
         }
+        let cut = self.remarks.cut_until_time.map(|until| cut_warning(&show(time::from_message(until))));
+        lines.extend(cut.iter().map(|cut| format!("warning: {cut}")));
         lines.extend(warnings.iter().map(|warning| format!("warning: {warning}")));
         if !silent.is_empty() {
             let named = silent.iter().take(NAMED_MAX).map(|subject| self.describe(subject));
             let named = Vec::from_iter(named).join(", ");
             let more = if silent.len() > NAMED_MAX { ", …" } else { "" };
-            lines.push(format!(
-                "warning: {} without readings in this span: {named}{more}",
-                counted(silent.len(), subject)
-            ));
+            let lack = if cut.is_some() {
+                "whose readings in this span are deleted or absent"
+            } else {
+                "without readings in this span"
+            };
+            lines.push(format!("warning: {} {lack}: {named}{more}", counted(silent.len(), subject)));
         }
-        Remarks { lines, gaps: self.remarks.warnings.into_iter().collect() }
+        let is_summarised = !is_raw && days_until.or(hours_until).is_some() && silent.is_empty();
+        let cut = if is_summarised { None } else { cut };
+        Remarks { lines, gaps: self.remarks.warnings.into_iter().collect(), cut }
     }
+}
+
+/// The warning that readings were deleted early, up to the time `until`.
+pub fn cut_warning(until: &str) -> String {
+    format!("readings stored up to {until} were deleted early, for lack of room or under a shorter `history.days`")
 }
 
 fn not_summarised(count: u64, quality: &str) -> String {

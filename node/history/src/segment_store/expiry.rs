@@ -19,24 +19,21 @@ const SUMS_FILE_BYTES: u64 = 1 << 20;
 const SUMS_FILE_SPAN: Duration = Duration::from_hours(366 * 24);
 
 impl SegmentStore {
-    /// Whether the files fill most of their size limit and, at their growth rate so far, will have to be deleted before
-    /// their retention period ends.
-    pub fn outgrows(&self, bounds: Bounds) -> bool {
+    /// Returns the size that the files with readings will reach at their growth rate so far, if they are kept for `age`.
+    pub fn projected_bytes(&self, age: Duration) -> u64 {
         let first = self.oldest(Detail::Readings).unwrap_or(self.segments.len());
-        let [oldest, .., newest] = &self.segments[first..] else { return false };
+        let [oldest, .., newest] = &self.segments[first..] else { return self.bytes() };
         let span_us = u128::from(newest.footer.committed_us.abs_diff(oldest.footer.committed_us));
         // Leave the oldest file out of the growth, since it was filled before the measured span began.
         let growth = u128::from(self.bytes() - oldest.bytes);
-        let is_nearly_full = self.bytes() >= bounds.bytes / 5 * 4;
-        is_nearly_full && growth.saturating_mul(bounds.age.as_micros()) > u128::from(bounds.bytes) * span_us
+        u64::try_from(growth.saturating_mul(age.as_micros()) / span_us.max(1)).unwrap_or(u64::MAX)
     }
 
-    /// Whether the summaries fill most of their size limit, and some hourly summaries were already reduced to daily
-    /// ones before their retention period ended.
-    pub fn summaries_outgrow(&self, confirmed_us: i64, summaries: Summaries<'_>) -> bool {
-        let oldest_us = self.oldest_kept_us(confirmed_us, summaries.hours_age);
-        let has_ended_early = self.with(Detail::Days).any(|segment| segment.footer.committed_us >= oldest_us);
-        has_ended_early && self.summary_bytes() >= summaries.bytes / 5 * 4
+    /// Returns the commit time up to which readings have expired, if some of them would not have reached `age` yet.
+    pub fn cut_us(&self, confirmed_us: i64, age: Duration) -> Option<i64> {
+        // A merged file has up to a day, and expires with its first hour.
+        let due_us = self.oldest_kept_us(confirmed_us, age.saturating_sub(DAY));
+        self.expired_us().filter(|expired_us| *expired_us > due_us)
     }
 
     /// Applies the retention limits. The oldest readings become hourly summaries, then daily ones. Finally only the

@@ -368,13 +368,29 @@ fn the_oldest_files_are_deleted_beyond_the_bounds() {
 }
 
 #[test]
-fn files_outgrow_their_size_limit_only_if_they_nearly_fill_it_before_they_expire() {
+fn the_size_at_the_end_of_the_retention_follows_the_growth_so_far() {
     let (_dir, store) = store_with(0..5, 1);
-    let outgrows =
-        |hours, bytes| store.outgrows(Bounds { confirmed_us: i64::MAX, age: Duration::from_hours(hours), bytes });
-    assert!(outgrows(24, store.bytes()));
-    assert!(!outgrows(4, store.bytes()), "it has all that it should");
-    assert!(!outgrows(24, 2 * store.bytes()), "the rate may change before the room is needed");
+    let projected = |hours| store.projected_bytes(Duration::from_hours(hours));
+    assert!(projected(4) < store.bytes(), "it has all that it should");
+    assert_eq!(projected(24), 6 * projected(4));
+}
+
+#[test]
+fn only_readings_that_expired_before_their_time_are_a_cut() {
+    let (_dir, mut store) = store_with(0..5, 1);
+    let month = Duration::from_hours(30 * 24);
+    assert_eq!(store.cut_us(i64::MAX, month), None);
+    store.prune(Bounds { confirmed_us: i64::MAX, age: month, bytes: 1 }, Sums::NONE).unwrap();
+    assert_eq!(store.cut_us(i64::MAX, month), Some(store.expired_us().unwrap()));
+    assert_eq!(store.cut_us(i64::MAX, Duration::from_hours(1)), None);
+}
+
+#[test]
+fn files_are_covered_by_others_that_have_all_of_their_entries() {
+    let (_dir, store) = store_with(0..3, 1);
+    let is_covered = |others: &[Entries]| store.is_covered_by(&Vec::from_iter(others.iter().copied().map(name)));
+    assert!(is_covered(&[(1, 100), (101, 200)]));
+    assert!(!is_covered(&[(1, 60), (121, 180)]) && !is_covered(&[(1, 179)]) && !is_covered(&[]));
 }
 
 #[test]

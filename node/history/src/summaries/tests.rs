@@ -369,7 +369,6 @@ fn only_a_new_revision_deletes_summaries_and_the_size_limit_reduces_hourly_ones_
     let days = statistics(&store, METER, DAY_US);
     let tight = Summaries { bytes: store.summary_bytes() - 1, ..KEPT.summaries };
     assert_eq!(store.prune(NO_CAPACITY, with(tight)).unwrap(), 1);
-    assert!(store.summaries_outgrow(i64::MAX, tight));
     assert_eq!(statistics(&store, METER, DAY_US), days);
 
     assert!(store.next_revision(Sums::NONE).is_none());

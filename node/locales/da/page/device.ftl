@@ -72,6 +72,7 @@ page-device-wrong-days = Vælg en første dag og en sidste dag, som ikke ligger 
 page-device-history-incomplete = Historikken er ufuldstændig
 page-device-history-only-sums = Indtil { $time } er der kun summer pr. dag tilbage.
 page-device-history-only-hours = Indtil { $time } er der kun opgørelser pr. time tilbage.
+page-device-history-cut = Målinger indtil { $time } er slettet før tid.
 page-device-history-not-kept = Perioden har ingen målinger. Eventuelle målinger fra før { $time } gemmes ikke længere.
 page-device-history-select-summaries = Enheder, der handler om personer, beholder kun opgørelser, hvis en administrator vælger dem med `kvarter twin declare not-personal` eller `kvarter summaries add`, før deres målinger udløber.
 page-device-meter-reading = { $attribute }, tællerstand

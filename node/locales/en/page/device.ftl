@@ -78,6 +78,7 @@ page-device-wrong-days = Choose a first day, and a last day that is not before i
 page-device-history-incomplete = This history is incomplete
 page-device-history-only-sums = Until { $time }, only sums by day remain.
 page-device-history-only-hours = Until { $time }, only summaries by hour remain.
+page-device-history-cut = Readings until { $time } have been deleted early.
 page-device-history-not-kept = This period has no readings. Any from before { $time } are no longer kept.
 page-device-history-select-summaries = Devices about people keep summaries only if an administrator runs `kvarter twin declare not-personal` or `kvarter summaries add` before their readings expire.
 page-device-meter-reading = { $attribute }, meter count

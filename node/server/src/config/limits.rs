@@ -28,10 +28,10 @@ const RANGES: [(&str, i64, i64); 33] = [
     ("retention.seconds", 0, 3_600),
     ("retention.entries", 10_000, 1_000_000_000),
     ("history.days", 0, 366 * 100),
-    ("history.bytes", 64 << 10, 1 << 50),
+    ("history.bytes", 0, 1 << 50),
     ("history.hourly_days", 0, 366 * 100),
     ("history.daily_days", 0, 3_660),
-    ("history.summary_bytes", 64 << 10, 1 << 50),
+    ("history.summary_bytes", 0, 1 << 50),
     ("history.file_rows", 100, 10_000_000),
     ("audit.days", 1, 366 * 100),
     ("audit.bytes", 64 << 20, 1 << 50),
@@ -139,6 +139,17 @@ pub(super) fn check_together(config: &Config) -> Result<(), ConfigError> {
     }
     if cluster.election_timeout_max_ms <= cluster.election_timeout_min_ms {
         return unfit("`cluster.election_timeout_max_ms` must be above `cluster.election_timeout_min_ms`".to_owned());
+    }
+    for (key, bytes) in
+        [("history.bytes", config.history.bytes), ("history.summary_bytes", config.history.summary_bytes)]
+    {
+        if (1..64 << 10).contains(&bytes) {
+            return Err(ConfigError::OutOfRange {
+                key,
+                value: bytes.to_string(),
+                allowed: "0, or at least 64KiB".to_owned(),
+            });
+        }
     }
     let page = &config.page;
     let is_loopback = page.listen.parse::<SocketAddr>().is_ok_and(|listen| listen.ip().is_loopback());

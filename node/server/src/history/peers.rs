@@ -77,7 +77,7 @@ impl History {
                 Err(failure) => Reply { failure: Some(failure), ..Reply::default() },
             });
         }
-        let replica = self.replica(ShardId(shard))?;
+        let replica = self.present_or_departed(ShardId(shard))?;
         if name.is_empty() {
             return Some(Reply { names: replica.store().names(), ..Reply::default() });
         }

@@ -16,7 +16,7 @@ use tonic::Status;
 use super::lookup::{Lookup, LookupOutcome};
 use super::replica::{Progress, Replica};
 use super::{History, answer, in_background, peers, run_blocking};
-use crate::api::status;
+use crate::api::{status, timestamp};
 use crate::version_11::history_rows::Owner;
 
 /// Maximum number of searches that run on a node at the same time.
@@ -151,9 +151,11 @@ impl History {
             };
             match outcome {
                 Ok(LookupOutcome::Found(found)) => {
+                    let cut_until_time = self.cut_us(&replica).filter(|cut_us| query.from_us <= *cut_us).map(timestamp);
                     let complete = |(history, gaps): (TwinHistory, Vec<_>)| {
                         let retention_days = history.retention_days.max(self.0.settings.days);
-                        answer::with_warnings(TwinHistory { retention_days, ..history }, &gaps, is_current, node)
+                        let history = TwinHistory { retention_days, cut_until_time, ..history };
+                        answer::with_warnings(history, &gaps, is_current, node)
                     };
                     return Some(found.into_iter().map(complete).collect());
                 }

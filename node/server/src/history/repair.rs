@@ -51,8 +51,16 @@ async fn repair(replica: &Arc<Replica>) {
     let Replica { city, shard, .. } = &**replica;
     replica.change_store(SegmentStore::forget_deleted).await;
     let mut may_lack_older = false;
-    for node in peers::others(city, *shard) {
+    let holders = peers::others(city, *shard);
+    // A node that the shard has left keeps its files until the replicas have them, and may have the only copy.
+    let is_further = |node: &NodeId| *node != city.cluster().node() && !holders.contains(node);
+    let mut further: Vec<NodeId> = city.cluster().meta().nodes.keys().copied().filter(is_further).collect();
+    further.retain(|node| city.cluster().is_reachable(*node));
+    for node in holders.iter().chain(&further).copied() {
         let names = peers::names(city, node, *shard).await.unwrap_or_default();
+        if names.is_empty() && further.contains(&node) {
+            continue;
+        }
         if let Err(error) = copy_lacking(replica, node, &names).await {
             tracing::warn!(%shard, %node, error = format!("{error:#}"), "history could not be copied");
         }

@@ -1,4 +1,4 @@
-//! Expires and merges the old history files of a replica, and divides the node's space for history among its shards.
+//! Expires and merges the old history files of a replica.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,6 +11,7 @@ use tokio::time::{sleep, timeout};
 use super::policy::SummaryPolicy;
 use super::recorder::BOUNDS_DEADLINE;
 use super::replica::Replica;
+use super::room::Room;
 use super::{History, in_background, sums};
 
 /// Time between two checks for files to expire or merge.
@@ -41,7 +42,11 @@ impl History {
     /// Expires the files that exceed the limits of age or size. This does blocking I/O, and must be called with the
     /// replica's files while they are locked for a change.
     pub(super) fn prune(&self, replica: &Replica, store: &mut SegmentStore) {
-        let bounds = self.bounds(replica);
+        let disk = *replica.city.cluster().disk().borrow();
+        let (readings, summaries) = (&self.0.readings_room, &self.0.summaries_room);
+        let bytes = if self.lacks_space(disk) { readings.after_notice(self.readings_quota(replica)) } else { u64::MAX };
+        let bounds = Bounds { age: self.age(), confirmed_us: replica.city.cluster().confirmed_time().0, bytes };
+        let summaries_lack_space = self.summaries_lack_space(disk);
         let meta = replica.city.cluster().meta();
         // While an operator keeps the cluster at an old version, do not start reducing expired readings to daily sums.
         // After a downgrade, the older release would take those files for readings and delete them. If such files
@@ -50,13 +55,17 @@ impl History {
         let pruned = if is_held_before_sums && store.expired_us().is_none() {
             Some(store.prune_without_sums(bounds))
         } else {
-            self.with_sums(replica, |sums| store.prune(bounds, sums))
+            self.with_sums(replica, |mut sums| {
+                sums.summaries.bytes =
+                    if summaries_lack_space { summaries.after_notice(sums.summaries.bytes) } else { u64::MAX };
+                store.prune(bounds, sums)
+            })
         };
         let shard = replica.shard;
         match pruned {
             None | Some(Ok(0)) => {}
             Some(Ok(files)) => {
-                let remedy = "raise `history.bytes` or `history.summary_bytes`, or enlarge the disk";
+                let remedy = "enlarge the disk, or raise `history.bytes` or `history.summary_bytes` if they are set";
                 tracing::warn!(%shard, files, "history is deleted early: {remedy}");
             }
             Some(Err(error)) => tracing::error!(%shard, %error, "old history cannot be deleted"),
@@ -69,7 +78,7 @@ impl History {
     /// earlier copies.
     async fn last_to_merge(&self, replica: &Replica) -> u64 {
         let city = &replica.city;
-        let unlimited = MergeLimits { entry: u64::MAX, bytes: self.0.settings.bytes };
+        let unlimited = MergeLimits { entry: u64::MAX, bytes: self.readings_quota(replica) };
         if city.cluster().meta().version() < MERGING_VERSION
             || replica.store().next_merge(unlimited, Sums::NONE).is_none()
         {
@@ -89,7 +98,7 @@ impl History {
         let (history, own) = (self.clone(), Arc::clone(replica));
         let prepared = in_background(&replica.city, move || {
             let store = own.store();
-            let limits = MergeLimits { entry, bytes: history.bounds(&own).bytes };
+            let limits = MergeLimits { entry, bytes: history.readings_quota(&own) };
             history.with_sums(&own, |sums| {
                 let merge = store.next_revision(sums).or_else(|| store.next_merge(limits, sums))?;
                 let content = merge.content(&store, sums);
@@ -133,52 +142,22 @@ impl History {
             hour_of: &|time_us| sums::hour_of(city.time_zone(), time_us),
             hours_age: Duration::from_secs(settings.hourly_days * DAY.as_secs()),
             days_age: Duration::from_secs(settings.daily_days * DAY.as_secs()),
-            bytes: self.quota(replica, settings.summary_bytes, SegmentStore::summary_bytes),
+            bytes: self.quota(replica, &self.0.summaries_room, SegmentStore::summary_bytes),
         };
         let lasting = |series: Series<'_>| sums::lasting(&catalog, series);
         let day_of = |time_us: i64| sums::day_of(city.time_zone(), time_us);
         Some(work(Sums { lasting: &lasting, day_of: &day_of, undone_imports: &undone_imports, summaries }))
     }
 
-    pub(super) fn bounds(&self, replica: &Replica) -> Bounds {
-        let settings = &self.0.settings;
-        Bounds {
-            age: Duration::from_secs(settings.days * DAY.as_secs()),
-            confirmed_us: replica.city.cluster().confirmed_time().0,
-            bytes: self.quota(replica, settings.bytes, SegmentStore::bytes),
-        }
+    fn readings_quota(&self, replica: &Replica) -> u64 {
+        self.quota(replica, &self.0.readings_room, SegmentStore::bytes)
     }
 
-    /// Returns the replica's share of `total` bytes. `used` returns how many of those bytes a replica's files take.
-    fn quota(&self, replica: &Replica, total: u64, used: fn(&SegmentStore) -> u64) -> u64 {
+    /// Returns the replica's share of `room`. `used` returns how much of it a replica's files take.
+    fn quota(&self, replica: &Replica, room: &Room, used: fn(&SegmentStore) -> u64) -> u64 {
         let others = self.replicas().into_iter().filter(|other| other.shard != replica.shard);
-        let others: Vec<u64> = others.map(|other| used(&other.store())).collect();
-        // History may take only half of the free disk space, since the Raft log needs it more.
-        let disk_share = replica.city.cluster().disk().borrow().free_bytes / 2 / (others.len() as u64 + 1);
-        share(total, others).min(used(&replica.store()) + disk_share)
-    }
-}
-
-/// Returns one shard's share of `total` bytes, given what the `others` use. Each other shard is counted with what it
-/// uses, but with no more than an equal share. So a busy shard can use the space that quiet shards do not need, and
-/// gives it back as they grow.
-fn share(total: u64, mut others: Vec<u64>) -> u64 {
-    others.sort_unstable();
-    let mut left = total;
-    for (taken, used) in others.iter().enumerate() {
-        let sharing = others.len() - taken + 1;
-        left -= (left / sharing as u64).min(*used);
-    }
-    left
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_shard_gets_what_others_do_not_need_and_never_less_than_an_equal_share() {
-        let shares = [vec![], vec![0, 0], vec![10, 20], vec![10, 90], vec![90, 90]].map(|others| share(90, others));
-        assert_eq!(shares, [90, 90, 60, 40, 30]);
+        let others = others.map(|other| used(&other.store())).collect();
+        let disk = *replica.city.cluster().disk().borrow();
+        room.limit(disk, used(&replica.store()), others)
     }
 }

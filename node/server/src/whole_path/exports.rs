@@ -21,7 +21,7 @@ use super::HOUR_END_US;
 use super::test_harness::SimulatedCluster;
 use crate::api::timestamp;
 
-const COUNTER: &str = "waterConsumption";
+pub(super) const COUNTER: &str = "waterConsumption";
 /// More than fit into two time slices.
 const METER_READINGS: i32 = 2_100;
 
@@ -31,7 +31,7 @@ async fn register(api: Router, name: &str) {
     TwinServiceClient::new(api).batch_register_devices(request).await.unwrap();
 }
 
-async fn add_meter(api: Router, district: &str) {
+pub(super) async fn add_meter(api: Router, district: &str) {
     register(api.clone(), &format!("{district}/meter")).await;
     // A query waits for history by the time of the last entry, and simulated time stands still between calls.
     sleep(Duration::from_millis(1)).await;

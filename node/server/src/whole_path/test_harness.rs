@@ -89,9 +89,9 @@ impl SimulatedCluster {
 /// The disk, settings and certificate of a simulated node, which outlive its process.
 pub(super) struct Machine {
     pub(super) host: SimulatedHost,
-    config: Config,
+    pub(super) config: Config,
     identity: TlsIdentity,
-    dir: TempDir,
+    pub(super) dir: TempDir,
 }
 
 pub(super) struct SimulatedNode {

@@ -5,6 +5,7 @@ use kvarter_api::v1::{Attribute, HistoryEvent, HistoryPoint, HistoryState, TwinH
 use kvarter_conventions::counter::Mark;
 use kvarter_conventions::time::as_f64::HOUR_S;
 use kvarter_conventions::unit_symbol;
+use kvarter_export::history::cut_warning;
 use kvarter_import::value;
 use kvarter_kit::time;
 use kvarter_model::Summary;
@@ -68,7 +69,8 @@ pub(super) fn lines(history: &TwinHistory, attribute: &Attribute, zone: &TimeZon
     if history.hours_until_time.is_some() {
         lines.push(format!("up to {}, only summaries by hour remain", local(history.hours_until_time, zone)));
     }
-    lines.extend(history.warnings.iter().map(|warning| format!("warning: {warning}")));
+    let cut = history.cut_until_time.map(|until| cut_warning(&local(Some(until), zone)));
+    lines.extend(cut.iter().chain(&history.warnings).map(|warning| format!("warning: {warning}")));
     lines
 }
 

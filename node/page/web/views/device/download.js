@@ -36,12 +36,13 @@ function microsecondOf({ time }) {
   return Number((/\.(\d{1,6})/.exec(time)?.[1] ?? "").padEnd(6, "0"));
 }
 
-/** Up to when a history has only summaries. @param {{sumsUntilTime?: string, hoursUntilTime?: string}} history */
-export function summaryNotes({ sumsUntilTime, hoursUntilTime }) {
+/** Up to when a history lacks its readings. @param {{sumsUntilTime?: string, hoursUntilTime?: string, cutUntilTime?: string}} history */
+export function summaryNotes({ sumsUntilTime, hoursUntilTime, cutUntilTime }) {
   const until = (/** @type {string} */ time) => ({ time: datedMoment(Date.parse(time)) });
   return [
     ...(sumsUntilTime ? [t("device-history-only-sums", until(sumsUntilTime))] : []),
     ...(hoursUntilTime ? [t("device-history-only-hours", until(hoursUntilTime))] : []),
+    ...(cutUntilTime ? [t("device-history-cut", until(cutUntilTime))] : []),
   ];
 }
 

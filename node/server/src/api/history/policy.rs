@@ -182,13 +182,14 @@ async fn listed_devices(caller: &Caller, city: &City, policy: &SummaryPolicy) ->
 async fn to_public(caller: &Caller, city: &City, policy: &SummaryPolicy, history: &History) -> v1::SummaryPolicy {
     let [devices, removed_devices] = Box::pin(listed_devices(caller, city, policy)).await;
     let settings = history.settings();
+    let disk = *city.cluster().disk().borrow();
     v1::SummaryPolicy {
         enabled: !policy.is_off,
         devices,
         removed_devices,
         hourly_days: settings.hourly_days,
         daily_days: settings.daily_days,
-        bytes_max: settings.summary_bytes,
+        bytes_max: history.summary_bytes_max(disk),
         bytes: history.summary_bytes(),
     }
 }
