@@ -152,9 +152,7 @@ impl Node {
         let leader_changes = metrics::LeaderChanges::default();
         background.spawn(metrics::count_leader_changes(meter, city.clone(), leader_changes.clone()));
         let expiry = Expiry::start(&identity, &cluster, &uses, &mut background);
-        if config.cluster.expects_backups {
-            background.spawn(backup::precautions::expect_backups(Arc::clone(&cluster)));
-        }
+        background.spawn(backup::precautions::expect_backups(Arc::clone(&cluster), config.cluster.expects_backups));
         let (provider, login_complaint) = provider::start(&config, &mut background);
         background.spawn(complaints::watch(
             city.clone(),

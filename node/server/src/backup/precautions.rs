@@ -16,9 +16,12 @@ use super::latest::{encoded, time_us};
 const KEY_CONFIRMED: &str = "backup/key-confirmed/";
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
-/// Records that the cluster expects backups from now on, unless it has recorded that before. It tries until the meta
-/// group answers.
-pub(crate) async fn expect_backups(cluster: Arc<Cluster>) {
+/// Records that the cluster expects backups from now on, if `are_expected` and it has not recorded that before. It tries
+/// until the meta group answers.
+pub(crate) async fn expect_backups(cluster: Arc<Cluster>, are_expected: bool) {
+    if !are_expected {
+        return;
+    }
     cluster.catch_up_meta().await;
     while !cluster.meta().documents.contains_key(BACKUPS_EXPECTED) {
         let now = Bytes::from(cluster.ports().clock.now().0.to_string());
