@@ -59,6 +59,7 @@ mod tests {
     use kvarter_conventions::time::MINUTE_US;
 
     use super::*;
+    use crate::message::shard_request::Request;
     use crate::request::samples;
     use crate::service::test_harness::TestShard;
 
@@ -69,7 +70,8 @@ mod tests {
     }
 
     fn set(shard: &mut TestShard, name: &str, value: &str) {
-        shard.ask(samples::desiring("a/flood", name, ValueRef::Text(value), Priority::Operator));
+        let patch = samples::desiring("a/flood", name, ValueRef::Text(value), Priority::Operator);
+        shard.ask(Request::PatchDesired(patch));
     }
 
     /// Whether the gate is steered after another minute.

@@ -289,8 +289,8 @@ fn the_batteries_of_a_transformer_without_a_rating_follow_their_local_control_un
 }
 
 /// Six hours in which homes draw ever more. The transformer's meter drifts by `drift_kw_h`, and a generator without a twin
-/// raises its power by `generator_kw_h`. Returns all readings with the orders, and the minutes of overload.
-fn play_rising_load(drift_kw_h: f64, generator_kw_h: f64) -> (Vec<([f64; 3], Option<f64>)>, usize) {
+/// raises its power by `generator_kw_h`. Returns all readings, and the minutes of overload.
+fn play_rising_load(drift_kw_h: f64, generator_kw_h: f64) -> (Vec<[f64; 3]>, usize) {
     let mut city = city();
     let mut charge: f64 = 50.0;
     let mut seen = Vec::new();
@@ -308,7 +308,7 @@ fn play_rising_load(drift_kw_h: f64, generator_kw_h: f64) -> (Vec<([f64; 3], Opt
         city.report("store", battery::ACTIVE_POWER, battery_kw);
         city.report("store", battery::STATE_OF_CHARGE, charge);
         city.run();
-        seen.push(([read_kw, battery_kw, charge], city.ordered("store", POWER_SETPOINT)));
+        seen.push([read_kw, battery_kw, charge]);
     }
     (seen, overloaded)
 }
