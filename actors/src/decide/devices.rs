@@ -18,7 +18,7 @@ use crate::message::{self, Failure, FailureReason, fact, shard_reply::Reply};
 use crate::operations::RecordWrite;
 use crate::state::CommandState;
 use crate::version::{ACCESS_VERSION, LIST_UNDO_VERSION, RECORDS_VERSION, SESSIONS_VERSION};
-use crate::{DeviceNumber, TwinRef, setting};
+use crate::{Description, DeviceNumber, TwinRef, setting};
 
 /// Maximum number of devices in one registration request.
 const DEVICES_MAX: usize = 1_000;
@@ -42,6 +42,30 @@ fn silent_hours(
         return Err(format!("only devices have silent hours, and a `{}` is none", device.kind));
     }
     Ok(Some(hours))
+}
+
+/// Completes the `description` of a registration with what the twin has and the registration leaves out.
+fn keep_omitted(
+    description: &mut Description,
+    device: &message::DeviceRegistration,
+    kind: &Kind,
+    known: Option<TwinRef<'_>>,
+) -> Result<(), String> {
+    let title = description.title.take().or_else(|| known?.description().title);
+    description.title = title.filter(|title| !title.is_empty());
+    let route = description.route.take().or_else(|| known?.description().route);
+    description.route = route.filter(|route| !route.gateway.is_empty());
+    let interval_s = description.expected_interval_s.or_else(|| known?.description().expected_interval_s);
+    check_interval(interval_s.unwrap_or(0), kind)?;
+    description.expected_interval_s = interval_s.filter(|interval_s| *interval_s > 0);
+    let delay_s = description.expected_delay_s.or_else(|| known?.description().expected_delay_s);
+    check_delay(delay_s.unwrap_or(0), kind)?;
+    description.expected_delay_s = delay_s.filter(|delay_s| *delay_s > 0);
+    description.silent_hours = silent_hours(device, kind.class, known)?;
+    description.availability = known.and_then(|known| known.description().availability);
+    description.binding = known.and_then(|known| known.description().binding);
+    description.claimants = known.and_then(|known| known.description().claimants);
+    Ok(())
 }
 
 /// Whether this registration states something new by which a connector may find the device's equipment.
@@ -199,20 +223,7 @@ impl Decider<'_> {
             check_known_as(known, label)?;
         }
         known.map_or(Ok(()), |known| super::bindings::check_registration(known, kind, device))?;
-        let title = description.title.or_else(|| known?.description().title);
-        description.title = title.filter(|title| !title.is_empty());
-        let route = description.route.or_else(|| known?.description().route);
-        description.route = route.filter(|route| !route.gateway.is_empty());
-        let interval_s = description.expected_interval_s.or_else(|| known?.description().expected_interval_s);
-        check_interval(interval_s.unwrap_or(0), kind)?;
-        description.expected_interval_s = interval_s.filter(|interval_s| *interval_s > 0);
-        let delay_s = description.expected_delay_s.or_else(|| known?.description().expected_delay_s);
-        check_delay(delay_s.unwrap_or(0), kind)?;
-        description.expected_delay_s = delay_s.filter(|delay_s| *delay_s > 0);
-        description.silent_hours = silent_hours(device, kind.class, known)?;
-        description.availability = known.and_then(|known| known.description().availability);
-        description.binding = known.and_then(|known| known.description().binding);
-        description.claimants = known.and_then(|known| known.description().claimants);
+        keep_omitted(&mut description, device, kind, known)?;
         if may_choose_equipment(device, kind, known) {
             self.restrict_claimants(&mut description, kind, rights);
         }
@@ -269,7 +280,7 @@ impl Decider<'_> {
         Ok(REGISTERED)
     }
 
-    pub(super) fn next_number(&self, name: &DeviceName, kind: &crate::Kind, limit: u32) -> Result<u32, String> {
+    pub(super) fn next_number(&self, name: &DeviceName, kind: &Kind, limit: u32) -> Result<u32, String> {
         let Usage { count, limit } = Usage::of_kind(&self.scratch, self.catalog, name.district(), kind, limit);
         if count >= limit {
             let what = match kind.class {
