@@ -30,11 +30,8 @@ impl Decider<'_> {
     }
 
     /// Refuses a declaration while a node of an earlier release could lead the shard, and let anybody change it.
-    pub(super) fn check_declaration(
-        &self,
-        device: &DeviceRegistration,
-        known: Option<TwinRef<'_>>,
-    ) -> Result<(), String> {
+    pub(super) fn check_declaration(&self, device: &DeviceRegistration) -> Result<(), String> {
+        let known = self.scratch.device_named(&device.name);
         if device.changes_declaration(known) && !self.catalog.knows(SAFE_DEFAULTS_VERSION) {
             return Err(self.catalog.refusal("devices that are declared not personal", SAFE_DEFAULTS_VERSION));
         }

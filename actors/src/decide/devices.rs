@@ -169,7 +169,7 @@ impl Decider<'_> {
             |record: &message::NameRecord| !record.retired.is_empty() || !record.earlier_destinations.is_empty();
         let is_new = self.scratch.device_named(&device.name).is_none();
         let reuses_name = is_new && self.scratch.name_record(&device.name).is_some_and(had_bearer);
-        match self.register_as(device, limit, rights) {
+        match self.check_declaration(device).and_then(|()| self.register_as(device, limit, rights)) {
             Ok(outcome) => message::RegistrationOutcome { outcome, reuses_name, ..Default::default() },
             Err(error) => message::RegistrationOutcome { outcome: REJECTED, error, ..Default::default() },
         }
@@ -204,7 +204,6 @@ impl Decider<'_> {
                 device.kind
             ));
         }
-        self.check_declaration(device, known)?;
         self.check_is_no_order(&kind.name).map_err(|failure| failure.message)?;
         // If an order (a command to many devices) is started again, its record must not be reset.
         if kind.name == ORDER_KIND && known.is_some() {

@@ -232,7 +232,7 @@ fn whole_districts(caller: &Caller, kind: &Kind) -> Option<BTreeSet<String>> {
         bindings.any(|binding| binding.scope.clone().unwrap_or_default() == *scope)
     };
     for scope in reading.flat_map(|held| &held.scopes) {
-        let has_kind = scope.kinds.is_empty() || scope.kinds.iter().any(|own| *own == kind.name);
+        let has_kind = scope.kinds.is_empty() || scope.kinds.contains(&kind.name);
         if !has_kind || !scope.labels.is_empty() || kind.about == "people" && !covers_people(scope) {
             continue;
         }

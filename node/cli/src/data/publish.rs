@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
-use kvarter_api::v1::{Attribute, Device, Kind, KindClass, ValueType};
+use kvarter_api::v1::{Attribute, Device, Kind, KindClass, TwinFilter, ValueType};
 use kvarter_api::{Client, DeviceName, PUBLISHED_SERIES_MAX, TwinSelection};
 use kvarter_conventions::{DistrictName, NOT_PERSONAL_LABEL, is_about_people};
 use kvarter_model::kind::READINGS_HEARD;
@@ -111,7 +111,9 @@ impl PublishArguments {
             "this cluster publishes titles with every data set: complete its upgrade first, or add --with-titles"
         );
         let district = self.district.as_deref().unwrap_or(stored(data_set::PUBLISHED_DISTRICT));
-        if content == Content::Values && !Box::pin(has_history_files(client, &kind, district, &attributes)).await? {
+        if content == Content::Values
+            && !Box::pin(has_history_files(client, &kind, district, &labels, &attributes)).await?
+        {
             what += NO_HISTORY;
         }
         let publisher = self.publisher.as_deref().or(known.or(sets.last()).map(|set| set.text(data_set::PUBLISHER)));
@@ -208,10 +210,18 @@ impl PublishArguments {
 }
 
 /// Whether the twins are few enough for files of history. Fails if `district` is neither empty nor exists.
-async fn has_history_files(client: &Client, kind: &Kind, district: &str, attributes: &[&str]) -> anyhow::Result<bool> {
+async fn has_history_files(
+    client: &Client,
+    kind: &Kind,
+    district: &str,
+    labels: &BTreeMap<String, String>,
+    attributes: &[&str],
+) -> anyhow::Result<bool> {
     let district = if district.is_empty() { None } else { Some(DistrictName::new(district)?) };
     let per_twin = kind.attributes.iter().filter(|it| !it.property && attributes.contains(&it.name.as_str())).count();
-    let mut pages = client.twins(TwinSelection { district, kind: Some(kind.name.clone()), ..Default::default() });
+    let filter = TwinFilter { labels: labels.clone(), ..TwinFilter::default() };
+    let mut pages =
+        client.twins(TwinSelection { district, kind: Some(kind.name.clone()), filter, ..Default::default() });
     let mut series = 0;
     while let Some(twins) = pages.next().await? {
         series += twins.len() * per_twin;
