@@ -3,15 +3,14 @@
 //! Every reader of a twin sees its labels. So a list sets the others only from columns that somebody has named, the
 //! audit log leaves out their values, and an erasure may remove them.
 
-use kvarter_conventions::{DEV_EUI_LABEL, DRILL_LABEL, ID_LABEL, KNOWN_AS_LABEL, TAG_LABEL};
+use kvarter_conventions::{DEV_EUI_LABEL, DRILL_LABEL, ID_LABEL, KNOWN_AS_LABEL, NOT_PERSONAL_LABEL, TAG_LABEL};
 
 /// The label by which the page finds and orders the devices of a street.
 pub const STREET_LABEL: &str = "street";
 
-const OF_CONNECTORS: [&str; 7] = [ID_LABEL, DEV_EUI_LABEL, TAG_LABEL, KNOWN_AS_LABEL, "serial", "connector", "vehicle"];
+const OF_CONNECTORS: [&str; 8] =
+    [ID_LABEL, DEV_EUI_LABEL, TAG_LABEL, KNOWN_AS_LABEL, "serial", "connector", "topic_device", "vehicle"];
 const OF_SERVICES: [&str; 7] = [DRILL_LABEL, "upstream", "model", "road_type", "crossing", "timetable", "relearn"];
-/// Precedes the labels in which a connector remembers the levels of an MQTT topic.
-const TOPIC_PREFIX: &str = "topic_";
 
 /// Parts of English and Danish headings whose columns identify a person.
 const PERSON_WORDS: [&str; 15] = [
@@ -32,9 +31,9 @@ const PERSON_WORDS: [&str; 15] = [
     "mail",
 ];
 
-/// Whether connectors or services read the label `key`, whose value describes equipment.
+/// Whether connectors, services or roles read the label `key`, whose value describes equipment.
 pub fn is_technical(key: &str) -> bool {
-    OF_CONNECTORS.contains(&key) || OF_SERVICES.contains(&key) || key.starts_with(TOPIC_PREFIX)
+    OF_CONNECTORS.contains(&key) || OF_SERVICES.contains(&key) || key == NOT_PERSONAL_LABEL
 }
 
 /// Whether the label `key` is known to say nothing about a person. The street of a household's meter does.

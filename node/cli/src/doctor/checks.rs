@@ -39,11 +39,7 @@ const CHECKS: [(&str, Check, &str); 20] = [
     ("profile", profiles::check, "its endpoints lead to the present nodes"),
     ("roles", roles, "a certificate alone gives no admin's rights"),
     ("rights", rights::check, "no part and no other program is known to have more than it needs"),
-    (
-        "labels",
-        texts::check,
-        "devices about people have only labels that Kvarter reads, and no title is public by default",
-    ),
+    ("labels", texts::check, "none of the devices that you may read has one that seems to identify a person"),
     ("parts", running_parts, "none is down, failing, or lacks a standby that it could have"),
     ("sources", sources, "no connector reports that its source fails"),
     ("bindings", bindings::check, "no device is bound to a connector or a client that is gone"),

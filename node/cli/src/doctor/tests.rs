@@ -165,7 +165,7 @@ fn the_worst_finding_comes_first_and_decides_the_exit_code() {
         facts.status.latest_rehearsal = None;
         facts.status.latest_backup = None;
     });
-    assert_eq!(diagnosis.summary(), "CRITICAL: 1 critical (backup), 1 warning (rehearsal), 17 ok");
+    assert_eq!(diagnosis.summary(), "CRITICAL: 1 critical (backup), 1 warning (rehearsal), 18 ok");
     assert_eq!(diagnosis.level().exit_code(), 2);
     assert_eq!(diagnosis.json()["findings"][0]["check"], "backup");
 }

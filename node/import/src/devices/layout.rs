@@ -1,7 +1,7 @@
 //! What the columns that are no fields mean for one kind: properties, labels, or nothing.
 
 use kvarter_api::v1::{Attribute, Kind, KindClass, ValueType};
-use kvarter_conventions::{TAG_LABEL, unit_symbol};
+use kvarter_conventions::{NOT_PERSONAL_LABEL, TAG_LABEL, unit_symbol};
 use kvarter_kit::unit;
 use kvarter_model::LABELS_MAX;
 use kvarter_model::fieldbus::{self, modbus, plant};
@@ -119,7 +119,9 @@ impl Layout {
 
     /// The error says why the column is no label.
     fn label_key(&self, heading: &Heading, wanted: &Wanted) -> Result<String, &'static str> {
-        let is_known = heading.label_key().is_some_and(|key| is_impersonal(&key, self.is_about_people()));
+        // A mere heading must not declare that meters are not personal.
+        let key = heading.label_key().filter(|key| key != NOT_PERSONAL_LABEL);
+        let is_known = key.is_some_and(|key| is_impersonal(&key, self.is_about_people()));
         match heading.role {
             _ if wanted.is_skipped(heading) => return Err("named by --skip"),
             Some(Role::Reported | Role::Observed | Role::Quality) => return Err("only devices report values"),

@@ -159,7 +159,8 @@ impl City {
     /// The files of `set` that can be downloaded. Fails only if that is not known yet.
     pub(crate) async fn downloads(&self, set: &DataSet) -> Result<Vec<(Part, Format)>, Problem> {
         let kinds = self.kinds().await?;
-        if !kinds.named(&set.kind).is_some_and(|kind| set.is_counts || kind.about == "things") {
+        if !kinds.named(&set.kind).is_some_and(|kind| set.is_counts || !set.group.is_empty() || kind.about == "things")
+        {
             return Ok(Vec::new());
         }
         let attributes = self.attributes_of(set).await?;

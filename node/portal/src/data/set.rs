@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
+use kvarter_conventions::NOT_PERSONAL_LABEL;
 use kvarter_records::kinds::data_set::{self, DESCRIPTION, DESCRIPTION_DA, TITLE_DA};
 use kvarter_records::{Record, kinds};
 
@@ -19,6 +20,8 @@ pub(crate) struct DataSet {
     pub(crate) kind: String,
     /// Empty for the whole city.
     pub(crate) district: String,
+    /// For a kind about people: the group of its devices that an admin has declared not personal. Otherwise empty.
+    pub(crate) group: String,
     pub(crate) attributes: Vec<String>,
     pub(crate) title: String,
     pub(crate) title_da: String,
@@ -58,6 +61,7 @@ impl Listed for DataSet {
             id: record.name().strip_prefix("city/data-")?.to_owned(),
             kind: record.get(data_set::PUBLISHED_KIND)?.to_owned(),
             district: record.text(data_set::PUBLISHED_DISTRICT).to_owned(),
+            group: record.label(NOT_PERSONAL_LABEL).to_owned(),
             attributes: record.text(data_set::PUBLISHED_ATTRIBUTES).split_terminator(',').map(str::to_owned).collect(),
             title: record.heading(),
             title_da: first_of(&[TITLE_DA]),
@@ -102,8 +106,8 @@ impl DataSet {
 
     /// Changes whenever something else is published under its id.
     pub(crate) fn selection(&self) -> String {
-        let Self { id, kind, district, attributes, interval, is_counts, withholds_titles, .. } = self;
-        format!("{id} {kind} {district} {attributes:?} {interval} {is_counts} {withholds_titles}")
+        let Self { id, kind, district, group, attributes, interval, is_counts, withholds_titles, .. } = self;
+        format!("{id} {kind} {district} {group} {attributes:?} {interval} {is_counts} {withholds_titles}")
     }
 }
 

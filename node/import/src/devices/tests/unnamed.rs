@@ -41,6 +41,12 @@ fn named_columns_are_stored_beside_those_that_connectors_read() {
 }
 
 #[test]
+fn an_unnamed_column_declares_no_meter_not_personal() {
+    let imported = import(b"id,Not personal\nm-1,no\n", "--kind water_meter --district town").unwrap();
+    assert!(imported.devices[0].labels.is_empty());
+}
+
+#[test]
 fn the_headings_of_an_export_name_their_columns() {
     let export = b"device,kind,title,label:use\ntown/m-1,water_meter,North School,school\n";
     let meter = &import(export, "").unwrap().devices[0];
