@@ -16,7 +16,7 @@ pub(crate) const MODBUS: &str = "modbus";
 pub(crate) const OPC_UA: &str = "opcua";
 pub(crate) const BACNET: &str = "bacnet";
 const MQTT: &str = "mqtt";
-const OCPP: &str = "ocpp";
+pub(crate) const OCPP: &str = "ocpp";
 
 impl ConnectorBinding {
     /// Whether the address is a tag, which names a part of a plant instead of a sender. Only people choose a tag. It is

@@ -4,6 +4,7 @@ use kvarter_control::{Kind as _, kinds};
 
 use super::addresses::is_same_id;
 use crate::message::{ChangeBindings, ConnectorBinding, ConnectorStatus, Failure, FailureReason, HandBack};
+use crate::state::binding::OCPP;
 use crate::{DesiredValue, Kind, Priority, TwinRef};
 
 /// Maximum number of connectors in `previous`. One that is stopped for good never leaves that list by itself.
@@ -70,8 +71,12 @@ pub(super) fn check_old_address(twin: TwinRef<'_>, kind: &Kind) -> Result<(), St
     }
     let (is_connected, _) = twin.connectivity();
     let needs_release = held.iter().any(|desired| desired.safe_value(kind).is_none());
+    // The OCPP connector sends nothing to a charger that is no longer bound.
+    let is_charger = twin.binding().is_some_and(|binding| binding.protocol == OCPP);
     let obstacle = if !is_connected {
         "is not connected to release it: start the connector"
+    } else if is_charger {
+        "cannot hand it back there: end the hold, and wait for the safe state,"
     } else if needs_release && twin.hand_back() == HandBack::Impossible {
         "cannot release it: end the hold, and hand the plant back on site,"
     } else {

@@ -174,3 +174,13 @@ fn a_held_device_leaves_its_address_only_if_the_connector_can_hand_that_back() {
         assert_eq!(states, [BindingState::Refused; 2], "the connector is away");
     }
 }
+
+#[test]
+fn a_device_on_ocpp_changes_its_address_only_without_a_hold() {
+    let mut shard = served();
+    OLD.state(&mut shard, BindingAction::Claim, PUMP, ConnectorBinding { protocol: "ocpp".into(), ..at(ADDRESS) });
+    let change = changing(BindingAction::Bind, PUMP, ConnectorBinding { address: "other".into(), ..OLD.owner() });
+    assert_eq!(shard.bind(ChangeBindings { dry_run: true, ..change.clone() }), BindingState::Done);
+    shard.patch(hold(PUMP, 0.0, Priority::Operator, 0));
+    assert_eq!(shard.bind(change), BindingState::Refused);
+}
