@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use kvarter_api::v1::{Device, KindClass};
 use kvarter_api::{Client, TwinSelection};
-use kvarter_conventions::is_about_people;
 use kvarter_conventions::{NOT_PERSONAL_LABEL, is_about_people};
 use kvarter_kit::counted;
 use kvarter_model::labels::{is_technical, suggests_person};
