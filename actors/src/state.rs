@@ -38,7 +38,7 @@ pub(crate) mod streams;
 mod twin_ref;
 pub(crate) mod twins;
 
-pub(crate) use binding::{BACNET, MODBUS, OPC_UA};
+pub(crate) use binding::{BACNET, MODBUS, OCPP, OPC_UA};
 pub use commands::CommandState;
 pub use desired_values::DesiredValue;
 pub use header::ShardCounters;

@@ -4,7 +4,7 @@ use kvarter_control::{Kind as _, kinds};
 
 use super::addresses::is_same_id;
 use crate::message::{ChangeBindings, ConnectorBinding, ConnectorStatus, Failure, FailureReason, HandBack};
-use crate::state::binding::OCPP;
+use crate::state::OCPP;
 use crate::{DesiredValue, Kind, Priority, TwinRef};
 
 /// Maximum number of connectors in `previous`. One that is stopped for good never leaves that list by itself.
