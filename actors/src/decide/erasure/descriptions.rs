@@ -3,7 +3,6 @@
 //! Labels that a program reads are only reported, since a device could lose its address with them.
 
 use kvarter_control::message::value::Kind as Content;
-use kvarter_conventions::NOT_PERSONAL_LABEL;
 use kvarter_model::labels::is_technical;
 
 use super::{Finding, Removal, contains_words, labels, named, words};
@@ -70,10 +69,7 @@ fn is_of_earlier_bearer(state: &ShardState, twin: TwinRef<'_>, key: &str) -> boo
 
 fn is_needed(twin: TwinRef<'_>, key: &str) -> bool {
     let is_address = twin.binding().is_some_and(|binding| binding.address_label == key);
-    is_technical(key)
-        || key == NOT_PERSONAL_LABEL
-        || is_address
-        || (twin.twin.identity.class != Class::Device && RECORD_LABELS.contains(&key))
+    is_technical(key) || is_address || (twin.twin.identity.class != Class::Device && RECORD_LABELS.contains(&key))
 }
 
 /// An undo treats an erased text like one that was never set, so it neither brings the name back nor fails.

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use kvarter_api::v1::{Device, KindClass};
 use kvarter_api::{Client, TwinSelection};
-use kvarter_conventions::{NOT_PERSONAL_LABEL, is_about_people};
+use kvarter_conventions::is_about_people;
 use kvarter_kit::counted;
 use kvarter_model::labels::{is_technical, suggests_person};
 use kvarter_records::kinds::data_set::{self, Content, Status};
@@ -50,8 +50,7 @@ impl ListTexts {
 
     pub(super) fn add(&mut self, device: Device) {
         let is_personal = is_about_people(self.about_people.contains(&device.kind), &device.labels);
-        let is_listed =
-            |key: &String| !is_technical(key) && key != NOT_PERSONAL_LABEL && (is_personal || suggests_person(key));
+        let is_listed = |key: &String| !is_technical(key) && (is_personal || suggests_person(key));
         for key in device.labels.into_keys().filter(is_listed) {
             *self.labels.entry(device.kind.clone()).or_default().entry(key).or_default() += 1;
         }

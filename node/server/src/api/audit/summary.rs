@@ -11,7 +11,7 @@ use kvarter_actors::{Catalog, Kind, is_impersonal};
 use kvarter_api::v1::{self, value};
 use kvarter_conventions::addresses::addresses_in;
 use kvarter_conventions::time::{DAY_S, HOUR_S};
-use kvarter_conventions::{CommandName, DeviceName, DistrictName, NOT_PERSONAL_LABEL, ServiceName};
+use kvarter_conventions::{CommandName, DeviceName, DistrictName, ServiceName};
 use prost_reflect::{DynamicMessage, FieldDescriptor, ReflectMessage as _, Value};
 
 /// Maximum number of characters in a summary. A longer one is truncated.
@@ -186,9 +186,7 @@ impl<'a> Summary<'a> {
         let is_about_people = self.kind.is_none_or(Kind::is_about_people);
         for (key, value) in labels {
             let mut scopes = self.policies[1].bindings.iter().filter_map(|binding| binding.scope.as_ref());
-            let is_shown = is_impersonal(key, is_about_people)
-                || key == NOT_PERSONAL_LABEL
-                || scopes.any(|scope| scope.labels.contains_key(key));
+            let is_shown = is_impersonal(key, is_about_people) || scopes.any(|scope| scope.labels.contains_key(key));
             let shown = if is_shown { quoted(value) } else { HIDDEN.to_owned() };
             self.push_word(format!("{}={shown}", quoted(key)));
         }
