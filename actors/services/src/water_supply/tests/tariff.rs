@@ -293,7 +293,7 @@ fn a_flow_in_litres_a_second_stops_the_count() {
 fn a_pump_lifts_only_what_cannot_wait_while_the_tank_that_it_draws_from_is_low() {
     let mut town = Tariffed::new(Mode::Automatic);
     town.works.register::<WaterTank>("source", None);
-    town.works.set("source", CAPACITY, 1_000.0);
+    town.works.set("source", CAPACITY, 5_000.0);
     town.works.set("pump", water_pump::SOURCE_TANK, "source");
     let mut level_after = |source_level: f64, quarters: i32| {
         for quarter in 0..quarters {
