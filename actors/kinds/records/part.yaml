@@ -167,3 +167,12 @@ attributes:
     unit: SEC
     time: true
     description: When a publisher last found a gap. Absent or 0 if it has found none.
+texts:
+  backup_none:
+    en: 'the town has no backup, so losing the servers would lose all data: add `[backup]` to edge.toml, or run `kvarter backup PLACE --key-file FILE` regularly'
+  backup_unencrypted:
+    en: 'the backups are not encrypted, so anybody with access to them can read personal data: take them to a new destination with `--key-file`, or decline encryption with `--unencrypted`'
+  backup_key_unconfirmed:
+    en: 'the key of the backups may exist only on the servers, and nothing can be restored without it: keep a copy elsewhere, and run `kvarter confirm-backup-key COPY` as an admin'
+  backup_beside_portal:
+    en: 'the public portal runs in the process that takes the backups, and can read their key: run it apart, with the unit `kvarter-edge-portal`, `edge.portal.apart` in the chart, or `kvarter edge --only portal`'

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use kvarter_cluster::Timestamp;
-use kvarter_control::kinds::alarm::text;
+use kvarter_control::kinds::part::text;
 use kvarter_conventions::health::BACKUP_AGE_MAX_S;
 use kvarter_conventions::time::SECOND_US;
 
