@@ -35,7 +35,7 @@ const BRIGHT: f64 = 0.35;
 /// A day is low if the inverter produces less than this fraction of what is expected. Clouds and shadows cost less.
 pub(super) const LOW: f64 = 0.7;
 /// A day below this fraction of the best day is never low, since some inverters do not start in dim light.
-const DARK: f64 = 0.2;
+pub(super) const DARK: f64 = 0.2;
 /// Low days before a work order. Sound inverters trip for single days, and snow leaves some panels a day or two later.
 const LOW_DAYS: u32 = 3;
 /// So many of them must be bright, since snow lets more light through to some panels than to others.

@@ -8,7 +8,7 @@ use kvarter_control::kinds::work_order::{POWER_LOSS, Status};
 use kvarter_control::kinds::{Solar, solar};
 use kvarter_control::{Scope, Twin, mean, median, record_name};
 
-use super::generation::{CLIPPED_MIN_KW, Generation, LOW};
+use super::generation::{CLIPPED_MIN_KW, DARK, Generation, LOW};
 use super::health::{KEPT_DAYS, day_of, has_ended};
 use super::{Device, Maintenance, snow};
 use crate::work_orders::{closed_as, is_open, name_new_order, order_work_with_loss, withdraw_work};
@@ -70,6 +70,8 @@ fn evaluate_day(scope: &Scope<'_, Maintenance>, plants: &mut [Device<'_, Solar>]
     let mut generations: Vec<_> = plants.iter_mut().filter_map(|plant| plant.health.generation.as_mut()).collect();
     let has_repairs = accept_repairs(&mut generations, day);
     let mut reference_kwh = reference_kwh(&generations, day);
+    // A few panels without snow make their inverters warmer than the others.
+    let mut are_few_clear = false;
     if let Some(best_kwh) = generations.iter().filter_map(|one| one.best_reference_kwh()).reduce(f64::max) {
         // Inverters that all have work orders are no peers for each other, but their repair must show in winter too.
         let has_peer = generations.iter().any(|one| one.share().is_some() && !one.has_order());
@@ -77,6 +79,8 @@ fn evaluate_day(scope: &Scope<'_, Maintenance>, plants: &mut [Device<'_, Solar>]
             reference_kwh = reference_of_survivors_kwh(&generations, day, reference_kwh, best_kwh).or(reference_kwh);
         } else if reference_kwh.is_none_or(|reference_kwh| reference_kwh < STOPPED * best_kwh) {
             generations.iter_mut().for_each(|generation| generation.cover());
+            are_few_clear =
+                generations.iter().any(|one| one.estimate_kwh(day).is_some_and(|kwh| kwh > DARK * best_kwh));
         }
     }
     for Device { twin, health, .. } in plants {
@@ -89,7 +93,7 @@ fn evaluate_day(scope: &Scope<'_, Maintenance>, plants: &mut [Device<'_, Solar>]
             name_order(scope, *twin, generation);
         }
         // An inverter that produces more is warmer, which is no wear.
-        if is_repaired {
+        if is_repaired || are_few_clear {
             health.forget_usual_temperature();
         }
     }

@@ -192,7 +192,7 @@ fn frost_in_summer_explains_a_stopped_roof_and_a_silent_logger_orders_no_work() 
     let frosty_day = (0..24).map(|hour| [now_s + 3_600.0 * f64::from(hour), -2.0]);
     roof.harness.forecast.temperatures = Series::new(frosty_day.collect());
     roof.run(5, |index| Some(if index < 10 { 0.0 } else { 1.0 }));
-    assert_eq!(roof.orders(), 0);
+    assert_eq!(roof.harness.names::<WorkOrder>(), [""; 0]);
 }
 
 #[test]
