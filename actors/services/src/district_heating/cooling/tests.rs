@@ -163,7 +163,7 @@ fn a_limit_on_work_orders_is_no_problem_while_the_service_only_advises() {
     let limit = "only the worst 10 of 11 bad installations get a work order";
     assert_eq!((town.problem().as_str(), town.fallback()), ("", limit));
     town.set_mode(&town.name(), Mode::Automatic);
-    town.run();
+    town.run_after(Duration::from_hours(1));
     assert_eq!((town.problem().as_str(), town.fallback()), (limit, ""));
 }
 
