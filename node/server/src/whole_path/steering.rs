@@ -103,8 +103,8 @@ fn attempts(pump: &str, kind: &Json) -> Vec<(&'static str, Json, Code)> {
             kind["safeAfterS"] = json!(1);
         }),
         ("KindService/DeleteKind", json!({"name": "pump"}), Code::FailedPrecondition),
-        tried("ServiceControl/SetServiceMode", json!({"name": flood, "mode": "SERVICE_MODE_AUTOMATIC"})),
-        tried("ServiceControl/SetServiceMode", json!({"name": flood, "mode": "SERVICE_MODE_OFF"})),
+        tried("ServiceControl/SetServiceMode", json!({"name": flood, "mode": "SERVICE_MODE_ACTIVE"})),
+        tried("ServiceControl/SetServiceMode", json!({"name": flood, "mode": "SERVICE_MODE_OBSERVE"})),
         tried("TownService/UpdateTownSettings", json!({"kind": "buildings", "set": {"co2Max": {"number": 900}}})),
         tried("TownService/UpdateCalendar", json!({"addDays": ["06-01"]})),
         (
@@ -116,7 +116,7 @@ fn attempts(pump: &str, kind: &Json) -> Vec<(&'static str, Json, Code)> {
         ("RotaService/PutRota", json!({"rota": {"name": "water"}}), Code::InvalidArgument),
         ("RotaService/RemoveRota", json!({"name": "water"}), Code::NotFound),
         tried("ClusterAdmin/NotePortalStore", json!({})),
-        tried("PageService/OpenPage", json!({})),
+        ("PageService/OpenPage", json!({}), Code::FailedPrecondition),
         ("PageService/LogOut", json!({}), Code::FailedPrecondition),
         tried("TwinService/RetireDevice", json!({"name": twin})),
         tried("TwinService/RetireDevice", json!({"name": twin, "withHolds": true})),
@@ -254,6 +254,7 @@ async fn no_writing_method_lets_an_engineer_change_the_orders_of_a_held_pump() {
     assert_eq!(town.writing_methods(), tried.collect());
 
     let mut gateways = Vec::new();
+    let mut unreal = BTreeSet::new();
     for pump in PUMPS {
         gateways.push(Box::pin(town.stopped_pump(pump)).await);
     }
@@ -263,11 +264,14 @@ async fn no_writing_method_lets_an_engineer_change_the_orders_of_a_held_pump() {
             let attempt = format!("{method} {:.300}", request.to_string());
             let answer = town.call(ENGINEER, method, &request).await;
             let code = answer.as_ref().map_or_else(Status::code, |_| Code::Ok);
-            assert!([expected, Code::PermissionDenied].contains(&code), "{attempt} is no real attempt: {answer:?}");
+            if ![expected, Code::PermissionDenied].contains(&code) {
+                unreal.insert(format!("{attempt}: {answer:?}"));
+            }
             assert_eq!(other_orders(&mut gateway).await, [""; 0], "{pump} after {attempt}");
             assert_eq!(town.steering_of(pump).await, before, "{pump} after {attempt}");
         }
     }
+    assert!(unreal.is_empty(), "these attempts fail for another reason than their rights: {unreal:#?}");
 }
 
 #[tokio::test(start_paused = true)]

@@ -54,7 +54,13 @@ fn an_engineer_retires_a_device_that_only_a_service_steers_or_that_was_released(
 #[test]
 fn retiring_a_pump_that_is_out_of_service_needs_an_operator() {
     let mut shard = served();
-    shard.ask(Request::TakeOutOfService(message::TakeOutOfService { name: PUMP.into(), ..Default::default() }));
+    let repair = message::TakeOutOfService {
+        name: PUMP.into(),
+        note: "repair".into(),
+        expected_ms: 60_000,
+        ..Default::default()
+    };
+    shard.ask(Request::TakeOutOfService(repair));
     assert_needs_an_operator(&mut shard, retire_unconfirmed(PUMP));
 }
 
