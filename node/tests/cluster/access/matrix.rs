@@ -8,7 +8,7 @@ use prost_reflect::DescriptorPool;
 use tonic::Code;
 
 use super::reflected::Reflected;
-use super::{Program, device, name, register, run};
+use super::{Program, device, name, register};
 use crate::lamps::set_level;
 use crate::test_harness::ProcessCluster;
 
