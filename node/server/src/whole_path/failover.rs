@@ -165,6 +165,10 @@ async fn a_grant_and_its_revocation_are_enforced_on_every_node_across_a_failover
         scope: binding.scope,
         holds: RevocationChoice::End.into(),
     };
+    // A revocation lists holds in all shards.
+    for shard in 1..=3 {
+        cluster.leader(ShardId(shard)).await;
+    }
     AccessServiceClient::new(cluster.nodes[successor].api_as(ADMIN)).revoke_role(revocation).await.unwrap();
     cluster.restart(machine).await;
     clerk_gets(&cluster, without_role).await;

@@ -76,7 +76,11 @@ impl Town {
     }
 
     async fn has_alarm_about_roles(&self) -> bool {
-        let request = ListTwinsRequest { kind: "alarm".to_owned(), ..ListTwinsRequest::default() };
+        let request = ListTwinsRequest {
+            parent: "districts/-".to_owned(),
+            kind: "alarm".to_owned(),
+            ..ListTwinsRequest::default()
+        };
         let alarms = self.twins(ADMIN).list_twins(request).await.unwrap().into_inner().twins;
         let alarms = alarms.iter().map(|alarm| format!("{alarm:?}"));
         alarms.filter(|alarm| alarm.contains("revoke admin certificates")).any(|alarm| !alarm.contains("\"cleared\""))

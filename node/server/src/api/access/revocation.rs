@@ -55,7 +55,8 @@ impl Revocation<'_> {
             }
             if let Some(failed) = orphans.failure {
                 let cause = failed.message();
-                return Err(status::limit(format!(
+                // Clients retry after this status, so an election does not make the call fail.
+                return Err(status::not_leader(format!(
                     "nothing was revoked, since holds cannot be listed ({cause}). To revoke at once, {CHOOSE}"
                 )));
             }
