@@ -68,6 +68,7 @@ pub use kvarter_control::{
 };
 pub use kvarter_model::kind::READINGS_HEARD;
 pub use kvarter_model::labels::is_impersonal;
+pub use kvarter_model::migration::former_defaults;
 pub use kvarter_model::{
     Attribute, AttributeNumber, CITY, Catalog, CheckedValue, CommandKind, DocumentError, INACTIVE, Kind, KindError,
     LABEL_KEY_BYTES_MAX, LABEL_VALUE_BYTES_MAX, LABELS_MAX, LabelLimits, REPLACED, Summary, TEXTS_BYTES_MAX,

@@ -76,8 +76,8 @@ texts:
     en: has dropped to 0
   frozen:
     en: is frozen
-  fewer_free:
-    en: has a lower `availableSpotNumber` than its count of cars leaves, so signs go by that
+  drifted:
+    en: no longer fits its `availableSpotNumber`
 inputs:
   - kind: garage
     attribute: occupiedSpotNumber

@@ -47,6 +47,9 @@ const LEVEL_GAUGES: [&str; 2] = [kinds::FloodLevel::NAME, kinds::WaterTank::NAME
 /// A town may have these plants without the service that steers them, which starts only with a transformer.
 const OPTIONALLY_STEERED: [&str; 3] = [kinds::Battery::NAME, kinds::Solar::NAME, kinds::WindTurbine::NAME];
 
+/// Services only check other sensors against these, so a device may report them as seldom as it likes.
+const CROSS_CHECKS: [kvarter_control::AttributeKey; 1] = [kinds::water_gauge::INFLOW.key];
+
 /// Where an expected interval comes from. The numbers are those of `IntervalSource` in the API.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum IntervalSource {
@@ -240,7 +243,9 @@ impl SilenceRules {
             }
             // An external service does not declare whether it steers.
             let steers = !is_built_in || service.inputs.iter().any(is_vital);
+            let is_cross_check = CROSS_CHECKS.iter().any(|key| key.kind == input.kind && key.name == input.attribute);
             if steers
+                && !(is_built_in && is_cross_check)
                 && let Some(attribute) = kind.attribute_named(&input.attribute)
                 && kind.is_sign_of_life(attribute)
             {

@@ -163,8 +163,10 @@ impl DistrictHeating {
             scope.leave_out(plant, fault);
             // Without a valid supply temperature, a shortfall could not be seen.
             sources::lift_limits(scope, 0.0, text::SUPPLY_NOT_TRUSTED);
-        } else if plants.len() == 1 && self.distrusts_customers(scope, plant) {
-            scope.leave_out(plant, text::CUSTOMERS_TOO_WARM);
+        } else if plants.len() == 1
+            && let Some(fault) = self.check_customers(scope, plant)
+        {
+            scope.leave_out(plant, &fault);
             sources::lift_limits(scope, 0.0, text::SUPPLY_NOT_TRUSTED);
             if let Some(setpoint_c) = plant.supply_setpoint() {
                 self.track_supply(setpoint_c, scope.elapsed);
@@ -178,22 +180,24 @@ impl DistrictHeating {
         }
     }
 
-    /// Whether the customers' meters have lately shown warmer water than the plant has supplied.
-    fn distrusts_customers(&mut self, scope: &Scope<'_, Self>, plant: Plant<'_>) -> bool {
+    /// Returns the fault, after the plant's name, if meters have lately shown warmer water than the plant has supplied.
+    fn check_customers(&mut self, scope: &Scope<'_, Self>, plant: Plant<'_>) -> Option<String> {
         self.distrust_h = (self.distrust_h - scope.elapsed.as_secs_f64() / HOUR_S).max(0.0);
         if let (Some(supply_c), Some(setpoint_c)) = (plant.supply_temperature(), plant.supply_setpoint())
             && self.supplies_c.len() == SUPPLIES_MAX
         {
             let warmest_c =
                 self.supplies_c.iter().copied().fold(setpoint_c, f64::max) + (supply_c - setpoint_c).max(0.0);
-            let meters = scope.twins::<HeatMeter>();
-            let forwards_c: Vec<f64> = meters.into_iter().filter_map(|meter| forward_c(scope, meter)).collect();
-            let warmer = forwards_c.iter().filter(|forward_c| **forward_c > warmest_c + WARMER_MAX_K).count();
-            if warmer >= (forwards_c.len() / WARMER_EVERY).max(2) {
+            let mut meters = scope.twins::<HeatMeter>();
+            meters.retain(|meter| forward_c(scope, *meter).is_some());
+            let is_warmer = |meter: &Twin<'_, HeatMeter>| forward_c(scope, *meter) > Some(warmest_c + WARMER_MAX_K);
+            let warmer: Vec<&str> = meters.iter().copied().filter(is_warmer).map(Twin::name).collect();
+            if warmer.len() >= (meters.len() / WARMER_EVERY).max(2) {
                 self.distrust_h = DISTRUST_H;
+                return Some(text::with_meters(text::CUSTOMERS_TOO_WARM, first_few(&warmer)));
             }
         }
-        self.distrust_h > 0.0
+        (self.distrust_h > 0.0).then(|| text::CUSTOMERS_TOO_WARM.to_owned())
     }
 
     fn set_supply(&mut self, scope: &mut Scope<'_, Self>, plant: Plant<'_>) {

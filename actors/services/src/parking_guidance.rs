@@ -57,9 +57,12 @@ const UNCHANGED_MAX: Duration = Duration::from_hours(72);
 /// A garage does not lose this share of its places in cars between two reports and end up exactly empty. Assumed.
 const DROP_SHARE_MAX: f64 = 0.5;
 
-/// A garage's cars and free spaces may add up to this many less than its size, since they are not read at once.
+/// A garage's cars and free spaces may differ from its size by this many, if they are read within this time.
 const UNACCOUNTED_MAX: f64 = 5.0;
 const SIMULTANEOUS: Duration = Duration::from_mins(1);
+
+/// A larger difference is a drift only after they have added up for this long. Otherwise spaces may be reserved.
+const ADDED_UP_MIN: Duration = Duration::from_hours(24);
 
 /// Errors of the forecasts so far, in the order of [`AHEAD`].
 #[derive(Clone, PartialEq, Message)]
@@ -100,9 +103,15 @@ pub(crate) struct Counter {
     /// The garage's size at the last decision, by which a faulty count is kept out of the profile.
     #[prost(double, optional, tag = "9")]
     places: Option<f64>,
+    /// Since when its cars and free spaces have added up to its size, microseconds since 1970.
+    #[prost(sint64, optional, tag = "10")]
+    adds_up_since_us: Option<i64>,
+    /// It stays so until they add up again.
+    #[prost(bool, tag = "11")]
+    has_drifted: bool,
 }
 
-stored_times!(Counter { observed_us: restart, expected: discard, changed_us: restart });
+stored_times!(Counter { observed_us: restart, adds_up_since_us: restart, expected: discard, changed_us: restart });
 
 #[derive(Clone, PartialEq, Message)]
 struct Expected {
@@ -160,15 +169,16 @@ impl Service for ParkingGuidance {
             // An import gives a garage its weekly profile, but no cars.
             let Some(counter) = scope.item(garage).filter(|counter| counter.observed_us > 0) else { continue };
             let Some(places) = garage.number(garage::TOTAL_SPOT_NUMBER) else { continue };
-            if counter.places != Some(places) {
-                scope.store(garage, Counter { places: Some(places), ..counter.clone() });
+            let (adds_up_since_us, has_drifted) = counter.compare_with_free_spaces(garage, places);
+            let checked = (Some(places), adds_up_since_us, has_drifted);
+            if (counter.places, counter.adds_up_since_us, counter.has_drifted) != checked {
+                scope.store(garage, Counter { places: Some(places), adds_up_since_us, has_drifted, ..counter.clone() });
             }
             let is_shut = [garage.status(), garage.overridden(STATUS)].iter().flatten().any(|it| SHUT.contains(it));
-            if !is_shut && let Some(fault) = counter.fault(places) {
+            if !is_shut && let Some(fault) = counter.fault(places).or(has_drifted.then_some(text::DRIFTED)) {
                 scope.leave_out(garage, &text::left_out(fault));
                 continue;
             }
-            let places = usable_places(scope, garage, counter, places);
             let free_on_arrival = forecast(scope, garage, counter, places);
             free += free_of(places, counter.cars);
             counted_garages += 1;
@@ -216,25 +226,6 @@ fn report_free_places(scope: &mut Scope<'_, ParkingGuidance>, counted_garages: u
     }
     let all = garages.len() + scope.all::<ParkingBay>().len();
     scope.report(parking_guidance::COMPLETENESS, 100.0 * included as f64 / all.max(1) as f64);
-}
-
-/// The garage's size, less the spaces that it counts as neither occupied nor free. Its count of cars has then drifted, or
-/// those spaces are reserved.
-fn usable_places(
-    scope: &mut Scope<'_, ParkingGuidance>,
-    garage: Twin<'_, Garage>,
-    counter: &Counter,
-    places: f64,
-) -> f64 {
-    let observed = garage.observed(garage::AVAILABLE_SPOT_NUMBER).unwrap_or_default();
-    let is_current = Time(counter.observed_us).since(observed) <= SIMULTANEOUS;
-    match garage.number(garage::AVAILABLE_SPOT_NUMBER) {
-        Some(free) if is_current && counter.cars + free < places - UNACCOUNTED_MAX => {
-            scope.fall_back(garage, text::FEWER_FREE);
-            counter.cars + free
-        }
-        _ => places,
-    }
 }
 
 /// Derives the free places of a garage for each time ahead, and returns those when a driver arrives.
@@ -297,6 +288,22 @@ impl Counter {
         }
         self.cars = cars;
         self.observed_us = now_us;
+    }
+
+    /// Returns the new `adds_up_since_us` and `has_drifted`.
+    fn compare_with_free_spaces(&self, garage: Twin<'_, Garage>, places: f64) -> (Option<i64>, bool) {
+        let unchanged = (self.adds_up_since_us, self.has_drifted);
+        let numbers = garage.number(OCCUPIED_SPOT_NUMBER).zip(garage.number(garage::AVAILABLE_SPOT_NUMBER));
+        let times = garage.observed(OCCUPIED_SPOT_NUMBER).zip(garage.observed(garage::AVAILABLE_SPOT_NUMBER));
+        let (Some((cars, free)), Some((counted, freed))) = (numbers, times) else { return unchanged };
+        if counted.since(freed).max(freed.since(counted)) > SIMULTANEOUS {
+            return unchanged;
+        }
+        if ((places - cars).max(0.0) - free).abs() <= UNACCOUNTED_MAX {
+            return (self.adds_up_since_us.or(Some(counted.0)), false);
+        }
+        let has_added_up = self.adds_up_since_us.is_some_and(|since_us| counted.since(Time(since_us)) >= ADDED_UP_MIN);
+        if has_added_up { (self.adds_up_since_us, true) } else { (None, false) }
     }
 
     fn is_faulty(&self) -> bool {

@@ -82,7 +82,13 @@ mod tests {
             shard.observe("basin", attribute, value, observed);
         }
         shard.report("basin", "volume", 300.0, observed);
-        shard.ordered("basin", "opening").is_some()
+        shard.state.device_named("a/basin").unwrap().desired().any(|desired| desired.holder.is_named("a/flood"))
+    }
+
+    fn problem(shard: &TestShard) -> &str {
+        let number = shard.catalog.kind("flood").unwrap().problem_attribute().unwrap().number;
+        let reported = shard.state.device_named("a/flood").unwrap().reported_attribute(number);
+        reported.and_then(|reported| reported.value.text()).unwrap_or_default()
     }
 
     fn before_the_upgrade(mode: &str) -> TestShard {
@@ -91,7 +97,7 @@ mod tests {
         shard.register("basin", "basin");
         steers(&mut shard);
         set(&mut shard, "mode", mode);
-        assert_eq!((steers(&mut shard), shard.problem()), (mode == "automatic", ""));
+        assert_eq!((steers(&mut shard), problem(&shard)), (mode == "automatic", ""));
         shard
     }
 
@@ -101,12 +107,12 @@ mod tests {
         shard.catalog = catalog_at(SAFE_DEFAULTS_VERSION);
         assert_eq!([steers(&mut shard), steers(&mut shard)], [true; 2]);
         assert!(
-            shard.problem().starts_with("the setting `whenFull` has the value that an earlier"),
+            problem(&shard).starts_with("the setting `whenFull` has the value that an earlier"),
             "{}",
-            shard.problem()
+            problem(&shard)
         );
         set(&mut shard, "whenFull", "release");
-        assert_eq!((steers(&mut shard), shard.problem()), (true, ""));
+        assert_eq!((steers(&mut shard), problem(&shard)), (true, ""));
     }
 
     #[test]
@@ -115,6 +121,6 @@ mod tests {
         shard.catalog = catalog_at(SAFE_DEFAULTS_VERSION);
         set(&mut shard, "mode", "automatic");
         assert_eq!([steers(&mut shard), steers(&mut shard)], [false; 2]);
-        assert!(shard.problem().starts_with("the setting `whenFull` is missing"), "{}", shard.problem());
+        assert!(problem(&shard).starts_with("the setting `whenFull` is missing"), "{}", problem(&shard));
     }
 }

@@ -253,6 +253,8 @@ async fn a_service_of_a_district_reads_the_citys_forecast_from_another_shard() {
     for (property, number) in [("capacity", 1_000.0), ("retainedVolume", 500.0), ("catchmentArea", 1e4)] {
         call(&city, shard, samples::patch("a/pond", property, ValueRef::Number(number), 0)).await.unwrap();
     }
+    let any_outflow = samples::patch("a/flood", "unlimitedOutflow", ValueRef::Boolean(true), 0);
+    eventually("the service takes its setting", async || call(&city, shard, any_outflow.clone()).await.is_ok()).await;
     let mut observed_us = MIDNIGHT_US;
     let mut advises = async |opening: &str| {
         observed_us += MINUTE_US / 10;

@@ -40,13 +40,10 @@ pub(super) fn catalog(
     devices: &[DeviceRegistration],
 ) -> anyhow::Result<Catalog> {
     let mut kinds: Vec<Kind> = Catalog::built_in().kinds().map(|kind| Kind::clone(kind)).collect();
-    // A replay steers nothing, so it may try the limits of the simulated town where `settings` give none.
-    for kind in &mut kinds {
-        for (name, limit) in kvarter_simulator::limits_of(&kind.name) {
-            let attribute = kind.attribute_named(name).context("a built-in service has its required settings")?;
-            let accepted = attribute.accept(Some(&value::from_public(Some(limit), name)?));
-            kind.safe_state.insert(name.to_owned(), accepted.map_err(|problem| anyhow!(problem))?);
-        }
+    // A replay steers nothing, so it may try the former defaults where `settings` give no limit.
+    for kind in kinds.iter_mut().filter(|kind| kind.class == Class::Service) {
+        let limits = kvarter_actors::former_defaults(&kind.name).iter();
+        kind.safe_state.extend(limits.map(|(name, value)| ((*name).to_owned(), value.clone())));
     }
     for mut own in own_kinds.iter().cloned() {
         if own.class == Class::Service {

@@ -259,13 +259,19 @@ fn a_count_that_drops_to_0_does_not_change_the_next_forecasts() {
 }
 
 #[test]
-fn a_garage_that_counts_too_few_cars_gets_no_drivers_once_its_free_spaces_are_gone() {
-    let mut centre = centre();
-    centre.now = half_hour(1);
-    centre.report("near", garage::AVAILABLE_SPOT_NUMBER, 2);
-    count(&mut centre, 1, &[("near", 70), ("far", 40)]);
-    assert_eq!(shown(&centre), "far");
-    assert!(centre.fallback().starts_with("near has a lower `availableSpotNumber`"), "{}", centre.fallback());
+fn a_garage_whose_cars_and_free_spaces_no_longer_add_up_is_left_out_unless_they_never_did() {
+    for (reserved, expected) in [(0, "far"), (10, "near")] {
+        let mut centre = centre();
+        for step in 1..=52 {
+            let cars = 40 + step % 2;
+            let missed = if step > 50 { 20 } else { 0 };
+            centre.now = half_hour(step);
+            centre.report("near", garage::AVAILABLE_SPOT_NUMBER, 100 - reserved - cars);
+            count(&mut centre, step, &[("near", cars - missed), ("far", cars)]);
+        }
+        assert_eq!(shown(&centre), expected);
+        assert_eq!(centre.problem().contains("no longer fits its `availableSpotNumber`"), reserved == 0);
+    }
 }
 
 /// The free spaces follow from the count here, so the garage has no second source.
