@@ -91,6 +91,7 @@ async fn an_engineer_can_neither_make_nor_lose_a_declaration() {
 
     // A new meter under the name of a retired one inherits nothing.
     run_as(&engineer.profile, "twin retire north/school", true).await;
+    run_as(&engineer.profile, "twin retire north/school --free-name", true).await;
     let copy = engineer.client.register(vec![moved.clone()]).await.unwrap();
     assert_eq!(copy[0].outcome(), RegistrationOutcome::Rejected);
     moved.labels.remove(NOT_PERSONAL_LABEL);
