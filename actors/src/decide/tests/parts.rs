@@ -8,7 +8,6 @@ use super::rounds::{record, setting};
 use super::*;
 use crate::Criticality;
 use crate::conditions::Scan;
-use crate::request::RequestKind;
 
 const BINS: &str = "city/part-bins";
 
@@ -51,11 +50,11 @@ fn a_part_creates_and_writes_only_its_own_record() {
 fn a_renewal_is_accepted_in_an_overload_and_with_a_full_disk() {
     let properties = |name| {
         let patch = message::PatchDesired { if_version: 7, priority: 0, ..setting(name, "renewals=1") };
-        let properties = Request::PatchDesired(patch).properties();
-        (properties.kind, properties.criticality)
+        let request = Request::PatchDesired(patch);
+        (request.may_use_reserve(), request.properties().criticality)
     };
-    assert_eq!(properties(BINS), (RequestKind::Change, Criticality::Vital));
-    assert_eq!(properties("city/report-1"), (RequestKind::Intake, Criticality::High));
+    assert_eq!(properties(BINS), (true, Criticality::Vital));
+    assert_eq!(properties("city/report-1"), (false, Criticality::High));
     let read = message::ReadTwin { name: BINS.to_owned(), consistency: None };
     assert_eq!(Request::ReadTwin(read).properties().criticality, Criticality::Vital);
 }
