@@ -150,6 +150,7 @@ fn check_sensors(scope: &mut Scope<'_, WaterSupply>, twin: Twin<'_, WaterTank>, 
     tank.check_silence(pumps, scope.now);
     tank.check_flows(twin, pumps);
     tank.observe_level(twin, pumps, hour_ahead(scope, 0));
+    tank.check_switches(pumps);
     if let Some(capacity_m3) = twin.capacity() {
         let elapsed_h = scope.elapsed.as_secs_f64() / HOUR_S;
         tank.check_drift(Flows::read(scope, twin, pumps), capacity_m3, hour_ahead(scope, 0), elapsed_h);

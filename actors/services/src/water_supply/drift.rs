@@ -104,6 +104,13 @@ impl Drift {
         self.distrust_h > 0.0
     }
 
+    /// Another sign shows that a drift that was found is still there.
+    pub(super) fn prolong(&mut self) {
+        if self.is_found() {
+            self.distrust_h = DISTRUST_H;
+        }
+    }
+
     /// For a level that is frozen or has jumped, which is no drift.
     pub(super) fn start_again(&mut self) {
         self.last = None;

@@ -38,6 +38,9 @@ const JUMP_PERCENT: f64 = 15.0;
 /// Unless it jumps back, it then counts as recalibrated after this time, hours.
 const OFFSET_MAX_H: f64 = 24.0;
 
+/// A level switch may act this far from its `startLevel` or `stopLevel`, percent.
+const SWITCH_ERROR_PERCENT: f64 = 5.0;
+
 /// A pump lifts nothing if it runs without flow in this many periods in a row. In the first, it may be starting.
 const PERIODS_WITHOUT_FLOW: u32 = 2;
 
@@ -204,6 +207,26 @@ impl Tank {
     /// A tank that only keeps falling has a true level.
     pub(super) fn has_faulty_level(&self) -> bool {
         self.level_fault().is_some_and(|fault| fault != text::KEEPS_FALLING)
+    }
+
+    /// Level switches have sensors of their own. While they contradict a level that has jumped or drifted, it does not
+    /// count as recalibrated. Follows [`Self::observe_level`].
+    pub(super) fn check_switches(&mut self, pumps: &[Pump<'_>]) {
+        let contradicts = |pump: &Pump<'_>| match pump.running() {
+            _ if pump.setting(water_pump::RUNNING).is_some() || pump.is_excluded() => false,
+            Some(true) => pump.stop_level().is_some_and(|stop| self.level > stop + SWITCH_ERROR_PERCENT),
+            Some(false) => pump.start_level().is_some_and(|start| self.level < start - SWITCH_ERROR_PERCENT),
+            None => false,
+        };
+        if !pumps.iter().any(contradicts) {
+            return;
+        }
+        if self.offset != 0.0 {
+            self.jumped_s = self.observed_s;
+        }
+        if let Some(drift) = &mut self.drift {
+            drift.prolong();
+        }
     }
 
     /// Follows [`Self::observe_level`].

@@ -102,3 +102,21 @@ fn quiet_and_busy_days_are_no_drift() {
         assert_eq!(hours_to_hand_back(0.0, busy, has_meter), None, "{busy}, {has_meter}");
     }
 }
+
+#[test]
+fn a_level_that_has_jumped_is_trusted_after_a_day_only_if_the_switches_agree_with_it() {
+    for (stop_level, is_trusted) in [(99.0, true), (70.0, false)] {
+        let mut works = works(&PUMPS);
+        PUMPS.iter().for_each(|pump| works.set(pump, water_pump::START_LEVEL, 60.0));
+        works.set("p1", water_pump::STOP_LEVEL, stop_level);
+        let mut level = operate(&mut works, 52.0, 4, |level| level) + 25.0;
+        for _ in 0..110 {
+            let is_running = orders(&works)[0].unwrap_or(level < 85.0);
+            level += if is_running { 1.5 } else { -1.0 };
+            if pass(&mut works, level, Some((is_running, 50.0 * f64::from(is_running))))[0].is_some() {
+                break;
+            }
+        }
+        assert_eq!(works.problem().contains("has jumped"), !is_trusted, "{}", works.problem());
+    }
+}
