@@ -210,7 +210,11 @@ impl Town {
     /// Everything that decides which orders the pump gets, and where they go.
     async fn steering_of(&self, pump: &str) -> Json {
         let read = self.call(ADMIN, "TwinService/GetTwin", &json!({"name": name(pump)})).await;
-        let twin = &read.unwrap_or_default()["twin"];
+        let mut twin = read.unwrap_or_default()["twin"].take();
+        // A Modbus device's address is in its properties, so the id of a new sensor redirects nothing.
+        if pump == "modbus" {
+            twin["binding"]["address"].take();
+        }
         let device = &twin["device"];
         let kind = self.must(ADMIN, "KindService/GetKind", json!({"name": "pump"})).await;
         let address = ["modbusAddress", "modbusUnit", "modbusIndex", "modbusModel", "plantModel"];
