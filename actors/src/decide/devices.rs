@@ -311,7 +311,7 @@ impl Decider<'_> {
                  with `--with-holds`",
                 twin.name()
             );
-            return Err(Failure::new(FailureReason::Conflict, text));
+            return Err(Failure::invalid("with_holds", text));
         }
         let number = twin.number();
         let is_service = twin.twin.identity.class == Class::Service;

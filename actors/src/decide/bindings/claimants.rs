@@ -57,7 +57,7 @@ impl Decider<'_> {
         let twin = self.scratch.required(&patch.name)?;
         let device = twin.number();
         if twin.binding().is_some() {
-            check_old_address(twin, self.kind_of(twin)?).map_err(|text| Failure::new(FailureReason::Conflict, text))?;
+            check_old_address(twin, self.kind_of(twin)?).map_err(|text| Failure::invalid("set", text))?;
         }
         let mut reply = self.patch_desired(patch)?;
         self.note_author(&patch.name, rights);
