@@ -6,7 +6,7 @@
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 
-use rustix::fs::Mode;
+use rustix::fs::{Mode, chmod};
 use rustix::process::{geteuid, umask};
 
 /// Denies other users all access to the files and directories that this process and its children create from now on.
@@ -16,13 +16,14 @@ pub(crate) fn protect_new_files() {
 }
 
 /// Like [`protect_new_files`], unless that would hide the new files from the owner of `directory`. If root takes a backup
-/// by hand, the user of the regular backups must still read it. The mode of the directory then protects the files.
+/// by hand, the user of the regular backups must still read it. The directory itself is then closed to other users.
 pub(crate) fn protect_new_files_in(directory: &Path) {
-    let would_hide_from_owner = directory.metadata().is_ok_and(|found| {
-        let passes_on_group = Mode::from_raw_mode(found.mode()).contains(Mode::SGID);
-        found.uid() != 0 && found.uid() != geteuid().as_raw() && !passes_on_group
+    let is_closed_instead = directory.metadata().is_ok_and(|found| {
+        let mode = Mode::from_raw_mode(found.mode());
+        let would_hide_from_owner = found.uid() != 0 && found.uid() != geteuid().as_raw() && !mode.contains(Mode::SGID);
+        would_hide_from_owner && (!mode.intersects(Mode::RWXO) || chmod(directory, mode - Mode::RWXO).is_ok())
     });
-    if !would_hide_from_owner {
+    if !is_closed_instead {
         protect_new_files();
     }
 }
