@@ -31,9 +31,15 @@ pub(super) struct Backlog {
 }
 
 impl Backlog {
-    /// Begins a connection. A broker that has no session for the connector has queued nothing.
+    /// Begins a connection. A broker that has no session for the connector has queued nothing. One that has a session
+    /// repeats the messages that were not acknowledged, which may be of any age.
     pub(super) fn connect(&mut self, has_session: bool, now: Instant) {
-        *self = Self { empty_at: if has_session { self.empty_at } else { Some(now) }, ..Self::default() };
+        let empty_at = match (has_session, self.received == self.acknowledged) {
+            (false, _) => Some(now),
+            (true, true) => self.empty_at,
+            (true, false) => None,
+        };
+        *self = Self { empty_at, ..Self::default() };
     }
 
     /// Whether a message that arrives `now` may be old.
@@ -166,6 +172,14 @@ mod tests {
         exchange.acknowledge_all();
         exchange.publish(1);
         assert_eq!(exchange.doubted, [false, false, false, true, true, false]);
+    }
+
+    #[test]
+    fn messages_that_the_broker_repeats_on_the_next_connection_are_doubted() {
+        let mut exchange = Exchange::resumed(20, 0);
+        exchange.publish(1);
+        exchange.backlog.connect(true, exchange.now);
+        assert!(exchange.backlog.lasts(exchange.now));
     }
 
     #[test]

@@ -100,10 +100,16 @@ impl Outbox<'_> {
         Some(downlink.map(|downlink| (downlink, None)))
     }
 
-    /// A failed one is not repeated, since the hardware at an old address is usually gone.
+    /// A failed one is not repeated, since the hardware at an old address is usually gone. It may also still follow the
+    /// hold, so the connector has an alarm until it next connects.
     pub(super) fn finish_farewell(&self, Farewell { device, address, .. }: &Farewell, result: Result<(), Refusal>) {
         let named = |refusal| format!("its old address {} was not handed back: {refusal}", quoted(&address.id));
-        self.count(device, &result.map_err(named));
+        let result = result.map_err(named);
+        if let Err(problem) = &result {
+            let advice = "check the equipment there, and then restart this connector";
+            self.directory.health.fail_at_source(format_args!("{}: {problem}; {advice}", device.short()));
+        }
+        self.count(device, &result);
     }
 }
 
