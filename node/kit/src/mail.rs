@@ -191,10 +191,13 @@ impl MailServer {
             Encryption::Opportunistic if is_offered => {}
             Encryption::Opportunistic | Encryption::None | Encryption::Implicit => return Ok(connection),
         }
-        step("STARTTLS", connection.command(Starttls)).await?;
-        // This also discards whatever else has arrived before the encryption.
-        drop(connection);
-        let secured = match self.secure("STARTTLS", Box::new(socket)).await {
+        let securing = async move {
+            step("STARTTLS", connection.command(Starttls)).await?;
+            // This also discards whatever else has arrived before the encryption.
+            drop(connection);
+            self.secure("STARTTLS", Box::new(socket)).await
+        };
+        let secured = match securing.await {
             Ok(secured) => SmtpSocket::after_starttls(secured),
             Err(error) if self.encryption == Encryption::Opportunistic => bail!("{error:#}; {UNENCRYPTED_ADVICE}"),
             Err(error) => return Err(error),
