@@ -22,6 +22,7 @@ connect publish notifier portal archive backup
 {{- $config := regexReplaceAll `(?m)^\s*#.*$` $edge.config "" }}
 {{- $table := regexFind `(?ms)^\s*\[\s*portal\s*\].*?(^\s*\[|\z)` $config }}
 {{- $mail := regexFind `(?ms)^\s*\[\s*mail_server\s*\].*?(^\s*\[|\z)` $config }}
+{{- $oauth := regexFind `(?ms)^\s*\[\s*mail_server\s*\.\s*oauth\s*\].*?(^\s*\[|\z)` $config }}
 {{- $photos := regexFind `(?m)^\s*photos\s*=.*` $table }}
 {{- $servers := regexFind `(?m)^\s*servers\s*=\s*(\[[^\]]*\]|.*)` $table }}
 {{- $steps := list }}
@@ -31,11 +32,11 @@ connect publish notifier portal archive backup
 {{- range $path, $_ := $edge.volumes }}
 {{- if and (contains $path $photos) (not $portal.volumes) }}{{ $steps = append $steps "name the claim of its store in edge.portal.volumes" }}{{ end }}
 {{- end }}
-{{- if and (contains "secrets/" (print $table $mail)) (not $portal.secrets) }}
+{{- if and (contains "secrets/" (print $table $mail $oauth)) (not $portal.secrets) }}
 {{- $steps = append $steps "name a Secret with only its own files in edge.portal.secrets" }}
 {{- end }}
 {{- if and $servers (not (contains "-portal-" $servers)) }}
-{{- $steps = append $steps "name one of those pods in its `servers`, and copy its store there" }}
+{{- $steps = append $steps "first move its store to a bucket or a shared claim and remove its `servers`, or set edge.portal.apart=false" }}
 {{- end }}
 {{- with $steps }}
 {{- fail (printf "the portal runs in pods of its own, so %s. See \"Portal\" in deploy/README.md" (join ", and " .)) }}

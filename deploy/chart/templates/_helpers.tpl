@@ -149,7 +149,8 @@ connectors add their own. */}}
 {{- end }}
 {{- /* `helm upgrade --reuse-values` knows no values that are newer than the installed chart. */}}
 {{- $access := .Values.access | default dict }}
-{{- $grants := list (printf "admin=client:%s" (first .Values.clients)) }}
+{{- /* An image of 0.3.0 refuses this option and stops the rollout. Without it, that image would lock all other clients out. */}}
+{{- $grants := list (printf "admin=client:%s --about-people" (first .Values.clients)) }}
 {{- range list "backup" "notifier" "maintainer" "portal" }}{{ $grants = append $grants (printf "%s=client:chart-%s" . .) }}{{ end }}
 {{- range $access.jobRoles }}{{ $grants = append $grants (printf "%s=client:chart-jobs --about-people" .) }}{{ end }}
 {{- range $name, $connector := .Values.connectors }}
