@@ -19,6 +19,8 @@ impl Policy {
         self.bindings.retain(|known| !(known.has_ended(now_us) && known.is_same(&binding)));
         if let Some(index) = self.bindings.iter().position(|known| known.is_same(&binding) && !known.is_configured) {
             let known = &self.bindings[index];
+            // Only a revocation narrows a binding, since it asks about holds. A file from 0.3.0 would narrow them all.
+            binding.omits_people &= known.omits_people;
             let terms = |binding: &Binding| (binding.until_us, binding.hold_max_s, binding.omits_people);
             if terms(known) == terms(&binding) {
                 return Ok(false);
