@@ -150,6 +150,15 @@ impl<'a, S: Service> Scope<'a, S> {
         T::read(self.own_setting(attribute.key.name)?)
     }
 
+    /// Whether a required setting still has the value that an earlier release assumed, and not one that a person chose.
+    pub fn is_assumed<T: Type>(&self, attribute: Attribute<S::Kind, T>) -> bool {
+        let twins = self.view.twins;
+        let name = attribute.key.name;
+        let desired = twins.find(self.ctx.service).map(|id| twins.desired(id, name)).unwrap_or_default();
+        let is_default = desired.in_force.is_none() && twins.default_value(S::Kind::NAME, name).is_some();
+        is_default || desired.holder == crate::UPGRADE_HOLDER
+    }
+
     pub fn mode(&self) -> Mode {
         Mode::named(self.own_setting(Mode::ATTRIBUTE))
     }

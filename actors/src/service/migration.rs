@@ -10,7 +10,7 @@ use crate::kind::Kind;
 use crate::message::ServiceProgram;
 use crate::state::desired_values::DesiredValue;
 use crate::version::SAFE_DEFAULTS_VERSION;
-use crate::{Catalog, Priority, ShardState, setting};
+use crate::{Catalog, Priority, ShardState, TwinRef, setting};
 
 /// The former defaults of `{district}/{service}`, if it is steering with them and they are not stored yet.
 pub(super) fn limits_in_use(state: &ShardState, kind: &Kind, service: &str) -> &'static [(&'static str, Value)] {
@@ -19,10 +19,19 @@ pub(super) fn limits_in_use(state: &ShardState, kind: &Kind, service: &str) -> &
         return limits;
     }
     let Some(record) = state.service(service).filter(|record| !record.program.assumes_no_limits) else { return &[] };
-    let has_steered_last = record.steered_us > 0 && record.steered_us >= record.stepped_us;
-    let twin = state.device_named(service).filter(|twin| twin.kind() == kind.name);
-    let is_automatic = twin.is_some() && setting::mode(kind, twin) == Mode::Automatic;
-    if has_steered_last && is_automatic { limits } else { &[] }
+    let Some(twin) = state.device_named(service).filter(|twin| twin.kind() == kind.name) else { return &[] };
+    let is_steering = record.steered_us >= record.stepped_us && setting::mode(kind, Some(twin)) == Mode::Automatic;
+    if record.steered_us > 0 && (is_steering || is_paused(kind, twin)) { limits } else { &[] }
+}
+
+/// Whether a mode that ends by itself overrides the mode `automatic`.
+fn is_paused(kind: &Kind, service: TwinRef<'_>) -> bool {
+    let Some(attribute) = kind.attribute_named(Mode::ATTRIBUTE) else { return false };
+    let modes = || service.twin.desired_values.wanted(attribute.number);
+    let lasting = modes().find(|mode| mode.until_us.is_none()).map(|mode| &mode.value);
+    let lasting = lasting.or_else(|| setting::default(kind, service.name(), Mode::ATTRIBUTE));
+    modes().next().is_some_and(|mode| mode.until_us.is_some())
+        && Mode::named(lasting.map(Value::as_ref)) == Mode::Automatic
 }
 
 /// The settings and the record that the next step of a service must store first. `None`: there is nothing to convert.
@@ -113,6 +122,16 @@ mod tests {
         );
         set(&mut shard, "whenFull", "release");
         assert_eq!((steers(&mut shard), problem(&shard)), (true, ""));
+    }
+
+    #[test]
+    fn a_service_that_is_paused_during_the_upgrade_steers_again_afterwards() {
+        let mut shard = before_the_upgrade("automatic");
+        let pause = samples::desiring("a/flood", "mode", ValueRef::Text("off"), Priority::Emergency);
+        shard.ask(Request::PatchDesired(crate::message::PatchDesired { for_ms: 3_600_000, ..pause }));
+        steers(&mut shard);
+        let kind = shard.catalog.kind("flood").unwrap();
+        assert_eq!(limits_in_use(&shard.state, kind, "a/flood"), former_defaults("flood"));
     }
 
     #[test]
