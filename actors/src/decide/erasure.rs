@@ -126,7 +126,8 @@ impl Decider<'_> {
         let receivers = search.find_duties();
         let (mut found, mut mentions) = search.finish(&request.text);
         found.extend(labels::find(&self.scratch, request));
-        let descriptions::Matches { removable: mut notes, needed } = descriptions::find(&self.scratch, request);
+        let descriptions::Matches { removable: mut notes, needed } =
+            descriptions::find(&self.scratch, self.catalog, request);
         mentions.extend(needed);
         notes.extend(repairs::find(&self.scratch, request));
         if request.with_mentions || !request.past.is_empty() {

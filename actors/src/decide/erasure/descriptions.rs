@@ -1,6 +1,6 @@
 //! Finds a person's name in the titles and labels of registered twins, and in the copies that lists keep for an undo.
 //!
-//! Labels that a program reads are only reported, since a device could lose its address with them.
+//! Labels that a program reads are only reported, since a device could lose its address or its schedule with them.
 
 use kvarter_control::message::value::Kind as Content;
 use kvarter_model::labels::is_technical;
@@ -8,7 +8,7 @@ use kvarter_model::labels::is_technical;
 use super::{Finding, Removal, contains_words, labels, named, words};
 use crate::decide::lists::is_text_field;
 use crate::message::{self, EraseValues, ErasedValue, PastErasure, RebasedField};
-use crate::{Class, DeviceNumber, ShardState, TwinRef};
+use crate::{Catalog, Class, DeviceNumber, ShardState, TwinRef};
 
 /// What answers and past erasures call the title of a twin. No attribute has such a name.
 const TITLE: &str = "twin:title";
@@ -22,7 +22,7 @@ pub(super) struct Matches {
     pub(super) needed: Vec<ErasedValue>,
 }
 
-pub(super) fn find(state: &ShardState, request: &EraseValues) -> Matches {
+pub(super) fn find(state: &ShardState, catalog: &Catalog, request: &EraseValues) -> Matches {
     let wanted = words(&request.text);
     let mut matches = Matches::default();
     for twin in state.devices(DeviceNumber(0)) {
@@ -38,13 +38,20 @@ pub(super) fn find(state: &ShardState, request: &EraseValues) -> Matches {
                 continue;
             }
             let value = named(twin, &labels::attribute(key), text);
-            if is_needed(twin, key) {
+            if is_needed(twin, catalog, key) {
                 matches.needed.push(value);
             } else {
                 values.push(value);
                 keys.push(key.clone());
             }
         }
+        // A restore may bring back a former name, and must repeat the erasure under that name.
+        let is_unused = |name: &str| state.device_named(name).is_none_or(|bearer| bearer.number() == twin.number());
+        let former_names = twin.former_names().iter().filter(|former| is_unused(&former.name));
+        let renamed = former_names
+            .flat_map(|former| values.iter().map(|it| ErasedValue { name: former.name.clone(), ..it.clone() }));
+        let renamed: Vec<ErasedValue> = renamed.collect();
+        values.extend(renamed);
         // The first removal takes all of them, so that its fact does not repeat the name.
         let removal = || Removal::Description { device: twin.number(), has_title: title.is_some(), keys: keys.clone() };
         matches.removable.extend(values.into_iter().map(|value| Finding { value, removal: removal() }));
@@ -67,7 +74,11 @@ fn is_of_earlier_bearer(state: &ShardState, twin: TwinRef<'_>, key: &str) -> boo
     earlier.filter_map(|labels| labels.get(key)).any(|text| Some(text) != twin.labels().get(key))
 }
 
-fn is_needed(twin: TwinRef<'_>, key: &str) -> bool {
+fn is_needed(twin: TwinRef<'_>, catalog: &Catalog, key: &str) -> bool {
+    // Schedules select plants by any label, such as a street that is named after a person.
+    if catalog.kind(twin.kind()).is_some_and(|kind| kind.is_plant() && !kind.is_personal_device(twin.labels())) {
+        return true;
+    }
     let is_address = twin.binding().is_some_and(|binding| binding.address_label == key);
     is_technical(key) || is_address || (twin.twin.identity.class != Class::Device && RECORD_LABELS.contains(&key))
 }
