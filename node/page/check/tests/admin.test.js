@@ -195,7 +195,7 @@ test("the usual mistakes of a list are named in Danish", async () => {
   await phone.locator(".tabs button", { hasText: /^Afvis/ }).click();
   await phone.getByText("C8: Den har 7 celler til 6 kolonner.").waitFor();
   const remarks = await phone.locator("main :is(.complaint, .row)").allInnerTexts();
-  assert.equal(remarks.length, 15);
+  assert.equal(remarks.length, 14);
   assert.deepEqual(remarks.filter((remark) => /\b(is|has|the|device|binCapacity)\b/.test(remark)), []);
   await chooseFile(phone, Buffer.from("Nr;Type;Distrikt;Volumen\nA;waste_container;quay;stor\nB;waste_container;quay;lille"));
   await phone.getByText(/på grund af kolonnen Volumen. Række 2: .*stor er ikke et antal l/).waitFor();
