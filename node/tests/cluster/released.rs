@@ -232,6 +232,7 @@ async fn answers(release: &Path) -> BTreeSet<String> {
     // Which alarms there are depends on the date and on timing, and the fields of `alarm list` must not.
     city.run("twin register city/example --kind alarm").await;
     city.run(r#"twin set city/example status=cleared severity=low members=["village-0/luminaire-0"]"#).await;
+    city.run("twin set city/example sameCauseAs=city/earlier deviceId=dev_0000000000000001").await;
     // A new destination needs a key or this option, and `COMMANDS` are as the releases ran them.
     city.run("backup saved --unencrypted").await;
     for command in COMMANDS {

@@ -58,7 +58,9 @@ async fn released_settings_records_history_and_state_of_services_are_kept() {
         // One station had not reported yet when the release was stopped.
         let problem = service["reported"]["problem"]["value"].as_str().unwrap_or_default();
         let is_of_station = problem.starts_with("village-0/sharing-station-2: `numVehiclesAvailable` is missing");
-        assert!(problem.is_empty() || is_of_station, "{}: {problem}", service["device"]["name"]);
+        // The upgrade stores the limits that steering services have assumed, and asks a person to confirm them.
+        let is_of_assumed_limit = problem.contains("has the value that an earlier release assumed");
+        assert!(problem.is_empty() || is_of_station || is_of_assumed_limit, "{}: {problem}", service["device"]["name"]);
     }
     city.stop().await;
 }

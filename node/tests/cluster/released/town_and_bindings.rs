@@ -26,7 +26,8 @@ async fn check(city: Reopened) {
     assert_eq!(one(&city, "summaries show").await["devices"], json!(["w/school-meter"]));
     assert!(city.run("data list").await.iter().any(|data_set| data_set["id"] == "bins"));
     let grants = city.run("role list").await;
-    assert!(grants.iter().any(|grant| grant["subject"] == "client:dashboard" && grant["role"] == "reader"));
+    let grant = grants.iter().find(|grant| grant["subject"] == "client:dashboard").expect("it is kept");
+    assert_eq!([&grant["role"], &grant["about_people"]], [&json!("reader"), &json!(true)]);
     city.stop().await;
 }
 
