@@ -3,12 +3,14 @@
 //! Labels that a program reads are only reported, since a device could lose its address or its schedule with them.
 
 use kvarter_control::message::value::Kind as Content;
+use kvarter_conventions::district_of_short;
 use kvarter_model::labels::is_technical;
+use kvarter_schedule::Document;
 
 use super::{Finding, Removal, contains_words, labels, named, words};
 use crate::decide::lists::is_text_field;
 use crate::message::{self, EraseValues, ErasedValue, PastErasure, RebasedField};
-use crate::{Catalog, Class, DeviceNumber, ShardState, TwinRef};
+use crate::{Catalog, Class, DesiredValue, DeviceNumber, ShardState, TwinRef, scheduler};
 
 /// What answers and past erasures call the title of a twin. No attribute has such a name.
 const TITLE: &str = "twin:title";
@@ -38,7 +40,7 @@ pub(super) fn find(state: &ShardState, catalog: &Catalog, request: &EraseValues)
                 continue;
             }
             let value = named(twin, &labels::attribute(key), text);
-            if is_needed(twin, catalog, key) {
+            if is_needed(twin, key) || is_scheduled_by(state, catalog, twin, key) {
                 matches.needed.push(value);
             } else {
                 values.push(value);
@@ -74,11 +76,17 @@ fn is_of_earlier_bearer(state: &ShardState, twin: TwinRef<'_>, key: &str) -> boo
     earlier.filter_map(|labels| labels.get(key)).any(|text| Some(text) != twin.labels().get(key))
 }
 
-fn is_needed(twin: TwinRef<'_>, catalog: &Catalog, key: &str) -> bool {
-    // Schedules select plants by any label, such as a street that is named after a person.
-    if catalog.kind(twin.kind()).is_some_and(|kind| kind.is_plant() && !kind.is_personal_device(twin.labels())) {
-        return true;
-    }
+/// Whether the erasure of a label could take the twin out of a schedule, as with a street that is named after a person.
+fn is_scheduled_by(state: &ShardState, catalog: &Catalog, twin: TwinRef<'_>, key: &str) -> bool {
+    let district = district_of_short(twin.name());
+    let selects =
+        |document: &Document| document.labels.contains_key(key) && document.selects(district, &twin.identity());
+    // The city's schedules may be in another shard, and show only in the values that they hold.
+    twin.desired_values().iter().any(DesiredValue::is_of_schedule)
+        || scheduler::documents_of(state, catalog, district).iter().any(selects)
+}
+
+fn is_needed(twin: TwinRef<'_>, key: &str) -> bool {
     let is_address = twin.binding().is_some_and(|binding| binding.address_label == key);
     is_technical(key) || is_address || (twin.twin.identity.class != Class::Device && RECORD_LABELS.contains(&key))
 }
