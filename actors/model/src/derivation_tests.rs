@@ -12,7 +12,10 @@ const CONNECTOR_RESULTS: [&str; 4] = [modbus::STATUS, modbus::WRITES, plant::STA
 const UNLISTED: &[(&str, &str)] = &[
     // These count records, or the things that the service looks after.
     ("alarms", "active unacknowledged"),
-    ("ideas", "satisfiedShare voters newIdeas supportedIdeas unansweredIdeas overdueAnswers roundsWithoutKey roundsWithoutEscrow"),
+    (
+        "ideas",
+        "satisfiedShare voters newIdeas supportedIdeas unansweredIdeas overdueAnswers roundsWithoutKey roundsWithoutEscrow",
+    ),
     ("leaks", "hoursKnown pipes nodes gauges daysToLearn suspicions"),
     ("lighting", "lamps"),
     ("maintenance", "watchedDevices"),
