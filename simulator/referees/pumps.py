@@ -36,6 +36,7 @@ from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from itertools import product
 from statistics import fmean
+from typing import Any
 
 import referee
 from district import District, Values, run_kvarter
@@ -43,7 +44,7 @@ from waterworks import DAY_STEPS, NETWORKS, STEP_S, Score, Works
 
 from kvarter import Client
 
-LIMITS = {"levelMin": 50.0, "pressureMin": 2.0, "pumpsMax": 100}
+LIMITS: dict[str, Any] = {"levelMin": 50.0, "pressureMin": 2.0, "pumpsMax": 100}
 """The service's required settings. A tank's own limits replace them."""
 
 START = datetime(2025, 4, 1, tzinfo=UTC)
