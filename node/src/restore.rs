@@ -246,6 +246,11 @@ impl RestoreArguments {
             None => steps.push("Restore the other nodes with the same --at, and then start all of them.".to_owned()),
         }
         if !self.rehearse && (self.data.is_some() || !self.config.is_empty()) {
+            steps.push(
+                "Stops that were ordered after this time are lost. Compare `kvarter twin holds --all` with what must stay \
+                 stopped, and order that again."
+                    .to_owned(),
+            );
             steps.push("Check the state. No device is steered until you run `kvarter restore confirm`.".to_owned());
         }
         steps.iter().try_for_each(|step| self.print(format_args!("next: {step}")))

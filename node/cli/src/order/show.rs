@@ -118,7 +118,7 @@ fn held(plan: &OrderPlan, is_undoable: bool) -> String {
     if !is_undoable {
         return "it sets no value, so it cannot be undone".to_owned();
     }
-    format!("the value is held {}", hold_time(plan).map_or(HoldTime::Forever, HoldTime::For))
+    format!("the value is held {} where it is confirmed", hold_time(plan).map_or(HoldTime::Forever, HoldTime::For))
 }
 
 fn halt(order: &Order, plan: &OrderPlan) -> Option<String> {
