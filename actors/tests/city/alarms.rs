@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use kvarter_actors::CallContext;
 use kvarter_actors::message::DeviceMove;
+use kvarter_actors::version::DEVICE_IDS_VERSION;
 use kvarter_cluster::VERSION_MAX;
 use tokio::time::sleep;
 
@@ -124,7 +125,7 @@ async fn the_alarms_of_a_drowned_gauge_continue_through_renames_moves_and_a_chan
 #[tokio::test(start_paused = true)]
 async fn an_alarm_from_before_the_upgrade_gets_the_id_and_follows_its_device() {
     let mut cluster = TestCity::new(1);
-    cluster.version_max = VERSION_MAX - 1;
+    cluster.version_max = DEVICE_IDS_VERSION - 1;
     let (city, shard) = cluster.begin().await;
     let (gateway, before) = drowned_well(&city).await;
     assert!(!before[FLOOD].contains_key("deviceId"));
