@@ -2,10 +2,10 @@
 
 use kvarter_control::kinds::garage::{AVAILABLE_SPOT_NUMBER, OCCUPIED_SPOT_NUMBER, STATUS, Status, TOTAL_SPOT_NUMBER};
 use kvarter_control::kinds::{Garage, ParkingBay, ParkingSign, parking_bay, parking_sign};
-use kvarter_control::test_harness::{Harness, SensorFault, at};
+use kvarter_control::test_harness::{Harness, at};
 use kvarter_conventions::time::MINUTE;
 
-use super::{Faults, Plant, require};
+use super::{Plant, require};
 
 const PLACES: i64 = 100;
 
@@ -21,8 +21,6 @@ impl Plant for Centre {
     // It learns the weekly profile, and the fault begins at nine o'clock.
     const STEPS_BEFORE_FAULT: usize = 14 * 48 + 18;
     const STEPS_WITH_FAULT: usize = 48;
-    // Real counts also jump and exceed the places, when somebody corrects them and when they drift.
-    const UNDETECTABLE: Faults = &[(OCCUPIED_SPOT_NUMBER.key, &[SensorFault::Jumping])];
 
     fn build(harness: &mut Harness) -> Self {
         harness.register::<Garage>("near", Some(at(50.0)));
