@@ -1,7 +1,8 @@
 //! Finds the columns that mean the same for all kinds: id, kind, district, title, place and expected interval.
 
+mod field;
+
 use std::collections::BTreeMap;
-use std::str::FromStr;
 
 use anyhow::{Context as _, ensure};
 use csv::StringRecord;
@@ -9,6 +10,7 @@ use kvarter_conventions::DEV_EUI_LABEL;
 use kvarter_kit::unit;
 use kvarter_model::labels::suggests_person;
 
+pub(super) use self::field::{Field, Mapping, Target};
 use super::heading::{Heading, Role, plain};
 use super::place::is_missing;
 use crate::remark;
@@ -73,66 +75,6 @@ const COORDINATE_WORDS: [&str; 14] = [
     "gps",
 ];
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Field {
-    Id,
-    Kind,
-    District,
-    Title,
-    /// Also the northing.
-    Latitude,
-    /// Also the easting.
-    Longitude,
-    /// Both coordinates in one cell, or a geometry.
-    Place,
-    Geometry,
-    ExpectedInterval,
-    ExpectedDelay,
-    SilentHours,
-}
-
-impl Field {
-    /// The known headings of each field by preference, normalised by [`plain`]. The first is the field's name.
-    const NAMES: [(Self, &[&str]); 11] = [
-        (Self::Id, &["id", "device", "deviceid", DEV_EUI, "maalepunkt", "maalepunktsid", "meteringpointid"]),
-        (Self::Kind, &["kind"]),
-        (Self::District, &["district"]),
-        (Self::Title, &["title", "titel", "name", "navn", "betegnelse"]),
-        (Self::Latitude, &["latitude", "lat", "breddegrad"]),
-        (Self::Longitude, &["longitude", "lon", "lng", "long", "laengdegrad"]),
-        (
-            Self::Place,
-            &["place", "location", "geopoint2d", "geopoint", "coordinates", "position", "wgs84", "koordinater"],
-        ),
-        (Self::Geometry, &["geometry", "wkt", "wkbgeometry", "geom", "thegeom", "geometri", "geoshape", "geojson"]),
-        // A column `interval` may as well be about emptying or maintenance.
-        (Self::ExpectedInterval, &["expectedinterval", "reportinginterval", "forventetinterval", "sendeinterval"]),
-        (Self::ExpectedDelay, &["expecteddelay", "forventetforsinkelse"]),
-        (Self::SilentHours, &["silenthours", "tavsetimer"]),
-    ];
-
-    pub(super) fn name(self) -> &'static str {
-        match self {
-            Self::ExpectedInterval => "expected_interval",
-            Self::ExpectedDelay => "expected_delay",
-            Self::SilentHours => "silent_hours",
-            _ => self.names()[0],
-        }
-    }
-
-    fn names(self) -> &'static [&'static str] {
-        Self::NAMES.iter().find(|(field, _)| *field == self).map_or(&[], |(_, names)| names)
-    }
-
-    fn named(name: &str) -> Option<Self> {
-        let name = plain(name);
-        let field = Self::NAMES.iter().find(|(_, names)| names.contains(&name.as_str())).map(|(field, _)| *field);
-        let easting = EASTINGS.contains(&name.as_str()).then_some(Self::Longitude);
-        let northing = NORTHINGS.contains(&name.as_str()).then_some(Self::Latitude);
-        field.or(easting).or(northing)
-    }
-}
-
 pub(super) fn says_title(heading: &Heading) -> bool {
     ["title", "titel"].contains(&plain(&heading.text).as_str())
 }
@@ -157,49 +99,6 @@ pub(super) fn is_field(heading: &str) -> bool {
     names
         .iter()
         .any(|name| Field::named(name).is_some() || DANISH_DISTRICTS.contains(&name.as_str()) || name == "featureid")
-}
-
-/// `place=WGS84`, `label:street=Vej` or `binCapacity=Størrelse`: assigns a column to a field, a label or a property.
-#[derive(Clone, Debug)]
-pub(super) struct Mapping {
-    pub(super) target: Target,
-    pub(super) column: String,
-    /// The unit in `expected_interval[min]=Interval` or `expected_delay[h]=Delay`.
-    pub(super) time_unit: Option<String>,
-}
-
-#[derive(Clone, Debug, PartialEq)]
-pub(super) enum Target {
-    Field(Field),
-    Label(String),
-    /// With the unit of the column, if the user gives one: `binCapacity[m3]=Size`.
-    Property {
-        name: String,
-        unit: Option<String>,
-    },
-}
-
-impl FromStr for Mapping {
-    type Err = String;
-
-    fn from_str(text: &str) -> Result<Self, String> {
-        let (target, column) = text.split_once('=').ok_or("write FIELD=COLUMN or PROPERTY=COLUMN, e.g. id=PoleNo")?;
-        let heading = Heading::new(target);
-        if heading.role.is_none()
-            && let Some(field @ (Field::ExpectedInterval | Field::ExpectedDelay)) = Field::named(&heading.name)
-        {
-            return Ok(Self { target: Target::Field(field), column: column.to_owned(), time_unit: heading.unit });
-        }
-        let target = match Field::named(target) {
-            Some(field) => Target::Field(field),
-            None if heading.role == Some(Role::Label) => {
-                Target::Label(heading.label_key().ok_or("a label begins with a letter, e.g. label:street=Vej")?)
-            }
-            None if target.ends_with([']', ')']) => Target::Property { name: heading.name, unit: heading.unit },
-            None => Target::Property { name: heading.rest, unit: None },
-        };
-        Ok(Self { target, column: column.to_owned(), time_unit: None })
-    }
 }
 
 /// What the user and the file's format say about the columns.
