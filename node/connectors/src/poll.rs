@@ -175,28 +175,10 @@ impl Connector for Poll {
             let fetching = Box::pin(self.fetch_and_check(&window, &mut details, &mut checked_at));
             let Some(fetched) = kit.stop.run_until_cancelled(fetching).await else { return Ok(()) };
             let pause = match fetched {
-                Ok(Pages { rows, doubt: Some(PagingDoubt::Loss(problem)), .. }) => {
-                    // The position stays, so that the missed rows are fetched once the setting is corrected.
-                    failures = 0;
-                    store(seen.new_rows(rows, now), &mut seen, &kit).await?;
-                    kit.health.fail_at_source(problem);
-                    self.every
-                }
                 Ok(Pages { rows, doubt, .. }) => {
                     failures = 0;
                     store(seen.new_rows(rows, now), &mut seen, &kit).await?;
-                    if let Some(doubt) = doubt {
-                        kit.health.keep_notice("the pages", &doubt.to_string());
-                    }
-                    if self.api().has_window() {
-                        kit.health.set_polled_until(window.until);
-                    }
-                    let is_behind = window.until < now;
-                    match self.staleness(seen.newest().unwrap_or(started), now) {
-                        Some(problem) if !is_behind => kit.health.fail_at_source(problem),
-                        _ => kit.health.succeed(),
-                    }
-                    if is_behind { self.every.min(SECOND) } else { self.every }
+                    self.conclude(&window, doubt, seen.newest().unwrap_or(started), now, &kit)
                 }
                 Err(failure) => {
                     failures += 1;
@@ -291,6 +273,35 @@ impl Poll {
             details.add_to(&mut pages.rows);
         }
         Ok(pages)
+    }
+
+    /// Reports a poll whose rows are stored, and returns the pause before the next one.
+    fn conclude(
+        &self,
+        window: &Window,
+        doubt: Option<PagingDoubt>,
+        newest: Timestamp,
+        now: Timestamp,
+        kit: &Kit<'_>,
+    ) -> Duration {
+        match doubt {
+            Some(PagingDoubt::Loss(problem)) => {
+                // The position stays, so that the missed rows are fetched once the setting is corrected.
+                kit.health.fail_at_source(problem);
+                return self.every;
+            }
+            Some(PagingDoubt::Possible(notice)) => kit.health.keep_notice("the pages", &notice),
+            None => {}
+        }
+        if self.api().has_window() {
+            kit.health.set_polled_until(window.until);
+        }
+        let is_behind = window.until < now;
+        match self.staleness(newest, now) {
+            Some(problem) if !is_behind => kit.health.fail_at_source(problem),
+            _ => kit.health.succeed(),
+        }
+        if is_behind { self.every.min(SECOND) } else { self.every }
     }
 
     fn pause_after(&self, failure: &Failure, failures: u32) -> Duration {

@@ -65,7 +65,11 @@ fn by_time(series: Vec<Observation>, mapping: &Mapping) -> BTreeMap<Option<Times
                     row.time = Some(if is_newest_first { earlier } else { later });
                     by_time.insert(first.time, first);
                 }
-                None => row.fields.append(&mut first.fields),
+                None => {
+                    // A row that a shift of the pages has repeated must keep its fingerprint.
+                    first.fields.retain(|field| !row.fields.contains(field));
+                    row.fields.append(&mut first.fields);
+                }
             }
         }
         by_time.insert(row.time, row);

@@ -235,6 +235,16 @@ async fn of_overlapping_answers_only_new_late_and_unstored_rows_are_submitted() 
 }
 
 #[tokio::test]
+async fn a_row_that_an_answer_has_twice_is_not_submitted_again() {
+    let answers = [series(&[(NOON, 3)]), series(&[(NOON, 3), (NOON, 3)])];
+    let mock = Mock::start(move |_, index| ok(&answers[index % 2])).await;
+    let mut seen = Seen::default();
+    for expected in [1, 0, 0] {
+        assert_eq!(seen.new_rows(mock.poll("--url API", NOON).await.unwrap(), time(NOON)).len(), expected);
+    }
+}
+
+#[tokio::test]
 async fn pages_are_followed_by_links_numbers_and_offsets() {
     let mock = Mock::start(|request, _| match path(request) {
         "/body" => ok(&json!({ "rows": devices(&["a", "b"])["rows"], "next": "?after=b" })),
