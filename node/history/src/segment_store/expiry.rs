@@ -31,7 +31,7 @@ impl SegmentStore {
 
     /// Returns the commit time up to which readings have expired, if some of them would not have reached `age` yet.
     pub fn cut_us(&self, confirmed_us: i64, age: Duration) -> Option<i64> {
-        // A merged file has up to a day, and expires with its first hour.
+        // Up to release 0.3.0, a merged file of up to a day expired with its first hour.
         let due_us = self.oldest_kept_us(confirmed_us, age.saturating_sub(DAY));
         self.expired_us().filter(|expired_us| *expired_us > due_us)
     }
@@ -55,9 +55,9 @@ impl SegmentStore {
             };
             // The newest file is never expired, since it shows where in the log to continue.
             while let Some(index) = self.oldest(from).filter(|index| index + 1 < self.segments.len())
-                && (is_over_capacity(self) || self.age_from_us(index, bounds) < oldest_us)
+                && (is_over_capacity(self) || self.committed_us(index, bounds) < oldest_us)
             {
-                ended_early += usize::from(self.age_from_us(index, bounds) >= oldest_us);
+                ended_early += usize::from(self.committed_us(index, bounds) >= oldest_us);
                 self.reduce(index, to, bounds, sums)?;
             }
         }
@@ -99,16 +99,6 @@ impl SegmentStore {
         let mut times_us = self.segments[index..].iter().map(|segment| segment.footer.committed_us);
         let own_us = self.segments[index].footer.committed_us;
         times_us.find(|time_us| *time_us <= bounds.confirmed_us).unwrap_or(own_us)
-    }
-
-    /// Returns the time from which a file's age is measured. A merged file of readings is as old as the oldest file
-    /// that went into it, so that merging does not extend the retention of any reading.
-    fn age_from_us(&self, index: usize, bounds: Bounds) -> i64 {
-        let committed_us = self.committed_us(index, bounds);
-        match self.segments[index].footer {
-            Footer { detail: Detail::Readings, first_committed_us: Some(first_us), .. } => committed_us.min(first_us),
-            _ => committed_us,
-        }
     }
 
     fn delete_oldest(&mut self) -> Result<(), HistoryError> {

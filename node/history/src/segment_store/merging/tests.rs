@@ -113,11 +113,14 @@ fn a_damaged_part_becomes_a_gap_and_a_part_that_has_expired_stops_the_merge() {
 }
 
 #[test]
-fn merging_does_not_extend_the_retention_of_any_reading() {
+fn a_merged_file_expires_with_its_last_hour() {
     let (_dir, mut store) = store_with(0..50);
     merge_all(&mut store, ANY);
-    store.prune(Bounds { age: Duration::from_hours(48), confirmed_us: i64::MAX, bytes: u64::MAX }, Sums::NONE).unwrap();
-    assert_eq!(store.expired_us(), Some(23 * HOUR_US));
+    for (age_h, expired_us) in [(26, None), (25, Some(23 * HOUR_US))] {
+        let bounds = Bounds { age: Duration::from_hours(age_h), confirmed_us: i64::MAX, bytes: u64::MAX };
+        store.prune(bounds, Sums::NONE).unwrap();
+        assert_eq!(store.expired_us(), expired_us);
+    }
 }
 
 #[test]
