@@ -19,7 +19,7 @@ use kvarter_control::kinds::Alarm;
 pub(crate) use self::connectors::{ADDRESS_PROPERTIES, changed_address_property, connector_districts};
 pub use self::connectors::{connector_denial, may_read_new_connector};
 use self::steering::Schedules;
-pub(crate) use self::steering::check_kind_change;
+pub(crate) use self::steering::{check_kind_change, needs_city_schedules};
 use crate::charging_records::is_card_renewal;
 use crate::external_inputs::kinds_seen_by;
 use crate::message::{self, Failure, FailureReason, shard_request::Request};
@@ -34,6 +34,8 @@ pub(crate) struct Authorization<'a> {
     pub(crate) state: &'a ShardState,
     pub(crate) catalog: &'a Catalog,
     pub(crate) rights: &'a Rights,
+    /// As in [`message::ShardRequest`].
+    pub(crate) city_schedules: &'a [String],
 }
 
 impl<'a> Authorization<'a> {

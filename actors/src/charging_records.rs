@@ -19,7 +19,7 @@ pub(crate) struct Usage {
 }
 
 impl Usage {
-    /// Of the limit that applies to a twin of `kind`. `limit` is the district's maximum number of devices.
+    /// Returns the usage of the limit that applies to a twin of `kind`. `limit` is the district's maximum number of devices.
     pub(crate) fn of_kind(state: &ShardState, catalog: &Catalog, district: &str, kind: &Kind, limit: u32) -> Self {
         match kind.class {
             Class::Record if is_session(kind) => Self::of_sessions(state, catalog, district, limit),

@@ -176,6 +176,7 @@ impl<'a> Scan<'a> {
             self.conditions.extend(receivers::unknown_selection(rules.kind, twin));
             self.conditions.extend(parts::condition(rules.kind, twin, self.now));
             self.conditions.extend(parts::certificate(rules.kind, twin, self.now));
+            self.conditions.extend(parts::gap(rules.kind, twin, self.now));
             self.conditions.extend(parts::verification(rules.kind, twin, self.now));
             self.conditions.extend(schedules::problem(rules.kind, twin));
             self.conditions.extend(prices::not_chosen(rules, twin));

@@ -199,6 +199,8 @@ pub struct Decider<'a> {
     delivery_traceparents: RepeatN<String>,
     /// The authenticated caller of the request that is being decided, or empty.
     caller: String,
+    /// The [`message::ShardRequest::city_schedules`] of the request that is being decided.
+    city_schedules: Vec<String>,
     effects: Vec<Effect>,
 }
 
@@ -224,6 +226,7 @@ impl<'a> Decider<'a> {
             traceparents: Vec::new(),
             delivery_traceparents: repeat_n(String::new(), 0),
             caller: String::new(),
+            city_schedules: Vec::new(),
             effects: Vec::new(),
         }
     }
@@ -234,6 +237,7 @@ impl<'a> Decider<'a> {
             confirmed: self.confirmed,
             led_since_us: self.led_since_us,
             caller: self.caller.clone(),
+            city_schedules: self.city_schedules.clone(),
             ..Self::new(&self.scratch, self.catalog, self.limits, self.now)
         }
     }
@@ -254,6 +258,7 @@ impl<'a> Decider<'a> {
         if self.catalog.knows(CALLER_VERSION) {
             self.caller.clone_from(&request.caller);
         }
+        self.city_schedules.clone_from(&request.city_schedules);
         let is_sampled = kvarter_trace::is_sampled(&request.traceparent);
         if is_sampled {
             self.delivery_traceparents = repeat_n(request.traceparent.clone(), TRACED_DELIVERIES_MAX);
@@ -314,7 +319,7 @@ impl<'a> Decider<'a> {
     }
 
     fn authorization<'r>(&'r self, rights: &'r Rights) -> Authorization<'r> {
-        Authorization { state: &self.scratch, catalog: self.catalog, rights }
+        Authorization { state: &self.scratch, catalog: self.catalog, rights, city_schedules: &self.city_schedules }
     }
 
     /// Begins a leadership; must be the first fact of it.

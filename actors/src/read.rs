@@ -57,7 +57,8 @@ pub struct Reader<'a> {
 impl Reader<'_> {
     /// Answers a read of the state. Returns `None` if the request is not a read.
     pub fn read(&self, request: &Request) -> Option<Reply> {
-        let authorization = Authorization { state: self.state, catalog: self.catalog, rights: self.rights };
+        let authorization =
+            Authorization { state: self.state, catalog: self.catalog, rights: self.rights, city_schedules: &[] };
         let request = &*authorization.follow_command(request);
         if let Err(failure) = authorization.check(request) {
             return Some(Reply::Failure(failure));

@@ -52,6 +52,11 @@ impl Rights {
         (longest_s > 0).then(|| Duration::from_secs(longest_s.into()))
     }
 
+    /// Whether the caller may decide how `target` is steered from now on. The role `vendor` is not enough for that.
+    pub fn may_control(&self, target: Target<'_>) -> bool {
+        self.allows(Permission::Steer, target) && self.hold_max(target).is_none()
+    }
+
     /// Whether the caller has the role `vendor` in any scope.
     pub fn is_vendor(&self) -> bool {
         self.grants.iter().any(|grant| grant.hold_max_s > 0)

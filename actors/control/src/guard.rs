@@ -16,6 +16,7 @@ use crate::{Exclusion, Input, Quality, Role, Time, TwinId, Twins, ValueRef, firs
 pub(crate) use input_clock::InputClock;
 pub use input_clock::replay_time;
 pub(crate) use obedience::Deviation;
+pub(crate) use settings::Setting;
 pub use settings::UPGRADE_HOLDER;
 
 /// Devices that a message names for one fault of one input. It counts the others.

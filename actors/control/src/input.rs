@@ -30,7 +30,7 @@ pub struct Input {
     /// Attributes of the same twin that together take its place.
     #[serde(default)]
     pub alternative: Vec<String>,
-    /// It is a required setting of the service itself: a limit on which safety depends, and which has no default. The
+    /// Whether the input is a required setting of the service itself: a limit on which safety depends, and which has no default. The
     /// twins of the kinds in `releases` depend on it, unless they have the attributes in `alternative`.
     #[serde(default)]
     pub setting: bool,

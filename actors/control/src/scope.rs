@@ -12,7 +12,7 @@ use kvarter_conventions::time::as_f64::{DAY_S, HOUR_S};
 
 use crate::controller::Memory;
 use crate::doubt::{self, RunResults};
-use crate::guard::relative_name;
+use crate::guard::{Setting, relative_name};
 use crate::kinds::alarm::text;
 use crate::twin::{View, follow_rename, resolve};
 use crate::weekly::{WeeklyProfile, local_us};
@@ -147,20 +147,16 @@ impl<'a, S: Service> Scope<'a, S> {
 
     /// A setting of the service: its desired value, or the kind's default.
     pub fn setting<T: Type>(&self, attribute: Attribute<S::Kind, T>) -> Option<T::Value<'a>> {
-        T::read(self.own_setting(attribute.key.name)?)
+        T::read(self.own_setting(attribute.key.name).value()?)
     }
 
     /// Whether a required setting still has the value that an earlier release assumed, and not one that a person chose.
     pub fn is_assumed<T: Type>(&self, attribute: Attribute<S::Kind, T>) -> bool {
-        let twins = self.view.twins;
-        let name = attribute.key.name;
-        let desired = twins.find(self.ctx.service).map(|id| twins.desired(id, name)).unwrap_or_default();
-        let is_default = desired.in_force.is_none() && twins.default_value(S::Kind::NAME, name).is_some();
-        is_default || desired.holder == crate::UPGRADE_HOLDER
+        matches!(self.own_setting(attribute.key.name), Setting::Default(_) | Setting::Unconfirmed(_))
     }
 
     pub fn mode(&self) -> Mode {
-        Mode::named(self.own_setting(Mode::ATTRIBUTE))
+        Mode::named(self.own_setting(Mode::ATTRIBUTE).value())
     }
 
     /// Whether a trial has given this period to the town's previous control. The service then runs that control, or ends
@@ -169,10 +165,8 @@ impl<'a, S: Service> Scope<'a, S> {
         self.ctx.runs_baseline
     }
 
-    fn own_setting(&self, attribute: &str) -> Option<ValueRef<'a>> {
-        let twins = self.view.twins;
-        let desired = twins.find(self.ctx.service).and_then(|id| twins.desired(id, attribute).in_force);
-        desired.or_else(|| twins.default_value(S::Kind::NAME, attribute))
+    fn own_setting(&self, attribute: &str) -> Setting<'a> {
+        Setting::of(self.view.twins, self.ctx.service, S::Kind::NAME, attribute)
     }
 
     /// Whether [`Service::SWITCH`] is on for a device. `None`: that depends on a twin which the service does not see.

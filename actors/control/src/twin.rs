@@ -96,7 +96,14 @@ impl<'a, K: Kind> Twin<'a, K> {
         T::read(self.trusted(attribute.key)?)
     }
 
-    /// The same for numbers and integers alike.
+    /// Whether the twin has a value of its own for a property, and does not merely get its kind's default.
+    pub fn has_own<T: Type>(self, attribute: Attribute<K, T>) -> bool {
+        let twins = self.view.twins;
+        let name = attribute.key.name;
+        twins.desired(self.id, name).in_force.is_some() || twins.reported(self.id, name).is_some()
+    }
+
+    /// The same as [`Self::get`], for numbers and integers alike.
     pub fn number<T: Numeric>(self, attribute: Attribute<K, T>) -> Option<f64> {
         self.trusted(attribute.key)?.number()
     }

@@ -163,6 +163,7 @@ alarm_titles:
   price_not_chosen: {en: Price of electricity is not chosen}
   part_down: {en: Part runs nowhere}
   part_failing: {en: Part keeps failing}
+  publisher_gap: {en: Publisher has skipped readings}
   part_certificate: {en: Part needs a new certificate}
   overflow: {en: Too many alarms}
   records_nearly_full: {en: Little room for records}

@@ -174,5 +174,7 @@ texts:
     en: 'the backups are not encrypted, so anybody with access to them can read personal data: take them to a new destination with `--key-file`, or decline encryption with `--unencrypted`'
   backup_key_unconfirmed:
     en: 'the key of the backups may exist only on the servers, and nothing can be restored without it: keep a copy elsewhere, and run `kvarter confirm-backup-key COPY` as an admin'
+  publisher_gap:
+    en: 'some readings left the feed before they were published, so the target lacks them: export them from history'
   backup_beside_portal:
     en: 'the public portal runs in the process that takes the backups, and can read their key: run it apart, with the unit `kvarter-edge-portal`, `edge.portal.apart` in the chart, or `kvarter edge --only portal`'

@@ -45,6 +45,15 @@ attributes:
     maximum: 100
     writable: true
     description: No lamp is dimmed below this level at night, even if its own minimum is lower.
+  - number: 31
+    name: otherLampsMinimum
+    title: {en: Minimum of other lamps}
+    type: number
+    unit: P1
+    minimum: 0
+    maximum: 100
+    writable: true
+    description: This is the minimum level of lamps that have neither a `minimumLevel` nor a known `road_type`. Without it, those lamps are not dimmed.
   - number: 21
     name: presenceRange
     title: {en: Range of presence sensors}
@@ -149,6 +158,8 @@ reasons:
     en: Off until its photocell finds it dark.
   never_dimmed:
     en: Full light, since its minimum is 100 %.
+  unknown_minimum:
+    en: Full light, since its minimum level is not known.
   busy:
     en: Full light, since there is much traffic at {sensor:name}.
   light_traffic:
@@ -216,6 +227,8 @@ texts:
     en: reports a power that cannot be right, so its meter counts in no energy
   lit_by_day:
     en: is also lit by day (like all lamps without a location)
+  no_minimum:
+    en: is not dimmed, since it has no `minimumLevel` and the setting `otherLampsMinimum` is missing (like all such lamps)
   no_sensor:
     en: 'and all other lamps are not dimmed: no {sensor:kind} reports `intensity`, and `withoutSensor` is not `timer`'
 inputs:
@@ -241,7 +254,7 @@ inputs:
     without: The lamp is left out of the gain.
   - kind: luminaire
     attribute: minimumLevel
-    without: The lamp's minimum level follows from its label `road_type`, or else is 30 %.
+    without: The lamp's minimum level follows from its label `road_type`, or else from the setting `otherLampsMinimum`.
   - kind: luminaire
     attribute: daytimeLevel
     without: The lamp is off during the day.

@@ -11,13 +11,14 @@ use crate::kind::Kind;
 
 type Defaults = Vec<(&'static str, Value)>;
 
-static FORMER_DEFAULTS: LazyLock<[(&str, Defaults); 6]> = LazyLock::new(|| {
+static FORMER_DEFAULTS: LazyLock<[(&str, Defaults); 7]> = LazyLock::new(|| {
     let number = |name, value| (name, Value::Number(value));
     [
         ("charging", vec![number("connectionLimit", 100.0)]),
         ("district_heating", vec![number("customerTemperature", 60.0), number("supplyTemperatureMax", 95.0)]),
         ("flood", vec![("whenFull", "release".into()), ("unlimitedOutflow", Value::Boolean(true))]),
         ("grid", vec![("unlimitedLoad", Value::Boolean(true))]),
+        ("lighting", vec![number("otherLampsMinimum", 30.0)]),
         ("water_supply", vec![number("levelMin", 50.0), number("pressureMin", 2.0), ("pumpsMax", Value::Integer(100))]),
         ("water_tank", vec![number("levelMin", 50.0)]),
     ]

@@ -64,6 +64,8 @@ struct District<'a> {
     had_timer: bool,
     /// The district's minimum level, percent.
     minimum: f64,
+    /// The minimum level of lamps for which nothing else states one, percent.
+    other_lamps_minimum: Option<f64>,
     runs_baseline: bool,
     /// The fraction of its road's peak from which a lamp of the mean power gives full light.
     busy: f64,
@@ -147,6 +149,7 @@ impl<'a> District<'a> {
             uses_timer: scope.setting(lighting::WITHOUT_SENSOR) == Some(WithoutSensor::Timer),
             had_timer: scope.setting(lighting::PREVIOUS_CONTROL) == Some(PreviousControl::Timer),
             minimum: scope.setting(lighting::MINIMUM_LEVEL).unwrap_or_default(),
+            other_lamps_minimum: scope.setting(lighting::OTHER_LAMPS_MINIMUM),
             runs_baseline: scope.runs_baseline(),
             busy: scope.setting(lighting::FULL_LIGHT_FROM).unwrap_or_default() / 100.0,
             mean_w: mean(powers.iter().flatten().map(|power| power.watts(100.0))).filter(|watts| *watts > 0.0),
@@ -167,7 +170,7 @@ impl<'a> District<'a> {
                 reason: reason_by_day(by_day),
             };
         }
-        let minimum = minimum(lamp).max(self.minimum);
+        let minimum = self.minimum_of(lamp).unwrap_or(100.0);
         let at_night = if self.had_timer { self.timer.level(minimum) } else { 100.0 };
         // At dusk, a station's first reading does not switch off a lamp that is already on.
         let is_on = lamp.ordered(luminaire::DIMMING_LEVEL).is_some_and(|level| level > by_day);
@@ -192,6 +195,11 @@ impl<'a> District<'a> {
         Light { target, previous, is_dark, must_be_lit, is_held_off, reason }
     }
 
+    /// The lowest safe level in the dark, percent, or `None` if the town has not stated it.
+    fn minimum_of(&self, lamp: Twin<'_, Luminaire>) -> Option<f64> {
+        Some(own_minimum(lamp).or(self.other_lamps_minimum)?.max(self.minimum))
+    }
+
     /// The fraction of its road's peak from which a lamp gives full light. For a given mean level that drivers meet,
     /// energy is least if all lamps do so from the same traffic for each watt.
     fn busy(&self, power: Option<&Power>) -> f64 {
@@ -201,6 +209,9 @@ impl<'a> District<'a> {
 
     /// The level in the dark. The district's other roads replace a traffic sensor that has failed. The timer does not.
     fn dim(&self, lamp: Twin<'_, Luminaire>, minimum: f64, busy: f64) -> (f64, Reason<kinds::Lighting>) {
+        if self.minimum_of(lamp).is_none() {
+            return (100.0, reason::unknown_minimum());
+        }
         if minimum >= 100.0 {
             return (100.0, reason::never_dimmed());
         }
@@ -237,6 +248,9 @@ impl<'a> District<'a> {
         if !can_dim && let Some(lamp) = lamps.first() {
             scope.fall_back(*lamp, &text::no_sensor(kinds::TrafficFlowSensor::NAME));
         }
+        if can_dim && let Some(lamp) = lamps.iter().find(|lamp| self.minimum_of(**lamp).is_none()) {
+            scope.fall_back(*lamp, text::NO_MINIMUM);
+        }
     }
 }
 
@@ -244,15 +258,15 @@ fn reason_by_day(level: f64) -> Reason<kinds::Lighting> {
     if level > 0.0 { reason::lit_by_day(level) } else { reason::daylight() }
 }
 
-/// The lowest safe level in the dark, percent. For a lamp that does not report one, it depends on the label
-/// `road_type`. Assumed, following EN 13201-2, whose classes for major roads require about twice the light of those for
-/// residential streets. A level above 0 and up to 1 is a fraction from faulty firmware, and would leave the street dark.
-fn minimum(lamp: Twin<'_, Luminaire>) -> f64 {
+/// The lamp's minimum level, percent. For a lamp that does not report one, it depends on the label `road_type`,
+/// following EN 13201-2, whose classes for major roads require about twice the light of those for residential streets.
+/// A level above 0 and up to 1 is a fraction from faulty firmware, and would leave the street dark.
+fn own_minimum(lamp: Twin<'_, Luminaire>) -> Option<f64> {
     let stated = lamp.minimum_level().filter(|level| *level <= 0.0 || *level > 1.0);
-    stated.unwrap_or_else(|| match lamp.label("road_type") {
-        Some("MAJOR_ROAD") => 40.0,
-        Some("STREET") => 20.0,
-        _ => 30.0,
+    stated.or_else(|| match lamp.label("road_type")? {
+        "MAJOR_ROAD" => Some(40.0),
+        "STREET" => Some(20.0),
+        _ => None,
     })
 }
 

@@ -106,7 +106,7 @@ pub(crate) struct Counter {
     /// Since when its cars and free spaces have added up to its size, microseconds since 1970.
     #[prost(sint64, optional, tag = "10")]
     adds_up_since_us: Option<i64>,
-    /// It stays so until they add up again.
+    /// Whether the garage's count has drifted. That lasts until its counts add up again.
     #[prost(bool, tag = "11")]
     has_drifted: bool,
 }

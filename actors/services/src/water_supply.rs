@@ -346,7 +346,6 @@ fn follow_plan(scope: &mut Scope<'_, WaterSupply>, situation: &Situation, tank: 
     let is_starved = started.is_empty() && situation.level < situation.band.minimum;
     if let Some((tank, source)) = empty_source
         && is_starved
-        && scope.mode() == Mode::Automatic
     {
         scope.report_problem(text::starved(tank, source));
     }

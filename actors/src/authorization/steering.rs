@@ -11,7 +11,7 @@
 //! Deliberately not here: the modes and settings of services, whose values never outrank those of a person.
 //! [`super::connectors`] has the right to the connector that an address needs too.
 
-use std::cell::RefCell;
+use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeMap;
 
 use kvarter_access::{Permission, Rights};
@@ -21,24 +21,22 @@ use kvarter_schedule::Document;
 
 use super::connectors::{changes_address_label, gets_orders_at_id};
 use super::{Authorization, forbidden};
-use crate::message::{DeviceRegistration, ExchangeSensor, Failure};
-use crate::{Attribute, Class, DesiredValue, Kind, TwinRef, scheduler};
+use crate::message::{DeviceRegistration, ExchangeSensor, Failure, ShardRequest, shard_request::Request};
+use crate::{Attribute, CITY, Catalog, Class, DesiredValue, Kind, TwinRef, scheduler};
 
 const REMEDY: &str = "ask an operator, or an admin for `kvarter role grant operator`";
 
-/// The schedules of the districts in one request. Each district's are read when they are first needed.
-pub(super) type Schedules = RefCell<BTreeMap<String, Vec<Document>>>;
+/// The schedules that can select the devices of one request. They are parsed when they are first needed.
+#[derive(Default)]
+pub(super) struct Schedules {
+    of_city: OnceCell<Vec<Document>>,
+    by_district: RefCell<BTreeMap<String, Vec<Document>>>,
+}
 
 impl Authorization<'_> {
-    /// Whether the caller may decide how the device is steered from now on. The role `vendor` is not enough for that.
-    fn may_control(self, twin: TwinRef<'_>) -> bool {
-        let target = twin.access_target();
-        self.rights.allows(Permission::Steer, target) && self.rights.hold_max(target).is_none()
-    }
-
     /// `action` is worded so that the device's name can follow it.
     fn require_control(self, twin: TwinRef<'_>, action: &str) -> Result<(), Failure> {
-        if self.may_control(twin) {
+        if self.rights.may_control(twin.access_target()) {
             return Ok(());
         }
         Err(forbidden(format!(
@@ -83,7 +81,7 @@ impl Authorization<'_> {
         if !twin.is_redescribed_by(device) {
             return Ok(());
         }
-        if kind.is_plant() && !self.may_control(twin) {
+        if kind.is_plant() && !self.rights.may_control(twin.access_target()) {
             let has_address = twin.binding().is_some_and(|binding| !binding.address.is_empty());
             let redirects = has_address && changes_address_label(twin, kind, &device.labels);
             let may_redirect = twin.awaits_address() && twin.is_held_by_person(kind);
@@ -109,16 +107,35 @@ impl Authorization<'_> {
         if gets_orders { self.check_connectors_of(twin) } else { Ok(()) }
     }
 
-    /// Whether a schedule of the device's district selects it either with its present labels or with the new ones only.
+    /// Whether a schedule selects the device either with its present labels or with the new ones only.
     fn changes_schedules(self, twin: TwinRef<'_>, labels: &BTreeMap<String, String>, schedules: &Schedules) -> bool {
-        let district = district_of_short(twin.name());
-        let mut schedules = schedules.borrow_mut();
-        let read = || scheduler::documents_of(self.state, self.catalog, district);
-        let documents = schedules.entry(district.to_owned()).or_insert_with(read);
         let before = twin.identity();
         let after = Identity { labels, ..twin.identity() };
-        documents.iter().any(|document| document.selects(district, &before) != document.selects(district, &after))
+        let differs_in = |district: &str, documents: &[Document]| {
+            documents.iter().any(|document| document.selects(district, &before) != document.selects(district, &after))
+        };
+        let district = district_of_short(twin.name());
+        let mut by_district = schedules.by_district.borrow_mut();
+        let read = || scheduler::documents_of(self.state, self.catalog, district);
+        let parse = || self.city_schedules.iter().filter_map(|text| Document::parse(text).ok()).collect();
+        differs_in(district, by_district.entry(district.to_owned()).or_insert_with(read))
+            || differs_in(CITY, schedules.of_city.get_or_init(parse))
     }
+}
+
+/// Whether the check of `request` needs the schedules of the district `city`, which may be in another shard.
+pub(crate) fn needs_city_schedules(request: &ShardRequest, catalog: &Catalog) -> bool {
+    let is_plant = |device: &DeviceRegistration| catalog.kind(&device.kind).is_some_and(|kind| kind.is_plant());
+    let may_relabel_plants = match &request.request {
+        Some(Request::RegisterDevices(register)) => register.devices.iter().any(is_plant),
+        Some(Request::CheckRegistrations(check)) => check.devices.iter().any(is_plant),
+        Some(Request::UndoImport(_)) => true,
+        _ => false,
+    };
+    let rights = request.rights();
+    may_relabel_plants
+        && rights.allows_somewhere(Permission::Configure)
+        && !rights.without_vendor().allows_for_all_twins(Permission::Steer)
 }
 
 /// Checks that the caller may replace the kind `old`, which has devices, by `new`.

@@ -1,5 +1,6 @@
 //! Routes a request to a node that can answer it, this one or another, within the caller's deadline.
 
+use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
@@ -10,11 +11,13 @@ use prost::Message;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
-use crate::Criticality;
+use crate::authorization::needs_city_schedules;
 use crate::city::answer::{Here, read_feed};
 use crate::city::{CallContext, FeedBounds, Forwarding, Inner};
 use crate::message::{self, Failure, FailureReason, shard_reply::Reply, shard_request::Request};
 use crate::shard::RequestOrigin;
+use crate::version::SCHEDULES_VERSION;
+use crate::{CITY, Criticality};
 
 /// How long to keep waiting for the old leader's answer after a leader change, since that answer may be on its way.
 const DEPOSED_GRACE: Duration = Duration::from_millis(100);
@@ -61,6 +64,9 @@ impl Inner {
             let answer = self.read_feed_anywhere(ShardId(request.shard), read, deadline).await;
             return answer.map(Reply::FeedRead).map_err(|unserved| unserved.failure);
         }
+        if needs_city_schedules(&request, &self.catalog.borrow()) {
+            request.city_schedules = Box::pin(self.city_schedules(deadline)).await?;
+        }
         let span = Span::child_of("route", SpanKind::Internal, &request.traceparent);
         span.set_number("kvarter.shard", request.shard);
         let is_write = request.request.as_ref().is_some_and(|asked| !asked.properties().kind.is_harmless());
@@ -75,6 +81,29 @@ impl Inner {
             }
         }
         outcome
+    }
+
+    /// Returns the documents of the schedules of the district `city`.
+    async fn city_schedules(&self, deadline: Instant) -> Result<Vec<String>, Failure> {
+        if !self.catalog.borrow().knows(SCHEDULES_VERSION) {
+            return Ok(Vec::new());
+        }
+        let Some(shard) = self.cluster.meta().districts.get(CITY).copied() else { return Ok(Vec::new()) };
+        let mut known = BTreeMap::new();
+        let mut documents = Vec::new();
+        loop {
+            let read = Request::ReadSchedules(message::ReadSchedules { known: known.clone(), consistency: None });
+            let request = Box::new(message::ShardRequest::new(shard, read));
+            let reply = self.route(request, deadline, &Forwarding::default(), &Span::default()).await?;
+            let Reply::SchedulesRead(read) = reply else { return Ok(documents) };
+            for schedule in read.changed {
+                known.insert(schedule.device, schedule.version);
+                documents.push(schedule.document);
+            }
+            if read.is_complete {
+                return Ok(documents);
+            }
+        }
     }
 
     /// Sends the request to a node that can answer it. Retries until the deadline, as long as the request was certainly

@@ -1,5 +1,6 @@
 //! Alarm conditions for the parts of `kvarter edge`, such as a connector or the portal, derived from their status
-//! records: a part runs nowhere, keeps failing, needs a new certificate, or has a backup that is damaged or not verified.
+//! records: a part runs nowhere, keeps failing, needs a new certificate, has skipped readings, or has a backup that is
+//! damaged or not verified.
 
 use kvarter_cluster::Timestamp;
 use kvarter_control::kinds::alarm::text;
@@ -25,6 +26,8 @@ const RECOVERY_S: i64 = 60;
 /// Delay before an overdue verification raises an alarm. A restore brings back an old deadline, which the backup part
 /// corrects soon after it has taken its lease.
 const UNVERIFIED_DELAY_S: u32 = 60;
+/// A publisher's gap is an alarm for this long, so that it outlasts a weekend.
+const GAP_ALARM_S: u64 = 3 * 24 * 3_600;
 
 pub(super) fn is_part(kind: &Kind, record: TwinRef<'_>) -> bool {
     kind.has(part::RENEWED_AT.key) && record.name().starts_with(RECORD_PREFIX)
@@ -72,6 +75,18 @@ pub(super) fn certificate(kind: &Kind, record: TwinRef<'_>, now: Timestamp) -> O
         _ => return None,
     };
     Some(Condition::new("part_certificate", "high", record.name(), &text))
+}
+
+/// Returns the alarm condition of a publisher whose target has recently missed readings.
+pub(super) fn gap(kind: &Kind, record: TwinRef<'_>, now: Timestamp) -> Option<Condition> {
+    if !is_part(kind, record) || setting::is_closed(kind, record) {
+        return None;
+    }
+    let Some(&Value::Integer(gap_s @ 1..)) = setting::value(kind, Some(record), part::GAP_AT.key.name) else {
+        return None;
+    };
+    let is_recent = (now.0 / SECOND_US).abs_diff(gap_s) < GAP_ALARM_S;
+    is_recent.then(|| Condition::new("publisher_gap", "high", record.name(), part::text::PUBLISHER_GAP))
 }
 
 /// Returns the alarm conditions of the backup part, if the latest backup is damaged or its verification is overdue. A

@@ -79,6 +79,7 @@ impl<'f> Filter<'f> {
             && labels.iter().all(|(name, value)| twin.labels().get(name) == Some(value))
             && held.as_ref().is_none_or(|held| {
                 twin.desired_values().iter().any(|desired| is_so(desired, held) && is_visible(desired.attribute))
+                    || (held.or_open_command && twin.open_commands().any(|command| command.caller == held.holder))
             })
             && r#where.iter().all(meets)
             && (former_district.is_empty() || twin.former_names().iter().any(was_there))

@@ -146,7 +146,7 @@ groups:
         Run `kvarter cluster time` on a machine whose clock you trust, and correct the wrong clocks. Also check that of Prometheus.
   - alert: KvarterClusterAlarm
     expr: >-
-      max by (namespace, job, rule) (max_over_time(kvarter_alarms_active{job="kvarter", rule=~"backup_damaged|backup_unverified|cluster|part_certificate|portal_store|restore_waits|shard_unchecked|.*_nearly_full|overflow|conditions_omitted"}[1m])) > 0
+      max by (namespace, job, rule) (max_over_time(kvarter_alarms_active{job="kvarter", rule=~"backup_damaged|backup_unverified|cluster|part_certificate|portal_store|publisher_gap|restore_waits|shard_unchecked|.*_nearly_full|overflow|conditions_omitted"}[1m])) > 0
     for: 10m
     labels: {severity: warning}
     annotations:

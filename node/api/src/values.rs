@@ -6,7 +6,7 @@ use std::time::{Duration, SystemTime};
 
 use serde_json::Value as Json;
 
-use crate::v1::{Attribute, ReadingRejectionReason, Twin, Value, ValueType, value};
+use crate::v1::{Attribute, Kind, ReadingRejectionReason, Twin, Value, ValueType, value};
 
 /// The cells of a row, by the names of their columns.
 pub type Row = BTreeMap<String, Value>;
@@ -23,6 +23,13 @@ pub enum RowsError {
     UnknownColumn { row: usize, column: String },
     #[error("row {row}: `{column}` must be the same in all rows")]
     NotShared { row: usize, column: String },
+}
+
+impl Kind {
+    /// Whether its twins are about people, unless an admin has declared them not personal.
+    pub fn is_about_people(&self) -> bool {
+        self.about == "people"
+    }
 }
 
 impl Twin {

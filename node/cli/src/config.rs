@@ -149,7 +149,7 @@ async fn grant_roles(wanted: &[Portable], dry_run: bool, client: &Client, output
     let known = roles(client).await?;
     let zone = time::shown_zone(client, output).await;
     let mut count = 0;
-    for portable in wanted.iter().filter(|portable| !known.contains(portable)) {
+    for portable in wanted.iter().filter(|portable| !known.iter().any(|known| portable.is_given_by(known))) {
         let binding = portable.to_binding()?;
         let has_ended = binding.until_time.is_some_and(|until| time::from_message(until) <= time::now());
         let text = format!("{}: role {}", binding.subject, binding::text(&binding, &zone));

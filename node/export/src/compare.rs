@@ -233,7 +233,7 @@ fn whole_districts(caller: &Caller, kind: &Kind) -> Option<BTreeSet<String>> {
     };
     for scope in reading.flat_map(|held| &held.scopes) {
         let has_kind = scope.kinds.is_empty() || scope.kinds.contains(&kind.name);
-        if !has_kind || !scope.labels.is_empty() || kind.about == "people" && !covers_people(scope) {
+        if !has_kind || !scope.labels.is_empty() || kind.is_about_people() && !covers_people(scope) {
             continue;
         }
         if scope.districts.is_empty() {
@@ -262,7 +262,7 @@ async fn without_summaries(
         let is_in = |listed: &BTreeSet<&String>| listed.contains(&name) || listed.contains(&meter.id);
         policy.enabled
             && !is_in(&removed)
-            && (!is_about_people(meter_kind.about == "people", &meter.labels) || is_in(&selected))
+            && (!is_about_people(meter_kind.is_about_people(), &meter.labels) || is_in(&selected))
     };
     let without = layout.meters.iter().filter(|meter| !meter.is_retired && !keeps_summaries(meter));
     Ok(without.map(|meter| meter.name.clone()).collect())

@@ -29,8 +29,6 @@ use self::personal_kinds::PersonalKinds;
 pub(crate) use self::propagation::EnforcedVersion;
 pub(crate) use self::uses::{SeenUses, Uses};
 
-/// Name of the policy's document in the meta group. If the document does not exist, the policy is [`Policy::initial`].
-pub(crate) const DOCUMENT: &str = Policy::DOCUMENT;
 /// Maximum number of attempts to change a document in the meta group. An attempt fails if any of its documents was
 /// changed concurrently.
 const CHANGE_ATTEMPTS_MAX: u32 = 10;
@@ -148,7 +146,7 @@ impl Access {
         mut change: impl FnMut(&mut Policy, i64) -> Result<T, ChangeError>,
     ) -> Result<T, AccessError> {
         let page_key = self.page_key(self.cluster.node()).unwrap_or_default();
-        let changed = self.change_document(DOCUMENT, |meta| {
+        let changed = self.change_document(Policy::DOCUMENT, |meta| {
             if meta.version() < ACCESS_VERSION {
                 return Err(AccessError::NeedsUpgrade { is_held: meta.is_version_held() });
             }
@@ -228,11 +226,11 @@ impl Access {
 /// The policy with which a new cluster is formed. It grants nothing, so the first admin is the one in the nodes' setting
 /// `access.grants`, whichever client calls first.
 pub(crate) fn first_document() -> (String, Bytes) {
-    (DOCUMENT.to_owned(), Policy::default().encode_to_vec().into())
+    (Policy::DOCUMENT.to_owned(), Policy::default().encode_to_vec().into())
 }
 
 pub(crate) fn stored_policy(documents: &BTreeMap<String, Bytes>) -> Result<Policy, DecodeError> {
-    documents.get(DOCUMENT).map_or_else(|| Ok(Policy::initial()), |bytes| Policy::decode(&**bytes))
+    documents.get(Policy::DOCUMENT).map_or_else(|| Ok(Policy::initial()), |bytes| Policy::decode(&**bytes))
 }
 
 /// Reads the stored access policy, and adds the role bindings from the node's settings. A damaged policy grants no

@@ -59,7 +59,7 @@ impl Kind {
         if input.setting && (input.kind != self.name || !attribute.writable) {
             return Err(format!("a setting is a writable attribute of `{}` itself", self.name));
         }
-        // Those of a setting are attributes of the twins that depend on it.
+        // The alternatives of a setting are attributes of the twins that depend on it.
         let kind = input.releases.first().filter(|_| input.setting).unwrap_or(&input.kind);
         for name in input.alternative.iter().chain(&input.only_with) {
             let is_declared = self.inputs.iter().any(|other| other.kind == *kind && other.attribute == *name);

@@ -14,6 +14,7 @@ use super::*;
 pub(super) fn add_lamp(town: &mut Harness, name: &str, north_m: f64) {
     town.register::<Luminaire>(name, Some(at(north_m)));
     town.set(name, luminaire::POWER_RATING, 80.0);
+    town.configure(lighting::OTHER_LAMPS_MINIMUM, 30.0);
 }
 
 /// At midnight in winter.
@@ -37,6 +38,17 @@ fn a_lamp_follows_the_traffic_beside_it_and_is_off_by_day() {
     assert_eq!(level_after(&mut street, 0, 100), Some(100.0));
     assert_eq!(level_after(&mut street, 60, 0), Some(30.0));
     assert_eq!(level_after(&mut street, 11 * 60, 100), Some(0.0));
+}
+
+#[test]
+fn a_lamp_is_dimmed_only_when_the_town_has_stated_its_minimum() {
+    let mut street = Harness::new::<Lighting>();
+    street.register::<Luminaire>("lamp", Some(at(0.0)));
+    street.register::<TrafficFlowSensor>("sensor", Some(at(50.0)));
+    assert_eq!(level_after(&mut street, 0, 0), Some(100.0));
+    assert!(street.fallback().contains("`otherLampsMinimum` is missing"), "{}", street.fallback());
+    street.configure(lighting::OTHER_LAMPS_MINIMUM, 45.0);
+    assert_eq!(level_after(&mut street, 5, 0), Some(45.0));
 }
 
 #[test]

@@ -14,7 +14,7 @@ use super::area::is_within;
 use super::{City, Playbooks};
 
 /// Faults of the cluster and of its messages. A flood of alarms never hides them.
-const CLUSTER_RULES: [&str; 16] = [
+const CLUSTER_RULES: [&str; 17] = [
     "backup_damaged",
     "backup_unverified",
     "cluster",
@@ -24,6 +24,7 @@ const CLUSTER_RULES: [&str; 16] = [
     "part_down",
     "part_failing",
     "portal_store",
+    "publisher_gap",
     "replica_lags",
     "service_failed",
     "service_problem",

@@ -52,6 +52,7 @@ impl Plant for Street {
         harness.register::<PresenceSensor>("radar", Some(at(1_000.0)));
         harness.register::<Cabinet>("cabinet", None);
         harness.register::<Weather>("sky", Some(at(0.0)));
+        harness.configure(lighting::OTHER_LAMPS_MINIMUM, 30.0);
         // The rule must also hold where lamps without a sensor follow a timer.
         harness.configure(lighting::WITHOUT_SENSOR, lighting::WithoutSensor::Timer);
         Self { level: 100.0, path_level: 100.0, steps: 0, vehicles: PEAK }

@@ -1,6 +1,6 @@
 //! Protects the minimum level of the tanks from which pumps draw.
 
-use kvarter_control::kinds::{WaterPump, WaterTank, water_pump, water_supply};
+use kvarter_control::kinds::{WaterPump, WaterTank, water_pump, water_supply, water_tank};
 use kvarter_control::{Scope, Service as _, Twin};
 use kvarter_conventions::time::as_f64::HOUR_S;
 
@@ -12,8 +12,7 @@ use super::{Pump, WaterSupply};
 /// The source of `pump`, once a person has chosen its minimum. An upgrade must not stop pumps for an assumed one.
 fn source_of<'a>(scope: &Scope<'a, WaterSupply>, pump: Pump<'_>) -> Option<Twin<'a, WaterTank>> {
     let source: Twin<'a, WaterTank> = scope.linked(pump, water_pump::SOURCE_TANK)?;
-    let has_own_minimum = source.level_min().is_some_and(|own| Some(own) != scope.setting(water_supply::LEVEL_MIN));
-    (has_own_minimum || !scope.is_assumed(water_supply::LEVEL_MIN)).then_some(source)
+    (source.has_own(water_tank::LEVEL_MIN) || !scope.is_assumed(water_supply::LEVEL_MIN)).then_some(source)
 }
 
 /// The water that a source has above its minimum; `None` if that is not known.

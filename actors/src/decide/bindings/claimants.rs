@@ -1,6 +1,6 @@
 //! Limits which connectors may bind a plant by themselves.
 //!
-//! A connector finds unbound devices by their labels, routes, address properties and sensor ids. Whoever writes those
+//! A connector finds unbound devices by their labels, routes, address properties and sensor ids. A caller that writes those
 //! thereby chooses equipment behind that connector. So the twin remembers the connectors to which all of these authors
 //! could have bound it, and a claim by any other is refused. A person with the right to that connector can still bind it.
 

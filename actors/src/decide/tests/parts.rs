@@ -102,6 +102,17 @@ fn the_certificate_of_a_part_has_an_alarm_until_it_is_renewed() {
 }
 
 #[test]
+fn a_publisher_that_has_skipped_readings_has_an_alarm_for_a_while() {
+    let mut shard = Shard::new();
+    shard.ask(enrolment("bins"));
+    write(&mut shard, "status=running,renewedAt=NOW,gapAt=NOW");
+    assert_eq!(conditions_after(&mut shard, 5), ["publisher_gap false"]);
+    conditions_after(&mut shard, 3 * 24 * 3_600);
+    write(&mut shard, "renewedAt=NOW");
+    assert_eq!(conditions_after(&mut shard, 0), [""; 0]);
+}
+
+#[test]
 fn a_backup_that_is_damaged_or_not_verified_in_time_has_an_alarm() {
     let mut shard = Shard::new();
     shard.ask(enrolment("bins"));

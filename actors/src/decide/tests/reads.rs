@@ -156,7 +156,11 @@ fn a_list_can_be_filtered_by_the_priority_and_holder_of_holds() {
         shard.ask(Request::PatchDesired(message::PatchDesired { priority, holder: holder.into(), ..set }));
     }
     let held = |priorities: &[u32], holder: &str| {
-        let held = Some(message::HoldFilter { priorities: priorities.to_vec(), holder: holder.into() });
+        let held = Some(message::HoldFilter {
+            priorities: priorities.to_vec(),
+            holder: holder.into(),
+            or_open_command: false,
+        });
         found(&shard, message::TwinFilter { held, ..Default::default() })
     };
     assert_eq!(held(&[], ""), [0, 1, 2]);

@@ -98,7 +98,7 @@ impl PublishArguments {
         ensure!(is_built_in, "this cluster has its own kind `{KIND}`, so it cannot publish open data");
         let mut kind = client.kind(self.kind.as_deref().unwrap_or(stored(data_set::PUBLISHED_KIND))).await?;
         let labels = self.group_label(known);
-        if kind.about == "people" && !is_about_people(true, &labels) {
+        if kind.is_about_people() && !is_about_people(true, &labels) {
             "things".clone_into(&mut kind.about);
         }
         let attributes = self.chosen_attributes(&kind, known);
@@ -199,7 +199,7 @@ impl PublishArguments {
     fn chosen_attributes<'a>(&'a self, kind: &'a Kind, known: Option<&'a DataSet>) -> Vec<&'a str> {
         let mut names: Vec<&str> = match known {
             _ if !self.attributes.is_empty() => self.attributes.iter().map(|name| name.trim()).collect(),
-            _ if kind.about == "people" => vec![&kind.counted],
+            _ if kind.is_about_people() => vec![&kind.counted],
             Some(set) => set.text(data_set::PUBLISHED_ATTRIBUTES).split(',').collect(),
             None => kind.attributes.iter().filter(|it| is_measurement(it, kind)).map(|it| it.name.as_str()).collect(),
         };

@@ -33,7 +33,7 @@ impl ListTexts {
     pub(super) async fn read(client: &Client) -> anyhow::Result<Self> {
         let mut texts = Self::default();
         let kinds = client.kinds().await?.into_iter();
-        texts.about_people.extend(kinds.filter(|kind| kind.about == "people").map(|kind| kind.name));
+        texts.about_people.extend(kinds.filter(|kind| kind.is_about_people()).map(|kind| kind.name));
         let mut pages = client.twins(TwinSelection { class: KindClass::Device, ..TwinSelection::default() });
         while let Some(twins) = pages.next().await? {
             twins.into_iter().filter_map(|twin| twin.device).for_each(|device| texts.add(device));

@@ -126,6 +126,11 @@ impl Portable {
         }
     }
 
+    /// Whether granting it would change nothing beside the `known` binding. A grant never narrows a binding.
+    pub(crate) fn is_given_by(&self, known: &Self) -> bool {
+        *known == Self { about_people: self.about_people || known.about_people, ..self.clone() }
+    }
+
     pub(crate) fn to_binding(&self) -> anyhow::Result<RoleBinding> {
         let districts = self.districts.iter().map(|district| Ok(DistrictName::from_typed(district)?.to_string()));
         let districts = districts.collect::<anyhow::Result<_>>()?;

@@ -105,7 +105,7 @@ pub(super) async fn of_people(binding: &RoleBinding, client: &Client) -> Option<
     let named = binding.scope.as_ref().map_or(&[][..], |scope| &scope.kinds);
     let kinds = client.kinds().await.ok()?;
     let is_possible =
-        kinds.iter().any(|kind| kind.about == "people" && (named.is_empty() || named.contains(&kind.name)));
+        kinds.iter().any(|kind| kind.is_about_people() && (named.is_empty() || named.contains(&kind.name)));
     is_possible.then(|| {
         "it leaves out devices about people, such as households' meters, unless you add --about-people".to_owned()
     })

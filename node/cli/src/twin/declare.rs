@@ -8,7 +8,7 @@ use kvarter_api::v1::{Device, KindClass};
 use kvarter_api::{Client, DeviceName};
 use kvarter_conventions::{NOT_PERSONAL_LABEL, short};
 use kvarter_kit::output::{self, Output};
-use kvarter_kit::{counted, time};
+use kvarter_kit::{counted, text_file, time};
 use serde_json::json;
 
 use crate::query::Query;
@@ -89,8 +89,7 @@ impl Declaration {
     async fn devices(&self, client: &Client) -> anyhow::Result<Vec<Device>> {
         let mut names = BTreeSet::from_iter(self.names.iter().cloned());
         if let Some(path) = &self.list {
-            let text = std::fs::read_to_string(path).with_context(|| format!("cannot read {}", path.display()))?;
-            for line in text.trim_start_matches('\u{feff}').lines().map(str::trim).filter(|line| !line.is_empty()) {
+            for line in text_file::read(path)?.lines().map(str::trim).filter(|line| !line.is_empty()) {
                 names.insert(DeviceName::from_typed(line)?);
             }
         }
@@ -110,7 +109,7 @@ impl Declaration {
             }
         }
         let mut kinds = client.kinds().await?;
-        kinds.retain(|kind| kind.about == "people" && kind.class() != KindClass::Record);
+        kinds.retain(|kind| kind.is_about_people() && kind.class() != KindClass::Record);
         devices.retain(|device| kinds.iter().any(|kind| kind.name == device.kind));
         ensure!(!devices.is_empty(), "no selected device has a kind about people: see `kvarter twin list`");
         Ok(devices)

@@ -104,7 +104,9 @@ impl DeliveryRecords<'_> {
 
     /// Returns how many days history keeps the readings of a delivery, or `None` if the node is too old to say.
     pub(super) async fn history_days(&self) -> anyhow::Result<Option<u32>> {
-        let request = ListImportsRequest { parent: ALL_DISTRICTS.to_owned(), id: String::new() };
+        // Every answer has the number, so ask only the connector's own shard.
+        let request =
+            ListImportsRequest { parent: format!("districts/{}", self.connector.district()), id: String::new() };
         Ok(through_outages(|| self.client.imports(request.clone())).await?.history_days)
     }
 

@@ -105,7 +105,7 @@ impl Layout {
     }
 
     fn is_about_people(&self) -> bool {
-        self.kind.about == "people"
+        self.kind.is_about_people()
     }
 
     /// A column with streets, unless the street has a label already. For a kind about people, the user must name it.

@@ -27,7 +27,7 @@ const OVERFLOW: &str = "overflow";
 
 /// The rules of alarms about the cluster, its edge and its deliveries. A kind of device may have a rule of the same name,
 /// such as `overflow`, so the alarm's source counts too.
-const CLUSTER_RULES: [&str; 20] = [
+const CLUSTER_RULES: [&str; 21] = [
     "backup",
     "backup_damaged",
     "backup_unverified",
@@ -40,6 +40,7 @@ const CLUSTER_RULES: [&str; 20] = [
     "part_down",
     "part_failing",
     "portal_store",
+    "publisher_gap",
     "records_nearly_full",
     "replica_lags",
     "restore_waits",

@@ -4,12 +4,13 @@
 
 use tokio::time::sleep;
 
-use super::{Access, DOCUMENT, SEEN_MAX};
+use super::{Access, Policy, SEEN_MAX};
 
 impl Access {
     /// Retries until the policy is stored, since that needs a leader and cluster version 9.
     pub(crate) async fn store_implicit_policy(self) {
-        while !self.cluster.meta().documents.contains_key(DOCUMENT) && self.change(|_, _| Ok(())).await.is_err() {
+        while !self.cluster.meta().documents.contains_key(Policy::DOCUMENT) && self.change(|_, _| Ok(())).await.is_err()
+        {
             sleep(SEEN_MAX).await;
         }
     }

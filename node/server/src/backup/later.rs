@@ -85,7 +85,7 @@ pub(super) fn carry_over(
         sentences.push(if had_admin { ADMIN_LOST } else { ADMIN_IN_SETTINGS }.to_owned());
     }
     if policy != before {
-        documents.insert(access::DOCUMENT.to_owned(), policy.encode_to_vec().into());
+        documents.insert(Policy::DOCUMENT.to_owned(), policy.encode_to_vec().into());
     }
     Ok(sentences)
 }
@@ -98,7 +98,7 @@ pub(super) fn correct_dates(documents: &mut Documents, saved: &Documents, backup
     let mut policy = before.clone();
     policy.correct_dates(&saved, backup.began_us, backup.copied_us());
     if policy != before {
-        documents.insert(access::DOCUMENT.to_owned(), policy.encode_to_vec().into());
+        documents.insert(Policy::DOCUMENT.to_owned(), policy.encode_to_vec().into());
     }
     Ok(())
 }
@@ -161,7 +161,7 @@ mod tests {
 
     fn documents(policy: &Policy, entries: &[PastErasure], forgotten_us: Option<i64>) -> Documents {
         let erasures = Erasures { entries: entries.to_vec(), forgotten_us, repeat_after_us: None };
-        let both = [(access::DOCUMENT, policy.encode_to_vec()), (erasures::DOCUMENT, erasures.encode_to_vec())];
+        let both = [(Policy::DOCUMENT, policy.encode_to_vec()), (erasures::DOCUMENT, erasures.encode_to_vec())];
         both.map(|(name, content)| (name.to_owned(), content.into())).into()
     }
 

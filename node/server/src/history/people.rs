@@ -9,7 +9,7 @@ use std::time::Duration;
 use kvarter_actors::version::SAFE_DEFAULTS_VERSION;
 use kvarter_actors::{DeviceNumber, Kind, TwinRef};
 use kvarter_conventions::district_of_short;
-use kvarter_conventions::time::{DAY, to_micros};
+use kvarter_conventions::time::to_micros;
 use kvarter_history::Owner;
 use tokio::time::{Instant, sleep};
 
@@ -86,7 +86,7 @@ impl History {
     /// Keeps [`Self::awaits_decision`] up to date for `replica`. Never returns.
     pub(super) async fn watch_undecided(&self, replica: &Arc<Replica>) {
         // Ask when two thirds of the retention have passed, which by default leaves 30 days to decide.
-        let age_us = to_micros(Duration::from_secs(self.days() * DAY.as_secs())) / 3 * 2;
+        let age_us = to_micros(self.age()) / 3 * 2;
         loop {
             let (began, searched) = (Instant::now(), Arc::clone(replica));
             let due_us = replica.city.cluster().confirmed_time().0.saturating_sub(age_us);

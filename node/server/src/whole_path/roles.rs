@@ -3,10 +3,13 @@
 use std::time::Duration;
 
 use kvarter_api::v1::access_service_client::AccessServiceClient;
+use kvarter_api::v1::command_service_client::CommandServiceClient;
+use kvarter_api::v1::schedule_service_client::ScheduleServiceClient;
 use kvarter_api::v1::twin_service_client::TwinServiceClient;
 use kvarter_api::v1::{
-    AccessScope, BatchRegisterDevicesRequest, DesiredValue, Device, GetTwinRequest, GrantRoleRequest, ListTwinsRequest,
-    PatchDesiredRequest, Priority, RevocationChoice, RevokeCredentialsRequest, RevokeRoleRequest, RoleBinding, Value,
+    AccessScope, Argument, BatchRegisterDevicesRequest, DesiredValue, Device, GetCommandRequest, GetTwinRequest,
+    GrantRoleRequest, IssueCommandRequest, ListTwinsRequest, PatchDesiredRequest, Priority, PutScheduleRequest,
+    RevocationChoice, RevokeCredentialsRequest, RevokeRoleRequest, RoleBinding, Schedule, Twin, Value,
 };
 use kvarter_testing::eventually;
 use tokio::time::{Instant, sleep};
@@ -69,10 +72,30 @@ impl Town {
         self.twins(VENDOR).patch_desired(request).await.map(drop)
     }
 
+    /// Registers [`QUAY_PUMP`] with the label `zone`, unless that is empty.
+    async fn register(&self, client: &str, zone: &str) -> Result<(), String> {
+        let labels = (!zone.is_empty()).then(|| ("zone".to_owned(), zone.to_owned())).into_iter().collect();
+        let pump = Device { name: QUAY_PUMP.to_owned(), kind: "pump".to_owned(), labels, ..Device::default() };
+        let request = BatchRegisterDevicesRequest { devices: vec![pump], ..Default::default() };
+        let error = self
+            .twins(client)
+            .batch_register_devices(request)
+            .await
+            .unwrap()
+            .into_inner()
+            .registrations
+            .remove(0)
+            .error;
+        if error.is_empty() { Ok(()) } else { Err(error) }
+    }
+
+    async fn twin(&self, name: &str) -> Twin {
+        let request = GetTwinRequest { name: name.to_owned(), consistency: None };
+        self.twins(ADMIN).get_twin(request).await.unwrap().into_inner().twin.unwrap()
+    }
+
     async fn hold(&self, pump: &str) -> Option<DesiredValue> {
-        let request = GetTwinRequest { name: pump.to_owned(), consistency: None };
-        let twin = self.twins(ADMIN).get_twin(request).await.unwrap().into_inner().twin.unwrap();
-        twin.desired.into_iter().find(|held| held.priority() == Priority::Operator)
+        self.twin(pump).await.desired.into_iter().find(|held| held.priority() == Priority::Operator)
     }
 
     async fn has_alarm_about_roles(&self) -> bool {
@@ -149,4 +172,53 @@ async fn a_districts_admin_takes_over_only_the_holds_that_the_revoked_role_allow
     assert!(after.until_time.unwrap().seconds.abs_diff(before.until_time.unwrap().seconds) <= 1);
     assert_eq!(town.hold(HILL_PUMP).await.unwrap().holder, VENDOR);
     assert!(town.stop(QUAY_PUMP).await.is_err());
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_waiting_command_of_a_revoked_client_is_cancelled_or_taken_over() {
+    for (choice, callers) in [(RevocationChoice::End, &[][..]), (RevocationChoice::TakeOver, &[ADMIN])] {
+        let town = Town::start(&["admin=client:admin"]).await;
+        town.register(ADMIN, "").await.unwrap();
+        town.grant("vendor", VENDOR, None).await;
+        let commands = |client| CommandServiceClient::new(town.0.nodes[0].api_as(client));
+        let start = IssueCommandRequest {
+            device: QUAY_PUMP.to_owned(),
+            action: "set_speed".to_owned(),
+            arguments: vec![Argument { name: "speed".to_owned(), value: Some(Value::from(80.0)) }],
+            timeout: Some(Duration::from_hours(1).try_into().unwrap()),
+            ..IssueCommandRequest::default()
+        };
+        commands(VENDOR).issue_command(start).await.unwrap();
+        let revoke = async |holds| town.access(ADMIN).revoke_role(revocation("vendor", VENDOR, None, holds)).await;
+        let refusal = revoke(RevocationChoice::Unspecified).await.unwrap_err();
+        assert!(refusal.message().contains("quay/pump: set_speed"), "{refusal}");
+
+        revoke(choice).await.unwrap();
+        let mut open = Vec::new();
+        for name in town.twin(QUAY_PUMP).await.open_commands {
+            let request = GetCommandRequest { name, ..GetCommandRequest::default() };
+            open.push(commands(ADMIN).get_command(request).await.unwrap().into_inner().caller);
+        }
+        assert_eq!(open, callers);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_label_that_adds_a_pump_to_a_schedule_of_the_city_needs_an_operator() {
+    const ENGINEER: &str = "client:engineer";
+    let town = Town::start(&["admin=client:admin", "engineer=client:engineer"]).await;
+    town.register(ADMIN, "high").await.unwrap();
+    let schedule = Schedule {
+        name: "city/night".to_owned(),
+        kind: "pump".to_owned(),
+        labels: [("zone".to_owned(), "low".to_owned())].into(),
+        set: [("speed".to_owned(), Value::from(80.0))].into(),
+        ..Schedule::default()
+    };
+    let put = PutScheduleRequest { schedule: Some(schedule), ..PutScheduleRequest::default() };
+    ScheduleServiceClient::new(town.0.nodes[0].api_as(ADMIN)).put_schedule(put).await.unwrap();
+    town.register(ENGINEER, "middle").await.unwrap();
+    assert!(town.register(ENGINEER, "low").await.unwrap_err().contains("`operator`"));
+    town.grant("operator", ENGINEER, None).await;
+    town.register(ENGINEER, "low").await.unwrap();
 }

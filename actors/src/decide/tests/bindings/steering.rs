@@ -7,7 +7,7 @@ use crate::message::HandBack;
 use crate::version::SAFE_DEFAULTS_VERSION;
 
 const NEEDS_OPERATOR: &str = "both the roles `engineer` and `operator`";
-/// Its role covers the whole city, and its twin is in the district `a`.
+/// A connector whose role covers the whole city, and whose twin is in the district `a`.
 const TOWN_WIDE: Gateway = Gateway { district: "", ..OLD };
 
 fn roles(names: &[&str]) -> Vec<Binding> {

@@ -70,7 +70,7 @@ pub(crate) fn from_public(
 fn held_from_public(held: v1::HoldFilter, field: &str) -> Result<message::HoldFilter, Status> {
     let priority = |priority: i32| command::priority_from_public(priority, &format!("{field}.priorities"));
     let priorities = held.priorities.into_iter().map(priority).collect::<Result<_, _>>()?;
-    Ok(message::HoldFilter { priorities, holder: held.holder })
+    Ok(message::HoldFilter { priorities, holder: held.holder, or_open_command: false })
 }
 
 fn condition_from_public(
