@@ -7,7 +7,7 @@ use kvarter_control::kinds::{Cabinet, Luminaire, cabinet, lighting};
 use kvarter_control::{Scope, Service as _, Twin, mean};
 
 use super::power::{Curve, LEVEL_MARGIN, is_since_level, rating_w, store, stored};
-use super::{Lighting, minimum};
+use super::{Lighting, own_minimum};
 
 /// Lamps count as being at one level if this fraction of them is. Of fifty, one is often late or set by a person.
 const COMMON_MIN: f64 = 0.9;
@@ -29,7 +29,8 @@ pub(super) fn learn(
         store(scope, cabinet, curve);
     }
     let floor = scope.setting(lighting::MINIMUM_LEVEL).unwrap_or_default();
-    let minima: Vec<f64> = lamps.iter().map(|lamp| minimum(*lamp).max(floor)).collect();
+    let of_others = scope.setting(lighting::OTHER_LAMPS_MINIMUM).unwrap_or(100.0);
+    let minima: Vec<f64> = lamps.iter().map(|lamp| own_minimum(*lamp).unwrap_or(of_others).max(floor)).collect();
     // Equal shares give the right sum only for lamps that are dimmed alike.
     let equal = || common_level(&minima).map(|_| equal_shares(lamps));
     let shares = learned_shares(scope, lamps).or_else(|| rated_shares(lamps)).or_else(equal)?;
