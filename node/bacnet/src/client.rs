@@ -1,11 +1,14 @@
 //! The UDP socket that all controllers share, and the matching of replies to requests.
 //!
 //! The client has no task of its own. One of the requests that wait for a reply reads the socket for all of them, and the
-//! next takes over when it ends or is dropped. A reply counts only if its IP address, port, network, MAC address, invoke id,
+//! next takes over when it ends or is dropped. A reply counts only if its IP address, network, MAC address, invoke id,
 //! service and properties are those of a waiting request.
+//!
+//! Some controllers answer from another port than the one that they listen on. The port matters only if the client has
+//! called several controllers whose addresses differ in nothing else.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::net::{SocketAddr, SocketAddrV4};
 use std::rc::Rc;
@@ -41,6 +44,8 @@ pub(crate) struct Socket {
     /// Held by the request that waits for datagrams, so that a datagram wakes only one.
     listening: Mutex<()>,
     waiting: RefCell<BTreeMap<Address, Waiter>>,
+    /// Each address that has got a request, and can therefore send a reply.
+    called: RefCell<BTreeSet<Address>>,
 }
 
 pub(crate) enum Expected {
@@ -73,6 +78,7 @@ impl Client {
             buffer: RefCell::new(vec![0; DATAGRAM_BYTES_MAX]),
             listening: Mutex::default(),
             waiting: RefCell::default(),
+            called: RefCell::default(),
         };
         Ok(Self { socket: Rc::new(socket), sessions: Rc::default() })
     }
@@ -80,7 +86,7 @@ impl Client {
     /// A handle whose requests each wait at most `timeout`. All handles of one address take turns.
     pub fn controller(&self, address: &Address, timeout: Duration) -> Controller {
         let session = Rc::clone(self.sessions.borrow_mut().entry(address.clone()).or_default());
-        Controller { socket: Rc::clone(&self.socket), session, address: address.clone(), timeout }
+        Controller { socket: Rc::clone(&self.socket), session, address: address.clone(), timeout, write: None }
     }
 }
 
@@ -93,6 +99,7 @@ impl Socket {
                 break;
             }
         }
+        self.called.borrow_mut().insert(address.clone());
         let (outcome, outcome_rx) = oneshot::channel();
         self.waiting
             .borrow_mut()
@@ -135,9 +142,10 @@ impl Socket {
         match frame::decode(datagram) {
             Ok(Frame::Application { source, apdu }) => {
                 let address = Address { socket: sender, remote: source };
-                let outcome = self.waiting.borrow_mut().get_mut(&address).and_then(|waiter| waiter.consider(apdu));
-                if let Some(outcome) = outcome {
-                    self.finish(&address, outcome);
+                if self.called.borrow().contains(&address) {
+                    self.deliver(&address, apdu);
+                } else {
+                    self.deliver_from_other_port(&address, apdu);
                 }
             }
             Ok(Frame::Rejection { reason, network }) => {
@@ -148,6 +156,27 @@ impl Socket {
                 if let Some(waiter) = self.waiting.borrow_mut().get_mut(&Address { socket: sender, remote: None }) {
                     waiter.silence = RequestError::Malformed(error);
                 }
+            }
+        }
+    }
+
+    fn deliver(&self, address: &Address, apdu: &[u8]) {
+        let outcome = self.waiting.borrow_mut().get_mut(address).and_then(|waiter| waiter.consider(apdu));
+        if let Some(outcome) = outcome {
+            self.finish(address, outcome);
+        }
+    }
+
+    /// Only a reply is considered, since an I-Am names no request and may be that of another device on the same host.
+    fn deliver_from_other_port(&self, sender: &Address, apdu: &[u8]) {
+        let Ok(Message::Reply(id, _)) = Message::decode(apdu) else { return };
+        let is_alike = |it: &Address| it.socket.ip() == sender.socket.ip() && it.remote == sender.remote;
+        if let [only] = Vec::from_iter(self.called.borrow().iter().filter(|it| is_alike(it)))[..] {
+            return self.deliver(only, apdu);
+        }
+        for (address, waiter) in self.waiting.borrow_mut().iter_mut() {
+            if is_alike(address) && matches!(waiter.expected, Expected::Reply(own, _) if own == id) {
+                waiter.silence = RequestError::OtherPort(sender.socket.port());
             }
         }
     }
@@ -176,14 +205,16 @@ impl Waiter {
     fn consider(&mut self, apdu: &[u8]) -> Option<Outcome> {
         match (Message::decode(apdu), &self.expected) {
             (Ok(Message::IAm(device)), Expected::IAm) => return Some(Ok(vec![Ok(vec![Value::Object(device)])])),
-            (Ok(Message::Reply(id, reply)), Expected::Reply(own, request)) if id == *own => match reply {
-                Ok(reply) if reply.answers(request) => {
-                    let properties = reply.outcome.map_err(RequestError::Refused);
-                    return Some(properties.map(|it| it.into_iter().map(|(_, content)| content).collect()));
+            (Ok(Message::Reply(id, reply)), Expected::Reply(own, request)) if id == *own => {
+                match reply.map(|it| it.completed(request)) {
+                    Ok(reply) if reply.answers(request) => {
+                        let properties = reply.outcome.map_err(RequestError::Refused);
+                        return Some(properties.map(|it| it.into_iter().map(|(_, content)| content).collect()));
+                    }
+                    Ok(_) => self.silence = RequestError::OtherAnswer,
+                    Err(error) => return Some(Err(RequestError::Malformed(error))),
                 }
-                Ok(_) => self.silence = RequestError::OtherAnswer,
-                Err(error) => return Some(Err(RequestError::Malformed(error))),
-            },
+            }
             (Ok(_), _) => {}
             (Err(error), _) => self.silence = RequestError::Malformed(error),
         }

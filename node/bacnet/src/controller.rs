@@ -1,38 +1,41 @@
-//! One controller, and the exchange of a request and its answer. `reading.rs` and `writing.rs` build on that.
+//! One controller, and the exchange of a request and its answer. `reading.rs`, `writing.rs` and `identity.rs`
+//! build on that.
 //!
-//! Small controllers serve one request at a time, so requests take turns. Each future here can be dropped at any point. The
-//! invoke id of an unanswered request is not reused for a while, so its late answer cannot match a later request.
+//! Small controllers serve one request at a time, so requests take turns, and a write goes before all reads that have not
+//! been sent. Each future here can be dropped at any point. The invoke id of an unanswered request is not reused for a
+//! while, so its late answer cannot match a later request.
 
+mod identity;
 mod reading;
+mod suspects;
 #[cfg(test)]
 mod tests;
 mod writing;
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::io;
 use std::rc::Rc;
 use std::time::Duration;
 
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, MutexGuard, watch};
 use tokio::time::Instant;
 
+pub use self::identity::Identity;
 use self::reading::BatchSize;
 pub use self::reading::Reading;
+use self::suspects::Suspects;
 pub use self::writing::WriteError;
 use crate::address::Address;
 use crate::client::{Expected, Socket};
 use crate::object::ObjectId;
-use crate::property::Property;
 use crate::refusal::Refusal;
-use crate::request::{InvokeId, Request, WHO_IS};
+use crate::request::{InvokeId, Request};
 use crate::tag::DecodeError;
 use crate::value::Value;
 
 /// No router or controller delays an answer for longer than this.
 const LATENESS_MAX: Duration = Duration::from_secs(120);
-/// The longest wait for an I-Am, which many devices send only as a broadcast.
-const I_AM_WAIT_MAX: Duration = Duration::from_secs(1);
 
 /// The values of one property, or why the controller does not give them. Only arrays and lists have several values.
 pub type Content = Result<Vec<Value>, Refusal>;
@@ -44,6 +47,8 @@ pub struct Controller {
     pub(crate) session: Rc<Session>,
     pub(crate) address: Address,
     pub(crate) timeout: Duration,
+    /// The subscription to [`Session::writes`], if this handle carries out a write.
+    pub(crate) write: Option<watch::Receiver<()>>,
 }
 
 /// What all handles of one controller share.
@@ -51,7 +56,16 @@ pub struct Controller {
 pub(crate) struct Session {
     /// This lock is held for the duration of one request, so that requests take turns.
     turn: Mutex<InvokeIds>,
+    /// Each write is a subscriber until it ends, and reads wait until there is none.
+    writes: watch::Sender<()>,
     batch_size: Cell<BatchSize>,
+    suspects: RefCell<Suspects>,
+    /// Whether a read has failed, and the controller has answered no read since.
+    is_failing: Cell<bool>,
+    /// The device object that the controller has named last.
+    device: Cell<Option<ObjectId>>,
+    /// The last identity, and when it expires. A request that goes unanswered discards it.
+    identity: RefCell<Option<(Identity, Instant)>>,
 }
 
 #[derive(Default)]
@@ -71,6 +85,11 @@ pub enum RequestError {
     Malformed(DecodeError),
     #[error("the controller answers with other properties than the requested ones")]
     OtherAnswer,
+    #[error(
+        "the answer comes from port {0}, so it cannot be told from those of the other controllers at this IP address: make \
+         the controller answer from the port that it listens on, or serve it with a connector of its own"
+    )]
+    OtherPort(u16),
     #[error(transparent)]
     Refused(#[from] Refusal),
 }
@@ -92,28 +111,15 @@ impl Controller {
         &self.address
     }
 
-    /// Finds the identifier of the controller's device object.
-    ///
-    /// Many devices answer even a directed Who-Is with a broadcast, which reaches neither a container nor another subnet. If
-    /// no I-Am arrives, the identifier is therefore read with the wildcard instance.
-    pub async fn identify(&self) -> Result<ObjectId, RequestError> {
-        let contents = match self.who_is().await {
-            Some(outcome) => outcome?,
-            None => self.exchange(Request::Read(Property::OBJECT_IDENTIFIER.of(ObjectId::THIS_DEVICE))).await?,
-        };
-        match contents.into_iter().next().transpose()?.as_deref() {
-            Some([Value::Object(device)]) => Ok(*device),
-            _ => Err(RequestError::Malformed(DecodeError::UnexpectedTag)),
+    async fn turn(&self) -> MutexGuard<'_, InvokeIds> {
+        loop {
+            let turn = self.session.turn.lock().await;
+            if self.write.is_some() || self.session.writes.is_closed() {
+                return turn;
+            }
+            drop(turn);
+            self.session.writes.closed().await;
         }
-    }
-
-    async fn who_is(&self) -> Option<Result<Vec<Content>, RequestError>> {
-        let _turn = self.session.turn.lock().await;
-        let mut wait = self.socket.expect(&self.address, Expected::IAm);
-        if let Err(error) = self.socket.send(&self.address, false, &WHO_IS).await {
-            return Some(Err(error));
-        }
-        wait.within(self.timeout.min(I_AM_WAIT_MAX)).await
     }
 
     /// Returns one content for each reference of the request.
@@ -121,7 +127,8 @@ impl Controller {
     /// UDP loses datagrams, so a read is sent again after half of the timeout. A write is sent once, since a second copy
     /// could arrive after the release that follows it.
     async fn exchange(&self, request: Request) -> Result<Vec<Content>, RequestError> {
-        let mut ids = self.session.turn.lock().await;
+        let mut ids = self.turn().await;
+        let identity = self.session.identity.take();
         let id = ids.open(Instant::now());
         let apdu = request.encode(id);
         let attempts = if matches!(request, Request::Write { .. }) { 1 } else { 2 };
@@ -132,6 +139,7 @@ impl Controller {
                 let is_from_router = matches!(outcome, Err(RequestError::Refused(Refusal::Router { .. })));
                 if attempt == 0 && !is_from_router {
                     ids.open.remove(&id);
+                    self.session.identity.replace(identity);
                 }
                 return outcome;
             }

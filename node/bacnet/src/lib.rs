@@ -1,7 +1,7 @@
 //! A BACnet/IP client with only the services that reading and controlling a building need.
 //!
 //! ```text
-//!   client ─► controller ─► reading, writing      one UDP socket, and one request at a time for each controller
+//!   client ─► controller ─► reading, writing, identity        one UDP socket, and one request at a time per controller
 //!                 └─ frame, request, reply ─ value ─ tag      the codec, which is pure
 //! ```
 //!
@@ -26,7 +26,7 @@ mod value;
 
 pub use self::address::{Address, InvalidAddress, PORT};
 pub use self::client::Client;
-pub use self::controller::{Content, Controller, Reading, RequestError, WriteError};
+pub use self::controller::{Content, Controller, Identity, Reading, RequestError, WriteError};
 pub use self::object::{InvalidObject, ObjectId, ObjectType};
 pub use self::priority::{InvalidPriority, Priority, PriorityArray};
 pub use self::property::{Property, Reference};

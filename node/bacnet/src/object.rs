@@ -62,7 +62,7 @@ impl ObjectType {
     pub const DEVICE: Self = Self(8);
 
     /// Whether its present value is 0 (inactive) or 1 (active).
-    pub(crate) fn is_binary(self) -> bool {
+    pub fn is_binary(self) -> bool {
         matches!(self.0, 3..=5)
     }
 

@@ -2,11 +2,11 @@
 
 use crate::object::ObjectId;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Property(pub(crate) u32);
 
 /// A property of an object, or one element of it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Reference {
     pub object: ObjectId,
     pub property: Property,
@@ -15,8 +15,13 @@ pub struct Reference {
 }
 
 impl Property {
+    /// Stands for all properties of an object. The client never asks for it.
+    pub(crate) const ALL: Self = Self(8);
     pub const DESCRIPTION: Self = Self(28);
+    pub const MAX_PRES_VALUE: Self = Self(65);
+    pub const MIN_PRES_VALUE: Self = Self(69);
     pub const MODEL_NAME: Self = Self(70);
+    pub const NUMBER_OF_STATES: Self = Self(74);
     pub const OBJECT_IDENTIFIER: Self = Self(75);
     pub const OBJECT_LIST: Self = Self(76);
     pub const OBJECT_NAME: Self = Self(77);
@@ -26,6 +31,7 @@ impl Property {
     pub const STATUS_FLAGS: Self = Self(111);
     pub const UNITS: Self = Self(117);
     pub const VENDOR_NAME: Self = Self(121);
+    pub(crate) const TIME_OF_DEVICE_RESTART: Self = Self(203);
 
     pub fn of(self, object: ObjectId) -> Reference {
         Reference { object, property: self, index: None }

@@ -1,6 +1,8 @@
-//! The ways in which a controller or a router says that it has not carried out a request.
+//! The ways in which a controller or a router declines a request, or fails to give one property.
 
 use std::fmt;
+
+use crate::tag::DecodeError;
 
 /// Why a request was refused. The numeric codes are those of the BACnet standard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -13,6 +15,10 @@ pub enum Refusal {
     Abort(u8),
     /// The router has not passed the request on.
     Router { reason: u8, network: u16 },
+    /// The controller answers other requests in time, but not the one for this property.
+    Unanswered,
+    /// The controller's answers can be decoded, except the one for this property.
+    Damaged(DecodeError),
 }
 
 const CLASS_OBJECT: u32 = 1;
@@ -30,6 +36,7 @@ const MESSAGE_TOO_LONG: u8 = 4;
 impl Refusal {
     /// The abort `segmentation-not-supported`, which also stands for an answer that came in segments or was too long.
     pub(crate) const TOO_LONG: Self = Self::Abort(4);
+    pub const NO_SUCH_OBJECT: Self = Self::Error { class: CLASS_OBJECT, code: UNKNOWN_OBJECT };
 
     pub fn is_unknown_property(self) -> bool {
         matches!(self, Self::Error { code: UNKNOWN_PROPERTY, .. })
@@ -49,12 +56,19 @@ impl Refusal {
         matches!(self, Self::Reject(UNRECOGNIZED_SERVICE) | Self::Error { code: REJECT_UNRECOGNIZED_SERVICE, .. })
     }
 
+    /// Whether a request for fewer properties might be answered.
+    pub(crate) fn may_be_about_size(self) -> bool {
+        !self.is_about_a_point()
+            && !self.is_about_all_requests()
+            && !matches!(self, Self::Unanswered | Self::Damaged(_))
+    }
+
     /// Whether any other request would fail in the same way now.
     pub(crate) fn is_about_all_requests(self) -> bool {
         match self {
             Self::Router { reason, .. } => reason != MESSAGE_TOO_LONG,
             Self::Error { code, .. } => code == DEVICE_BUSY,
-            Self::Reject(_) | Self::Abort(_) => false,
+            Self::Reject(_) | Self::Abort(_) | Self::Unanswered | Self::Damaged(_) => false,
         }
     }
 }
@@ -99,6 +113,8 @@ impl fmt::Display for Refusal {
             Self::Router { reason, network } => {
                 write!(f, "the router rejects messages to the network {network} with reason {reason}")
             }
+            Self::Unanswered => f.write_str("the controller does not answer in time for this object"),
+            Self::Damaged(error) => write!(f, "the controller's answer for this object is damaged: {error}"),
         }
     }
 }

@@ -80,6 +80,20 @@ impl Reply {
         Ok(Self { service: Some(choice), outcome })
     }
 
+    /// Gives the error of an object without results to each property that `request` asks of that object.
+    pub(crate) fn completed(mut self, request: &Request) -> Self {
+        let Ok(properties) = &mut self.outcome else { return self };
+        for (echo, content) in std::mem::take(properties) {
+            if echo.property == Property::ALL {
+                let asked = request.references().iter().skip(properties.len());
+                properties.extend(asked.take_while(|it| it.object == echo.object).map(|it| (*it, content.clone())));
+            } else {
+                properties.push((echo, content));
+            }
+        }
+        self
+    }
+
     /// Whether the reply has the service and exactly the properties of `request`.
     pub(crate) fn answers(&self, request: &Request) -> bool {
         let is_echo = |properties: &Vec<(Reference, Content)>| {
@@ -111,6 +125,11 @@ fn decode_properties(reader: &mut Reader<'_>) -> Result<Vec<(Reference, Content)
     while !reader.0.is_empty() {
         let object = ObjectId(reader.field(0)?);
         reader.require(Tag::Opening(1))?;
+        // Some controllers answer for an unknown object with an empty list of results.
+        if reader.take(Tag::Closing(1)) {
+            properties.push((Property::ALL.of(object), Err(Refusal::NO_SUCH_OBJECT)));
+            continue;
+        }
         while !reader.take(Tag::Closing(1)) {
             let reference = Reference { object, property: Property(reader.field(2)?), index: reader.optional_field(3) };
             if reader.take(Tag::Opening(4)) {

@@ -34,7 +34,9 @@ pub enum Value {
     Bits(Vec<bool>),
     Enumerated(u32),
     Object(ObjectId),
-    /// A date, a time, bytes or a structure.
+    /// The encoding of a structure, such as a time stamp.
+    Structure(Vec<u8>),
+    /// A date, a time or bytes.
     Other,
 }
 
@@ -80,11 +82,13 @@ impl Value {
     }
 
     pub(crate) fn decode(reader: &mut Reader<'_>) -> Result<Self, DecodeError> {
+        let encoded = reader.0;
+        let structure = |rest: &Reader<'_>| Self::Structure(encoded[..encoded.len() - rest.0.len()].to_vec());
         match reader.tag()? {
             Tag::Boolean(value) => Ok(Self::Boolean(value)),
             Tag::Application(number, content) => Self::primitive(number, content).ok_or(DecodeError::WrongLength),
-            Tag::Context(..) => Ok(Self::Other),
-            Tag::Opening(number) => reader.skip_to_closing(number).map(|()| Self::Other),
+            Tag::Context(..) => Ok(structure(reader)),
+            Tag::Opening(number) => reader.skip_to_closing(number).map(|()| structure(reader)),
             Tag::Closing(_) => Err(DecodeError::UnexpectedTag),
         }
     }
@@ -121,7 +125,7 @@ impl Value {
             Self::Real(number) => number.to_string().parse().ok(),
             Self::Double(number) => Some(number),
             Self::Enumerated(number) => Some(f64::from(number)),
-            Self::Null | Self::Text(_) | Self::Bits(_) | Self::Object(_) | Self::Other => None,
+            Self::Null | Self::Text(_) | Self::Bits(_) | Self::Object(_) | Self::Structure(_) | Self::Other => None,
         }
     }
 }
@@ -159,7 +163,9 @@ impl Written {
             }
             Value::Unsigned(_) => (natural.map(Self::Unsigned), "a number from 0 to 4294967295"),
             Value::Signed(_) => (rounded.and_then(|it| it.try_into().ok()).map(Self::Signed), "a 32-bit whole number"),
-            Value::Null | Value::Text(_) | Value::Bits(_) | Value::Object(_) | Value::Other => (None, "no number"),
+            Value::Null | Value::Text(_) | Value::Bits(_) | Value::Object(_) | Value::Structure(_) | Value::Other => {
+                (None, "no number")
+            }
         };
         written.ok_or(Unfit { number, expected })
     }
@@ -204,7 +210,7 @@ impl fmt::Display for Value {
             Self::Bits(bits) => bits.iter().try_for_each(|bit| u8::from(*bit).fmt(f)),
             Self::Enumerated(number) => number.fmt(f),
             Self::Object(object) => object.fmt(f),
-            Self::Other => f.write_str("(not a simple value)"),
+            Self::Structure(_) | Self::Other => f.write_str("(not a simple value)"),
         }
     }
 }

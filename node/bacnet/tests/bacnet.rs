@@ -209,9 +209,14 @@ async fn a_write_that_is_answered_late_counts_as_perhaps_applied() {
 async fn a_device_is_identified_even_if_its_i_am_is_a_broadcast_that_gets_lost() {
     let school = School::start(1).unwrap();
     let controller = connect(&school).await;
-    assert_eq!(controller.identify().await, Ok(id("device:3001")));
     school.behave(Quirks { hides_i_am: true, ..Quirks::default() }).unwrap();
     assert_eq!(controller.identify().await, Ok(id("device:3001")));
+}
+
+#[tokio::test]
+async fn a_controller_states_its_identity() {
+    let school = School::start(1).unwrap();
+    assert_eq!(connect(&school).await.identity().await.unwrap().device, Some(id("device:3001")));
 }
 
 #[tokio::test]

@@ -1,13 +1,16 @@
 //! The BACnet/IP connector: polls and steers the devices that are bound to it, in the controllers that it is given.
 //!
 //! `crate::named_points` has the mappings and the steering, and `kvarter_bacnet` has the protocol. `controllers.rs` joins
-//! the two, `sample.rs` interprets what was read, and `browse.rs` lists the objects of a controller.
+//! the two, `sample.rs` and `facts.rs` interpret what was read, and `browse.rs` lists the objects of a controller.
 
 mod browse;
 mod controllers;
+mod facts;
 mod sample;
+#[cfg(test)]
+mod tests;
 
-use std::io::ErrorKind;
+use std::io::{self, ErrorKind};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::PathBuf;
 use std::rc::Rc;
@@ -15,8 +18,8 @@ use std::rc::Rc;
 use anyhow::Context as _;
 use futures::future::join_all;
 use kvarter_bacnet::{Address, Client, Priority, Refusal, RequestError};
-use kvarter_kit::ConnectionArguments;
 use kvarter_kit::output::Output;
+use kvarter_kit::{ConnectionArguments, log};
 
 use self::browse::BrowseArguments;
 use self::controllers::{Controllers, DIALECT, NamedController, explain};
@@ -125,6 +128,31 @@ impl SocketArguments {
         let local = self.listen.unwrap_or(ANY_PORT);
         Client::bind(local).await.with_context(|| format!("cannot listen on UDP {local}"))
     }
+
+    /// Opens the socket, on any free port if a running connector may have the fixed one. Returns the address that was in
+    /// use in that case.
+    async fn open_beside_connector(&self) -> io::Result<(Client, Option<SocketAddrV4>)> {
+        let local = self.listen.unwrap_or(ANY_PORT);
+        match Client::bind(local).await {
+            Err(error) if error.kind() == ErrorKind::AddrInUse => {
+                Ok((Client::bind(SocketAddrV4::new(*local.ip(), 0)).await?, Some(local)))
+            }
+            bound => Ok((bound?, None)),
+        }
+    }
+
+    async fn open_for_command(&self) -> anyhow::Result<Client> {
+        let opened = self.open_beside_connector().await;
+        let (client, in_use) =
+            opened.with_context(|| format!("cannot listen on UDP {}", self.listen.unwrap_or(ANY_PORT)))?;
+        if let Some(fixed) = in_use {
+            log(format_args!(
+                "warning: UDP {fixed} is in use, so this command asks from another port. If the controller answers only \
+                 to the fixed port, stop the connector first"
+            ));
+        }
+        Ok(client)
+    }
 }
 
 impl BacnetAction {
@@ -140,7 +168,7 @@ impl ReadArguments {
     async fn run(self, connection: &ConnectionArguments) -> anyhow::Result<()> {
         let controller = NamedController { name: "controller".to_owned(), address: self.address };
         let binding = format!("{}/{}", controller.name, self.tag.unwrap_or_default());
-        let controllers = Controllers::new(self.socket.open().await?, vec![controller], self.slot.priority);
+        let controllers = Controllers::new(self.socket.open_for_command().await?, vec![controller], self.slot.priority);
         let mapping = PointMapping::read(&self.mapping, DIALECT)?;
         survey::run(&controllers, &binding, mapping, connection, Output::new(self.json)).await
     }
@@ -160,6 +188,39 @@ impl BacnetArguments {
     }
 }
 
+impl Bacnet {
+    /// Asks each controller for its identifier. Returns what could not be tested because the fixed port is in use.
+    async fn ask_controllers(&self) -> anyhow::Result<Option<String>> {
+        let opened = self.socket.open_beside_connector().await;
+        let (client, in_use) =
+            opened.map_err(|error| at_key("listen")(format!("cannot listen on this address: {error}")))?;
+        let ask = async |it: &NamedController| client.controller(&it.address, TIMEOUT_DEFAULT).identify().await;
+        let answers = join_all(self.controllers.iter().map(ask)).await;
+        let mut faults = Vec::new();
+        let mut silent = Vec::new();
+        for (NamedController { name, address }, answer) in self.controllers.iter().zip(answers) {
+            match answer {
+                // A controller that does not know the wildcard instance has answered all the same.
+                Ok(_) | Err(RequestError::Refused(Refusal::Error { .. })) => {}
+                Err(RequestError::NoAnswer) if in_use.is_some() => silent.push(format!("{name} ({address})")),
+                Err(error) => faults.push(format!("{name}: {}", explain(address, error))),
+            }
+        }
+        require(faults.is_empty(), "controller", &faults.join("; "))?;
+        let Some(fixed) = in_use else { return Ok(None) };
+        let untested = if silent.is_empty() {
+            "All have answered, but the fixed port itself is not tested".to_owned()
+        } else {
+            format!(
+                "Not tested, since no answer came: {}. Either the address is wrong, or the controller answers only to the \
+                 fixed port. To find out, stop the connector and check again",
+                silent.join(", ")
+            )
+        };
+        Ok(Some(format!("UDP {fixed} is in use, so the BACnet controllers were asked from another port. {untested}")))
+    }
+}
+
 impl PlantSource for Bacnet {
     type Protocol = NamedPoints<Controllers>;
 
@@ -172,22 +233,11 @@ impl PlantSource for Bacnet {
         }
     }
 
-    /// Asks each controller for its identifier.
     async fn probe(&self) -> anyhow::Result<()> {
-        let client = match Client::bind(self.socket.listen.unwrap_or(ANY_PORT)).await {
-            // The running connector has the fixed port, and some controllers answer to no other.
-            Err(error) if error.kind() == ErrorKind::AddrInUse => return Ok(()),
-            bound => bound.map_err(|error| at_key("listen")(format!("cannot listen on this address: {error}")))?,
-        };
-        let fault_of = async |NamedController { name, address }: &NamedController| {
-            match client.controller(address, TIMEOUT_DEFAULT).identify().await {
-                // A controller that does not know the wildcard instance has answered all the same.
-                Ok(_) | Err(RequestError::Refused(Refusal::Error { .. })) => None,
-                Err(error) => Some(format!("{name}: {}", explain(address, error))),
-            }
-        };
-        let faults: Vec<_> = join_all(self.controllers.iter().map(fault_of)).await.into_iter().flatten().collect();
-        require(faults.is_empty(), "controller", &faults.join("; "))
+        if let Some(untested) = self.ask_controllers().await? {
+            log(format_args!("warning: {untested}"));
+        }
+        Ok(())
     }
 
     async fn open(self) -> anyhow::Result<Self::Protocol> {

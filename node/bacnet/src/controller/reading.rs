@@ -2,6 +2,9 @@
 //!
 //! A controller does not say how much it can answer at once. A request that it aborts is halved, and the smaller size is
 //! remembered. A single property is read with ReadProperty, so halving also ends in the one service that every device has.
+//!
+//! One slow or damaged value makes its whole request fail. If the controller still answers otherwise, `suspects.rs` keeps
+//! that value apart, and only its content is an error.
 
 use std::time::Duration;
 
@@ -87,32 +90,35 @@ impl Controller {
     }
 
     async fn read_by_index(&self, array: Reference) -> Result<Content, RequestError> {
-        let length = match self.read_single(array.element(0)).await?.as_deref() {
+        let length = self.read_in_batches(&[array.element(0)]).await?.pop().expect("each reference has a content");
+        let length = match length.as_deref() {
             Ok([Value::Unsigned(length)]) => u32::try_from(*length).ok().filter(|it| *it <= ELEMENTS_MAX),
             Ok(_) => None,
             Err(refusal) => return Ok(Err(*refusal)),
         };
-        let length = length.ok_or(RequestError::Malformed(DecodeError::WrongLength))?;
+        let Some(length) = length else { return Ok(Err(Refusal::Damaged(DecodeError::WrongLength))) };
         let elements: Vec<_> = (1..=length).map(|index| array.element(index)).collect();
         let contents: Result<Vec<_>, _> = self.read_in_batches(&elements).await?.into_iter().collect();
         Ok(contents.map(|values| values.concat()))
     }
 
     async fn read_in_batches(&self, references: &[Reference]) -> Result<Vec<Content>, RequestError> {
+        if self.session.is_failing.get() && self.write.is_none() {
+            self.session.is_failing.set(!self.is_responsive().await);
+        }
         let mut contents = Vec::with_capacity(references.len());
         // Some controllers refuse a whole request because of one unknown object. This limit narrows that object down.
         let mut narrowed = BATCH_MAX;
         let reduced_before = self.session.batch_size.get().reduced;
         while contents.len() < references.len() {
-            let rest = &references[contents.len()..];
-            let batch = &rest[..rest.len().min(narrowed).min(self.session.batch_size.get().limit(&self.address))];
+            let batch = self.next_batch(&references[contents.len()..], narrowed);
             if let [reference] = batch {
-                let content = self.read_single(*reference).await?;
+                let content = self.read_alone(*reference).await?;
                 if content.is_err() {
                     narrowed = BATCH_MAX;
                 }
-                // One long property has caused the aborts, so they say nothing about the size of other requests.
-                if matches!(content, Err(Refusal::Abort(_))) {
+                // One property has caused the refusals, so they say nothing about the size of other requests.
+                if content.as_ref().is_err_and(|refusal| refusal.may_be_about_size()) {
                     self.session.batch_size.update(|size| BatchSize { reduced: reduced_before, ..size });
                 }
                 contents.push(content);
@@ -120,33 +126,77 @@ impl Controller {
             }
             match self.exchange(Request::ReadMultiple(batch.to_vec())).await {
                 Ok(answered) => {
+                    self.session.is_failing.set(false);
                     self.session.batch_size.update(|size| BatchSize { proven: size.proven.max(batch.len()), ..size });
                     contents.extend(answered);
                 }
                 Err(RequestError::Refused(refusal)) if refusal.is_about_a_point() => narrowed = batch.len() / 2,
-                Err(error) => self.reduce(batch, error).await?,
+                Err(RequestError::Refused(refusal)) if refusal.is_unknown_service() => self.reduce(1),
+                Err(RequestError::Refused(refusal)) if refusal.may_be_about_size() => self.reduce(batch.len() / 2),
+                Err(error) => self.isolate(batch, error).await?,
             }
         }
         Ok(contents)
     }
 
-    /// Lowers the size of requests after `batch` has failed. Returns an error if a smaller request would not help.
-    async fn reduce(&self, batch: &[Reference], error: RequestError) -> Result<(), RequestError> {
-        let limit = match error {
-            RequestError::Refused(refusal) if refusal.is_unknown_service() => 1,
-            RequestError::Refused(refusal) if !refusal.is_about_all_requests() => batch.len() / 2,
-            // Some devices and routers silently drop long requests. If one property is answered, size was the cause.
-            RequestError::NoAnswer if batch.len() > self.session.batch_size.get().proven => {
-                let _content = self.read_single(batch[0]).await?;
-                batch.len() / 2
-            }
-            _ => return Err(error),
-        };
-        self.session.batch_size.update(|size| BatchSize { reduced: Some((limit, Instant::now())), ..size });
-        Ok(())
+    /// Returns as many of the first `references` as one request may have. A suspect is alone in its request.
+    fn next_batch<'a>(&self, references: &'a [Reference], size_max: usize) -> &'a [Reference] {
+        let suspects = self.session.suspects.borrow();
+        let now = Instant::now();
+        let size_max = size_max.min(self.session.batch_size.get().limit(&self.address));
+        let is_sound =
+            |reference: &&Reference| !suspects.contains(**reference) && !suspects.is_paused(**reference, now);
+        &references[..references.iter().take(size_max).take_while(is_sound).count().max(1)]
     }
 
-    async fn read_single(&self, reference: Reference) -> Result<Content, RequestError> {
+    fn reduce(&self, limit: usize) {
+        self.session.batch_size.update(|size| BatchSize { reduced: Some((limit, Instant::now())), ..size });
+    }
+
+    async fn read_alone(&self, reference: Reference) -> Result<Content, RequestError> {
+        if self.write.is_none() && self.session.suspects.borrow().is_paused(reference, Instant::now()) {
+            return Ok(Err(Refusal::Unanswered));
+        }
+        let error = match self.read_single(reference).await {
+            Ok(content) => {
+                self.session.is_failing.set(false);
+                self.session.suspects.borrow_mut().remove(reference);
+                return Ok(content);
+            }
+            Err(error) => error,
+        };
+        self.isolate(&[reference], error).await?;
+        Ok(Err(match error {
+            RequestError::Refused(refusal) => refusal,
+            RequestError::Malformed(error) => Refusal::Damaged(error),
+            _ => Refusal::Unanswered,
+        }))
+    }
+
+    /// Makes suspects of a `batch` that has failed with `error`. Returns the error if the controller fails as a whole.
+    async fn isolate(&self, batch: &[Reference], error: RequestError) -> Result<(), RequestError> {
+        // Some devices and routers silently drop long requests.
+        let may_be_too_long =
+            error == RequestError::NoAnswer && batch.len() > self.session.batch_size.get().proven.max(1);
+        let is_about_the_route = matches!(
+            error,
+            RequestError::NotSent(_) | RequestError::OtherPort(_) | RequestError::Refused(Refusal::Router { .. })
+        );
+        // A write needs each property that it reads, and a release must not be delayed.
+        let is_hopeless_write = self.write.is_some() && !may_be_too_long;
+        if is_about_the_route || is_hopeless_write || self.session.is_failing.replace(true) {
+            return Err(error);
+        }
+        if may_be_too_long {
+            self.reduce(batch.len() / 2);
+        }
+        // The suspects are noted first, since a slow value may keep the controller from answering the next request too.
+        self.session.suspects.borrow_mut().note_failure(batch, error, self.timeout, Instant::now());
+        self.session.is_failing.set(!self.is_responsive().await);
+        if self.session.is_failing.get() { Err(error) } else { Ok(()) }
+    }
+
+    pub(super) async fn read_single(&self, reference: Reference) -> Result<Content, RequestError> {
         match self.exchange(Request::Read(reference)).await {
             Ok(mut contents) => Ok(contents.pop().expect("the answer echoes the request")),
             Err(RequestError::Refused(refusal)) if !refusal.is_about_all_requests() => Ok(Err(refusal)),

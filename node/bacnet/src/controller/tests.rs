@@ -1,5 +1,8 @@
 //! Tests of the exchange, against a socket that sends what no correct controller would: late, foreign and damaged replies.
 
+mod failed_values;
+mod identity;
+
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
 
 use tokio::join;
@@ -9,7 +12,7 @@ use super::*;
 use crate::client::Client;
 use crate::frame;
 use crate::priority::Priority;
-use crate::property::Reference;
+use crate::property::{Property, Reference};
 
 /// The timeout for requests that are answered. It is long enough for a busy machine.
 const LONG: Duration = Duration::from_secs(60);
@@ -22,6 +25,7 @@ struct Received {
     client: SocketAddr,
     id: u8,
     service: u8,
+    body: Vec<u8>,
 }
 
 async fn client() -> Client {
@@ -36,6 +40,18 @@ fn number(number: u64) -> Result<Content, RequestError> {
     Ok(Ok(vec![Value::Unsigned(number)]))
 }
 
+async fn skip(time: Duration) {
+    tokio::time::pause();
+    // `advance` moves the clock when it is first polled, and then yields. A caller that was dropped at that point would
+    // leave the clock paused.
+    tokio::select! {
+        biased;
+        () = tokio::time::advance(time) => {}
+        () = std::future::ready(()) => {}
+    }
+    tokio::time::resume();
+}
+
 impl Device {
     async fn start() -> Self {
         Self(UdpSocket::bind("127.0.0.1:0").await.unwrap())
@@ -47,10 +63,13 @@ impl Device {
 
     async fn next(&self) -> Received {
         let mut datagram = [0; 1500];
-        let (_, client) = self.0.recv_from(&mut datagram).await.unwrap();
+        let (length, client) = self.0.recv_from(&mut datagram).await.unwrap();
         let is_routed = datagram[5] & 0x20 != 0;
-        let apdu = &datagram[if is_routed { 11 } else { 6 }..];
-        Received { client, id: apdu[2], service: apdu[3] }
+        let apdu = &datagram[if is_routed { 11 } else { 6 }..length];
+        match *apdu {
+            [_, _, id, service, ref body @ ..] => Received { client, id, service, body: body.to_vec() },
+            _ => Received { client, id: 0, service: apdu[1], body: Vec::new() },
+        }
     }
 
     async fn send(&self, to: &Received, apdu: &[u8]) {
@@ -63,6 +82,29 @@ impl Device {
         self.0.send_to(&[&link, npdu].concat(), to.client).await.unwrap();
     }
 
+    /// Answers with `answer` until `work` ends. If `answer` gives nothing, the client's clock jumps to its timeout.
+    async fn serving<T>(
+        &self,
+        mut answer: impl FnMut(&Received) -> Option<Vec<u8>>,
+        work: impl Future<Output = T>,
+    ) -> T {
+        let serve = async {
+            loop {
+                let request = self.next().await;
+                if let Some(apdu) = answer(&request) {
+                    self.send(&request, &apdu).await;
+                } else {
+                    skip(LONG / 2 + SHORT).await;
+                }
+            }
+        };
+        tokio::select! {
+            biased;
+            outcome = Box::pin(work) => outcome,
+            never = Box::pin(serve) => never,
+        }
+    }
+
     /// Answers the read that precedes a write: analog-input:1 is a real number with an empty slot 12.
     async fn answer_inspection(&self) {
         let request = self.next().await;
@@ -72,6 +114,15 @@ impl Device {
 }
 
 impl Received {
+    /// The answer to a ReadProperty request.
+    fn value(&self, encoded: &[u8]) -> Vec<u8> {
+        [&[0x30, self.id, 12][..], &self.body, &[0x3e], encoded, &[0x3f]].concat()
+    }
+
+    fn error(&self, class: u8, code: u8) -> Vec<u8> {
+        vec![0x50, self.id, self.service, 0x91, class, 0x91, code]
+    }
+
     /// The answer that the present value of an analog input is `number`.
     fn answer(&self, instance: u8, number: u8) -> Vec<u8> {
         vec![0x30, self.id, 12, 0x0c, 0, 0, 0, instance, 0x19, 85, 0x3e, 0x21, number, 0x3f]
@@ -100,7 +151,7 @@ async fn the_late_answer_to_a_dropped_request_is_not_taken_for_a_later_one() {
 #[tokio::test]
 async fn a_reply_counts_only_from_the_right_device_and_for_the_right_object() {
     let router = Device::start().await;
-    let stranger = Device::start().await;
+    let stranger = Device(UdpSocket::bind("127.0.0.2:0").await.unwrap());
     let controller = client().await.controller(&router.address("/9:12"), LONG);
     let from = |network: u8, mac: u8, apdu: Vec<u8>| [vec![1, 0x08, 0, network, 1, mac], apdu].concat();
     let answering = async {
@@ -140,6 +191,55 @@ async fn requests_to_one_controller_take_turns_and_a_silent_one_delays_no_other(
 }
 
 #[tokio::test]
+async fn a_reply_from_another_port_counts_unless_another_controller_could_have_sent_it() {
+    let client = client().await;
+    let device = Device::start().await;
+    let other_port = Device::start().await;
+    let controller = client.controller(&device.address(""), LONG);
+    let answering = async || {
+        let request = device.next().await;
+        other_port.send(&request, &request.answer(1, 5)).await;
+    };
+    assert_eq!(join!(controller.read_one(value_of(1)), answering()).0, number(5));
+
+    let neighbour = Device::start().await;
+    let second = client.controller(&neighbour.address(""), LONG);
+    let answering_both = async {
+        answering().await;
+        let request = neighbour.next().await;
+        neighbour.send(&request, &request.answer(1, 6)).await;
+    };
+    let reading_second = async {
+        assert_eq!(second.read_one(value_of(1)).await, number(6));
+        tokio::time::pause();
+    };
+    let (read, (), ()) = join!(biased; controller.read_one(value_of(1)), reading_second, answering_both);
+    assert_eq!(read, Err(RequestError::OtherPort(other_port.0.local_addr().unwrap().port())));
+}
+
+#[tokio::test]
+async fn a_write_goes_before_the_reads_that_have_not_been_sent() {
+    let device = Device::start().await;
+    let controller = client().await.controller(&device.address(""), LONG);
+    let answer_read = async |instance| {
+        let request = device.next().await;
+        device.send(&request, &request.answer(instance, instance)).await;
+    };
+    let answering = async {
+        answer_read(1).await;
+        device.answer_inspection().await;
+        let write = device.next().await;
+        assert_eq!(write.service, 15);
+        device.send(&write, &[0x20, write.id, 15]).await;
+        answer_read(2).await;
+    };
+    let read = |instance| controller.read_one(value_of(instance));
+    let write = controller.command(ObjectId(1), 21.0, Priority::DEFAULT);
+    let (first, second, written, ()) = join!(biased; read(1), read(2), write, answering);
+    assert_eq!((first, second, written), (number(1), number(2), Ok(())));
+}
+
+#[tokio::test]
 async fn an_unanswered_read_is_sent_twice() {
     let device = Device::start().await;
     let controller = client().await.controller(&device.address(""), SHORT);
@@ -152,8 +252,11 @@ async fn a_damaged_answer_and_a_routers_rejection_fail_without_waiting() {
     let client = client().await;
     let device = Device::start().await;
     let answering = async {
-        let request = device.next().await;
-        device.send(&request, &request.answer(1, 5)[..12]).await;
+        // The second request tests whether the controller can answer at all.
+        for _ in 0..2 {
+            let request = device.next().await;
+            device.send(&request, &request.answer(1, 5)[..12]).await;
+        }
         device.send_npdu(&device.next().await, &[1, 0x80, 3, 1, 0, 9]).await;
     };
     let reading = async {

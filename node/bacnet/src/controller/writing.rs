@@ -38,39 +38,48 @@ struct Target {
 impl Controller {
     /// Writes `number` into a slot, which [`Controller::release`] can empty again. Refuses an object without priorities.
     pub async fn command(&self, object: ObjectId, number: f64, priority: Priority) -> Result<(), WriteError> {
-        let target = self.inspect(object, priority).await?;
+        let writer = self.writer();
+        let target = writer.inspect(object, priority).await?;
         if !target.has_priorities {
             return Err(WriteError::NoPriorities);
         }
-        self.send_write(object, Written::like(&target.present, object, number)?, Some(priority)).await
+        writer.send_write(object, Written::like(&target.present, object, number)?, Some(priority)).await
     }
 
     /// Writes `number` to an object without priorities. Refuses one that has them, since the number would stay in a slot and
     /// override the controller's own program indefinitely.
     pub async fn write(&self, object: ObjectId, number: f64) -> Result<(), WriteError> {
-        let target = self.inspect(object, Priority::DEFAULT).await?;
+        let writer = self.writer();
+        let target = writer.inspect(object, Priority::DEFAULT).await?;
         if target.has_priorities {
             return Err(WriteError::HasPriorities);
         }
-        self.send_write(object, Written::like(&target.present, object, number)?, None).await
+        writer.send_write(object, Written::like(&target.present, object, number)?, None).await
     }
 
     /// Writes `number` to an object that exists only for this client, such as a heartbeat, and is never released. If it has
     /// priorities, the slot is `priority`.
     pub async fn signal(&self, object: ObjectId, number: f64, priority: Priority) -> Result<(), WriteError> {
-        let target = self.inspect(object, priority).await?;
+        let writer = self.writer();
+        let target = writer.inspect(object, priority).await?;
         let value = Written::like(&target.present, object, number)?;
-        self.send_write(object, value, target.has_priorities.then_some(priority)).await
+        writer.send_write(object, value, target.has_priorities.then_some(priority)).await
     }
 
     /// Empties a slot by writing NULL. Refuses an object without priorities.
     ///
     /// The NULL is sent even if the object cannot be read, since a slot that stays filled is the greater danger.
     pub async fn release(&self, object: ObjectId, priority: Priority) -> Result<(), WriteError> {
-        if self.inspect(object, priority).await.is_ok_and(|target| !target.has_priorities) {
+        let writer = self.writer();
+        if writer.inspect(object, priority).await.is_ok_and(|target| !target.has_priorities) {
             return Err(WriteError::NoPriorities);
         }
-        self.send_write(object, Written::Null, Some(priority)).await
+        writer.send_write(object, Written::Null, Some(priority)).await
+    }
+
+    /// Returns a handle whose requests go before all reads for as long as it exists.
+    fn writer(&self) -> Self {
+        Self { write: Some(self.session.writes.subscribe()), ..self.clone() }
     }
 
     async fn inspect(&self, object: ObjectId, priority: Priority) -> Result<Target, WriteError> {

@@ -65,7 +65,8 @@ fn a_real_is_the_decimal_that_the_controller_shows() {
 
 #[test]
 fn nesting_and_lengths_are_bounded() {
-    assert_eq!(decode(&[[0x0e; 8], [0x0f; 8]].concat()), Ok(Value::Other));
+    let nested = [[0x0e; 8], [0x0f; 8]].concat();
+    assert_eq!(decode(&nested), Ok(Value::Structure(nested)));
     assert_eq!(decode(&[[0x0e; 700], [0x0f; 700]].concat()), Err(DecodeError::TooDeep));
     assert_eq!(decode(&[0x0e, 0x1f]), Err(DecodeError::UnexpectedTag));
     assert_eq!(decode(&[0x75, 255, 255, 255, 255, 255]), Err(DecodeError::WrongLength));

@@ -56,7 +56,7 @@ fn device(instance: &str) -> Result<ObjectId, &'static str> {
 
 impl BrowseArguments {
     pub(super) async fn run(self) -> anyhow::Result<()> {
-        let controller = self.socket.open().await?.controller(&self.address, TIMEOUT);
+        let controller = self.socket.open_for_command().await?.controller(&self.address, TIMEOUT);
         let device = match self.instance {
             Some(device) => device,
             None => identify(&controller).await?,

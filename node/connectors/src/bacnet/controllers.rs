@@ -4,13 +4,16 @@
 use std::str::FromStr;
 use std::time::Duration;
 
-use kvarter_bacnet::{Address, Client, ObjectId, Priority, Property, RequestError as ClientError, WriteError};
+use base64::prelude::{BASE64_STANDARD, Engine as _};
+use kvarter_bacnet::{
+    Address, Client, Identity, ObjectId, Priority, Property, RequestError as ClientError, WriteError,
+};
 use kvarter_kit::part::did_you_mean;
 use kvarter_records::fieldbus;
 use serde_json::Value as Json;
 
-use super::sample;
-use crate::named_points::{Dialect, Part, PointProtocol, Sample, Site};
+use super::{facts, sample};
+use crate::named_points::{Dialect, Equipment, Part, PointFacts, PointProtocol, Sample, Site};
 use crate::observation::{Refusal, quoted};
 use crate::plant::line::{Failure, RequestError};
 use crate::plant::protocol::Terms;
@@ -102,7 +105,7 @@ impl PointProtocol for Controllers {
         let contents = contents.map_err(|error| request_error(address, error))?;
         let samples = points.iter().zip(contents.as_chunks::<2>().0).map(|((_, part), [content, flags])| match part {
             Part::Slot => sample::of_slot(content, flags, self.priority),
-            Part::Value | Part::Signal => sample::of_value(content, flags),
+            Part::Value | Part::Signal | Part::FormerSlot(_) => sample::of_value(content, flags),
         });
         Ok(samples.collect())
     }
@@ -118,6 +121,14 @@ impl PointProtocol for Controllers {
         let refused = |cause: String| RequestError::new(Failure::Refused, cause);
         let written = match (part, value.as_f64().or_else(|| value.as_bool().map(f64::from))) {
             (Part::Slot, None) if value.is_null() => controller.release(*object, self.priority).await,
+            (Part::FormerSlot(slot), None) if value.is_null() => {
+                let priority = Priority::new(slot).map_err(|error| refused(error.to_string()))?;
+                match controller.release(*object, priority).await {
+                    Err(WriteError::NoPriorities) => Ok(()),
+                    released => released,
+                }
+            }
+            (Part::FormerSlot(slot), _) => return Err(refused(format!("the former slot {slot} can only be emptied"))),
             (Part::Slot, Some(number)) => controller.command(*object, number, self.priority).await,
             (Part::Value, Some(number)) => controller.write(*object, number).await,
             (Part::Signal, Some(number)) => controller.signal(*object, number, self.priority).await,
@@ -134,9 +145,37 @@ impl PointProtocol for Controllers {
         })
     }
 
-    async fn write_refusal(&self, object: &ObjectId) -> Result<Option<Refusal>, RequestError> {
-        let cause = "an input cannot be written, so use a value or an output object";
-        Ok(object.object_type().is_input().then(|| cause.to_owned()))
+    async fn equipment(&self, address: &Address, timeout: Duration) -> Result<Equipment, RequestError> {
+        let identity = self.client.controller(address, timeout).identity().await;
+        let Identity { device, restart } = identity.map_err(|error| request_error(address, error))?;
+        Ok(Equipment {
+            identity: device.map(|device| format!("device {}", device.instance())),
+            started: restart.map(|stamp| BASE64_STANDARD.encode(stamp)),
+        })
+    }
+
+    async fn describe(
+        &self,
+        address: &Address,
+        objects: &[&ObjectId],
+        timeout: Duration,
+    ) -> Result<Vec<PointFacts>, RequestError> {
+        let references_of = |object: &&ObjectId| {
+            let object = **object;
+            facts::properties(object).iter().map(move |property| property.of(object))
+        };
+        let references: Vec<_> = objects.iter().flat_map(references_of).collect();
+        let contents = self.client.controller(address, timeout).read(&references).await;
+        let mut contents = contents.map_err(|error| request_error(address, error))?.into_iter();
+        let described = objects.iter().map(|object| {
+            let own: Vec<_> = contents.by_ref().take(facts::properties(**object).len()).collect();
+            facts::of_object(**object, &own)
+        });
+        Ok(described.collect())
+    }
+
+    fn priority(&self) -> Option<u8> {
+        Some(self.priority.number())
     }
 }
 
@@ -144,7 +183,7 @@ fn request_error(address: &Address, error: ClientError) -> RequestError {
     let failure = match error {
         ClientError::NotSent(_) => Failure::NoConnection,
         ClientError::NoAnswer => Failure::Timeout,
-        ClientError::Malformed(_) | ClientError::OtherAnswer => Failure::WrongReply,
+        ClientError::Malformed(_) | ClientError::OtherAnswer | ClientError::OtherPort(_) => Failure::WrongReply,
         ClientError::Refused(kvarter_bacnet::Refusal::Router { .. }) => Failure::NoUnit,
         ClientError::Refused(_) => Failure::Refused,
     };

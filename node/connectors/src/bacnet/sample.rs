@@ -1,13 +1,13 @@
 //! Turns what a controller says of an object into a [`Sample`]. Pure.
 
-use kvarter_bacnet::{Content, Priority, PriorityArray, Reading, RequestError, StatusFlags, Value};
+use kvarter_bacnet::{Content, Priority, PriorityArray, Reading, Refusal, RequestError, StatusFlags, Value};
 use serde_json::Value as Json;
 
 use crate::named_points::Sample;
 
 /// Takes the object's `present-value` and `status-flags`.
 pub(super) fn of_value(content: &Content, flags: &Content) -> Sample {
-    let Reading { value, flags } = match Reading::new(content.clone(), flags.clone()) {
+    let Reading { value, flags } = match Reading::new(unless_empty(content), flags.clone()) {
         Ok(reading) => reading,
         Err(RequestError::Refused(refusal)) if refusal.is_lasting() => return Sample::Missing(refusal.to_string()),
         Err(error) => return Sample::Bad(error.to_string()),
@@ -21,8 +21,8 @@ pub(super) fn of_value(content: &Content, flags: &Content) -> Sample {
 
 /// Takes the object's `priority-array` and `status-flags`.
 pub(super) fn of_slot(content: &Content, flags: &Content, priority: Priority) -> Sample {
-    let array = match content {
-        Ok(values) => PriorityArray::new(values.clone()),
+    let array = match unless_empty(content) {
+        Ok(values) => PriorityArray::new(values),
         Err(refusal) if refusal.is_unknown_property() => return Sample::NoSlot(refusal.to_string()),
         Err(refusal) if refusal.is_lasting() => return Sample::Missing(refusal.to_string()),
         Err(refusal) => return Sample::Bad(refusal.to_string()),
@@ -37,6 +37,11 @@ pub(super) fn of_slot(content: &Content, flags: &Content, priority: Priority) ->
         None => has_hand_switch.then(|| "a switch on the device decides".to_owned()),
     };
     Sample::Slot { own, higher }
+}
+
+/// Some controllers answer for an unknown object with an empty list in place of each value.
+pub(super) fn unless_empty(content: &Content) -> Content {
+    if content.as_ref().is_ok_and(Vec::is_empty) { Err(Refusal::NO_SUCH_OBJECT) } else { content.clone() }
 }
 
 /// Returns why a value with these flags cannot be trusted. An alarm is no such reason: the value has caused it.
@@ -56,14 +61,12 @@ fn to_json(value: &Value) -> Option<Json> {
         Value::Enumerated(number) => Some((*number).into()),
         Value::Real(_) | Value::Double(_) => value.number().filter(|number| number.is_finite()).map(Json::from),
         Value::Text(text) => Some(text.as_str().into()),
-        Value::Null | Value::Bits(_) | Value::Object(_) | Value::Other => None,
+        Value::Null | Value::Bits(_) | Value::Object(_) | Value::Structure(_) | Value::Other => None,
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use kvarter_bacnet::Refusal;
-
     use super::*;
 
     fn flags(bits: [u8; 4]) -> Content {
@@ -84,6 +87,13 @@ mod tests {
         let sample = |code| of_value(&Err(Refusal::Error { class: 1, code }), &flags([0; 4]));
         assert!(matches!(sample(31), Sample::Missing(_)));
         assert!(matches!(sample(25), Sample::Bad(_)));
+    }
+
+    #[test]
+    fn an_empty_list_in_place_of_a_value_makes_an_object_missing() {
+        let empty = Ok(Vec::new());
+        assert!(matches!(of_value(&empty, &empty), Sample::Missing(_)));
+        assert!(matches!(of_slot(&empty, &empty, Priority::DEFAULT), Sample::Missing(_)));
     }
 
     #[test]
