@@ -52,6 +52,8 @@ class Station:
         self.unread: set[str] = set()
         self.delay_s = 0.0
         self.write_status: str | None = None
+        # The faults of the controllers, by tag.
+        self.faults: dict[str, Json] = {}
         self.counts = dict.fromkeys(
             ["sessions", "closed_sessions", "channel_tokens", "reads", "refused_reads", "values"], 0
         )
@@ -106,7 +108,8 @@ class Station:
             self.counts["values"] += len(own)
             await asyncio.sleep(self.delay_s)
             self.unread.difference_update(own)
-            return await read(session, request)
+            results = await read(session, request)
+            return [await self.disturb(item, result) for item, result in zip(request.NodesToRead, results, strict=True)]
 
         async def on_write(session: InternalSession, request: ua.WriteParameters) -> object:
             if not session.external:
@@ -143,6 +146,16 @@ class Station:
             send(processor, handle, header, response, *rest)
 
         SecureConnection.open, UaProcessor.send_response = on_open, on_send
+
+    async def disturb(self, item: ua.ReadValueId, result: ua.DataValue) -> ua.DataValue:
+        fault = self.faults.get(str(item.NodeId.Identifier).rpartition(".")[0])
+        if not fault or item.AttributeId != VALUE:
+            return result
+        status = getattr(ua.StatusCodes, fault["status"])
+        if fault["do"] == "refused_reads":
+            raise ua.UaStatusCodeError(status)
+        await asyncio.sleep(fault["seconds"])
+        return ua.DataValue(result.Value, StatusCode=ua.StatusCode(status))
 
     async def write(self, session: InternalSession, item: ua.WriteValue) -> ua.StatusCode:
         if item.Value.SourceTimestamp or item.Value.ServerTimestamp:
@@ -197,6 +210,15 @@ class Station:
             if request["is_pump"]:
                 self.pumps[tag] = Pump(request["watchdog_s"])
 
+    async def add_properties(self, request: Json) -> None:
+        node = self.server.get_node(ua.NodeId(request["name"], self.namespace))
+        units = "http://www.opcfoundation.org/UA/units/un/cefact"
+        properties = {name: ua.Range(low, high) for name, low, high in request["ranges"]}
+        properties["EngineeringUnits"] = ua.EUInformation(NamespaceUri=units, UnitId=request["unit_id"])
+        for name, value in properties.items():
+            node_id = ua.NodeId(f"{request['name']}.{name}", self.namespace)
+            await node.add_property(node_id, ua.QualifiedName(name, 0), value)
+
     async def set(self, request: Json) -> None:
         name = request["name"]
         attribute = self.server.iserver.aspace[ua.NodeId(name, self.namespace)].attributes[VALUE]
@@ -236,8 +258,39 @@ class Station:
                 for client in self.server.bserver.clients:
                     if client.processor.session:
                         await client.processor.session.close_session()
+            case "add_properties":
+                await self.add_properties(request)
+            case _:
+                await self.add_fault(request)
+
+    async def add_fault(self, request: Json) -> None:
+        match request["do"]:
+            case "slow_values" | "refused_reads":
+                self.faults.update(dict.fromkeys(request["tags"], request))
+            case "state":
+                node = self.server.get_node(ua.ObjectIds.Server_ServerStatus_State)
+                await node.write_value(ua.ServerState[request["name"]].value, ua.VariantType.Int32)
+            case "one_session":
+                InternalSession.max_connections = 1
+                UaProcessor._should_close_session_on_transport_loss = lambda _processor: False
+            case "empty_pages":
+                begin_with_empty_pages()
             case other:
                 raise ValueError(other)
+
+
+def begin_with_empty_pages() -> None:
+    browse, browse_next = InternalSession.browse, InternalSession.browse_next
+    held_back: list[object] = []
+
+    async def on_browse(session: InternalSession, request: ua.BrowseParameters) -> object:
+        held_back.append(await browse(session, request))
+        return [ua.BrowseResult(ContinuationPoint=b"held back")]
+
+    async def on_browse_next(session: InternalSession, request: ua.BrowseNextParameters) -> object:
+        return held_back.pop() if held_back else await browse_next(session, request)
+
+    InternalSession.browse, InternalSession.browse_next = on_browse, on_browse_next
 
 
 def security_policies() -> list[Any]:

@@ -7,5 +7,5 @@ pub mod bacnet;
 mod opcua;
 mod process;
 
-pub use opcua::{LinkFault, StationCounts, StationOptions, StationPump, UaStation};
+pub use opcua::{LinkFault, StationCounts, StationFault, StationOptions, StationPump, UaStation};
 pub use process::{PeerError, PeerProcess, is_installed};

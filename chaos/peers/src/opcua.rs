@@ -27,6 +27,8 @@ const NO_VALUE: &str = "BadWaitingForInitialData";
 
 #[derive(Clone, Debug, Serialize)]
 pub struct StationOptions {
+    /// The URI that the server states. Its certificate always has the default.
+    pub application_uri: &'static str,
     /// The security policies that the server offers, named as in their URIs.
     pub policies: Vec<&'static str>,
     /// The security modes that the server offers: `SignAndEncrypt`, `Sign` or `None`.
@@ -43,11 +45,30 @@ pub struct StationOptions {
     pub read_limit: u32,
     pub announces_read_limit: bool,
     pub channel_lifetime_ms: u32,
+    /// The station runs on `asyncua` whatever the environment says, as [`StationFault`] and properties require.
+    pub needs_asyncua: bool,
+}
+
+/// A fault or a quirk of the server, which lasts until it restarts.
+#[derive(Clone, Debug, Serialize)]
+#[serde(tag = "do", rename_all = "snake_case")]
+pub enum StationFault<'a> {
+    /// The server waits for each value of these tags, and answers nothing else meanwhile.
+    SlowValues { tags: &'a [&'a str], seconds: f64, status: &'a str },
+    /// The server refuses each read that includes a value of these tags.
+    RefusedReads { tags: &'a [&'a str], status: &'a str },
+    /// The server reports this `ServerState`, such as `Test`.
+    State { name: &'a str },
+    /// The server allows one session, and keeps it when its connection breaks.
+    OneSession,
+    /// The first page of each list of nodes is empty.
+    EmptyPages,
 }
 
 /// Counters since the server last started. A read counts only if it includes a node of the station.
 #[derive(Clone, Copy, Debug, Deserialize)]
 pub struct StationCounts {
+    /// The number of activations of a session.
     pub sessions: u32,
     pub closed_sessions: u32,
     /// The number of security tokens, which rises with each renewal of a channel.
@@ -75,6 +96,7 @@ pub struct UaStation {
 impl Default for StationOptions {
     fn default() -> Self {
         Self {
+            application_uri: APPLICATION_URI,
             policies: vec!["Basic256Sha256"],
             modes: vec!["SignAndEncrypt"],
             login: None,
@@ -85,6 +107,7 @@ impl Default for StationOptions {
             read_limit: 1000,
             announces_read_limit: true,
             channel_lifetime_ms: 3_600_000,
+            needs_asyncua: false,
         }
     }
 }
@@ -146,7 +169,7 @@ impl UaStation {
             ["Speed", "Power", "Flow", "Setpoint", "Remote", "Heartbeat"].map(node);
         let fed =
             |timeout: Duration| format!(", watchdog: {{{heartbeat}, every_s: 1, timeout_s: {}}}", timeout.as_secs());
-        let watchdog = watchdog.map(fed).unwrap_or_default();
+        let watchdog = watchdog.map_or_else(|| ", accept_no_heartbeat: true".to_owned(), fed);
         format!(
             "kind: pump\npoll_s: 1\nattributes:\n  \
             speed: {{{speed}, down: {{{setpoint}}}}}\n  \
@@ -168,6 +191,15 @@ impl UaStation {
         };
         let points: Vec<_> = variables.iter().map(described).collect();
         self.order(&json!({ "do": "add", "tags": tags, "points": points, "is_pump": false }))
+    }
+
+    /// Gives the variable `TAG.POINT` the property `EngineeringUnits`, and ranges such as `EURange`.
+    pub fn add_properties(&self, name: &str, unit_id: i32, ranges: &[(&str, f64, f64)]) -> Result<(), PeerError> {
+        self.order(&json!({ "do": "add_properties", "name": name, "unit_id": unit_id, "ranges": ranges }))
+    }
+
+    pub fn add_fault(&self, fault: &StationFault<'_>) -> Result<(), PeerError> {
+        self.order(&json!(fault))
     }
 
     /// Sets the variable `TAG.POINT`, and returns whether it has been read with this content.
@@ -245,14 +277,14 @@ async fn start_server(options: &StationOptions, directory: &TempDir) -> Result<(
     struct Answer {
         port: u16,
     }
+    let peer = if options.needs_asyncua { None } else { std::env::var("KVARTER_OPCUA_PEER").ok() };
     let mut options = json!(options);
     options["directory"] = json!(directory.path());
     options["installation"] = json!(std::path::absolute(installation())?);
     options["namespace"] = json!(UaStation::NAMESPACE);
-    options["application_uri"] = json!(APPLICATION_URI);
     options["clock_error_s"] = json!(CLOCK_ERROR_S);
     let arguments = [options.to_string()];
-    let process = match std::env::var("KVARTER_OPCUA_PEER").ok().as_deref() {
+    let process = match peer.as_deref() {
         None | Some("asyncua") => PeerProcess::python("opcua/station.py", &arguments)?,
         Some("node-opcua") => PeerProcess::node("opcua/station.mjs", &arguments)?,
         Some(_) => return Err(std::io::Error::other("KVARTER_OPCUA_PEER must be asyncua or node-opcua").into()),

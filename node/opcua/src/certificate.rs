@@ -124,7 +124,7 @@ impl UaCertificate {
     }
 
     /// Fails unless this certificate was issued for the application with the URI `stated`.
-    pub(crate) fn check_application(&self, stated: &str) -> Result<(), UaError> {
+    pub fn check_application(&self, stated: &str) -> Result<(), UaError> {
         // A certificate should have no space in a URI, but the URI that a server states may have one.
         let is_stated = |uri: &str| uri.replace(' ', "%20") == stated.replace(' ', "%20");
         if alternative_names(&self.parsed()).iter().any(|name| matches!(name, GeneralName::URI(uri) if is_stated(uri)))

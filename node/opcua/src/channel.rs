@@ -8,11 +8,9 @@ use std::time::Duration;
 
 use kvarter_kit::part::FencedStream;
 use opcua::client::transport::{
-    Connector, RequestRecv, SecureChannelEventLoop, SecureChannelState, StreamConnection, StreamConnector,
-    StreamTransport, TransportConfiguration, TransportPollResult,
+    Connector, RequestRecv, SecureChannelEventLoop, SecureChannelState, TransportConfiguration, TransportPollResult,
 };
 use opcua::client::{AsyncSecureChannel, SessionRetryPolicy};
-use opcua::core::comms::tcp_codec::TcpCodec;
 use opcua::core::{RequestMessage, ResponseMessage};
 use opcua::crypto::CertificateStore;
 use opcua::types::{
@@ -20,19 +18,18 @@ use opcua::types::{
     NodeId, RequestHeader, StatusCode,
 };
 use parking_lot::{Mutex, RwLock};
-use tokio::io::{ReadHalf, WriteHalf};
 use tokio::net::TcpStream;
-use tokio::time::{Instant, timeout};
-use tokio_util::codec::FramedRead;
+use tokio::time::timeout;
 
 use crate::error::RequestError;
 use crate::frames::{CheckedFrames, Objection};
 use crate::identity::OwnIdentity;
 use crate::opening::OpeningKeys;
+use crate::transport::TolerantTransport;
 use crate::value::status_name;
 use crate::{ServerUrl, UaError};
 
-/// The size limit of a message. A thousand values take some tens of kilobytes.
+/// The size limit of a message. A read of ordinary values takes a few kilobytes.
 pub(crate) const MESSAGE_BYTES_MAX: u32 = 1 << 20;
 const CHUNK_BYTES: usize = 65_535;
 /// Enough for the largest message in the smallest chunks that a server may choose, 8 KiB.
@@ -42,19 +39,16 @@ const LIFETIME_MS: u32 = 3_600_000;
 /// A small controller needs seconds for each step with RSA: those of a login, and each renewal of the keys.
 pub(crate) const RSA_TIMEOUT_MIN: Duration = Duration::from_secs(20);
 
-type Transport = StreamTransport<CheckedFrames<ReadHalf<FencedStream>>, WriteHalf<FencedStream>>;
-
 pub(crate) struct Channel {
     secure: AsyncSecureChannel,
     state: Arc<SecureChannelState>,
     pub(crate) timeout: Duration,
     pub(crate) lifetime: Duration,
-    last_answer: Mutex<Instant>,
 }
 
 /// Moves the channel's bytes. Dropping it closes the connection.
 pub(crate) struct Wire {
-    events: SecureChannelEventLoop<Transport>,
+    events: SecureChannelEventLoop<TolerantTransport>,
     objection: Objection,
 }
 
@@ -91,7 +85,7 @@ impl Channel {
         let events = events.map_err(|error| RequestError::Status(error.status()))?;
         let state = Arc::clone(handover.state.get().expect("the library has connected"));
         let lifetime = Duration::from_millis(state.secure_channel().read().token_lifetime().into());
-        let channel = Self { secure, state, timeout: limit, lifetime, last_answer: Mutex::new(Instant::now()) };
+        let channel = Self { secure, state, timeout: limit, lifetime };
         Ok((channel, Wire { events, objection: handover.objection }))
     }
 
@@ -108,19 +102,21 @@ impl Channel {
     }
 
     pub(crate) async fn send(&self, request: RequestMessage) -> Result<ResponseMessage, RequestError> {
+        self.send_within(request, self.timeout).await
+    }
+
+    pub(crate) async fn send_within(
+        &self,
+        request: RequestMessage,
+        limit: Duration,
+    ) -> Result<ResponseMessage, RequestError> {
         let is_renewal_due = self.state.secure_channel().read().should_renew_security_token();
-        let limit = if is_renewal_due { self.timeout.max(RSA_TIMEOUT_MIN) } else { self.timeout };
+        let limit = if is_renewal_due { limit.max(RSA_TIMEOUT_MIN) } else { limit };
         // The library's own timeout is the longer one, because it does not cover a renewal of the keys.
         let sent = timeout(limit, Box::pin(self.secure.send(request, limit * 2))).await;
         let response = sent.map_err(|_elapsed| UaError::Timeout(limit))?.map_err(|error| failure(&error))?;
-        *self.last_answer.lock() = Instant::now();
         let status = response.response_header().service_result;
         if status.is_bad() { Err(RequestError::Status(status)) } else { Ok(response) }
-    }
-
-    /// How long ago the server last answered a request.
-    pub(crate) fn silence(&self) -> Duration {
-        self.last_answer.lock().elapsed()
     }
 
     /// Tells the server that the channel ends, so that it does not log a broken connection.
@@ -175,9 +171,13 @@ pub(crate) fn no_rsa_key() -> UaError {
     UaError::malformed("it has no certificate with an RSA key")
 }
 
+/// A [`Wire`] reports the end of its connection itself, so an error of the library concerns only one request.
 fn failure(error: &Error) -> RequestError {
-    let status = error.status();
-    if is_too_large(status) { RequestError::Status(status) } else { UaError::Disconnected(status_name(status)).into() }
+    match error.status() {
+        // The library reports this for a request that it has dropped, because it cannot decode the answer.
+        StatusCode::BadConnectionClosed => RequestError::Status(StatusCode::BadDecodingError),
+        status => RequestError::Status(status),
+    }
 }
 
 async fn connect(url: &ServerUrl, limit: Duration) -> Result<FencedStream, UaError> {
@@ -191,8 +191,7 @@ async fn connect(url: &ServerUrl, limit: Duration) -> Result<FencedStream, UaErr
 
 fn secure_channel(endpoint: EndpointDescription) -> AsyncSecureChannel {
     let bytes_max = MESSAGE_BYTES_MAX as usize;
-    // Some servers send more than was agreed. Too many chunks fail only that request, whereas a limit of the decoder
-    // ends the connection, so the decoder accepts what fits into the chunks.
+    // Some servers send more than was agreed. The decoder accepts whatever fits into the chunks.
     let decoded_bytes_max = CHUNKS_MAX * CHUNK_BYTES;
     let decoding = DecodingOptions {
         max_message_size: decoded_bytes_max,
@@ -223,28 +222,25 @@ fn secure_channel(endpoint: EndpointDescription) -> AsyncSecureChannel {
 }
 
 impl Connector for Handover<'_> {
-    type Transport = Transport;
+    type Transport = TolerantTransport;
 
     async fn connect(
         &self,
         state: Arc<SecureChannelState>,
         requests: RequestRecv,
         limits: TransportConfiguration,
-    ) -> Result<Transport, Error> {
+    ) -> Result<TolerantTransport, Error> {
         if let Some(identity) = self.identity {
             let mut channel = state.secure_channel().write();
             channel.set_cert(Some(identity.x509.clone()));
             channel.set_private_key(Some(identity.key.clone()));
         }
         self.state.get_or_init(|| Arc::clone(&state));
-        let hand_over = |url, decoding| {
-            let stream = self.stream.lock().take().expect("the library connects once");
-            let (reader, writer) = tokio::io::split(stream);
-            let frames = CheckedFrames::new(reader, self.keys.clone(), Arc::clone(&self.objection));
-            let reader = FramedRead::new(frames, TcpCodec::new(decoding));
-            std::future::ready(Ok(StreamConnection::new(reader, writer, url)))
-        };
-        StreamConnector::new(hand_over, self.url.to_string()).connect(state, requests, limits).await
+        let stream = self.stream.lock().take().expect("the library connects once");
+        let (reader, writer) = tokio::io::split(stream);
+        let frames = CheckedFrames::new(reader, self.keys.clone(), Arc::clone(&self.objection));
+        let opened = TolerantTransport::open(self.url.to_string(), frames, writer, state, requests, &limits).await;
+        opened.map_err(|status| Error::new(status, "the server has not accepted the connection"))
     }
 
     fn default_endpoint(&self) -> EndpointDescription {

@@ -5,12 +5,12 @@
 //! without a limit on the attempts.
 //!
 //! Callers only put calls into queues, so dropping a call never interrupts a message. A dropped call is not sent if it
-//! is still waiting. Writes have a queue of their own, and so never wait for queued reads.
+//! is still waiting. Writes have a queue of their own, and so never wait for queued reads or descriptions.
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::{StreamExt as _, stream};
+use futures::{Stream, StreamExt as _, stream};
 use parking_lot::Mutex;
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinSet;
@@ -18,13 +18,15 @@ use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 use crate::endpoint::contained;
-use crate::session::{ReadCall, Session};
-use crate::{BrowsedTree, UaError, UaNodeId, UaReading, UaSettings, UaValue, UaWriteError};
+use crate::session::{ReadCall, Session, SessionMemory};
+use crate::{BrowsedTree, UaDescription, UaError, UaNodeId, UaReading, UaServer, UaSettings, UaValue, UaWriteError};
 
 /// The capacity of each queue of calls. When a queue is full, further callers wait.
 const QUEUE_CALLS_MAX: usize = 4096;
 /// The most concurrent writes. A write to a controller that has failed does not hold up the others.
 const CONCURRENT_MAX: usize = 16;
+/// The most concurrent descriptions. A read may have to wait for one request of each.
+const DESCRIPTIONS_MAX: usize = 4;
 const PAUSE_MIN: Duration = Duration::from_millis(250);
 /// A plant whose server has returned gets its orders within this time.
 const PAUSE_MAX: Duration = Duration::from_secs(5);
@@ -38,7 +40,11 @@ pub struct UaClient(Arc<Handle>);
 
 struct Handle {
     reads: mpsc::Sender<ReadCall>,
+    descriptions: mpsc::Sender<OtherCall>,
     others: mpsc::Sender<OtherCall>,
+    memory: Arc<SessionMemory>,
+    /// The application URI that [`UaClient::server`] has last returned.
+    expected_uri: Mutex<Option<String>>,
     last_failure: Arc<Mutex<UaError>>,
     closing: CancellationToken,
     task: Mutex<JoinSet<()>>,
@@ -46,15 +52,22 @@ struct Handle {
 
 enum OtherCall {
     Connect(oneshot::Sender<Result<String, UaError>>),
-    Write(UaNodeId, UaValue, oneshot::Sender<Result<(), UaWriteError>>),
+    Write {
+        node: UaNodeId,
+        value: UaValue,
+        expected_uri: Option<String>,
+        reply: oneshot::Sender<Result<(), UaWriteError>>,
+    },
     Browse(UaNodeId, u32, oneshot::Sender<Result<BrowsedTree, UaError>>),
-    IsReadOnly(UaNodeId, oneshot::Sender<Result<bool, UaError>>),
+    Describe(Vec<UaNodeId>, oneshot::Sender<Result<Vec<UaDescription>, UaError>>),
 }
 
 struct Caller {
     settings: UaSettings,
     reads: CallQueue<ReadCall>,
+    descriptions: CallQueue<OtherCall>,
     others: CallQueue<OtherCall>,
+    memory: Arc<SessionMemory>,
     /// A call that is under way when the session dies is dropped, and its caller finds the cause here.
     last_failure: Arc<Mutex<UaError>>,
     closing: CancellationToken,
@@ -69,19 +82,32 @@ impl UaClient {
     /// Creates a client that connects at the first call. It must be created within a Tokio runtime.
     pub fn new(settings: UaSettings) -> Self {
         let (reads, read_queue) = CallQueue::new();
+        let (descriptions, description_queue) = CallQueue::new();
         let (others, other_queue) = CallQueue::new();
+        let memory = Arc::default();
         let last_failure = Arc::new(Mutex::new(UaError::Closed));
         let closing = CancellationToken::new();
         let caller = Caller {
             settings,
             reads: read_queue,
+            descriptions: description_queue,
             others: other_queue,
+            memory: Arc::clone(&memory),
             last_failure: Arc::clone(&last_failure),
             closing: closing.clone(),
         };
         let mut task = JoinSet::new();
         task.spawn(caller.run());
-        Self(Arc::new(Handle { reads, others, last_failure, closing, task: Mutex::new(task) }))
+        Self(Arc::new(Handle {
+            reads,
+            descriptions,
+            others,
+            memory,
+            expected_uri: Mutex::default(),
+            last_failure,
+            closing,
+            task: Mutex::new(task),
+        }))
     }
 
     /// Opens a session unless there is one. Returns its security, such as `sign-and-encrypt with Basic256Sha256`.
@@ -89,6 +115,18 @@ impl UaClient {
         let (reply, answer) = oneshot::channel();
         self.0.others.send(OtherCall::Connect(reply)).await.map_err(|_closed| UaError::Closed)?;
         answer.await.map_err(|_dropped| self.last_failure())?
+    }
+
+    /// What the server of the open session states about itself. It sends nothing unless it must open a session.
+    ///
+    /// Later writes fail rather than go to a server with another application URI than the one last returned.
+    pub async fn server(&self) -> Result<UaServer, UaError> {
+        if self.0.memory.server.lock().is_none() {
+            self.connect().await?;
+        }
+        let server = self.0.memory.server.lock().clone().ok_or_else(|| self.last_failure())?;
+        *self.0.expected_uri.lock() = Some(server.application_uri.clone());
+        Ok(server)
     }
 
     /// A reading for each node, in their order. A node that the server does not know is `Missing`.
@@ -103,7 +141,8 @@ impl UaClient {
     /// Dropping the future does not withdraw a write that has been sent.
     pub async fn write(&self, node: &UaNodeId, value: UaValue) -> Result<(), UaWriteError> {
         let (reply, answer) = oneshot::channel();
-        let queued = self.0.others.send(OtherCall::Write(node.clone(), value, reply)).await;
+        let expected_uri = self.0.expected_uri.lock().clone();
+        let queued = self.0.others.send(OtherCall::Write { node: node.clone(), value, expected_uri, reply }).await;
         queued.map_err(|_closed| UaWriteError::NotApplied(UaError::Closed))?;
         answer.await.map_err(|_dropped| UaWriteError::PerhapsApplied(self.last_failure()))?
     }
@@ -115,10 +154,14 @@ impl UaClient {
         answer.await.map_err(|_dropped| self.last_failure())?
     }
 
-    /// Whether the server says that the session's user may not write `node`. It is false for an unknown node.
-    pub async fn is_read_only(&self, node: &UaNodeId) -> Result<bool, UaError> {
+    /// A description of each node, in their order.
+    pub async fn describe(&self, nodes: &[UaNodeId]) -> Result<Vec<UaDescription>, UaError> {
         let (reply, answer) = oneshot::channel();
-        self.0.others.send(OtherCall::IsReadOnly(node.clone(), reply)).await.map_err(|_closed| UaError::Closed)?;
+        self.0
+            .descriptions
+            .send(OtherCall::Describe(nodes.to_vec(), reply))
+            .await
+            .map_err(|_closed| UaError::Closed)?;
         answer.await.map_err(|_dropped| self.last_failure())?
     }
 
@@ -140,7 +183,9 @@ impl Caller {
         let mut pause = PAUSE_MIN;
         while closing.run_until_cancelled(self.wait_for_call()).await.is_some() {
             let begin = Instant::now();
-            let Err(cause) = contained(self.serve_session()).await else { break };
+            let ended = contained(self.serve_session()).await;
+            *self.memory.server.lock() = None;
+            let Err(cause) = ended else { break };
             *self.last_failure.lock() = cause.clone();
             if begin.elapsed() > PAUSE_MAX + self.settings.timeout {
                 pause = PAUSE_MIN;
@@ -156,20 +201,22 @@ impl Caller {
     async fn wait_for_call(&mut self) {
         tokio::select! {
             () = self.reads.wait() => {}
+            () = self.descriptions.wait() => {}
             () = self.others.wait() => {}
         }
     }
 
     /// Opens a session and serves calls on it. Returns `Ok` when the client is closed.
     async fn serve_session(&mut self) -> Result<(), UaError> {
-        let Some(opened) = self.closing.run_until_cancelled(Box::pin(Session::open(&self.settings))).await else {
+        let opening = Box::pin(Session::open(&self.settings, &self.memory));
+        let Some(opened) = self.closing.run_until_cancelled(opening).await else {
             return Ok(());
         };
         let (session, mut wire) = opened?;
-        let others =
-            stream::iter(self.others.next.take()).chain(stream::poll_fn(|ctx| self.others.rest.poll_recv(ctx)));
-        // These two outlive the `select`, so that the cause is known before their calls are dropped.
-        let mut others = pin!(others.for_each_concurrent(CONCURRENT_MAX, |call| call.serve(&session)));
+        // These three outlive the `select`, so that the cause is known before their calls are dropped.
+        let serve = |call: OtherCall| call.serve(&session);
+        let mut others = pin!(self.others.calls().for_each_concurrent(CONCURRENT_MAX, serve));
+        let mut descriptions = pin!(self.descriptions.calls().for_each_concurrent(DESCRIPTIONS_MAX, serve));
         let mut reads = pin!(session.serve_reads(&mut self.reads.next, &mut self.reads.rest));
         let serving = async {
             tokio::select! {
@@ -178,6 +225,7 @@ impl Caller {
                 cause = session.watch() => Err(cause),
                 () = &mut others => Ok(()),
                 () = &mut reads => Ok(()),
+                () = &mut descriptions => Ok(()),
             }
         };
         let ended = wire.during(serving).await;
@@ -194,7 +242,7 @@ impl Caller {
             if let Some(call) = self.reads.next.take() {
                 drop(call.reply.send(Err(cause.clone())));
             }
-            if let Some(call) = self.others.next.take() {
+            for call in [self.others.next.take(), self.descriptions.next.take()].into_iter().flatten() {
                 call.fail(cause.clone());
             }
             tokio::select! {
@@ -212,8 +260,13 @@ impl OtherCall {
         match self {
             Self::Connect(reply) => drop(reply.send(Ok(session.security.clone()))),
             Self::Browse(node, depth, reply) => drop(reply.send(session.browse(&node, depth).await)),
-            Self::IsReadOnly(node, reply) => drop(reply.send(session.is_read_only(&node).await)),
-            Self::Write(node, value, reply) => match session.prepare_write(&node, &value).await {
+            Self::Describe(_, reply) if reply.is_closed() => {}
+            Self::Describe(nodes, reply) => drop(reply.send(session.describe(&nodes).await)),
+            Self::Write { expected_uri: Some(expected), reply, .. } if expected != session.application_uri => {
+                let other = UaError::OtherServer { expected, found: session.application_uri.clone() };
+                drop(reply.send(Err(UaWriteError::NotApplied(other))));
+            }
+            Self::Write { node, value, reply, .. } => match session.prepare_write(&node, &value).await {
                 Ok(_) if reply.is_closed() => {}
                 Ok(write) => drop(reply.send(session.write(write).await)),
                 Err(error) => drop(reply.send(Err(UaWriteError::NotApplied(error)))),
@@ -225,8 +278,8 @@ impl OtherCall {
         match self {
             Self::Connect(reply) => drop(reply.send(Err(cause))),
             Self::Browse(_, _, reply) => drop(reply.send(Err(cause))),
-            Self::IsReadOnly(_, reply) => drop(reply.send(Err(cause))),
-            Self::Write(_, _, reply) => drop(reply.send(Err(UaWriteError::NotApplied(cause)))),
+            Self::Describe(_, reply) => drop(reply.send(Err(cause))),
+            Self::Write { reply, .. } => drop(reply.send(Err(UaWriteError::NotApplied(cause)))),
         }
     }
 }
@@ -235,6 +288,10 @@ impl<T> CallQueue<T> {
     fn new() -> (mpsc::Sender<T>, Self) {
         let (tx, rest) = mpsc::channel(QUEUE_CALLS_MAX);
         (tx, Self { next: None, rest })
+    }
+
+    fn calls(&mut self) -> impl Stream<Item = T> {
+        stream::iter(self.next.take()).chain(stream::poll_fn(|ctx| self.rest.poll_recv(ctx)))
     }
 
     /// Returns when `next` has a call.

@@ -1,4 +1,6 @@
 //! Converts a value to the exact type of a node, since servers refuse any other.
+use std::ops::RangeInclusive;
+
 use opcua::types::{Variant, VariantScalarTypeId as Type};
 
 use crate::UaValue;
@@ -15,6 +17,24 @@ pub(crate) fn convert(value: &UaValue, target: Type) -> Option<Variant> {
         UaValue::Integer(number) => convert_number(*number as f64, target),
         UaValue::Number(number) => convert_number(*number, target),
     }
+}
+
+/// The numbers that a type holds, or `None` if it holds none.
+pub(crate) fn range_of(data_type: Type) -> Option<RangeInclusive<f64>> {
+    Some(match data_type {
+        Type::Boolean => 0.0..=1.0,
+        Type::SByte => i8::MIN.into()..=i8::MAX.into(),
+        Type::Byte => 0.0..=u8::MAX.into(),
+        Type::Int16 => i16::MIN.into()..=i16::MAX.into(),
+        Type::UInt16 => 0.0..=u16::MAX.into(),
+        Type::Int32 => i32::MIN.into()..=i32::MAX.into(),
+        Type::UInt32 => 0.0..=u32::MAX.into(),
+        Type::Int64 => i64::MIN as f64..=i64::MAX as f64,
+        Type::UInt64 => 0.0..=u64::MAX as f64,
+        Type::Float => f32::MIN.into()..=f32::MAX.into(),
+        Type::Double => f64::MIN..=f64::MAX,
+        _ => return None,
+    })
 }
 
 fn convert_number(number: f64, target: Type) -> Option<Variant> {

@@ -29,6 +29,8 @@ const SECURITY_DEMANDED: [StatusCode; 2] = [StatusCode::BadSecurityChecksFailed,
 #[derive(Clone, Debug)]
 pub struct ServerOffer {
     pub certificate: Option<UaCertificate>,
+    /// The application URI that the server states.
+    pub application_uri: String,
     /// The offered security settings, such as `sign-and-encrypt with Basic256Sha256`.
     pub securities: Vec<String>,
     pub accepts_anonymous: bool,
@@ -43,6 +45,7 @@ pub async fn discover(url: &ServerUrl, timeout: Duration) -> Result<ServerOffer,
         certificate: endpoints
             .iter()
             .find_map(|endpoint| UaCertificate::from_der(endpoint.server_certificate.as_ref())),
+        application_uri: endpoints.first().map(application_uri).unwrap_or_default(),
         securities: securities(&endpoints),
         accepts_anonymous: endpoints.iter().any(|endpoint| endpoint.find_policy(UserTokenType::Anonymous).is_some()),
     })
@@ -75,6 +78,10 @@ pub(crate) async fn endpoints(url: &ServerUrl, timeout: Duration) -> Result<Vec<
     let mut endpoints = response.endpoints.unwrap_or_default();
     endpoints.retain(is_tcp);
     Ok(endpoints)
+}
+
+pub(crate) fn application_uri(endpoint: &EndpointDescription) -> String {
+    endpoint.server.application_uri.as_ref().to_owned()
 }
 
 pub(crate) fn is_tcp(endpoint: &EndpointDescription) -> bool {

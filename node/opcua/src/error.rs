@@ -29,7 +29,7 @@ pub enum UaError {
     Untrusted { reason: String, fingerprint: String },
     #[error(
         "the server has {}, but its certificate has {}: give the server a certificate with its own URI, and trust that \
-        one",
+        one, or accept the server's URI with --server-application-uri",
         application_uri(.stated.as_deref()),
         application_uri(.certified.as_deref())
     )]
@@ -51,6 +51,10 @@ pub enum UaError {
         or allow a plain password"
     )]
     PlainPassword,
+    #[error("the server is in the state {0} instead of Running, so its values are not used")]
+    NotRunning(String),
+    #[error("another server has answered: its application URI is {found:?} instead of {expected:?}")]
+    OtherServer { expected: String, found: String },
     #[error("the server has no namespace {0}")]
     UnknownNamespace(String),
     #[error("{value} does not fit the node's type {data_type}")]

@@ -19,6 +19,7 @@ mod node_id;
 mod opening;
 mod session;
 mod settings;
+mod transport;
 mod value;
 
 pub use certificate::{FileError, UaCertificate};
@@ -27,6 +28,6 @@ pub use endpoint::{ServerOffer, discover};
 pub use error::{UaError, UaWriteError};
 pub use identity::{IdentityError, IdentityFiles};
 pub use node_id::{InvalidNodeId, UaNodeId};
-pub use session::{BrowsedNode, BrowsedTree, BrowsedVariable};
+pub use session::{BrowsedNode, BrowsedTree, BrowsedVariable, UaDescription, UaServer, UaUnit, Unwritable};
 pub use settings::{InvalidServerUrl, ServerTrust, ServerUrl, UaLogin, UaSecurity, UaSettings};
 pub use value::{UaReading, UaStatus, UaValue};

@@ -1,41 +1,55 @@
-//! One session on one channel, from its login to its end. Nothing that it has learnt about the server outlasts it.
+//! One session on one channel, from its activation to the end of the connection. Only its [`SessionMemory`] outlasts it.
 //!
-//! `login` opens it. `reads`, `writes` and `browsing` are its three services.
+//! `login` opens it, and `keep_alive` watches it. `reads`, `writes`, `browsing` and `description` are its services.
 mod browsing;
+mod description;
+mod keep_alive;
 mod login;
 mod reads;
+mod suspects;
 mod writes;
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
 use opcua::core::{RequestMessage, ResponseMessage};
 use opcua::types::{
-    AttributeId, CloseSessionRequest, DataValue, NodeId, ReadRequest, ReadValueId, RequestHeader, StatusCode,
-    TimestampsToReturn, VariableId, Variant, VariantScalarTypeId,
+    AttributeId, CloseSessionRequest, DataValue, NodeId, ReadRequest, ReadValueId, RequestHeader, TimestampsToReturn,
+    Variant, VariantScalarTypeId,
 };
 use parking_lot::Mutex;
-use tokio::sync::Notify;
-use tokio::time::sleep;
+use tokio::sync::{Notify, Semaphore, watch};
+use tokio::time::{Instant, sleep_until};
 
 pub use self::browsing::{BrowsedNode, BrowsedTree, BrowsedVariable};
+pub use self::description::{UaDescription, UaUnit, Unwritable};
+pub use self::keep_alive::UaServer;
+use self::login::ServerSession;
 pub(crate) use self::reads::ReadCall;
+use self::suspects::CallKey;
 use crate::channel::{Channel, Wire, other_answer};
 use crate::error::RequestError;
 use crate::node_id::Namespaces;
-use crate::value::status_name;
 use crate::{UaError, UaNodeId};
 
-const KEEP_ALIVE_MIN: Duration = Duration::from_millis(100);
-const KEEP_ALIVE_MAX: Duration = Duration::from_secs(5);
-/// Answers to a keep-alive after which the session still works.
-const BUSY: [StatusCode; 4] = [
-    StatusCode::BadTooManyOperations,
-    StatusCode::BadServerTooBusy,
-    StatusCode::BadResourceUnavailable,
-    StatusCode::BadTimeout,
-];
+/// How much longer than the timeout a server may stay silent. One that is busy with a slow request looks like a broken
+/// connection, so this time also delays the repair of a connection.
+const BUSY_MAX: Duration = Duration::from_secs(7);
+
+/// What a client keeps from one connection to the next.
+#[derive(Default)]
+pub(crate) struct SessionMemory {
+    /// The last session, which the server may still have.
+    session: Mutex<Option<ServerSession>>,
+    /// The most nodes in one request, for each call that is a suspect.
+    suspects: Mutex<HashMap<CallKey, usize>>,
+    /// Until when a suspect is not read, because one of its nodes has blocked the server.
+    suspended: Mutex<HashMap<CallKey, Instant>>,
+    /// The server of the open session. `None` while there is no session.
+    pub(crate) server: Mutex<Option<UaServer>>,
+}
 
 pub(crate) struct Session {
     channel: Channel,
@@ -44,61 +58,37 @@ pub(crate) struct Session {
     idle_max: Duration,
     /// The session's security, such as `sign-and-encrypt with Basic256Sha256`.
     pub(crate) security: String,
+    pub(crate) application_uri: String,
+    memory: Arc<SessionMemory>,
+    /// The number of the server's `ServerState`.
+    state: Mutex<i32>,
     namespaces: Mutex<Arc<Namespaces>>,
     /// The most nodes in one Read.
     read_limit: Mutex<usize>,
-    /// The first node of each call whose last read has timed out.
-    suspects: Mutex<HashSet<UaNodeId>>,
+    /// Lets one read at a time go to the server.
+    read_turn: Semaphore,
+    new_suspects: Semaphore,
+    known_suspects: Semaphore,
     data_types: Mutex<HashMap<NodeId, VariantScalarTypeId>>,
-    /// A request has timed out, and no other was answered meanwhile.
+    /// When the last keep-alive was sent that the server has answered.
+    keep_alive_sent_at: watch::Sender<Instant>,
+    /// The server has answered neither a request nor a later keep-alive.
     gone_silent: Notify,
 }
 
 impl Session {
-    /// Keeps the session and its channel open. It returns when the session is dead.
-    pub(crate) async fn watch(&self) -> UaError {
-        tokio::select! {
-            () = self.gone_silent.notified() => UaError::Timeout(self.channel.timeout),
-            cause = self.keep_alive() => cause,
-        }
-    }
-
     /// Frees the session at once. Controllers have only a few.
     pub(crate) async fn close(&self, wire: &mut Wire) {
+        *self.memory.session.lock() = None;
         let request = CloseSessionRequest { request_header: self.header(), delete_subscriptions: true };
         // If this fails, the server ends the session after `idle_max`.
-        if wire.during(async { Ok(self.send(request.into()).await?) }).await.is_ok() {
+        if wire.during(async { Ok(self.channel.send(request.into()).await?) }).await.is_ok() {
             self.channel.close(wire).await;
         }
     }
 
-    async fn keep_alive(&self) -> UaError {
-        // The keys are renewed by a request in the last quarter of their lifetime. A server that is slow with one
-        // request shows that it is alive by answering keep-alives within that request's timeout.
-        let interval = (self.channel.lifetime / 10).min(self.idle_max / 3).min(self.channel.timeout / 3);
-        loop {
-            sleep(interval.clamp(KEEP_ALIVE_MIN, KEEP_ALIVE_MAX)).await;
-            match self.learn_namespaces().await {
-                Ok(()) | Err(RequestError::Failed(UaError::Timeout(_))) => {}
-                Err(RequestError::Status(status)) if BUSY.contains(&status) => {}
-                Err(RequestError::Status(status)) => return UaError::Disconnected(status_name(status)),
-                Err(RequestError::Failed(cause)) => return cause,
-            }
-        }
-    }
-
-    /// This is also the keep-alive, since a server that is starting may add namespaces after it accepts sessions.
-    async fn learn_namespaces(&self) -> Result<(), RequestError> {
-        let answer = self.read_one(VariableId::Server_NamespaceArray.into(), AttributeId::Value).await?;
-        let Variant::Array(array) = answer else { return Err(UaError::malformed("it lists no namespaces").into()) };
-        let uri = |value: &Variant| if let Variant::String(uri) = value { uri.to_string() } else { String::new() };
-        let listed = Namespaces(array.values.iter().map(uri).collect());
-        let mut known = self.namespaces.lock();
-        if **known != listed {
-            *known = Arc::new(listed);
-            self.data_types.lock().clear();
-        }
-        Ok(())
+    fn silence_max(&self) -> Duration {
+        self.channel.timeout + BUSY_MAX
     }
 
     fn namespaces(&self) -> Arc<Namespaces> {
@@ -114,11 +104,37 @@ impl Session {
     }
 
     async fn send(&self, request: RequestMessage) -> Result<ResponseMessage, RequestError> {
-        let response = self.channel.send(request).await;
-        if response.is_err() && self.channel.silence() >= self.channel.timeout {
+        let sent_at = Instant::now();
+        let overdue = async {
+            self.overtaken(sent_at).await;
+            sleep_until(sent_at + self.channel.timeout).await;
+        };
+        let response = tokio::select! {
+            biased;
+            response = self.channel.send_within(request, self.silence_max()) => response,
+            () = overdue => return Err(UaError::Timeout(self.channel.timeout).into()),
+        };
+        if matches!(response, Err(RequestError::Failed(UaError::Timeout(_)))) {
             self.gone_silent.notify_one();
         }
         response
+    }
+
+    /// Runs a request that reads once the server has answered or overtaken the previous one, so that a write waits behind
+    /// at most one. Also returns how long the request took.
+    async fn in_turn<T>(&self, request: impl Future<Output = T>) -> (T, Duration) {
+        let turn = self.read_turn.acquire().await.expect("the semaphore is never closed");
+        let sent_at = Instant::now();
+        let mut request = pin!(request);
+        let answer = tokio::select! {
+            biased;
+            answer = &mut request => answer,
+            () = self.overtaken(sent_at) => {
+                drop(turn);
+                request.await
+            }
+        };
+        (answer, sent_at.elapsed())
     }
 
     /// One Read request, which gives an answer for each item.

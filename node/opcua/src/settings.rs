@@ -23,9 +23,12 @@ pub struct UaSettings {
     pub identity: Option<IdentityFiles>,
     /// Which server certificates the client accepts. With `None`, no server is trusted.
     pub trust: Option<ServerTrust>,
+    /// The server may state this application URI although its certificate names another.
+    pub accepted_application_uri: Option<String>,
     /// The user's credentials. With `None`, the session is anonymous.
     pub login: Option<UaLogin>,
-    /// The timeout of each request, from when it is sent. Login steps and key renewals get at least 20 seconds.
+    /// The timeout of each request, from when it is sent. A server that answers nothing else meanwhile gets 7 seconds
+    /// more. Login steps and key renewals get at least 20 seconds.
     pub timeout: Duration,
 }
 

@@ -5,6 +5,7 @@ use opcua::types::{DataValue, StatusCode, Variant};
 
 /// A longer text is a document rather than a reading.
 const TEXT_BYTES_MAX: usize = 4096;
+const UNDECODABLE: &str = "it cannot be decoded; it may be a text that is not UTF-8";
 /// The status codes of a missing or unusable node. They last until somebody changes the server or the node id.
 const LACKS: [StatusCode; 6] = [
     StatusCode::BadAttributeIdInvalid,
@@ -58,11 +59,18 @@ impl UaReading {
             UaStatus::Uncertain(status_name(code))
         } else if LACKS.contains(&code) {
             return Self::without_value(UaStatus::Missing(status_name(code)));
+        } else if code == StatusCode::BadDecodingError {
+            return Self::without_value(UaStatus::Bad(UNDECODABLE.to_owned()));
         } else {
             return Self::without_value(UaStatus::Bad(status_name(code)));
         };
         plain(answer.value.unwrap_or_default()).map_or_else(Self::without_value, |value| Self { value, status })
     }
+}
+
+/// Whether the server has the node, but no good value for it.
+pub(crate) fn is_disturbed(answer: &DataValue) -> bool {
+    answer.status.is_some_and(|code| !code.is_good() && !LACKS.contains(&code))
 }
 
 /// Vendors have codes of their own, which are given as numbers.

@@ -76,6 +76,9 @@ pub(super) struct ServerArguments {
     /// File with the authority that has signed the server's certificate, which must name the host of --url
     #[arg(long, value_name = "FILE")]
     pub(super) ca: Option<PathBuf>,
+    /// Accept a trusted server that states this application URI, although its certificate names another
+    #[arg(long, value_name = "URI")]
+    pub(super) server_application_uri: Option<String>,
     /// The connector's own certificate, as `kvarter connect opcua certificate` creates it
     #[arg(long, value_name = "FILE", requires = "key")]
     pub(super) certificate: Option<PathBuf>,

@@ -50,7 +50,8 @@ impl TrustArguments {
         let mut lines = facts(&certificate);
         lines.push(fact("security", &offer.securities.join(", ")));
         lines.push(fact("anonymous", if offer.accepts_anonymous { "accepted" } else { "not accepted" }));
-        output.line(joined(&[lines]))?;
+        let warning = application_warning(&certificate, &offer.application_uri);
+        output.line(joined(&[lines, Vec::from_iter(warning)]))?;
         match &self.fingerprint {
             Some(expected) => ensure!(
                 certificate.has_fingerprint(expected),
@@ -101,6 +102,12 @@ impl ReadArguments {
     }
 }
 
+/// Warns if sessions will refuse the certificate, because the server states another application URI.
+fn application_warning(certificate: &UaCertificate, stated: &str) -> Option<String> {
+    let mismatch = certificate.check_application(stated).err()?;
+    Some(format!("Warning: the connector will refuse a secure session, because {mismatch}."))
+}
+
 fn facts(certificate: &UaCertificate) -> Vec<String> {
     vec![
         fact("subject", &certificate.subject()),
@@ -118,7 +125,8 @@ fn fact(name: &str, value: &str) -> String {
 fn row(node: &BrowsedNode) -> [String; 5] {
     let name = "  ".repeat(node.depth.saturating_sub(1) as usize) + &node.name;
     let Some(variable) = &node.variable else {
-        return [name, node.id.to_string(), String::new(), String::new(), String::new()];
+        let remark = node.unlisted.as_ref().map(|cause| format!("(its nodes cannot be listed: {cause})"));
+        return [name, node.id.to_string(), String::new(), String::new(), remark.unwrap_or_default()];
     };
     let access = if variable.is_writable { "read, write" } else { "read" };
     let value = match &variable.reading.status {
@@ -131,6 +139,9 @@ fn row(node: &BrowsedNode) -> [String; 5] {
 
 fn object(node: &BrowsedNode) -> Json {
     let mut object = json!({ "name": node.name, "node": node.id.to_string(), "depth": node.depth });
+    if let Some(cause) = &node.unlisted {
+        object["unlisted"] = cause.as_str().into();
+    }
     if let Some(variable) = &node.variable {
         object["type"] = variable.data_type.as_str().into();
         object["writable"] = variable.is_writable.into();
@@ -141,4 +152,21 @@ fn object(node: &BrowsedNode) -> Json {
         };
     }
     object
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn trust_warns_of_a_certificate_with_another_application_uri_and_names_the_option_that_accepts_it() {
+        let dir = tempfile::tempdir().unwrap();
+        let files = IdentityFiles { certificate: dir.path().join("scada.der"), key: dir.path().join("scada.key") };
+        let certificate = files.create("urn:old-host").unwrap();
+        assert_eq!(application_warning(&certificate, "urn:old-host"), None);
+        let warning = application_warning(&certificate, "urn:new-host").unwrap();
+        for part in ["urn:old-host", "urn:new-host", "--server-application-uri"] {
+            assert!(warning.contains(part), "{warning}");
+        }
+    }
 }

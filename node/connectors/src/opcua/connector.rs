@@ -47,8 +47,16 @@ impl ServerArguments {
         let allows_plain_password = self.allow_plain_password;
         let login = self.user.zip(self.password_file);
         let login = login.map(|(user, password_file)| UaLogin { user, password_file, allows_plain_password });
-        let settings =
-            UaSettings { url, security, allows_deprecated: self.allow_deprecated, identity, trust, login, timeout };
+        let settings = UaSettings {
+            url,
+            security,
+            allows_deprecated: self.allow_deprecated,
+            identity,
+            trust,
+            accepted_application_uri: self.server_application_uri,
+            login,
+            timeout,
+        };
         settings
             .check_files()
             .map_err(|error| UnusableFile::new(&error.file, &format!("is unusable: {}", error.cause)))?;
@@ -79,6 +87,7 @@ impl PlantSource for UaSettings {
 fn suspected_keys(error: &UaError) -> &'static [&'static str] {
     match error {
         UaError::Untrusted { .. } => &["server_certificate", "ca"],
+        UaError::OtherApplication { .. } => &["server_application_uri"],
         UaError::IdentityRefused { .. } => &["certificate"],
         UaError::LoginRefused(_) => &["user"],
         UaError::NoEndpoint { .. } | UaError::PlainPassword => &["security"],

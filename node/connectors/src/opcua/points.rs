@@ -2,13 +2,16 @@
 
 use std::time::Duration;
 
+use kvarter_conventions::unit_symbol;
+use kvarter_kit::unit::is_unit;
 use kvarter_opcua::{
-    InvalidNodeId, UaClient, UaError, UaNodeId, UaReading, UaSettings, UaStatus, UaValue, UaWriteError,
+    InvalidNodeId, UaClient, UaDescription, UaError, UaNodeId, UaReading, UaServer, UaSettings, UaStatus, UaUnit,
+    UaValue, UaWriteError,
 };
 use kvarter_records::fieldbus;
 use serde_json::Value as Json;
 
-use crate::named_points::{Dialect, Part, PointProtocol, Sample, Site};
+use crate::named_points::{Dialect, Equipment, Part, PointFacts, PointProtocol, Sample, Site};
 use crate::observation::Refusal;
 use crate::plant::line::{Failure, RequestError};
 use crate::plant::protocol::Terms;
@@ -77,9 +80,16 @@ impl PointProtocol for ServerPoints {
         self.client.write(node, value).await.map_err(write_error)
     }
 
-    async fn write_refusal(&self, node: &UaNodeId) -> Result<Option<Refusal>, RequestError> {
-        let is_read_only = self.client.is_read_only(node).await.map_err(|error| request_error(&error))?;
-        Ok(is_read_only.then(|| "it is read-only for this user: correct the node, or ask for the right".to_owned()))
+    async fn equipment(&self, (): &(), _: Duration) -> Result<Equipment, RequestError> {
+        let UaServer { application_uri, started } =
+            self.client.server().await.map_err(|error| request_error(&error))?;
+        Ok(Equipment { identity: Some(application_uri).filter(|uri| !uri.is_empty()), started })
+    }
+
+    async fn describe(&self, (): &(), points: &[&UaNodeId], _: Duration) -> Result<Vec<PointFacts>, RequestError> {
+        let nodes: Vec<_> = points.iter().copied().cloned().collect();
+        let descriptions = self.client.describe(&nodes).await.map_err(|error| request_error(&error))?;
+        Ok(descriptions.into_iter().map(facts).collect())
     }
 
     async fn close(&self) {
@@ -107,17 +117,29 @@ fn sample(UaReading { value, status }: UaReading) -> Sample {
     }
 }
 
+fn facts(UaDescription { unit, range, is_text, unwritable }: UaDescription) -> PointFacts {
+    PointFacts { unit: unit.and_then(symbol), range, is_text, unwritable: unwritable.map(|cause| cause.to_string()) }
+}
+
+/// A unit's code counts before its name, which may be translated.
+fn symbol(UaUnit { code, name }: UaUnit) -> Option<String> {
+    let by_code = code.as_deref().filter(|code| unit_symbol(code) != *code).map(unit_symbol);
+    Some(by_code.unwrap_or(&name)).filter(|symbol| is_unit(symbol)).map(str::to_owned)
+}
+
 fn request_error(error: &UaError) -> RequestError {
     let failure = match error {
         UaError::NoConnection(_) | UaError::Closed => Failure::NoConnection,
         UaError::Timeout(_) => Failure::Timeout,
         UaError::Disconnected(_) => Failure::Disconnected,
+        UaError::NotRunning(_) => Failure::NoUnit,
         UaError::Malformed(_) => Failure::WrongReply,
         UaError::Refused(_) | UaError::UnknownNamespace(_) | UaError::DoesNotFit { .. } => Failure::Refused,
         UaError::File(_)
         | UaError::NoEndpoint { .. }
         | UaError::Untrusted { .. }
         | UaError::OtherApplication { .. }
+        | UaError::OtherServer { .. }
         | UaError::NoIdentity
         | UaError::IdentityRefused { .. }
         | UaError::LoginRefused(_)
@@ -147,6 +169,15 @@ mod tests {
         let refused = |status: &str| UaError::Refused(status.to_owned());
         assert!(write_error(UaWriteError::NotApplied(refused("BadNotWritable"))).is_refusal());
         assert!(!write_error(UaWriteError::PerhapsApplied(refused("BadTimeout"))).is_refusal());
+    }
+
+    #[test]
+    fn a_unit_is_found_by_its_code_and_otherwise_by_its_name() {
+        let found =
+            |code: Option<&str>, name: &str| symbol(UaUnit { code: code.map(str::to_owned), name: name.to_owned() });
+        assert_eq!(found(Some("MQH"), "kubik i timen").as_deref(), Some("m³/h"));
+        assert_eq!(found(Some("X99"), "l/s").as_deref(), Some("l/s"));
+        assert_eq!(found(None, "furlong"), None);
     }
 
     #[test]

@@ -10,13 +10,16 @@ use opcua::types::{
 use super::Session;
 use crate::channel::other_answer;
 use crate::error::RequestError;
+use crate::value::status_name;
 use crate::{UaError, UaNodeId, UaReading};
 
 /// The most nodes in a tree, which is more than a person reads. A large plant is browsed from a lower node.
 const NODES_MAX: usize = 10_000;
 const REFERENCES_PER_ANSWER: u32 = 500;
+/// A server may answer with empty pages while it searches, but not for ever.
+const EMPTY_PAGES_MAX: usize = 1000;
 /// The bit of `UserAccessLevel` that allows writing the value.
-const CURRENT_WRITE: u8 = 2;
+pub(super) const CURRENT_WRITE: u8 = 2;
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct BrowsedTree {
@@ -34,6 +37,8 @@ pub struct BrowsedNode {
     pub depth: u32,
     /// `None` for a folder or another object.
     pub variable: Option<BrowsedVariable>,
+    /// Why the node's children cannot be listed, for example because the user may not see them.
+    pub unlisted: Option<String>,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -65,36 +70,28 @@ impl Session {
             if reference.node_class == NodeClass::Variable {
                 variables.push((tree.nodes.len(), node.clone()));
             }
-            tree.nodes.push(BrowsedNode { id, name: reference.browse_name.name.to_string(), depth, variable: None });
+            let mut unlisted = None;
             // The server's description of itself has hundreds of nodes, and no equipment.
             if depth < depth_max && node != ObjectId::Server && open.len() <= NODES_MAX {
                 match self.children(node).await {
                     Ok(children) => open.extend(children.into_iter().rev().map(|child| (child, depth + 1))),
-                    // The user may not be allowed to look into this one.
-                    Err(RequestError::Status(_)) => {}
+                    Err(RequestError::Status(status)) => unlisted = Some(status_name(status)),
                     Err(RequestError::Failed(error)) => return Err(error),
                 }
             }
+            let name = reference.browse_name.name.to_string();
+            tree.nodes.push(BrowsedNode { id, name, depth, variable: None, unlisted });
         }
         self.describe_variables(&mut tree, &variables).await?;
         Ok(tree)
     }
 
-    pub(crate) async fn is_read_only(&self, node: &UaNodeId) -> Result<bool, UaError> {
-        let Some(node) = self.namespaces().resolve(node) else { return Ok(false) };
-        match self.read_one(node, AttributeId::UserAccessLevel).await {
-            Ok(Variant::Byte(level)) => Ok(level & CURRENT_WRITE == 0),
-            Ok(_) | Err(RequestError::Status(_)) => Ok(false),
-            Err(RequestError::Failed(error)) => Err(error),
-        }
-    }
-
     /// Adds the descriptions of `variables` to `tree`. Each variable comes with its index in `tree`.
     async fn describe_variables(&self, tree: &mut BrowsedTree, variables: &[(usize, NodeId)]) -> Result<(), UaError> {
         let items = |attribute| Vec::from_iter(variables.iter().map(|(_, id)| ReadValueId::new(id.clone(), attribute)));
-        let values = self.read_all(&items(AttributeId::Value)).await?;
-        let types = self.read_all(&items(AttributeId::DataType)).await?;
-        let levels = self.read_all(&items(AttributeId::UserAccessLevel)).await?;
+        let values = self.read_all(&items(AttributeId::Value)).await?.values;
+        let types = self.read_all(&items(AttributeId::DataType)).await?.values;
+        let levels = self.read_all(&items(AttributeId::UserAccessLevel)).await?.values;
         for (position, value) in values.into_iter().enumerate() {
             let is_writable =
                 matches!(levels[position].value, Some(Variant::Byte(level)) if level & CURRENT_WRITE != 0);
@@ -128,7 +125,8 @@ impl Session {
             reference_type_id: reference_type.into(),
             include_subtypes: true,
             node_class_mask: 0,
-            result_mask: BrowseResultMask::All as u32,
+            // Display names are left out, because a translation that is not UTF-8 would fail the whole page.
+            result_mask: BrowseResultMask::BrowseName as u32 | BrowseResultMask::NodeClass as u32,
         };
         let request = BrowseRequest {
             request_header: self.header(),
@@ -138,9 +136,14 @@ impl Session {
         };
         let mut page = only_result(self.send(request.into()).await?)?;
         let mut references = Vec::new();
+        let mut empty_pages = 0;
         loop {
             let found = page.references.unwrap_or_default();
-            let is_enough = found.is_empty() || references.len() + found.len() > NODES_MAX;
+            empty_pages += usize::from(found.is_empty());
+            if empty_pages > EMPTY_PAGES_MAX {
+                return Err(UaError::malformed("its list of nodes does not end").into());
+            }
+            let is_enough = references.len() + found.len() > NODES_MAX;
             references.extend(found);
             if page.continuation_point.is_null_or_empty() {
                 return Ok(references);

@@ -2,6 +2,10 @@
 //!
 //! The certificate is checked before anything secret is sent. The server then shows that it has the certificate's key,
 //! by decrypting the channel's first message and by signing a random number of the client's.
+//!
+//! After a broken connection, the old session is activated on the new channel if the server still has it (OPC 10000-4,
+//! 6.7). A server that allows only one session would refuse a new one until the old one has expired.
+use std::sync::Arc;
 use std::time::Duration;
 
 use opcua::core::ResponseMessage;
@@ -10,16 +14,18 @@ use opcua::crypto::{
 };
 use opcua::types::{
     ActivateSessionRequest, AnonymousIdentityToken, ApplicationDescription, ApplicationType, ByteString,
-    CreateSessionRequest, CreateSessionResponse, EndpointDescription, Error, ExtensionObject, NodeId, SignatureData,
-    StatusCode, UserNameIdentityToken, UserTokenPolicy, UserTokenType,
+    CreateSessionRequest, CreateSessionResponse, EndpointDescription, Error, ExtensionObject, NodeId, ServerState,
+    SignatureData, StatusCode, UserNameIdentityToken, UserTokenPolicy, UserTokenType,
 };
 use parking_lot::Mutex;
-use tokio::sync::Notify;
+use tokio::sync::{Notify, Semaphore, watch};
+use tokio::time::Instant;
 
-use super::Session;
 use super::reads::NODES_PER_READ_MAX;
+use super::suspects::NEW_SUSPECTS_MAX;
+use super::{Session, SessionMemory};
 use crate::channel::{Channel, MESSAGE_BYTES_MAX, RSA_TIMEOUT_MIN, Wire, no_rsa_key, other_answer};
-use crate::endpoint::{choose, describe, endpoints, is_protective, is_tcp, policy_of};
+use crate::endpoint::{application_uri, choose, describe, endpoints, is_protective, is_tcp, policy_of};
 use crate::error::RequestError;
 use crate::identity::{APPLICATION_NAME, OwnIdentity};
 use crate::value::status_name;
@@ -41,49 +47,86 @@ struct Terms<'a> {
     password: Vec<u8>,
 }
 
+/// A session that the server has created, with all that is needed to activate it on any channel.
+#[derive(Clone)]
+pub(super) struct ServerSession {
+    /// The session is only activated while the server offers this same endpoint, which includes its certificate.
+    endpoint: EndpointDescription,
+    application_uri: String,
+    token: NodeId,
+    /// The server's latest nonce, which the next activation signs.
+    nonce: ByteString,
+    idle_max: Duration,
+}
+
 impl Session {
-    pub(crate) async fn open(settings: &UaSettings) -> Result<(Self, Wire), UaError> {
+    pub(crate) async fn open(settings: &UaSettings, memory: &Arc<SessionMemory>) -> Result<(Self, Wire), UaError> {
         let terms = Terms::agree(settings).await?;
         // A dead server has failed before, when it was asked for its endpoints.
         let timeout = settings.timeout.max(RSA_TIMEOUT_MIN);
         let url = settings.url.for_sessions();
         let opened = Channel::open(&url, terms.endpoint.clone(), terms.identity.as_ref(), timeout);
         let (channel, mut wire) = opened.await.map_err(|error| terms.channel_refusal(error))?;
-        let nonce = random::byte_string(NONCE_BYTES);
-        let created = wire.during(terms.create(&channel, &nonce)).await?;
-        let idle_max = Duration::try_from_secs_f64(created.revised_session_timeout / 1000.0).unwrap_or(IDLE_MAX);
         let mut session = Self {
             channel,
-            token: created.authentication_token.clone(),
-            idle_max,
+            token: NodeId::null(),
+            idle_max: IDLE_MAX,
             security: describe(&terms.endpoint).unwrap_or_default(),
+            application_uri: String::new(),
+            memory: Arc::clone(memory),
+            state: Mutex::new(ServerState::Running as i32),
             namespaces: Mutex::default(),
             read_limit: Mutex::new(NODES_PER_READ_MAX),
-            suspects: Mutex::default(),
+            read_turn: Semaphore::new(1),
+            new_suspects: Semaphore::new(NEW_SUSPECTS_MAX),
+            known_suspects: Semaphore::new(1),
             data_types: Mutex::default(),
+            keep_alive_sent_at: watch::Sender::new(Instant::now()),
             gone_silent: Notify::new(),
         };
-        let activating = async {
-            terms.check_signature(&created, &nonce)?;
-            let signed_endpoint = terms.best_endpoint(&created);
-            terms.check_policy(signed_endpoint.as_ref())?;
-            terms.check_application(signed_endpoint.as_ref())?;
-            terms.check_nonce(&created.server_nonce)?;
-            terms.activate(&session, &created.server_nonce).await?;
-            session.learn_namespaces().await?;
-            session.learn_read_limit().await
-        };
-        match wire.during(activating).await {
+        match wire.during(Box::pin(session.log_in(&terms))).await {
             Ok(()) => {
                 session.channel.timeout = settings.timeout;
                 Ok((session, wire))
             }
-            Err(error @ UaError::Timeout(_)) => Err(error),
             Err(error) => {
-                session.close(&mut wire).await;
+                if !session.token.is_null() && !matches!(error, UaError::Timeout(_) | UaError::Disconnected(_)) {
+                    session.close(&mut wire).await;
+                }
                 Err(error)
             }
         }
+    }
+
+    async fn log_in(&mut self, terms: &Terms<'_>) -> Result<(), UaError> {
+        // The old session is tried only once, since some servers refuse it by closing the connection.
+        let old = self.memory.session.lock().take();
+        let is_resumed = match old.filter(|old| old.endpoint == terms.endpoint) {
+            Some(old) => match self.activate(terms, old).await {
+                Err(timeout @ UaError::Timeout(_)) => return Err(timeout),
+                activated => activated.is_ok(),
+            },
+            None => false,
+        };
+        if !is_resumed {
+            let nonce = random::byte_string(NONCE_BYTES);
+            let created = terms.create(&self.channel, &nonce).await?;
+            // A session that fails a check is closed with this token.
+            self.token = created.authentication_token.clone();
+            self.activate(terms, terms.check(*created, &nonce)?).await?;
+        }
+        self.learn_read_limit().await?;
+        Ok(self.learn_status().await?)
+    }
+
+    async fn activate(&mut self, terms: &Terms<'_>, session: ServerSession) -> Result<(), UaError> {
+        terms.check_nonce(&session.nonce)?;
+        let nonce = terms.activate(&self.channel, &session).await?;
+        self.token = session.token.clone();
+        self.idle_max = session.idle_max;
+        self.application_uri.clone_from(&session.application_uri);
+        *self.memory.session.lock() = Some(ServerSession { nonce, ..session });
+        Ok(())
     }
 }
 
@@ -153,6 +196,24 @@ impl<'a> Terms<'a> {
         }
     }
 
+    fn check(&self, created: CreateSessionResponse, nonce: &ByteString) -> Result<ServerSession, UaError> {
+        self.check_signature(&created, nonce)?;
+        let signed = self.best_endpoint(&created);
+        self.check_policy(signed.as_ref())?;
+        // If the signed endpoint names no application, as versions up to 1.03 of the standard recommend, the unsigned one
+        // counts.
+        let signed_uri = signed.as_ref().map(application_uri).filter(|uri| !uri.is_empty());
+        let application_uri = signed_uri.unwrap_or_else(|| application_uri(&self.endpoint));
+        self.check_application(&application_uri)?;
+        Ok(ServerSession {
+            endpoint: self.endpoint.clone(),
+            application_uri,
+            token: created.authentication_token,
+            nonce: created.server_nonce,
+            idle_max: Duration::try_from_secs_f64(created.revised_session_timeout / 1000.0).unwrap_or(IDLE_MAX),
+        })
+    }
+
     fn check_signature(&self, created: &CreateSessionResponse, nonce: &ByteString) -> Result<(), UaError> {
         let Some((identity, server)) = self.identity.as_ref().zip(self.server.as_ref()) else { return Ok(()) };
         let policy = policy_of(&self.endpoint);
@@ -167,15 +228,14 @@ impl<'a> Terms<'a> {
         choose(&signed, self.settings).ok()
     }
 
-    /// The server must be the application that its certificate names (OPC 10000-4, 5.6.2 and 6.1.3). If its signed endpoint
-    /// names no application, as versions up to 1.03 of the standard recommend, the unsigned one counts.
-    fn check_application(&self, signed: Option<&EndpointDescription>) -> Result<(), UaError> {
-        if self.settings.security == UaSecurity::None {
+    /// The server must be the application that its certificate names (OPC 10000-4, 5.6.2 and 6.1.3).
+    fn check_application(&self, stated: &str) -> Result<(), UaError> {
+        let is_accepted = self.settings.accepted_application_uri.as_deref() == Some(stated);
+        if self.settings.security == UaSecurity::None || is_accepted {
             return Ok(());
         }
         let certificate = UaCertificate::from_der(self.endpoint.server_certificate.as_ref()).ok_or_else(no_rsa_key)?;
-        let signed = signed.filter(|endpoint| !endpoint.server.application_uri.as_ref().is_empty());
-        certificate.check_application(signed.unwrap_or(&self.endpoint).server.application_uri.as_ref())
+        certificate.check_application(stated)
     }
 
     /// The first list of endpoints was not signed, so somebody may have removed the better policies from it. The lists
@@ -201,7 +261,9 @@ impl<'a> Terms<'a> {
         Ok(())
     }
 
-    async fn activate(&self, session: &Session, nonce: &ByteString) -> Result<(), UaError> {
+    /// Returns the server's next nonce.
+    async fn activate(&self, channel: &Channel, session: &ServerSession) -> Result<ByteString, UaError> {
+        let nonce = &session.nonce;
         let unusable = |error: Error| UaError::Malformed(status_name(error.status()));
         let policy = policy_of(&self.endpoint);
         let client_signature = match &self.identity {
@@ -209,13 +271,13 @@ impl<'a> Terms<'a> {
             None => Ok(SignatureData::null()),
         };
         let request = ActivateSessionRequest {
-            request_header: session.header(),
+            request_header: channel.header(&session.token),
             client_signature: client_signature.map_err(unusable)?,
             user_identity_token: self.user_token(nonce).map_err(unusable)?,
             ..ActivateSessionRequest::default()
         };
-        match session.send(request.into()).await {
-            Ok(ResponseMessage::ActivateSession(_)) => Ok(()),
+        match channel.send(request.into()).await {
+            Ok(ResponseMessage::ActivateSession(activated)) => Ok(activated.server_nonce),
             Ok(_) => Err(other_answer()),
             Err(RequestError::Status(status)) if is_about_certificate(status) => Err(self.identity_refusal(status)),
             Err(RequestError::Status(status)) => Err(UaError::LoginRefused(status_name(status))),

@@ -56,7 +56,10 @@ impl Session {
         let known = self.data_types.lock().get(&node).copied();
         let data_type = match known {
             Some(data_type) => data_type,
-            None => self.built_in_type(&node).await?,
+            None => match self.read_one(node.clone(), AttributeId::DataType).await? {
+                Variant::NodeId(declared) => self.built_in_type(&node, *declared).await?,
+                _ => return Err(unknown_type()),
+            },
         };
         let Some(converted) = convert(value, data_type) else {
             self.data_types.lock().remove(&node);
@@ -93,12 +96,8 @@ impl Session {
         }
     }
 
-    async fn built_in_type(&self, node: &NodeId) -> Result<VariantScalarTypeId, UaError> {
-        let unknown = || UaError::malformed("it does not give the type of the node");
-        let Variant::NodeId(declared) = self.read_one(node.clone(), AttributeId::DataType).await? else {
-            return Err(unknown());
-        };
-        let mut data_type = *declared;
+    pub(super) async fn built_in_type(&self, node: &NodeId, declared: NodeId) -> Result<VariantScalarTypeId, UaError> {
+        let mut data_type = declared;
         for _ in 0..SUPERTYPES_MAX {
             if data_type == DataTypeId::Enumeration {
                 return Ok(VariantScalarTypeId::Int32);
@@ -120,6 +119,10 @@ impl Session {
                 Err(RequestError::Failed(error)) => return Err(error),
             }
         }
-        self.read_one(node.clone(), AttributeId::Value).await?.scalar_type_id().ok_or_else(unknown)
+        self.read_one(node.clone(), AttributeId::Value).await?.scalar_type_id().ok_or_else(unknown_type)
     }
+}
+
+fn unknown_type() -> UaError {
+    UaError::malformed("it does not give the type of the node")
 }

@@ -1,9 +1,10 @@
 //! Servers and networks that behave unlike the station. A relay in front of the station imitates them.
 use std::time::Duration;
 
-use kvarter_opcua::{UaError, UaLogin, UaSecurity, UaSettings, UaValue};
+use kvarter_opcua::{UaError, UaLogin, UaNodeId, UaSecurity, UaSettings, UaStatus, UaValue};
 use kvarter_peers::StationOptions;
 use kvarter_testing::eventually;
+use serde_json::json;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
@@ -22,6 +23,8 @@ enum Quirk {
     ShortNonce,
     /// Like a SCADA system that waits for a failed controller: no answer comes that has this value. Without security only.
     Withheld(f64),
+    /// The first bytes are replaced by the second, which are as many. Without security only.
+    Replaced(&'static [u8], &'static [u8]),
 }
 
 /// Leads `settings` through a relay, which runs until the result is dropped.
@@ -74,6 +77,11 @@ async fn carry(mut client: TcpStream, port: u16, quirk: Quirk) -> std::io::Resul
                 && let Some(start) = find(&answer, name.as_bytes())
             {
                 answer[start] = b'?';
+            }
+            while let Quirk::Replaced(old, new) = quirk
+                && let Some(start) = find(&answer, old)
+            {
+                answer[start..][..new.len()].copy_from_slice(new);
             }
             if quirk == Quirk::ShortNonce {
                 shorten_nonce(&mut answer);
@@ -157,7 +165,7 @@ async fn a_password_is_not_encrypted_with_a_short_nonce_that_nobody_has_signed()
 }
 
 #[tokio::test]
-async fn a_controller_that_holds_up_its_reads_fails_the_other_devices_only_once() {
+async fn a_controller_that_holds_up_its_reads_does_not_fail_the_other_devices() {
     const STUCK_KW: f64 = 123.456;
     let mut site = Site::start(StationOptions { modes: vec!["None"], ..StationOptions::default() }).await;
     site.station.add_pumps(&["P2"], None).unwrap();
@@ -169,8 +177,45 @@ async fn a_controller_that_holds_up_its_reads_fails_the_other_devices_only_once(
     reads_again(&client).await;
     let stuck = [node("P2.Power")];
     let poll = async || tokio::join!(client.read(&stuck), power(&client));
-    assert_eq!(poll().await, (Err(UaError::Timeout(timeout)), Err(UaError::Timeout(timeout))));
     for _ in 0..2 {
         assert_eq!(poll().await, (Err(UaError::Timeout(timeout)), Ok(UaValue::Number(POWER_KW))));
     }
+}
+
+/// Starts a station without security, in whose answers the relay replaces `old` by `new`.
+async fn replacing(old: &'static [u8], new: &'static [u8]) -> (Site, JoinSet<()>) {
+    let options = StationOptions { modes: vec!["None"], needs_asyncua: true, ..StationOptions::default() };
+    let mut site = Site::start(options).await;
+    site.settings.security = UaSecurity::None;
+    let relay = relay(&mut site.settings, Quirk::Replaced(old, new)).await;
+    (site, relay)
+}
+
+#[tokio::test]
+async fn a_text_that_is_not_utf_8_affects_only_its_own_value_or_folder() {
+    let (site, _relay) = replacing(b"Torlob", b"T\xF8rl\xF8b").await;
+    site.station.add_variables(&["Well"], &[("State", "String", json!("Torlob"))]).unwrap();
+    site.station.add_variables(&["Tower"], &[("Torlob", "Boolean", json!(false))]).unwrap();
+    let client = site.client();
+    let readings = client.read(&[node("Well.State"), node("P1.Power")]).await.unwrap();
+    assert!(matches!(&readings[0].status, UaStatus::Bad(cause) if cause.contains("UTF-8")), "{readings:?}");
+    assert_eq!(readings[1].value, UaValue::Number(POWER_KW));
+
+    let tree = client.browse(&UaNodeId::objects(), 2).await.unwrap();
+    let found = |name| tree.nodes.iter().find(|found| found.id == node(name)).unwrap();
+    assert_eq!(found("Well.State").variable.as_ref().unwrap().reading, readings[0]);
+    assert_eq!(found("Tower").unlisted.as_deref(), Some("BadDecodingError"));
+    assert_eq!(site.station.counts().unwrap().sessions, 1);
+}
+
+#[tokio::test]
+async fn a_time_is_not_shifted_by_the_error_of_the_servers_clock() {
+    /// 1 March 2026, in steps of 100 ns since 1601.
+    const TICKS: i64 = 134_167_968_000_000_000;
+    // The first byte gives the type of a value: Int64 becomes DateTime.
+    let [old, new] = [8, 13].map(|type_id| &*[&[type_id][..], &TICKS.to_le_bytes()].concat().leak());
+    let (site, _relay) = replacing(old, new).await;
+    site.station.add_variables(&["Well"], &[("Serviced", "Int64", json!(TICKS))]).unwrap();
+    let readings = site.client().read(&[node("Well.Serviced")]).await.unwrap();
+    assert_eq!(readings[0].value, UaValue::Text("2026-03-01T00:00:00.000Z".to_owned()));
 }

@@ -69,7 +69,7 @@ async fn only_a_server_that_the_operator_trusts_gets_a_session() {
 }
 
 #[tokio::test]
-async fn a_server_with_the_certificate_of_another_application_gets_no_session() {
+async fn a_server_with_the_certificate_of_another_application_gets_no_session_until_its_uri_is_accepted() {
     let mut site = Site::start(StationOptions::default()).await;
     let other =
         IdentityFiles { certificate: site.dir.path().join("other.der"), key: site.dir.path().join("other.key") };
@@ -83,7 +83,13 @@ async fn a_server_with_the_certificate_of_another_application_gets_no_session() 
     let stated = Some("urn:example:station-server".to_owned());
     let certified = Some("urn:example:other".to_owned());
     assert_eq!(site.try_with(|_| {}).await, Err(UaError::OtherApplication { stated, certified }));
+    let accepting = |uri: &str| Some(uri.to_owned());
+    let refusal = site.try_with(|settings| settings.accepted_application_uri = accepting("urn:example:other")).await;
+    assert!(matches!(refusal, Err(UaError::OtherApplication { .. })), "{refusal:?}");
     assert_eq!(site.station.counts().unwrap().sessions, 0);
+
+    let offer = discover(&site.settings.url, site.settings.timeout).await.unwrap();
+    site.try_with(|settings| settings.accepted_application_uri = accepting(&offer.application_uri)).await.unwrap();
 }
 
 #[tokio::test]

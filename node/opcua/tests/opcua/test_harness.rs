@@ -7,6 +7,8 @@ use kvarter_testing::eventually;
 use tempfile::TempDir;
 
 pub(crate) const POWER_KW: f64 = 7.5;
+/// How much longer than its timeout the client waits for a server that answers nothing.
+pub(crate) const BUSY_MAX: Duration = Duration::from_secs(7);
 
 pub(crate) struct Site {
     pub(crate) station: UaStation,
@@ -26,6 +28,7 @@ impl Site {
             allows_deprecated: false,
             identity: Some(identity),
             trust: Some(ServerTrust::Pinned(station.certificate_file())),
+            accepted_application_uri: None,
             login: None,
             timeout: Duration::from_secs(30),
         };

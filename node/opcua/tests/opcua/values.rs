@@ -2,8 +2,10 @@
 use std::time::Duration;
 
 use futures::future::join_all;
-use kvarter_opcua::{UaClient, UaError, UaNodeId, UaReading, UaStatus, UaValue, UaWriteError};
-use kvarter_peers::StationOptions;
+use kvarter_opcua::{
+    UaClient, UaDescription, UaError, UaNodeId, UaReading, UaStatus, UaValue, UaWriteError, Unwritable,
+};
+use kvarter_peers::{StationFault, StationOptions};
 use kvarter_testing::eventually;
 use serde_json::json;
 
@@ -101,7 +103,7 @@ async fn a_refused_write_is_told_from_one_that_may_be_applied() {
     assert!(matches!(write("P1.Setpoint", 30.0).await, UaWriteError::PerhapsApplied(UaError::Refused(_))));
     site.station.answer_writes(None).unwrap();
 
-    site.station.delay(Duration::from_secs(6)).unwrap();
+    site.station.delay(Duration::from_secs(60)).unwrap();
     assert!(matches!(write("P1.Setpoint", 40.0).await, UaWriteError::PerhapsApplied(UaError::Timeout(_))));
     assert_eq!(site.station.value("P1.Setpoint").unwrap(), 40);
 }
@@ -124,17 +126,24 @@ async fn read_many(site: &Site, client: &UaClient) {
 
 #[tokio::test]
 async fn concurrent_reads_are_joined_up_to_the_limit_that_the_server_names() {
-    let site = Site::start(StationOptions { read_limit: 100, ..StationOptions::default() }).await;
+    let site = Site::start(StationOptions { read_limit: 20, ..StationOptions::default() }).await;
     read_many(&site, &site.client()).await;
     let counts = site.station.counts().unwrap();
-    assert_eq!((counts.reads, counts.refused_reads), (10, 0));
+    assert_eq!((counts.reads, counts.refused_reads), (50, 0));
+}
+
+#[tokio::test]
+async fn reads_stay_small_although_the_server_allows_large_ones() {
+    let site = Site::start(StationOptions::default()).await;
+    read_many(&site, &site.client()).await;
+    assert_eq!(site.station.counts().unwrap().reads, 20);
 }
 
 #[tokio::test]
 async fn a_read_is_halved_for_a_server_that_hides_its_limit() {
-    let site = Site::start(StationOptions { read_limit: 100, announces_read_limit: false, ..Default::default() }).await;
+    let site = Site::start(StationOptions { read_limit: 20, announces_read_limit: false, ..Default::default() }).await;
     read_many(&site, &site.client()).await;
-    assert_eq!(site.station.counts().unwrap().refused_reads, 4, "1000, 500, 250 and 125 nodes are too many");
+    assert_eq!(site.station.counts().unwrap().refused_reads, 2, "50 and 25 nodes are too many");
 }
 
 #[tokio::test]
@@ -155,12 +164,36 @@ async fn queued_reads_neither_time_out_nor_delay_a_write() {
 }
 
 #[tokio::test]
-async fn only_a_node_that_the_server_calls_read_only_counts_as_such() {
-    let site = Site::start(StationOptions::default()).await;
-    let client = site.client();
-    for (name, is_read_only) in [("P1.Power", true), ("P1.Setpoint", false), ("P9.Setpoint", false)] {
-        assert_eq!(client.is_read_only(&node(name)).await, Ok(is_read_only), "{name}");
-    }
+async fn a_description_has_the_unit_the_narrowest_range_and_the_reason_against_a_write() {
+    /// The id of the unit with the code `MQH`.
+    const CUBIC_METRES_PER_HOUR: i32 = 5_067_080;
+    let site = Site::start(StationOptions { needs_asyncua: true, ..StationOptions::default() }).await;
+    let variables = [("State", "String", json!("")), ("Key", "ByteString", json!(null))];
+    site.station.add_variables(&["Well"], &variables).unwrap();
+    let ranges = [("EURange", 0.0, 80.0), ("InstrumentRange", -10.0, 100.0)];
+    site.station.add_properties("P1.Setpoint", CUBIC_METRES_PER_HOUR, &ranges).unwrap();
+    site.station.add_properties("P1.Power", -1, &[("EURange", 0.0, 15.0), ("InstrumentRange", 0.0, 0.0)]).unwrap();
+    let mut nodes = vec!["nsu=urn:example:absent;i=1".parse().unwrap(), "i=2255".parse().unwrap()];
+    nodes.extend(["P1.Setpoint", "P1.Power", "P1.Remote", "Well.State", "Well.Key", "P9.Setpoint"].map(node));
+    let described = site.client().describe(&nodes).await.unwrap();
+    let [no_namespace, array, setpoint, power, remote, state, key, unknown] = described.try_into().unwrap();
+
+    assert_eq!([no_namespace, unknown], [UaDescription::default(), UaDescription::default()]);
+    assert_eq!(setpoint.unit.unwrap().code.as_deref(), Some("MQH"));
+    assert_eq!((setpoint.range, setpoint.unwritable), (Some(0.0..=100.0), None));
+    assert_eq!(power.unit.unwrap().code, None);
+    assert_eq!((power.range, power.unwritable), (Some(0.0..=15.0), Some(Unwritable::ReadOnly)));
+    assert_eq!(remote, UaDescription { range: Some(0.0..=1.0), ..UaDescription::default() });
+    assert_eq!(state, UaDescription { is_text: true, ..UaDescription::default() });
+    assert_eq!(array.unwritable, Some(Unwritable::Array));
+    assert_eq!(key.unwritable, Some(Unwritable::OtherType("ByteString".to_owned())));
+}
+
+#[tokio::test]
+async fn an_empty_page_does_not_end_browsing() {
+    let site = Site::start(StationOptions { needs_asyncua: true, ..StationOptions::default() }).await;
+    site.station.add_fault(&StationFault::EmptyPages).unwrap();
+    assert_eq!(site.client().browse(&node("P1"), 1).await.unwrap().nodes.len(), 6);
 }
 
 #[tokio::test]
