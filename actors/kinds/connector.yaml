@@ -142,6 +142,10 @@ texts:
     en: the connector cannot use its source
   rule_delivery_failed:
     en: an expected file is missing or was refused
+  left_behind:
+    en: 'the connector could not release what it wrote under an earlier mapping or address ({cause:detail}): check the plant, and run `kvarter twin confirm`'
+  emergency_overridden:
+    en: 'the emergency value of `{attribute:attribute}` has no effect, since the device is overridden on site: call somebody at the plant'
   file_missing:
     en: 'no file with new values has come since {since:time}, but one is expected every {interval:duration}'
   file_refused:

@@ -3,8 +3,10 @@
 use kvarter_control::Exclusion;
 use kvarter_conventions::{HolderKind, last_part};
 
-use crate::message::{Availability, Failure, FailureCause, FailureReason, OutOfService, RepeatRepair};
-use crate::{DesiredValue, Priority, TwinRef};
+use crate::message::{
+    Availability, ConnectorBinding, Failure, FailureCause, FailureReason, OutOfService, PlantRecord, RepeatRepair,
+};
+use crate::{DesiredValue, Kind, Priority, TwinRef};
 
 impl Availability {
     /// Whether the device is exempt from `service`, which is the name of the service's twin or of its kind.
@@ -12,7 +14,7 @@ impl Availability {
         self.exempt_from.iter().any(|name| *name == last_part(service).replace('_', "-"))
     }
 
-    pub(crate) fn exclusion(&self, service: &str) -> Option<Exclusion> {
+    fn exclusion(&self, service: &str) -> Option<Exclusion> {
         if self.out_of_service.is_some() {
             return Some(Exclusion::OutOfService);
         }
@@ -20,7 +22,21 @@ impl Availability {
     }
 }
 
+/// Returns why `service` must not control the device that has this availability and this binding, if it must not.
+pub(crate) fn exclusion(
+    availability: Option<&Availability>,
+    binding: Option<&ConnectorBinding>,
+    service: &str,
+) -> Option<Exclusion> {
+    let is_overridden = binding.and_then(|binding| binding.plant.as_ref()).is_some_and(|it| !it.overridden.is_empty());
+    availability.and_then(|it| it.exclusion(service)).or(is_overridden.then_some(Exclusion::Overridden))
+}
+
 impl<'a> TwinRef<'a> {
+    pub(crate) fn plant_record(self) -> Option<&'a PlantRecord> {
+        self.binding()?.plant.as_deref()
+    }
+
     pub(crate) fn availability(self) -> Option<&'a Availability> {
         self.twin.identity.availability()
     }
@@ -40,7 +56,7 @@ impl<'a> TwinRef<'a> {
     }
 
     pub(crate) fn exclusion(self, service: &str) -> Option<Exclusion> {
-        self.availability()?.exclusion(service)
+        exclusion(self.availability(), self.binding(), service)
     }
 
     /// Returns the request that would take this device out of service again after a restore. Backups list these
@@ -58,6 +74,25 @@ impl<'a> TwinRef<'a> {
                 .filter(|desired| desired.is_kept())
                 .map(DesiredValue::to_message)
                 .collect(),
+        })
+    }
+
+    /// Returns the request that would repeat this device's emergency stops after a restore, or `None` if it has none.
+    /// Every hold with the priority `emergency` counts. [`Self::repair`] covers a device that is out of service.
+    pub fn stops(self, kind: &Kind) -> Option<RepeatRepair> {
+        let is_stop = |desired: &&DesiredValue| desired.priority == Priority::Emergency && !desired.is_setting(kind);
+        let stops = self.desired_values().iter().filter(is_stop);
+        // The restored state may lack the command that could be undone.
+        let kept: Vec<_> = stops.map(|stop| DesiredValue { earlier: None, ..stop.clone() }.to_message()).collect();
+        if kept.is_empty() || !kind.is_plant() || self.is_out_of_service() {
+            return None;
+        }
+        Some(RepeatRepair {
+            name: self.name().to_owned(),
+            kind: self.kind().to_owned(),
+            out_of_service: None,
+            former_names: self.former_names().iter().map(|former| former.name.clone()).collect(),
+            kept,
         })
     }
 

@@ -185,6 +185,7 @@ impl<'a> Scan<'a> {
         let now_us = self.now.0;
         self.conditions.extend(rules.met_by(twin).into_iter().filter(|it| !rules.excuses(&it.rule, twin, now_us)));
         self.conditions.extend(releases::not_handed_back(rules.kind, twin, self.now));
+        self.conditions.extend(plants::of_record(rules.kind, twin));
         self.conditions.extend(holds::ended_early(rules.kind, twin, self.now));
         self.references.add(twin, rules);
         self.missing_inputs.add(twin, rules.kind);
@@ -379,6 +380,7 @@ fn is_suspect(twin: TwinRef<'_>, rules: &KindRules<'_>) -> bool {
                 || twin.awaits_gateway()
                 || connectors::may_conflict(twin)
                 || promises::has_missing_input(twin)
+                || !plants::of_record(kind, twin).is_empty()
                 || holds::unwatched(rules, twin).is_some()
                 || !twin.releases().is_empty()
                 || twin.twin.expired_holds.early().next().is_some()

@@ -95,7 +95,11 @@ impl<'a> Doubts<'a> {
         if let Some(service) = &built_in
             && !value.is_withdrawn()
             && !self.is_inactive(service)
-            && twin.exclusion(service).is_none_or(|exclusion| exclusion == Exclusion::Exempt && has_sources)
+            && match twin.exclusion(service) {
+                Some(Exclusion::OutOfService) => false,
+                Some(Exclusion::Exempt) => has_sources,
+                Some(Exclusion::Overridden) | None => true,
+            }
         {
             // A faulty reading counts at once, before the service's next decision. Ages are left to the service, whose
             // time may be that of a replay.
@@ -119,7 +123,7 @@ impl<'a> Doubts<'a> {
         match twin.exclusion(service) {
             Some(Exclusion::OutOfService) => Some(Doubt::OutOfService),
             Some(Exclusion::Exempt) => Some(Doubt::Exempt),
-            None => self.is_inactive(service).then_some(Doubt::ServiceInactive),
+            Some(Exclusion::Overridden) | None => self.is_inactive(service).then_some(Doubt::ServiceInactive),
         }
     }
 

@@ -82,7 +82,8 @@ impl Explainer {
         if is_steering && holdings.iter().any(|holding| holding.is_wanted) {
             holdings.retain(|holding| holding.is_scheduled() || holding.is_wanted && holding.origin != Origin::Own);
         }
-        let exclusion = twin.availability.as_ref().and_then(|it| it.exclusion(reason.service));
+        let exclusion =
+            crate::availability::exclusion(twin.availability.as_deref(), twin.binding.as_deref(), reason.service);
         let standing = if !twin.releases.is_empty() && twin.hand_back() == message::HandBack::Impossible {
             Standing::NotHandedBack
         } else if let Some(exclusion) = exclusion {

@@ -17,7 +17,7 @@ use crate::version::{
     DEVICE_IDS_VERSION, DEVICE_MOVES_VERSION, FILE_DELIVERIES_VERSION, GUARDS_VERSION, HAND_BACK_VERSION,
     HOLD_TIMES_VERSION, IMPORT_UNDO_VERSION, IMPORTS_VERSION, INTERVALS_VERSION, LIMITS_VERSION, MAP_VERSION,
     ORDERS_VERSION, PRIORITY_ARRAYS_VERSION, PROPERTIES_VERSION, RECORDS_VERSION, REGISTRATION_CHECKS_VERSION,
-    RETIREMENT_VERSION, SCHEDULES_VERSION, SENSORS_VERSION, SILENT_HOURS_VERSION,
+    RETIREMENT_VERSION, SAFE_DEFAULTS_VERSION, SCHEDULES_VERSION, SENSORS_VERSION, SILENT_HOURS_VERSION,
 };
 use crate::{Criticality, DeviceNumber, Priority, StreamId};
 
@@ -101,6 +101,9 @@ impl Request {
             Self::ReadNames(_) => RequestKind::Read.of(High).since(DEVICE_MOVES_VERSION),
             Self::ReadLives(read) => RequestKind::Read.of(Normal).stale(read.consistency).since(DEVICE_IDS_VERSION),
             Self::ChangeBindings(change) if change.dry_run => RequestKind::Count.of(Low).since(BINDINGS_VERSION),
+            Self::ChangeBindings(change) if change.is_about_plants() => {
+                RequestKind::Change.of(High).since(SAFE_DEFAULTS_VERSION)
+            }
             Self::ChangeBindings(_) => RequestKind::Change.of(Normal).since(BINDINGS_VERSION),
             Self::ReadBindingRevision(_) => RequestKind::Read.of(Low).since(BINDINGS_VERSION),
             Self::FreeName(_) => RequestKind::Change.of(Normal).since(DEVICE_MOVES_VERSION),

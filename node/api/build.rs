@@ -50,6 +50,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         .boxed("kvarter.v1.Reading.value.uncertain")
         .boxed("kvarter.v1.Twin.sensor")
         .boxed("kvarter.v1.Twin.binding")
+        .boxed("kvarter.v1.ConnectorBinding.plant")
         .boxed("kvarter.v1.Twin.out_of_service")
         .compile_fds(compiler.file_descriptor_set())?;
     Ok(())

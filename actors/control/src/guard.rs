@@ -95,7 +95,7 @@ impl Input {
     fn is_expected_of(&self, twins: &dyn Twins, id: TwinId) -> bool {
         match twins.exclusion(id) {
             Some(Exclusion::OutOfService) => false,
-            Some(Exclusion::Exempt) => !self.releases.is_empty(),
+            Some(Exclusion::Exempt | Exclusion::Overridden) => !self.releases.is_empty(),
             None => true,
         }
     }

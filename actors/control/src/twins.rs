@@ -54,11 +54,13 @@ pub trait Twins {
     }
 }
 
-/// Either releases a device, and neither is a problem of the service.
+/// Each of these releases a device, and none is a problem of the service.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Exclusion {
     OutOfService,
     Exempt,
+    /// A person on site or another controller has taken the device over.
+    Overridden,
 }
 
 #[derive(Clone, Copy)]

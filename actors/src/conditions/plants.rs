@@ -1,15 +1,36 @@
 //! The alarm rules of devices that a connector polls by Modbus, OPC UA or BACnet, and which of these devices fail
 //! together. [`kvarter_model::fieldbus`] defines the rules.
 
+use kvarter_control::kinds::connector::text;
 use kvarter_model::fieldbus;
 
-use crate::message::ConnectorBinding;
+use super::{holds, releases};
+use crate::message::{Condition, ConnectorBinding};
 use crate::state::{BACNET, MODBUS, OPC_UA, TwinRef};
+use crate::{Kind, Priority};
 
 /// The rules which say that a device does not answer, one for each set of attributes.
 const UNREACHABLE_RULES: [&str; 2] = ["modbus_unreachable", "plant_unreachable"];
 /// The rules which say that requests to a device keep failing, one for each set of attributes.
 const FAILING_RULES: [&str; 2] = ["modbus_failing", "plant_failing"];
+
+/// Returns the alarm conditions that follow from a plant's record: its connector has left something in the plant, or an
+/// override on site keeps an emergency value from taking effect.
+pub(super) fn of_record(kind: &Kind, twin: TwinRef<'_>) -> Vec<Condition> {
+    let mut conditions = Vec::new();
+    let Some(record) = twin.plant_record() else { return conditions };
+    if !record.left_behind.is_empty() {
+        let text = text::left_behind(&record.left_behind);
+        conditions.push(Condition::of_twin(releases::RULE, "medium", twin, &text));
+    }
+    let unmet = twin.diverging().filter(|desired| desired.priority == Priority::Emergency);
+    let mut unmet = unmet.filter_map(|desired| kind.attribute(desired.attribute));
+    if let Some(attribute) = unmet.find(|attribute| record.overridden.contains(&attribute.name)) {
+        let text = text::emergency_overridden(&attribute.name);
+        conditions.push(Condition::of_twin(holds::UNDELIVERED, "high", twin, &text));
+    }
+    conditions
+}
 
 pub(crate) fn is_unreachable(rule: &str) -> bool {
     UNREACHABLE_RULES.contains(&rule)

@@ -7,10 +7,12 @@
 //!
 //! [`addresses`] keeps a binding's address in step with the device's sensor and labels, and [`handover`] has the checks
 //! for a change of the connector or the address. [`claimants`] decides which connectors may bind a device by themselves.
+//! [`plants`] keeps what a connector must remember of a plant.
 
 mod addresses;
 mod claimants;
 mod handover;
+mod plants;
 
 use std::collections::BTreeSet;
 
@@ -61,6 +63,8 @@ impl Decider<'_> {
                 BindingAction::DeclareMissingInputs => {
                     self.declare_missing_inputs(name, &asked.connector, asked.missing_inputs, rights)
                 }
+                BindingAction::RecordPlants => self.record_plant(name, asked, rights),
+                BindingAction::ConfirmPlants => self.confirm_plant(name, request.confirmed, rights),
                 BindingAction::Unspecified => Err(Failure::invalid("action", "it is missing")),
             });
             outcomes.push(match result {
@@ -263,8 +267,15 @@ impl Decider<'_> {
     }
 
     /// Stores a binding. If its owner is new, detaches the device from the streams of other gateways.
-    fn store_binding(&mut self, device: DeviceNumber, binding: Option<ConnectorBinding>, changed_by: ChangedBy) {
-        let Some(twin) = self.scratch.device(device).filter(|twin| twin.binding() != binding.as_ref()) else { return };
+    fn store_binding(&mut self, device: DeviceNumber, mut binding: Option<ConnectorBinding>, changed_by: ChangedBy) {
+        let Some(twin) = self.scratch.device(device) else { return };
+        // An override on site outlasts a change of the connector.
+        if let Some(binding) = binding.as_mut().filter(|binding| binding.plant.is_none()) {
+            binding.plant = twin.plant_record().cloned().map(Box::new);
+        }
+        if twin.binding() == binding.as_ref() {
+            return;
+        }
         let keeps_owner = twin.binding().map(ConnectorBinding::owner) == binding.as_ref().map(ConnectorBinding::owner);
         let raises_revision = changed_by == ChangedBy::Others;
         let binding = binding.map(Box::new);

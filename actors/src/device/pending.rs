@@ -52,6 +52,7 @@ impl PendingDeliveries {
 
 fn command_delivery(command: &message::CommandRecord) -> message::CommandDelivery {
     message::CommandDelivery {
+        is_emergency: command.priority == crate::Priority::Emergency.to_message(),
         id: command.id.clone(),
         action: command.action.clone(),
         arguments: command.arguments.clone(),

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use fnv::FnvHashMap;
 use kvarter_control::{Desired, Exclusion, Identity, Quality, Reported, Role, Time, TwinId, Twins, Value, ValueRef};
 
+use crate::availability::exclusion;
 use crate::service::{quality, role};
 use crate::state::desired_values::Bound;
 use crate::{Attribute, Catalog, DeviceNumber, Kind, Priority, TwinRef, message, stable_name};
@@ -199,7 +200,10 @@ impl Twins for ListedTwins<'_> {
     }
 
     fn exclusion(&self, id: TwinId) -> Option<Exclusion> {
-        self.twin(id).availability()?.exclusion(self.service)
+        match self.twin(id) {
+            ListedTwin::InPlace(twin) => twin.exclusion(self.service),
+            ListedTwin::Copied(twin) => exclusion(twin.availability.as_deref(), twin.binding.as_deref(), self.service),
+        }
     }
 
     fn reported(&self, id: TwinId, attribute: &str) -> Option<Reported<'_>> {

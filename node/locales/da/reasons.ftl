@@ -1,6 +1,7 @@
 reason-advice = Kun anbefaling: { $sentence }
 reason-released = Tjenesten udelod den af sin seneste beslutning på grund af en reparation, en undtagelse, et svigtende input eller ignorerede ordrer.
 reason-out-of-service = Den er ude af drift, så tjenesterne udelader den.
+reason-overridden-on-site = Den er overstyret på stedet.
 reason-exempt = Den er undtaget fra tjenesten { $service }.
 reason-inactive = Tjenesten { $service } er slået fra eller kører ikke, så den beslutter intet.
 reason-not-handed-back = Den beholder sin sidste ordre, da gatewayen ikke kan give besked om, at ordren er ophørt.

@@ -4,6 +4,7 @@
 reason-advice = Advice only: { $sentence }
 reason-released = The service left it out of its last decision, because of a repair, an exemption, a failed input or ignored orders.
 reason-out-of-service = It is out of service, so services leave it out.
+reason-overridden-on-site = It is overridden on site.
 reason-exempt = It is exempt from the service { $service }.
 reason-inactive = The service { $service } is off or not running, so it decides nothing.
 reason-not-handed-back = It keeps its last order, since its gateway cannot tell it that the order has ended.

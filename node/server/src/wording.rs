@@ -70,6 +70,10 @@ impl Wording {
                 parts.push(self.in_all(|language| text!(language, "reason-exempt", service = service(language))));
                 Some(INACTIVE)
             }
+            Standing::Excluded(Exclusion::Overridden) => {
+                parts.push(self.in_all(|language| text!(language, "reason-overridden-on-site")));
+                Some(INACTIVE)
+            }
             Standing::NotHandedBack => {
                 parts.push(self.in_all(|language| text!(language, "reason-not-handed-back")));
                 Some(REPLACED)

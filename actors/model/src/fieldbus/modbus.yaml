@@ -28,13 +28,14 @@ attributes:
     name: modbusStatus
     title: {en: Modbus status}
     type: enum
-    values: [ok, slow, unreachable, failing, budgetSpent]
+    values: [ok, slow, unreachable, failing, budgetSpent, overridden]
     value_titles:
       ok: {en: OK}
       slow: {en: Slow}
       unreachable: {en: Unreachable}
       failing: {en: Failing}
       budgetSpent: {en: Write budget spent}
+      overridden: {en: Overridden on site}
     derived: true
     description: The connector reports it when it changes.
   - number: 4055
@@ -62,7 +63,9 @@ alarms:
   - 'modbus_unreachable medium: modbusStatus = unreachable for 30s'
   - 'modbus_failing medium: modbusStatus = failing for 30s'
   - 'write_budget_spent high: modbusStatus = budgetSpent'
+  - 'modbus_overridden medium: modbusStatus = overridden for 30s'
 alarm_titles:
+  modbus_overridden: {en: Overridden on site}
   modbus_unreachable: {en: No answer by Modbus}
   modbus_failing: {en: The plant cannot be read or controlled by Modbus}
   write_budget_spent: {en: The day's Modbus writes are spent}
@@ -71,5 +74,7 @@ texts:
     en: the device does not answer by Modbus
   rule_modbus_failing:
     en: Modbus requests to the device keep failing, or it follows a value that has no hold; see its Modbus error
+  rule_modbus_overridden:
+    en: somebody on site or another controller has taken the device over, so Kvarter does not control it
   rule_write_budget_spent:
     en: the device has had as many Modbus writes as it may get in a day

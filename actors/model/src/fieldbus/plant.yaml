@@ -48,7 +48,7 @@ alarms:
   - 'plant_unreachable medium: plantStatus = unreachable for 30s'
   - 'plant_failing medium: plantStatus = failing for 30s'
   - 'plant_budget_spent high: plantStatus = budgetSpent'
-  - 'overridden_on_site low: plantStatus = overridden for 30s'
+  - 'overridden_on_site medium: plantStatus = overridden for 30s'
 alarm_titles:
   plant_unreachable: {en: No answer from the plant}
   plant_failing: {en: The plant cannot be read or controlled}
@@ -62,4 +62,4 @@ texts:
   rule_plant_budget_spent:
     en: the device has had as many OPC UA or BACnet writes as it may get in a day
   rule_overridden_on_site:
-    en: the device follows a value with a higher priority than that of Kvarter
+    en: somebody on site or another controller has taken the device over, so Kvarter does not control it

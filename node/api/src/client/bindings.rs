@@ -6,9 +6,9 @@ use super::Client;
 use crate::DeviceName;
 use crate::error::ApiError;
 use crate::v1::{
-    BindDevicesRequest, BindingOutcome, BindingOutcomes, BindingRevision, ClaimDevicesRequest,
-    DeclareMissingInputsRequest, DeclarePointsRequest, DeviceAddress, DeviceInputs, DevicePoints, FindSensorsRequest,
-    FoundSensor, GetBindingRevisionRequest, YieldDevicesRequest,
+    BindDevicesRequest, BindingOutcome, BindingOutcomes, BindingRevision, ClaimDevicesRequest, ConfirmPlantsRequest,
+    DeclareMissingInputsRequest, DeclarePointsRequest, DeviceAddress, DeviceInputs, DevicePlant, DevicePoints,
+    FindSensorsRequest, FoundSensor, GetBindingRevisionRequest, RecordPlantsRequest, YieldDevicesRequest,
 };
 
 /// Maximum number of devices in one request.
@@ -94,6 +94,32 @@ impl Client {
             outcomes.extend(self.call(None, request).await?.outcomes);
         }
         Ok(outcomes)
+    }
+
+    /// Stores what `connector` must remember of its plants.
+    pub async fn record_plants(
+        &self,
+        connector: &DeviceName,
+        devices: &[DevicePlant],
+    ) -> Result<Vec<BindingOutcome>, ApiError> {
+        // A request with this many of the largest records still fits into a message.
+        const RECORDS_MAX: usize = 100;
+        let mut outcomes = Vec::new();
+        for devices in devices.chunks(RECORDS_MAX) {
+            let request = RecordPlantsRequest { connector: connector.to_string(), devices: devices.to_vec() };
+            outcomes.extend(self.call(None, request).await?.outcomes);
+        }
+        Ok(outcomes)
+    }
+
+    /// Lets connectors steer plants again that a person has checked. `new_equipment` also accepts another identity.
+    pub async fn confirm_plants(
+        &self,
+        names: &[DeviceName],
+        new_equipment: bool,
+    ) -> Result<Vec<BindingOutcome>, ApiError> {
+        let request = ConfirmPlantsRequest { names: names.iter().map(ToString::to_string).collect(), new_equipment };
+        Ok(self.call(None, request).await?.outcomes)
     }
 
     /// Returns numbers that change when bindings do. A node of release 0.2.0 counts as a cluster without bindings.

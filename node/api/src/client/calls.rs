@@ -46,6 +46,9 @@ calls! {
         yield_devices(YieldDevicesRequest) -> v1::BindingOutcomes: IdempotentWrite,
         declare_points(DeclarePointsRequest) -> v1::BindingOutcomes: IdempotentWrite,
         declare_missing_inputs(DeclareMissingInputsRequest) -> v1::BindingOutcomes: IdempotentWrite,
+        record_plants(RecordPlantsRequest) -> v1::BindingOutcomes: IdempotentWrite,
+        // A late repeat might end a newer override.
+        confirm_plants(ConfirmPlantsRequest) -> v1::BindingOutcomes: Write,
         get_binding_revision(GetBindingRevisionRequest) -> v1::BindingRevision: Read,
         find_sensors(FindSensorsRequest) -> v1::FindSensorsResponse: Read,
     }

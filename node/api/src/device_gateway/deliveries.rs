@@ -41,6 +41,8 @@ pub struct DeviceCommand {
     /// W3C trace context of the span `execute command`, which lasts until the command is completed or its deadline
     /// passes. May be empty. See [`Span::remote`].
     pub traceparent: String,
+    /// Whether it has the priority `emergency`.
+    pub is_emergency: bool,
     pub(super) alias: u32,
 }
 
@@ -193,11 +195,13 @@ impl Deliveries {
         drop(parts);
         match admission {
             Admission::Execute => {
-                let CommandDelivery { alias, id, action, arguments, deadline, mut traceparent, .. } = delivery;
+                let CommandDelivery { alias, is_emergency, id, action, arguments, deadline, mut traceparent, .. } =
+                    delivery;
                 span.pass_on(&mut traceparent);
                 let deadline = SystemTime::try_from(deadline?).ok()?;
                 let arguments = arguments.into_iter().filter_map(|it| Some((it.name, it.value?))).collect();
-                let command = DeviceCommand { device, kind, id, action, arguments, deadline, traceparent, alias };
+                let command =
+                    DeviceCommand { device, kind, is_emergency, id, action, arguments, deadline, traceparent, alias };
                 self.state.lock().command_spans.insert(&command, span);
                 Some(Delivery::Command(command))
             }

@@ -17,8 +17,8 @@ use kvarter_actors::{connector_denial, may_read_new_connector};
 use kvarter_api::v1::connector_service_server::ConnectorService;
 use kvarter_api::v1::{
     BindDevicesRequest, BindingOutcome, BindingOutcomes, BindingRevision, BindingState, ClaimDevicesRequest,
-    DeclareMissingInputsRequest, DeclarePointsRequest, DeviceAddress, DeviceInputs, FindSensorsRequest,
-    FindSensorsResponse, GetBindingRevisionRequest, YieldDevicesRequest,
+    ConfirmPlantsRequest, DeclareMissingInputsRequest, DeclarePointsRequest, DeviceAddress, DeviceInputs, DevicePlant,
+    FindSensorsRequest, FindSensorsResponse, GetBindingRevisionRequest, RecordPlantsRequest, YieldDevicesRequest,
 };
 use kvarter_cluster::ShardId;
 use kvarter_conventions::DeviceName;
@@ -27,6 +27,7 @@ use kvarter_records::kinds::Connector;
 use tonic::{Request, Response, Status};
 
 use crate::api::caller::Caller;
+use crate::api::conversion::twin::plant_from_public;
 use crate::api::twins::batch;
 use crate::api::{ask, name, status};
 use crate::audit::Outcome;
@@ -116,6 +117,28 @@ impl ConnectorService for Connectors {
         };
         let devices = request.devices.into_iter().map(asked).collect::<Result<_, Status>>()?;
         change(&caller, devices, request_to(BindingAction::DeclareMissingInputs)).await.map(response)
+    }
+
+    async fn record_plants(&self, request: Request<RecordPlantsRequest>) -> Result<Response<BindingOutcomes>, Status> {
+        let (caller, request) = caller_of(request)?;
+        let own = named(&request.connector)?;
+        let asked = |DevicePlant { device, plant }: DevicePlant| {
+            let binding = ConnectorBinding { plant: plant.map(plant_from_public), ..own.clone() };
+            Ok((name::parse_device(&device, "devices.device")?, binding))
+        };
+        let devices = request.devices.into_iter().map(asked).collect::<Result<_, Status>>()?;
+        change(&caller, devices, request_to(BindingAction::RecordPlants)).await.map(response)
+    }
+
+    async fn confirm_plants(
+        &self,
+        request: Request<ConfirmPlantsRequest>,
+    ) -> Result<Response<BindingOutcomes>, Status> {
+        let (caller, request) = caller_of(request)?;
+        let names = name::parse_distinct_devices(&request.names, "names")?;
+        let devices = names.into_iter().map(|name| (name, ConnectorBinding::default())).collect();
+        let template = ChangeBindings { confirmed: request.new_equipment, ..request_to(BindingAction::ConfirmPlants) };
+        change(&caller, devices, template).await.map(response)
     }
 
     async fn get_binding_revision(
@@ -274,7 +297,8 @@ async fn change(caller: &Caller, devices: Vec<Asked>, template: ChangeBindings) 
 
 /// Records what a person has changed, and what anybody was denied. Connectors repeat their calls at each start.
 fn audit(caller: &Caller, request: &ChangeBindings, devices: &[Asked], outcomes: &[message::BindingOutcome]) {
-    let is_routine = request.dry_run || !matches!(request.action(), BindingAction::Bind | BindingAction::Yield);
+    let is_routine = request.dry_run
+        || !matches!(request.action(), BindingAction::Bind | BindingAction::Yield | BindingAction::ConfirmPlants);
     let audited = caller.audit().items();
     for ((name, _), outcome) in devices.iter().zip(outcomes) {
         let outcome = match outcome.state() {

@@ -57,6 +57,7 @@ impl Method {
                 method,
                 "BindDevices" | "ClaimDevices" | "DeclarePoints" | "DeclareMissingInputs" | "FindSensors"
             )
+            || method == "RecordPlants"
             || matches!(method, "PutSchedule" | "PreviewSchedule" | "ListSchedules")
             || matches!(method, "StartTrial" | "ListTrials" | "ReadHistory" | "UpdateSummaryPolicy")
             || matches!(method, "CheckInputs" | "ListGains" | "ListWarnings" | "PrepareWarning")
@@ -135,7 +136,8 @@ fn need(service: &str, method: &str) -> Option<Need> {
         ("ConnectorService", "ClaimDevices" | "YieldDevices" | "DeclarePoints" | "DeclareMissingInputs") => {
             Somewhere(&[Report])
         }
-        ("ConnectorService", "GetBindingRevision") => Somewhere(&[Report]),
+        ("ConnectorService", "GetBindingRevision" | "RecordPlants") => Somewhere(&[Report]),
+        ("ConnectorService", "ConfirmPlants") => Somewhere(&[Steer]),
         ("ConnectorService", "FindSensors") => Somewhere(&[Report, Configure]),
 
         ("MoveService", "ListDependents") => Somewhere(&[Read]),

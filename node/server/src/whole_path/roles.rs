@@ -196,7 +196,7 @@ async fn a_waiting_command_of_a_revoked_client_is_cancelled_or_taken_over() {
         revoke(choice).await.unwrap();
         let mut open = Vec::new();
         for name in town.twin(QUAY_PUMP).await.open_commands {
-            let request = GetCommandRequest { name, ..GetCommandRequest::default() };
+            let request = GetCommandRequest { name };
             open.push(commands(ADMIN).get_command(request).await.unwrap().into_inner().caller);
         }
         assert_eq!(open, callers);

@@ -42,6 +42,7 @@ const DENIED: &str = "AccessService/GrantRole AccessService/RevokeRole AccessSer
     ClusterAdmin/RemoveNode ClusterAdmin/DeclareNodeLost ClusterAdmin/RebuildNode ClusterAdmin/HoldUpgrade \
     ClusterAdmin/FinishUpgrade CommandService/IssueCommand CommandService/IssueCommands CommandService/CancelCommand \
     ConnectorService/ClaimDevices ConnectorService/YieldDevices ConnectorService/DeclarePoints \
+    ConnectorService/RecordPlants ConnectorService/ConfirmPlants \
     ConnectorService/DeclareMissingInputs DeviceGateway/Connect HistoryService/UpdateSummaryPolicy \
     OrderService/StartOrder OrderService/HaltOrder OrderService/UndoOrder PageService/CreatePersonalLink \
     ScheduleService/PutSchedule ScheduleService/PauseSchedule ScheduleService/RemoveSchedule ServiceSteps/StepService";

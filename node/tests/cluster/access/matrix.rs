@@ -281,6 +281,8 @@ fn rules_of_connectors() -> Vec<Rule> {
         rule("ConnectorService/YieldDevices", "gateway admin", lost).answers(Code::Ok, "BINDING_STATE_DONE"),
         rule("ConnectorService/DeclarePoints", "gateway admin", own).answers(Code::Ok, "claim it first"),
         rule("ConnectorService/DeclareMissingInputs", "gateway admin", own).answers(Code::Ok, "claim it first"),
+        rule("ConnectorService/RecordPlants", "gateway admin", own).answers(Code::Ok, "claim it first"),
+        rule("ConnectorService/ConfirmPlants", "operator vendor admin", r#"{"names": ["TWIN"]}"#),
         rule("ConnectorService/ClaimDevices", "gateway admin", own),
     ]
 }

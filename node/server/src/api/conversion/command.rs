@@ -111,6 +111,7 @@ pub(crate) fn delivery(
         shard: shard.0,
         epoch,
         traceparent: command.traceparent,
+        is_emergency: command.is_emergency,
     }
 }
 

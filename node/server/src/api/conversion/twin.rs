@@ -130,7 +130,18 @@ fn binding_to_public(binding: message::ConnectorBinding) -> v1::ConnectorBinding
         previous: binding.previous.into_iter().map(binding_to_public).collect(),
         protocol: binding.protocol,
         missing_inputs: binding.missing_inputs,
+        plant: binding.plant.map(|plant| plant_to_public(*plant)),
     }
+}
+
+fn plant_to_public(plant: message::PlantRecord) -> Box<v1::PlantRecord> {
+    let message::PlantRecord { identity, other_identity, overridden, left_behind, notes, confirmations } = plant;
+    Box::new(v1::PlantRecord { identity, other_identity, overridden, left_behind, notes, confirmations })
+}
+
+pub(crate) fn plant_from_public(plant: v1::PlantRecord) -> Box<message::PlantRecord> {
+    let v1::PlantRecord { identity, other_identity, overridden, left_behind, notes, confirmations } = plant;
+    Box::new(message::PlantRecord { identity, other_identity, overridden, left_behind, notes, confirmations })
 }
 
 pub(crate) fn former_name(former: &message::FormerName) -> v1::FormerName {
