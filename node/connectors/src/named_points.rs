@@ -2,10 +2,12 @@
 //!
 //! Both protocols have the same mapping files. `file.rs` defines their keys, `mapping.rs` and `points.rs` check them,
 //! and `codec.rs` converts values. `image.rs` and `model.rs` present a device to the steering of `crate::plant`, and
-//! `protocol.rs` finds it through its binding. `survey.rs` reads a device once, to try out a mapping.
+//! `protocol.rs` finds it through its binding. `fitness.rs` checks a mapping against the plant, and
+//! `survey.rs` reads a device once, to try out a mapping.
 
 mod codec;
 mod file;
+mod fitness;
 mod image;
 mod mapping;
 mod model;
@@ -13,11 +15,13 @@ mod points;
 mod protocol;
 pub(crate) mod survey;
 #[cfg(test)]
-mod test_harness;
+pub(crate) mod test_harness;
 #[cfg(test)]
 mod tests;
+mod undo;
 
 use std::fmt::Display;
+use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -29,6 +33,7 @@ pub(crate) use self::protocol::NamedPoints;
 use crate::arguments::CommonArguments;
 use crate::key_error::require;
 use crate::observation::Refusal;
+pub(crate) use crate::plant::equipment::Equipment;
 use crate::plant::line::RequestError;
 use crate::plant::protocol::Terms;
 
@@ -77,9 +82,26 @@ pub(crate) trait PointProtocol: 'static {
         timeout: Duration,
     ) -> Result<(), RequestError>;
 
-    /// Returns why `point` cannot be written, if that is known without a write.
-    async fn write_refusal(&self, _point: &Self::Point) -> Result<Option<Refusal>, RequestError> {
-        Ok(None)
+    /// Returns what equipment has answered the last `read` of `server`. It is called after every read, so the client may
+    /// answer from what it has learnt recently, unless a request has gone unanswered since.
+    async fn equipment(&self, _server: &Self::Server, _timeout: Duration) -> Result<Equipment, RequestError> {
+        Ok(Equipment::default())
+    }
+
+    /// Returns what the plant states about each of the `points`, in their order. A point that the plant lacks, or about
+    /// which it says nothing, gets the default.
+    async fn describe(
+        &self,
+        _server: &Self::Server,
+        points: &[&Self::Point],
+        _timeout: Duration,
+    ) -> Result<Vec<PointFacts>, RequestError> {
+        Ok(vec![PointFacts::default(); points.len()])
+    }
+
+    /// Returns the priority of the connector's slot, if the protocol has slots.
+    fn priority(&self) -> Option<u8> {
+        None
     }
 
     /// Ends the client's session, if it has one.
@@ -97,7 +119,7 @@ pub(crate) struct Site<S> {
 }
 
 /// Which part of a point is read or written.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub(crate) enum Part {
     Value,
     /// The value of a watchdog, or of a switch to remote control. Such a point exists only for the connector, so its last
@@ -105,6 +127,21 @@ pub(crate) enum Part {
     Signal,
     /// The connector's slot in the point's priority array.
     Slot,
+    /// The slot with this priority, which the connector used before its priority was changed. It is only ever emptied.
+    FormerSlot(u8),
+}
+
+/// What a plant states about one point, apart from its value.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct PointFacts {
+    /// The point's unit, as a symbol that [`kvarter_kit::unit`] knows.
+    pub(crate) unit: Option<String>,
+    /// The numbers that the point can hold. A boolean holds 0 to 1.
+    pub(crate) range: Option<RangeInclusive<f64>>,
+    /// Whether the point holds texts instead of numbers.
+    pub(crate) is_text: bool,
+    /// Why the point cannot be written, if that is known without a write.
+    pub(crate) unwritable: Option<Refusal>,
 }
 
 /// What a plant says of one point. Values of integer types are JSON integers, and all other numbers are floats.

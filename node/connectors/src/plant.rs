@@ -8,19 +8,24 @@
 //!
 //! Holds, the watchdog and the hand-back are written once, in `steering.rs`. A protocol only reads and writes, through
 //! three traits: `protocol.rs` finds a device, `line.rs` carries its requests, and `model.rs` says what they mean.
-//! A connector's options supply the protocol as a [`PlantSource`].
+//! `record.rs` has what outlasts a restart. A connector's options supply the protocol as a [`PlantSource`].
 
+#[cfg(test)]
+mod awkward_plant;
 pub(crate) mod commissioning_kinds;
 pub(crate) mod condition;
 pub(crate) mod device;
+pub(crate) mod equipment;
 mod gaps;
 pub(crate) mod image;
+mod leftovers;
 pub(crate) mod line;
 pub(crate) mod mapping;
 pub(crate) mod model;
 pub(crate) mod one_or_more;
 mod partners;
 pub(crate) mod protocol;
+pub(crate) mod record;
 pub(crate) mod remote_sign;
 pub(crate) mod report;
 mod restore;
@@ -40,10 +45,11 @@ use std::sync::Arc;
 
 use anyhow::bail;
 use kvarter_api::{Confirmation, HandBackOptions};
+use kvarter_kit::log;
 use kvarter_kit::part::Placement;
 use tokio::sync::mpsc;
 
-use self::mapping::PlantMapping;
+use self::mapping::{NO_WATCHDOG, PlantMapping, Settings};
 use self::protocol::{Protocol, Terms};
 use self::stations::Stations;
 use self::uplink::Uplink;
@@ -137,6 +143,14 @@ impl<S: PlantSource> Connector for Plants<S> {
     }
 
     async fn probe(&self) -> anyhow::Result<()> {
+        let Terms { name, title, .. } = S::Protocol::TERMS;
+        if S::Protocol::ADDRESS_LABEL.is_some() {
+            log(format_args!(
+                "note: this check reads no {title} plant: test each mapping's types, ranges and units with `kvarter \
+                 connect {name} read`"
+            ));
+        }
+        check_watchdogs(self.mappings.iter().map(PlantMapping::settings)).map_err(at_key("mapping"))?;
         self.source.probe().await
     }
 
@@ -150,7 +164,8 @@ impl<S: PlantSource> Connector for Plants<S> {
         let Kit { directory, intake, orders, stop, lease, .. } = kit;
         let mappings: Vec<_> = self.mappings.into_iter().map(Arc::new).collect();
         let (results, results_rx) = mpsc::channel(ORDERS_MAX);
-        let uplink = Uplink { directory, intake, lease, results, points: RefCell::default() };
+        let uplink =
+            Uplink { directory, intake, lease, results, points: RefCell::default(), records: RefCell::default() };
         let (listings, listings_rx) = mpsc::channel(1);
         let stations = Stations::new(&protocol, &mappings, &self.kinds, &uplink);
         let district = self.district.as_deref();
@@ -158,11 +173,18 @@ impl<S: PlantSource> Connector for Plants<S> {
             () = Box::pin(stations.run(listings_rx, orders, &stop)) => Ok(()),
             never = Box::pin(roster::watch::<S::Protocol>(district, directory, listings)) => match never {},
             never = Box::pin(crate::points::declare(directory, || uplink.points.borrow().clone())) => match never {},
+            never = Box::pin(uplink.store_records()) => match never {},
             Err(error) = Box::pin(uplink.answer_commands(results_rx)) => Err(error.into()),
         };
         protocol.close().await;
         ended
     }
+}
+
+/// Names each of the mappings that will be refused for lack of a watchdog.
+fn check_watchdogs<'a>(mappings: impl Iterator<Item = &'a Settings>) -> Result<(), String> {
+    let models: Vec<_> = mappings.filter(|it| it.lacks_watchdog).map(|it| format!("`{}`", it.model)).collect();
+    if models.is_empty() { Ok(()) } else { Err(format!("{}: {NO_WATCHDOG}", models.join(", "))) }
 }
 
 fn check_pair<M: PlantMapping>(one: &M, other: &M) -> Result<(), String> {
@@ -179,4 +201,18 @@ fn check_pair<M: PlantMapping>(one: &M, other: &M) -> Result<(), String> {
         ));
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::modbus::test_harness::{CONTROL, WATCHDOG, mapping, pump_mapping};
+
+    #[test]
+    fn the_check_names_each_mapping_that_lacks_a_watchdog() {
+        let untimed = pump_mapping(CONTROL);
+        let mappings = [mapping("old", &untimed), mapping("new", &pump_mapping(WATCHDOG)), mapping("older", &untimed)];
+        let refusal = check_watchdogs(mappings.iter().map(|mapping| mapping.settings()));
+        assert_eq!(refusal, Err(format!("`old`, `older`: {NO_WATCHDOG}")));
+    }
 }

@@ -21,6 +21,12 @@ impl Origin {
         Self { file: Some(file.to_owned()), text, options: Vec::new() }
     }
 
+    /// Returns a number that changes with the mapping's text, and is the same in every process.
+    pub(crate) fn digest(&self) -> u64 {
+        let digest = ring::digest::digest(&ring::digest::SHA256, self.text.as_bytes());
+        digest.as_ref().iter().take(6).fold(0, |high, byte| (high << 8) | u64::from(*byte))
+    }
+
     /// Adds the location to a syntax error, or to an error about a key of the mapping such as `down.topic`.
     pub(crate) fn locate(&self, error: &anyhow::Error) -> anyhow::Error {
         let message = format!("{error:#}");

@@ -19,7 +19,7 @@ use super::register::{Block, Registers};
 use super::sunspec::{Discovery, Settings};
 use crate::connector::{Kinds, kind_named};
 use crate::plant::commissioning_kinds;
-use crate::plant::mapping::PlantMapping as _;
+use crate::plant::mapping::{NO_WATCHDOG, PlantMapping as _};
 use crate::plant::model::Model;
 
 /// Number of unanswered requests after which a device counts as dead. One is not enough, because some devices ignore
@@ -77,6 +77,7 @@ impl ReadArguments {
         };
         let mut report = Report::default();
         let kinds = commissioning_kinds::check(&mut mapping, connection, &mut report.warnings).await?;
+        report.warnings.extend(mapping.settings().lacks_watchdog.then(|| NO_WATCHDOG.to_owned()));
         let mut unit = Unit {
             line: Line::new(self.address.clone(), None),
             endpoint: self.address,

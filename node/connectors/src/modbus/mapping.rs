@@ -16,6 +16,7 @@ mod slot;
 mod survey;
 #[cfg(test)]
 mod tests;
+mod undo;
 
 use std::ops::RangeInclusive;
 use std::path::Path;
@@ -28,12 +29,14 @@ use self::file::{DownKeys, File};
 pub(super) use self::register_map::RegisterMap;
 pub(super) use self::sharing::Collision;
 pub(super) use self::survey::{Replies, Survey};
+pub(super) use self::undo::RegisterUndo;
 use super::line::{LineSettings, WriteFunction};
 use super::sunspec;
 use crate::connector::{Kinds, kind_named};
 use crate::mapping::Origin;
 use crate::observation::quoted;
 use crate::plant::mapping::{self, PlantMapping, SettingKeys, Settings, WRITES_PER_DAY_DEFAULT, at, located, seconds};
+use crate::plant::model::Model as _;
 use crate::promises::Promises;
 
 const REVERT_TIMES_S: RangeInclusive<f64> = 1.0..=3_600.0;
@@ -81,6 +84,7 @@ impl Mapping {
         };
         let down = file.down.as_ref();
         let is_sunspec = matches!(layout, Layout::SunSpec(_));
+        let is_untimed = matches!(&layout, Layout::Registers(map) if map.writes() && map.timer().is_none());
         let default_writes = if is_sunspec { sunspec::WRITES_PER_DAY } else { WRITES_PER_DAY_DEFAULT };
         let settings = Settings::new(SettingKeys {
             model: file.model.as_deref().unwrap_or(default_model),
@@ -88,6 +92,7 @@ impl Mapping {
             timeout_s: file.timeout_s,
             writes_per_day: down.and_then(|down| down.writes_per_day).unwrap_or(default_writes),
             outage_max_s: down.and_then(|down| down.outage_max_s),
+            lacks_watchdog: is_untimed && !down.is_some_and(|down| down.accept_no_heartbeat),
         })?;
         let line = line_settings(file, settings.timeout)?;
         Ok(Self { settings, unit_id: file.unit_id.unwrap_or(1), line, layout, origin: Origin::default() })
@@ -126,6 +131,10 @@ impl PlantMapping for Mapping {
             Layout::Registers(map) => map.writes(),
             Layout::SunSpec(settings) => settings.steers,
         }
+    }
+
+    fn digest(&self) -> u64 {
+        self.origin.digest()
     }
 
     fn promises(&self, kind: &str) -> Promises {
@@ -181,6 +190,7 @@ fn sunspec_settings(file: &File) -> anyhow::Result<sunspec::Settings> {
         ("coil_function", file.coil_function.is_some()),
         ("attributes", !file.attributes.is_empty()),
         ("down.control", !down.control.0.is_empty()),
+        ("down.offered", down.offered.is_some()),
         ("down.watchdog", down.watchdog.is_some()),
         ("down.revert.holding", revert.is_some_and(|keys| keys.slot().has_address())),
         ("down.revert.value", revert.is_some_and(|keys| keys.value.is_some())),

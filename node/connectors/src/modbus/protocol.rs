@@ -7,11 +7,13 @@ use kvarter_api::v1::{AttributeCondition, Comparison, Twin, TwinFilter, Value};
 use kvarter_kit::whole;
 use kvarter_records::fieldbus;
 use kvarter_records::fieldbus::modbus::{ADDRESS, INDEX, MODEL, UNIT};
+use serde::Deserialize as _;
+use serde_json::Value as Json;
 use tokio_modbus::ExceptionCode;
 
 use super::endpoint::{Endpoint, Networks};
 use super::line::{Line, LineError};
-use super::mapping::{self, Collision, Mapping};
+use super::mapping::{self, Collision, Mapping, RegisterUndo};
 use super::register::{Block, Registers, Write};
 use super::sunspec::ModelSearch;
 use crate::observation::Refusal;
@@ -19,6 +21,7 @@ use crate::plant::line::RequestError;
 use crate::plant::mapping::PlantMapping as _;
 use crate::plant::model::{Held, Model};
 use crate::plant::protocol::{Layout, Location, Protocol, Terms};
+use crate::plant::record::Undo;
 use crate::plant::roster::{Assignment, ListedTwin};
 use crate::{plant, points};
 
@@ -36,6 +39,11 @@ pub(crate) struct UnitAddress {
 }
 
 impl UnitAddress {
+    /// Names the unit in a form that all connectors spell alike.
+    fn url(&self) -> String {
+        format!("modbus://{}:{}/{}", points::host(&self.endpoint.host), self.endpoint.port, self.unit)
+    }
+
     fn of(twin: &ListedTwin, mapping: &Mapping) -> Result<Self, Refusal> {
         let number = |name: &str| twin.properties.get(name).and_then(Value::number);
         let endpoint = twin.address.parse()?;
@@ -83,7 +91,7 @@ impl Protocol for Modbus {
     fn locate(&self, twin: &ListedTwin, mapping: &Mapping) -> Result<Location<UnitAddress>, Refusal> {
         let address = UnitAddress::of(twin, mapping)?;
         let UnitAddress { endpoint, unit, index } = &address;
-        let plant = format!("modbus://{}:{}/{unit}", points::host(&endpoint.host), endpoint.port);
+        let plant = address.url();
         let written = match mapping.registers() {
             _ if !mapping.writes() => Vec::new(),
             Some(map) => map.written_registers().map(|it| format!("{plant}/{:?}/{}", it.table, it.address)).collect(),
@@ -114,6 +122,19 @@ impl Protocol for Modbus {
                 Layout::Searched(Box::new(ModelSearch::new(&device.kind.name, device.location.address.index, settings)))
             }
         }
+    }
+
+    fn equipment_name(device: &Assignment<Self>) -> String {
+        device.location.address.url()
+    }
+
+    /// A SunSpec device needs none, because its revert timer ends every value.
+    fn undo(device: &Assignment<Self>, is_owed: impl Fn(&str) -> bool) -> Vec<Undo> {
+        device.mapping.registers().map(|map| map.undo(is_owed)).unwrap_or_default()
+    }
+
+    fn share_switch(one: &Assignment<Self>, other: &Assignment<Self>) -> bool {
+        one.mapping.registers().zip(other.mapping.registers()).is_some_and(|(own, others)| own.shares_switch(others))
     }
 
     fn collision(device: &Assignment<Self>, earlier: &Assignment<Self>) -> Option<Refusal> {
@@ -164,6 +185,15 @@ impl plant::line::Line<Modbus> for Line {
             }
             error
         })
+    }
+
+    async fn undo(&mut self, device: &Assignment<Modbus>, _identity: &str, write: &Json) -> Result<(), RequestError> {
+        let undo = RegisterUndo::deserialize(write).map_err(RequestError::unreadable)?;
+        let present = match undo.needed_block() {
+            Some(block) => plant::line::Line::read(self, device, block).await?,
+            None => Vec::new(),
+        };
+        plant::line::Line::write(self, device, &undo.write(&present)).await
     }
 
     fn disconnect(&mut self) {

@@ -100,7 +100,9 @@ pub(crate) fn polled_device(kind: &str, text: &str, now: Instant) -> PolledDevic
     let name = DeviceName::new("storm", "plant-1").unwrap();
     let assignment = Assigner::new(&modbus(1), &mappings, &KINDS).assign(&name, &twin).unwrap();
     let rhythm = Rhythm { start: now, offset: Duration::ZERO };
-    PolledDevice::new(assignment, twin.budget(mappings[0].as_ref()), rhythm, now)
+    let mut device = PolledDevice::new(assignment, twin.budget(mappings[0].as_ref()), rhythm, now);
+    device.lacks_watchdog = false;
+    device
 }
 
 /// Returns the time until which the device has nothing to do, at most `end`. Returns `None` if it has a request
@@ -141,7 +143,7 @@ impl Bench {
 
     /// Sets the desired speed as a person or as a service. A person's value has no end time.
     pub(crate) fn hold_as(&mut self, speed: u16, is_persons: bool) {
-        let hold = Hold { value: f64::from(speed).into(), is_persons, has_end: !is_persons };
+        let hold = Hold { value: f64::from(speed).into(), is_persons, is_emergency: false, has_end: !is_persons };
         self.device.steering.hold("speed", hold, self.now);
     }
 
@@ -208,6 +210,9 @@ impl Bench {
         let fields = match request {
             DeviceRequest::Read(block) => self.device.finish_read(block, result.map_err(Into::into), self.now).fields,
             DeviceRequest::Write(write) => {
+                if matches!(result, Err(LineError::Exception(_))) {
+                    self.device.steering.note_refusal();
+                }
                 return self.device.finish_write(&write, result.map(drop).map_err(|error| error.to_string()), self.now);
             }
         };

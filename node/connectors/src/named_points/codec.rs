@@ -1,8 +1,11 @@
 //! Converts between the values of points and those of attributes. Pure.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 
 use kvarter_api::v1::{Attribute, ValueType};
+use kvarter_conventions::unit_symbol;
 use serde_json::Value as Json;
 
 use super::file::{RuleKeys, TargetKeys};
@@ -22,6 +25,11 @@ pub(super) struct Codec {
     otherwise: Option<Json>,
     rounds: bool,
     value_type: ValueType,
+    /// The values of a numeric attribute.
+    range: RangeInclusive<f64>,
+    is_percentage: bool,
+    /// The bit of the point's value that is read, or `None` for the whole value.
+    bit: Option<u32>,
 }
 
 impl Codec {
@@ -29,8 +37,11 @@ impl Codec {
         if keys.values.is_empty() && keys.r#else.is_some() {
             return Err("`else` needs `values`".to_owned());
         }
+        if keys.bit.is_some_and(|bit| bit >= u64::BITS) {
+            return Err("`bit` must be from 0 to 63".to_owned());
+        }
         let scale = Scale::new(keys.factor, keys.offset, keys.unit.clone())?;
-        Ok(Self { rounds: keys.round, ..Self::new(scale, &keys.values, keys.r#else.clone())? })
+        Ok(Self { rounds: keys.round, bit: keys.bit, ..Self::new(scale, &keys.values, keys.r#else.clone())? })
     }
 
     /// A target without a table of its own inherits the conversion of the `rule` that reads the attribute.
@@ -39,14 +50,23 @@ impl Codec {
         if keys.take.is_some() || !keys.values.is_empty() {
             return Self::new(own, &keys.values, keys.take.clone());
         }
-        let values = if own.is_stated() { &keys.values } else { &rule.values };
+        let values = if own.is_stated() || rule.bit.is_some() { &keys.values } else { &rule.values };
         Self::new(own.inherit(rule.factor, rule.offset, rule.unit.as_deref())?, values, None)
     }
 
     fn new(scale: Scale, values: &BTreeMap<String, Json>, otherwise: Option<Json>) -> Result<Self, String> {
         scale.check_beside_table(!values.is_empty() || otherwise.is_some())?;
         let values = values.iter().map(|(key, value)| (literal(key), value.clone())).collect();
-        Ok(Self { scale, values, otherwise, rounds: false, value_type: ValueType::Unspecified })
+        Ok(Self {
+            scale,
+            values,
+            otherwise,
+            rounds: false,
+            value_type: ValueType::Unspecified,
+            range: f64::MIN..=f64::MAX,
+            is_percentage: false,
+            bit: None,
+        })
     }
 
     /// Adopts the attribute's type and unit.
@@ -55,6 +75,8 @@ impl Codec {
         if matches!(self.value_type, ValueType::Point | ValueType::List | ValueType::Geometry) {
             return Err("a point cannot hold an attribute of its type".to_owned());
         }
+        self.range = attribute.minimum.unwrap_or(f64::MIN)..=attribute.maximum.unwrap_or(f64::MAX);
+        self.is_percentage = unit_symbol(&attribute.unit) == "%";
         self.rounds |= self.value_type == ValueType::Integer;
         self.scale.fit(attribute)?;
         self.values.iter_mut().try_for_each(|(_, value)| fit_value(value, attribute))
@@ -66,8 +88,35 @@ impl Codec {
         self.otherwise.iter_mut().try_for_each(|value| fit_value(value, attribute))
     }
 
+    /// Returns the codec for a point whose unit the plant states.
+    pub(super) fn for_unit(&self, unit: &str) -> Result<Cow<'_, Self>, Refusal> {
+        let scale = if self.has_amounts() { self.scale.for_unit(unit)? } else { None };
+        Ok(scale.map_or(Cow::Borrowed(self), |scale| Cow::Owned(Self { scale, ..self.clone() })))
+    }
+
+    /// Returns contents that a point with this `range` must be able to hold, or else the mapping cannot work. Of the
+    /// numbers, any one is enough, since a plant may be smaller than the kind allows. A percentage must reach 50.
+    pub(super) fn needed_contents(&self, range: Option<&RangeInclusive<f64>>) -> impl Iterator<Item = Json> {
+        let mut values = Vec::new();
+        if self.has_amounts() {
+            let held = range.map_or(0.0, |range| self.scale.up(range.start().midpoint(*range.end())));
+            values.push(Json::from(held.clamp(*self.range.start(), *self.range.end())));
+            values.extend(self.is_percentage.then(|| Json::from(50.0)));
+        } else if self.value_type == ValueType::Boolean {
+            values.extend([false, true].map(Json::from));
+        }
+        let listed = self.values.iter().map(|(content, _)| content).chain(&self.otherwise).cloned();
+        listed.chain(values.into_iter().filter_map(|value| self.encode(&value).ok()))
+    }
+
+    fn has_amounts(&self) -> bool {
+        let is_numeric = matches!(self.value_type, ValueType::Number | ValueType::Integer);
+        is_numeric && self.values.is_empty() && self.otherwise.is_none() && self.bit.is_none()
+    }
+
     /// Converts a point's value to that of the attribute.
     pub(super) fn decode(&self, content: &Json) -> Result<Json, Refusal> {
+        let content = &bit_of(content, self.bit)?;
         if !self.values.is_empty() {
             let listed = self.values.iter().find(|(key, _)| is_same(key, content)).map(|(_, value)| value);
             let lacks = || format!("the mapping's `values` lack {}; add it, or `else`", shown(content));
@@ -109,6 +158,14 @@ impl Codec {
     }
 }
 
+/// Returns one bit of a status word as 0 or 1, or all of `content` if no bit is named.
+pub(super) fn bit_of(content: &Json, bit: Option<u32>) -> Result<Json, Refusal> {
+    let Some(bit) = bit else { return Ok(content.clone()) };
+    let word = content.as_u64().or_else(|| content.as_i64().map(i64::cast_unsigned));
+    let word = word.ok_or_else(|| format!("`bit` needs a whole number, and the plant has {}", shown(content)))?;
+    Ok((word.checked_shr(bit).unwrap_or(0) & 1).into())
+}
+
 /// Returns whether a point that shows `shown` has received `written`, as far as its type can hold that.
 pub(super) fn has_received(shown: &Json, written: &Json) -> bool {
     match written.as_f64() {
@@ -131,7 +188,7 @@ pub(super) fn literal(text: &str) -> Json {
     parsed.filter(|json| json.is_number() || json.is_boolean()).unwrap_or_else(|| text.into())
 }
 
-fn magnitude(content: &Json) -> Option<f64> {
+pub(super) fn magnitude(content: &Json) -> Option<f64> {
     content.as_f64().or_else(|| content.as_bool().map(f64::from))
 }
 

@@ -28,6 +28,7 @@ pub(super) struct RuleKeys {
     pub(super) offset: Option<f64>,
     pub(super) unit: Option<String>,
     pub(super) round: bool,
+    pub(super) bit: Option<u32>,
     pub(super) values: BTreeMap<String, Json>,
     pub(super) r#else: Option<Json>,
     pub(super) optional: Option<bool>,
@@ -55,6 +56,7 @@ pub(super) struct DownKeys {
     #[serde(alias = "heartbeat")]
     pub(super) watchdog: Option<WatchdogKeys>,
     pub(super) accept_no_heartbeat: bool,
+    pub(super) offered: Option<OfferKeys>,
     pub(super) writes_per_day: Option<u32>,
     pub(super) outage_max_s: Option<u32>,
 }
@@ -78,6 +80,15 @@ pub(super) struct WatchdogKeys {
     pub(super) value: Option<String>,
     pub(super) every_s: Option<f64>,
     pub(super) timeout_s: Option<u32>,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, deny_unknown_fields, expecting = "keys such as {point: …}")]
+pub(super) struct OfferKeys {
+    #[serde(alias = "node", alias = "object")]
+    pub(super) point: Option<String>,
+    pub(super) bit: Option<u32>,
+    pub(super) value: Option<Json>,
 }
 
 impl Keys for TargetKeys {

@@ -2,16 +2,22 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::sync::Arc;
 
 use serde_json::Value as Json;
 
-use super::Sample;
 use super::codec::has_received;
+use super::{Equipment, PointFacts, Sample};
 use crate::plant::image::Image;
 
-/// The samples of a device, by the index of their points in its mapping.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(crate) struct Samples(pub(super) BTreeMap<usize, Sample>);
+pub(crate) struct Samples {
+    /// By the index of the point in the device's mapping.
+    pub(super) values: BTreeMap<usize, Sample>,
+    /// What the plant states about all points of the mapping, in their order.
+    pub(super) facts: Arc<[PointFacts]>,
+    pub(super) equipment: Equipment,
+}
 
 /// The only block of a device. The client splits it into as many requests as the server needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -34,6 +40,12 @@ impl Sample {
     }
 }
 
+impl Samples {
+    pub(super) fn facts(&self, point: usize) -> Option<&PointFacts> {
+        self.facts.get(point)
+    }
+}
+
 impl Image for Samples {
     type Block = AllPoints;
     type Reply = Self;
@@ -45,18 +57,18 @@ impl Image for Samples {
     }
 
     fn has_read(&self, _: AllPoints) -> bool {
-        !self.0.is_empty()
+        !self.values.is_empty()
     }
 
     fn shown(&self, write: &PointWrite) -> Option<PointWrite> {
-        let shown = self.0.get(&write.point)?.value()?;
+        let shown = self.values.get(&write.point)?.value()?;
         let value = if has_received(shown, &write.value) { &write.value } else { shown };
         Some(PointWrite { point: write.point, value: value.clone() })
     }
 
     fn apply(&mut self, write: &PointWrite) {
         if let Some(Sample::Good(value) | Sample::Uncertain { value, .. } | Sample::Slot { own: value, .. }) =
-            self.0.get_mut(&write.point)
+            self.values.get_mut(&write.point)
         {
             value.clone_from(&write.value);
         }

@@ -7,7 +7,7 @@ use kvarter_kit::text_file;
 use serde_json::Value as Json;
 
 use super::codec::{Codec, is_same, literal};
-use super::file::{ControlKeys, DownKeys, File, RuleKeys, TargetKeys, WatchdogKeys};
+use super::file::{ControlKeys, File, OfferKeys, RuleKeys, TargetKeys, WatchdogKeys};
 use super::points::Points;
 use super::{Dialect, Part};
 use crate::connector::{Kinds, kind_named, plain_kind};
@@ -28,6 +28,7 @@ pub(crate) struct PointMapping {
     pub(super) attributes: BTreeMap<String, Binding>,
     pub(super) controls: Vec<Control>,
     pub(super) watchdog: Option<Watchdog>,
+    pub(super) offer: Option<Offer>,
     promises: Promises,
     origin: Origin,
 }
@@ -63,6 +64,14 @@ pub(super) struct Control {
     pub(super) release: Json,
     /// Whether the switch is written before the values, because the plant accepts values only under remote control.
     pub(super) is_first: bool,
+}
+
+/// A point that the connector only reads, and that has `value` while the plant offers remote control.
+#[derive(Debug)]
+pub(super) struct Offer {
+    pub(super) point: usize,
+    pub(super) bit: Option<u32>,
+    pub(super) value: Json,
 }
 
 #[derive(Debug)]
@@ -112,6 +121,8 @@ impl PointMapping {
         let down = &file.down;
         let controls: Result<_, _> = down.control.0.iter().map(|keys| Control::new(keys, &mut points)).collect();
         let watchdog = down.watchdog.as_ref().map(|keys| Watchdog::new(keys, &mut points)).transpose();
+        let offer = down.offered.as_ref().map(|keys| Offer::new(keys, &mut points)).transpose();
+        let writes = attributes.values().any(|binding| !binding.targets.is_empty());
         let mapping = Self {
             settings: Settings::new(SettingKeys {
                 model: file.model.as_deref().unwrap_or(default_model),
@@ -119,31 +130,25 @@ impl PointMapping {
                 timeout_s: file.timeout_s,
                 writes_per_day: down.writes_per_day.unwrap_or(WRITES_PER_DAY_DEFAULT),
                 outage_max_s: down.outage_max_s,
+                lacks_watchdog: writes && down.watchdog.is_none() && !down.accept_no_heartbeat,
             })?,
             kind: plain_kind(kind),
             points,
             attributes,
             controls: controls.map_err(at("down.control"))?,
             watchdog: watchdog.map_err(at("down.watchdog"))?,
+            offer: offer.map_err(at("down.offered"))?,
             promises: promises.collect(),
             origin: Origin::default(),
         };
-        mapping.check_hand_back(down, dialect)?;
+        mapping.check_hand_back()?;
         Ok(mapping)
     }
 
-    fn check_hand_back(&self, down: &DownKeys, dialect: Dialect) -> anyhow::Result<()> {
+    fn check_hand_back(&self) -> anyhow::Result<()> {
         let has_switch = !self.controls.is_empty() || self.watchdog.is_some();
-        if has_switch && !self.writes() {
+        if (has_switch || self.offer.is_some()) && !self.writes() {
             return Err(at("down")("no attribute is written: give one `down: {point: …}`, or remove this".to_owned()));
-        }
-        let written = self.attributes.iter().find(|(_, binding)| !binding.targets.is_empty());
-        let needs_heartbeat = dialect.has_slots && self.watchdog.is_none() && !down.accept_no_heartbeat;
-        if let Some((name, _)) = written.filter(|_| needs_heartbeat) {
-            let cause = "a value that is written never expires, so it would stay in force if the connector died. Give \
-                         the file a `down.heartbeat` that the controller watches, or accept the risk with \
-                         `down.accept_no_heartbeat: true`";
-            return Err(at(&format!("attributes.{name}"))(cause.to_owned()));
         }
         match self.without_release() {
             Some(name) if !has_switch => {
@@ -184,6 +189,10 @@ impl PlantMapping for PointMapping {
         self.attributes.values().any(|binding| !binding.targets.is_empty())
     }
 
+    fn digest(&self) -> u64 {
+        self.origin.digest()
+    }
+
     fn promises(&self, _kind: &str) -> Promises {
         Promises::clone(&self.promises)
     }
@@ -222,6 +231,9 @@ impl Target {
         if is_slot && keys.read_back == Some(false) {
             return Err("a priority slot is always read back, so remove `read_back`".to_owned());
         }
+        if rule.bit.is_some() && keys.point.is_none() {
+            return Err("a `bit` can only be read, so name a `point` to write".to_owned());
+        }
         let part = if is_slot { Part::Slot } else { Part::Value };
         let point = keys.point.as_deref().or(rule.point.as_deref());
         Ok(Self {
@@ -241,6 +253,20 @@ impl Control {
         }
         let point = points.add_written(keys.point.as_deref(), Part::Signal, keys.read_back.unwrap_or(true))?;
         Ok(Self { point, take, release, is_first: keys.first })
+    }
+}
+
+impl Offer {
+    fn new(keys: &OfferKeys, points: &mut Points) -> Result<Self, String> {
+        let template = keys.point.as_deref().ok_or("it needs a `point`")?;
+        if points.is_written(template.trim()) {
+            return Err("it must be a point that the connector only reads".to_owned());
+        }
+        Ok(Self {
+            point: points.add_read(template, false)?,
+            bit: keys.bit,
+            value: keys.value.clone().unwrap_or(1.into()),
+        })
     }
 }
 

@@ -44,7 +44,7 @@ impl Points {
         is_read_back: bool,
     ) -> Result<usize, String> {
         let template = template.ok_or("it needs a `point`")?.trim();
-        if self.all.iter().any(|other| other.is_written && other.template == template) {
+        if self.is_written(template) {
             return Err(format!("{} is also written by another key", quoted(template)));
         }
         let index = self.index_of(template, part)?;
@@ -53,6 +53,10 @@ impl Points {
         point.is_polled |= is_read_back;
         point.is_required |= is_read_back;
         Ok(index)
+    }
+
+    pub(super) fn is_written(&self, template: &str) -> bool {
+        self.all.iter().any(|point| point.is_written && point.template == template)
     }
 
     pub(super) fn use_tag(&self) -> bool {

@@ -1,20 +1,26 @@
 //! Named points as a protocol of plants: a twin's binding gives its server and its tag.
 
+use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::sync::Arc;
+use std::time::Duration;
 
 use kvarter_api::DeviceName;
 use kvarter_api::v1::{Twin, TwinFilter};
 use kvarter_records::fieldbus;
+use serde::Deserialize as _;
+use serde_json::Value as Json;
 
 use super::image::{AllPoints, PointWrite, Samples};
 use super::mapping::PointMapping;
 use super::model::PointModel;
-use super::{PointProtocol, Site, TAG_LABEL};
+use super::undo::PointUndo;
+use super::{Part, PointFacts, PointProtocol, Sample, Site, TAG_LABEL};
 use crate::observation::Refusal;
-use crate::plant::line::{Line, RequestError};
+use crate::plant::line::{Failure, Line, RequestError};
 use crate::plant::mapping::PlantMapping as _;
 use crate::plant::protocol::{Layout, Location, Protocol, Terms};
+use crate::plant::record::Undo;
 use crate::plant::roster::{Assignment, ListedTwin};
 
 /// Serves as the protocol and as each of its lines, since all devices share the client.
@@ -24,6 +30,12 @@ pub(crate) struct NamedPoints<T>(pub(crate) Rc<T>);
 pub(crate) struct DevicePoints<T: PointProtocol> {
     server: T::Server,
     points: Vec<T::Point>,
+    /// The priority of the connector's slot, if the protocol has slots.
+    priority: Option<u8>,
+    /// The last poll that was answered, without its values.
+    last: RefCell<Samples>,
+    /// The number of good values in the last poll. A point that was bad may not have stated its facts.
+    good_count: Cell<usize>,
 }
 
 impl<T: PointProtocol> PartialEq for DevicePoints<T> {
@@ -33,9 +45,9 @@ impl<T: PointProtocol> PartialEq for DevicePoints<T> {
 }
 
 impl<T: PointProtocol> DevicePoints<T> {
-    pub(super) fn new(server: T::Server, tag: &str, mapping: &PointMapping) -> Result<Self, Refusal> {
-        let names = mapping.points.named(tag)?;
-        Ok(Self { server, points: names.iter().map(|name| T::parse_point(name)).collect::<Result<_, _>>()? })
+    pub(super) fn new(client: &T, server: T::Server, tag: &str, mapping: &PointMapping) -> Result<Self, Refusal> {
+        let points = mapping.points.named(tag)?.iter().map(|name| T::parse_point(name)).collect::<Result<_, _>>()?;
+        Ok(Self { server, points, priority: client.priority(), last: RefCell::default(), good_count: Cell::new(0) })
     }
 
     pub(super) fn model(&self, mapping: Arc<PointMapping>) -> PointModel {
@@ -45,17 +57,43 @@ impl<T: PointProtocol> DevicePoints<T> {
     pub(super) async fn poll(&self, client: &T, mapping: &PointMapping) -> Result<Samples, RequestError> {
         let polled = || mapping.points.all.iter().enumerate().filter(|(_, point)| point.is_polled);
         let points: Vec<_> = polled().map(|(index, point)| (&self.points[index], point.part)).collect();
-        let samples = client.read(&self.server, &points, mapping.settings().timeout).await?;
-        Ok(Samples(polled().map(|(index, _)| index).zip(samples).collect()))
+        let timeout = mapping.settings().timeout;
+        // If this poll fails or is cancelled, the next one asks for the facts again.
+        let earlier_good_count = self.good_count.take();
+        let values = client.read(&self.server, &points, timeout).await?;
+        let equipment = client.equipment(&self.server, timeout).await?;
+        let good_count = values.iter().filter(|sample| matches!(sample, Sample::Good(_))).count();
+        let mut facts = Arc::clone(&self.last.borrow().facts);
+        if good_count > earlier_good_count || (good_count > 0 && equipment != self.last.borrow().equipment) {
+            facts =
+                Arc::<[PointFacts]>::from(client.describe(&self.server, &Vec::from_iter(&self.points), timeout).await?);
+        }
+        self.good_count.set(good_count);
+        let last = Samples { facts, equipment, ..Samples::default() };
+        self.last.replace(last.clone());
+        Ok(Samples { values: polled().map(|(index, _)| index).zip(values).collect(), ..last })
     }
 
-    /// Returns a message for each point that the mapping writes, but that cannot be written.
-    pub(super) async fn unwritable(&self, client: &T, mapping: &PointMapping) -> Result<Vec<Refusal>, RequestError> {
-        let mut refusals = Vec::new();
-        for (point, _) in self.points.iter().zip(&mapping.points.all).filter(|(_, usage)| usage.is_written) {
-            refusals.extend(client.write_refusal(point).await?.map(|cause| format!("{point}: {cause}")));
+    /// Writes a point, unless equipment with another identity than `expected` answers at the device's address.
+    async fn write(
+        &self,
+        client: &T,
+        expected: &str,
+        point: (&T::Point, Part),
+        value: &Json,
+        timeout: Duration,
+    ) -> Result<(), RequestError> {
+        if !expected.is_empty()
+            && let Some(other) = client.equipment(&self.server, timeout).await?.identity.filter(|it| it != expected)
+        {
+            return Err(RequestError::new(Failure::Refused, format!("{other} answers instead of {expected}")));
         }
-        Ok(refusals)
+        client.write(&self.server, point, value, timeout).await
+    }
+
+    /// Makes writes check for the identity that an earlier process has found, until a poll has been answered.
+    fn expect(&self, identity: &str) {
+        self.last.borrow_mut().equipment.identity.get_or_insert_with(|| identity.to_owned());
     }
 }
 
@@ -85,7 +123,8 @@ impl<T: PointProtocol> Protocol for NamedPoints<T> {
 
     fn locate(&self, twin: &ListedTwin, mapping: &PointMapping) -> Result<Location<DevicePoints<T>>, Refusal> {
         let Site { server, url, tag } = self.0.site(&twin.address)?;
-        let address = DevicePoints::<T>::new(server, &tag, mapping)?;
+        let address = DevicePoints::new(&*self.0, server, &tag, mapping)?;
+        address.expect(&twin.record.identity);
         let place = |index: usize| format!("{url}/{}", address.points[index]);
         let written = mapping.points.all.iter().enumerate().filter(|(_, point)| point.is_written);
         let written: Vec<_> = written.map(|(index, _)| place(index)).collect();
@@ -105,6 +144,15 @@ impl<T: PointProtocol> Protocol for NamedPoints<T> {
 
     fn layout(device: &Assignment<Self>) -> Layout<Samples> {
         Layout::Known(Arc::new(device.location.address.model(Arc::clone(&device.mapping))))
+    }
+
+    fn equipment_name(device: &Assignment<Self>) -> String {
+        device.location.server.clone()
+    }
+
+    fn undo(device: &Assignment<Self>, is_owed: impl Fn(&str) -> bool) -> Vec<Undo> {
+        let address = &device.location.address;
+        address.model(Arc::clone(&device.mapping)).undo(address.priority, is_owed)
     }
 
     fn collision(device: &Assignment<Self>, earlier: &Assignment<Self>) -> Option<Refusal> {
@@ -137,8 +185,19 @@ impl<T: PointProtocol> Line<Self> for NamedPoints<T> {
     }
 
     async fn write(&mut self, device: &Assignment<Self>, write: &PointWrite) -> Result<(), RequestError> {
-        let DevicePoints { server, points } = &device.location.address;
-        let point = (&points[write.point], device.mapping.points.all[write.point].part);
-        self.0.write(server, point, &write.value, device.mapping.settings().timeout).await
+        let address = &device.location.address;
+        let point = (&address.points[write.point], device.mapping.points.all[write.point].part);
+        let identity = address.last.borrow().equipment.identity.clone().unwrap_or_default();
+        address.write(&self.0, &identity, point, &write.value, device.mapping.settings().timeout).await
+    }
+
+    async fn undo(&mut self, device: &Assignment<Self>, identity: &str, write: &Json) -> Result<(), RequestError> {
+        let PointUndo { point, part, value } = PointUndo::deserialize(write).map_err(RequestError::unreadable)?;
+        let point = T::parse_point(&point).map_err(RequestError::unreadable)?;
+        device
+            .location
+            .address
+            .write(&self.0, identity, (&point, part), &value, device.mapping.settings().timeout)
+            .await
     }
 }

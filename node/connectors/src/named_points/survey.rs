@@ -18,6 +18,7 @@ use super::{PointProtocol, Sample, Site};
 use crate::connector::kind_named;
 use crate::observation::Observation;
 use crate::plant::commissioning_kinds;
+use crate::plant::mapping::{NO_WATCHDOG, PlantMapping as _};
 use crate::plant::model::{Model as _, Readings};
 use crate::plant::report::{joined, objects, table, titled};
 use crate::values::{out_of_range, text};
@@ -50,20 +51,22 @@ pub(crate) async fn run<T: PointProtocol>(
     let kinds = commissioning_kinds::check(&mut mapping, connection, &mut report.warnings).await?;
     let Site { server, tag, .. } = client.site(address).map_err(|refusal| anyhow!(refusal))?;
     ensure!(!tag.is_empty() || !mapping.points.use_tag(), "the mapping uses `{{tag}}`, so say which tag to read");
-    let device = DevicePoints::<T>::new(server, &tag, &mapping).map_err(|refusal| anyhow!(refusal))?;
+    let device = DevicePoints::new(client, server, &tag, &mapping).map_err(|refusal| anyhow!(refusal))?;
     // A poll leaves out the watchdog, but a mistake in its name should show now.
     mapping.points.all.iter_mut().for_each(|point| point.is_polled = true);
     let samples = device.poll(client, &mapping).await?;
-    let unwritable = device.unwritable(client, &mapping).await?;
+    let lacks_watchdog = mapping.settings().lacks_watchdog;
     let kind = kind_named(&kinds, &mapping.kind).ok();
     let model = device.model(Arc::new(mapping));
     report.add_readings(&model, &samples, kind.map(Arc::as_ref));
     report.add_writes(&model, &samples);
-    report.warnings.extend_from_slice(&unwritable);
+    let mut unfit = model.unfit_points(&samples);
+    unfit.extend(model.wrong_units(&samples).chain(lacks_watchdog.then(|| NO_WATCHDOG.to_owned())));
+    report.warnings.extend_from_slice(&unfit);
     output.print(&report.json(), report.text())?;
     ensure!(!report.values.is_empty(), "the connector could read nothing with this mapping: see the warnings");
     ensure!(!report.lacks_point, "the device lacks a point that the mapping needs: see the warnings");
-    ensure!(unwritable.is_empty(), "the mapping writes a point that cannot be written: see the warnings");
+    ensure!(unfit.is_empty(), "the connector would refuse this mapping: see the warnings");
     Ok(())
 }
 
@@ -88,7 +91,7 @@ impl Report {
         }
         for (name, binding) in &model.mapping.attributes {
             let Some(rule) = &binding.rule else { continue };
-            let quality = match samples.0.get(&rule.point) {
+            let quality = match samples.values.get(&rule.point) {
                 Some(Sample::Good(_) | Sample::Slot { .. }) => "good",
                 Some(Sample::Uncertain { .. }) => "uncertain",
                 Some(Sample::Bad(_)) => "bad",
@@ -144,7 +147,7 @@ impl Report {
 }
 
 fn raw(samples: &Samples, point: usize) -> String {
-    samples.0.get(&point).and_then(Sample::value).map(Json::to_string).unwrap_or_default()
+    samples.values.get(&point).and_then(Sample::value).map(Json::to_string).unwrap_or_default()
 }
 
 #[cfg(test)]
@@ -157,7 +160,8 @@ mod tests {
         let text = "kind: pump\nattributes:\n  speed: {point: Speed, down: {}}\ndown: {watchdog: {point: Beat}}\n";
         let mapping = mapping(text, false).unwrap();
         let model = PointModel { names: mapping.points.named("").unwrap(), mapping };
-        let samples = Samples([(0, Sample::Good(0.into())), (1, Sample::Missing("it is unknown".to_owned()))].into());
+        let values = [(0, Sample::Good(0.into())), (1, Sample::Missing("it is unknown".to_owned()))].into();
+        let samples = Samples { values, ..Samples::default() };
         let mut report = Report::default();
         report.add_writes(&model, &samples);
         assert_eq!(report.warnings, ["Beat: it is unknown"]);

@@ -16,7 +16,7 @@ use tokio::time::Instant;
 
 use super::mapping::PointMapping;
 use super::protocol::NamedPoints;
-use super::{Dialect, Part, PointProtocol, Sample, Site};
+use super::{Dialect, Part, PointFacts, PointProtocol, Sample, Site};
 use crate::modbus::test_harness::{KINDS, idle_until};
 use crate::observation::Refusal;
 use crate::plant::condition::LineCondition;
@@ -31,6 +31,19 @@ use crate::plant::turn::Rhythm;
 
 const UNKNOWN: &str = "it is unknown";
 
+pub(crate) const DIALECT: Dialect = Dialect {
+    terms: Terms {
+        title: "Test",
+        name: "test",
+        read_span: "read",
+        write_span: "write",
+        address: "address",
+        attributes: fieldbus::PLANT,
+    },
+    has_slots: false,
+    check_point: |text| Controller::parse_point(text).map(drop),
+};
+
 pub(super) type Protocol = NamedPoints<Controller>;
 
 /// Keeps whatever it is given, in the type that the point has.
@@ -40,6 +53,7 @@ pub(super) struct Controller {
     /// The points that have a priority array.
     pub(super) slots: RefCell<BTreeMap<String, Sample>>,
     pub(super) writes: RefCell<Vec<(String, Json)>>,
+    pub(super) facts: RefCell<BTreeMap<String, PointFacts>>,
 }
 
 pub(super) struct Bench {
@@ -51,18 +65,7 @@ pub(super) struct Bench {
 }
 
 impl PointProtocol for Controller {
-    const DIALECT: Dialect = Dialect {
-        terms: Terms {
-            title: "Test",
-            name: "test",
-            read_span: "read",
-            write_span: "write",
-            address: "address",
-            attributes: fieldbus::PLANT,
-        },
-        has_slots: false,
-        check_point: |text| Self::parse_point(text).map(drop),
-    };
+    const DIALECT: Dialect = DIALECT;
     const TAKES_TURNS: bool = false;
 
     type Point = String;
@@ -107,6 +110,10 @@ impl PointProtocol for Controller {
         }
         Ok(())
     }
+
+    async fn describe(&self, (): &(), points: &[&String], _: Duration) -> Result<Vec<PointFacts>, RequestError> {
+        Ok(points.iter().map(|point| self.facts.borrow().get(*point).cloned().unwrap_or_default()).collect())
+    }
 }
 
 impl Controller {
@@ -119,8 +126,8 @@ impl Controller {
     }
 }
 
-pub(super) fn mapping(text: &str, has_slots: bool) -> anyhow::Result<Arc<PointMapping>> {
-    let mut mapping = PointMapping::parse(Path::new("plant.yaml"), text, Dialect { has_slots, ..Controller::DIALECT })?;
+pub(crate) fn mapping(text: &str, has_slots: bool) -> anyhow::Result<Arc<PointMapping>> {
+    let mut mapping = PointMapping::parse(Path::new("plant.yaml"), text, Dialect { has_slots, ..DIALECT })?;
     mapping.check(&KINDS)?;
     Ok(Arc::new(mapping))
 }
@@ -142,7 +149,8 @@ impl Bench {
         let now = Instant::now();
         let assignment = assign(mapping, &["A"]).remove(0).unwrap();
         let budget = ListedTwin::default().budget(mapping.as_ref());
-        let device = PolledDevice::new(assignment, budget, Rhythm { start: now, offset: Duration::ZERO }, now);
+        let mut device = PolledDevice::new(assignment, budget, Rhythm { start: now, offset: Duration::ZERO }, now);
+        device.lacks_watchdog = false;
         let bench = Self { controller: Rc::default(), device, readings: Readings::default(), answers: Vec::new(), now };
         values.as_object().unwrap().iter().for_each(|(point, value)| bench.set(point, Sample::Good(value.clone())));
         bench
@@ -154,7 +162,20 @@ impl Bench {
     }
 
     pub(super) fn hold(&mut self, attribute: &str, value: impl Into<Value>) {
-        self.device.steering.hold(attribute, Hold { value: value.into(), is_persons: false, has_end: true }, self.now);
+        self.device.steering.hold(
+            attribute,
+            Hold { value: value.into(), is_persons: false, is_emergency: false, has_end: true },
+            self.now,
+        );
+    }
+
+    pub(super) fn stop_in_emergency(&mut self, attribute: &str, value: impl Into<Value>) {
+        let hold = Hold { value: value.into(), is_persons: true, is_emergency: true, has_end: false };
+        self.device.steering.hold(attribute, hold, self.now);
+    }
+
+    pub(super) fn confirm(&mut self) {
+        self.device.confirm("", self.now);
     }
 
     pub(super) fn release(&mut self, attribute: &str, last: impl Into<Value>) {

@@ -1,5 +1,8 @@
 //! Tests mappings of named points, and the steering of a simulated controller through them.
 
+mod fitness;
+mod on_site;
+
 use kvarter_api::v1::{ConnectorBinding, Device, Twin};
 use serde_json::{Value as Json, json};
 
@@ -116,7 +119,7 @@ fn a_release_that_a_gateway_acknowledges_without_reaching_the_plant_is_not_confi
     bench.release("speed", 40.0);
     bench.run(30);
     assert!(!is_confirmed(&bench, "speed"));
-    assert_eq!(bench.condition(), LineStatus::Failing.because("the release of speed fails: it cannot be read back"));
+    assert_eq!(bench.condition().status, LineStatus::Unreachable);
     bench.set("Speed", Sample::Good(json!(40)));
     assert_eq!(bench.run(60), ["Speed=0"]);
     assert!(is_confirmed(&bench, "speed"));
@@ -249,7 +252,7 @@ fn a_mistake_in_a_mapping_is_named_with_its_line() {
         (PUMP.replace(".Remote", ".Setpoint"), false, "is also written by another key"),
         (format!("format: modbus{PUMP}"), false, "write test, not `modbus`"),
         (without_hand_back.to_owned(), false, "there is no way to hand it back"),
-        (SCHOOL.replace("true", "false"), true, "`down.accept_no_heartbeat: true`"),
+        (format!("{PUMP}  offered: {{point: '{{tag}}.Remote'}}\n"), false, "a point that the connector only reads"),
     ] {
         let error = format!("{:#}", mapping(&text, has_slots).unwrap_err());
         assert!(error.contains("plant.yaml") && error.contains(expected), "{error}");

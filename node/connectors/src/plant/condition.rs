@@ -16,7 +16,7 @@ pub(crate) enum LineStatus {
     Unreachable,
     Failing,
     BudgetSpent,
-    /// The plant follows a value with a higher priority than that of the connector.
+    /// Somebody on site or another controller has taken the plant over.
     Overridden,
 }
 
@@ -41,6 +41,13 @@ impl LineStatus {
         }
     }
 
+    /// Returns the name that a twin of `kind` shows. A town's own kind may have been copied before `overridden` existed.
+    pub(crate) fn name_for(self, names: Attributes, kind: &Kind) -> &'static str {
+        let status = kind.attributes.iter().find(|attribute| attribute.name == names.status);
+        let is_lacking = status.is_some_and(|status| status.values.iter().all(|value| value != self.name()));
+        if is_lacking { Self::Failing.name() } else { self.name() }
+    }
+
     pub(crate) fn because(self, error: &str) -> LineCondition {
         LineCondition { status: self, error: printable(error, ERROR_BYTES), overridden: Vec::new() }
     }
@@ -49,8 +56,10 @@ impl LineStatus {
 impl LineCondition {
     /// Returns the status fields for which `kind` has an attribute. `writes` is `None` if the mapping is read-only.
     pub(crate) fn fields(&self, names: Attributes, writes: Option<u32>, kind: &Kind) -> Vec<Field> {
-        let mut fields =
-            vec![Field::new(names.status, self.status.name()), Field::new(names.error, self.error.as_str())];
+        let mut fields = vec![
+            Field::new(names.status, self.status.name_for(names, kind)),
+            Field::new(names.error, self.error.as_str()),
+        ];
         fields.extend(writes.map(|writes| Field::new(names.writes, writes)));
         if names == PLANT {
             fields.push(Field::new(plant::OVERRIDES, self.overridden.join(",")));

@@ -5,6 +5,7 @@
 
 mod discovery;
 mod overdue;
+mod status;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,17 +14,17 @@ use kvarter_conventions::Backoff;
 use tokio::time::Instant;
 
 use super::condition::{LineCondition, LineStatus};
+use super::equipment::KnownEquipment;
 use super::gaps::Gaps;
 use super::image::{Image, Memory as _};
 use super::line::{Failure, RequestError};
-use super::mapping::PlantMapping as _;
+use super::mapping::{NO_WATCHDOG, PlantMapping as _};
 use super::model::{Model, Readings};
 use super::partners::Partners;
 use super::protocol::{Layout, Protocol};
-use super::remote_sign::RemoteSign;
 use super::roster::{Assignment, ListedTwin};
 use super::search::Search;
-use super::steering::{Budget, Steering};
+use super::steering::{Budget, Evidence, Standing, Steering};
 use super::turn::{Need, Rhythm, Urgency};
 use crate::observation::Refusal;
 
@@ -36,10 +37,6 @@ const SILENCES_OF_DEAD: u32 = 2;
 const FIRST_POLL: Duration = Duration::from_secs(5);
 /// While the polls of a device that describes itself fail, its layout is discovered again after every this many polls.
 const POLLS_PER_DISCOVERY: u32 = 30;
-/// A healthy device reports a fault only once the fault has lasted for this many polls or for [`FAULT_TIME`], whichever
-/// is shorter.
-const FAULT_POLLS: u32 = 3;
-const FAULT_TIME: Duration = Duration::from_secs(15);
 
 pub(crate) enum DeviceRequest<I: Image> {
     Read(I::Block),
@@ -53,6 +50,11 @@ pub(crate) struct PolledDevice<P: Protocol> {
     pub(crate) assignment: Assignment<P>,
     pub(crate) steering: Steering<P::Image>,
     pub(crate) gaps: Gaps,
+    pub(crate) equipment: KnownEquipment,
+    /// As in the mapping's settings.
+    pub(crate) lacks_watchdog: bool,
+    /// The time of the last call of [`PolledDevice::advance`].
+    now: Instant,
     pub(crate) memory: <P::Image as Image>::Memory,
     /// The meaning of what is read. For a device that describes itself, it is `None` until the first discovery.
     model: Option<Arc<dyn Model<P::Image>>>,
@@ -99,7 +101,10 @@ struct OpenPoll<I> {
 impl<P: Protocol> PolledDevice<P> {
     pub(crate) fn new(assignment: Assignment<P>, budget: Budget, rhythm: Rhythm, now: Instant) -> Self {
         let mut device = Self {
-            steering: Steering::new(budget, now),
+            steering: Steering::new(Arc::clone(&assignment.kind), budget, now),
+            equipment: KnownEquipment::default(),
+            lacks_watchdog: assignment.mapping.settings().lacks_watchdog,
+            now,
             gaps: Gaps::new(now),
             model: None,
             memory: Default::default(),
@@ -127,7 +132,22 @@ impl<P: Protocol> PolledDevice<P> {
         device
     }
 
+    /// Continues the work of an earlier process, which last polled the plant at `seen_at`.
+    pub(crate) fn resume(&mut self, standing: Standing, equipment: KnownEquipment, seen_at: Instant) {
+        self.steering.resume(standing, seen_at);
+        self.steering.is_foreign = equipment.mismatch().is_some();
+        self.equipment = equipment;
+    }
+
+    /// Steers the plant again after an operator has checked it, and has accepted the equipment with this `identity`.
+    pub(crate) fn confirm(&mut self, identity: &str, now: Instant) {
+        self.equipment.accept(identity);
+        self.steering.end_overrides(now);
+        self.poll_at = self.poll_at.min(now);
+    }
+
     pub(crate) fn advance(&mut self, now: Instant, day: i64, has_lease: bool) {
+        self.now = now;
         if has_lease != self.has_lease {
             self.has_lease = has_lease;
             self.gaps = Gaps::new(now);
@@ -163,7 +183,7 @@ impl<P: Protocol> PolledDevice<P> {
     }
 
     pub(crate) fn is_settling(&self) -> bool {
-        self.is_healthy() && self.steering.is_settling()
+        self.is_healthy() && self.steering.is_settling(self.now)
     }
 
     pub(crate) fn is_healthy(&self) -> bool {
@@ -193,6 +213,8 @@ impl<P: Protocol> PolledDevice<P> {
         if waits {
             return urgency.map(|Urgency { at, .. }| Need { at, deadline: at, probe: None, urgency });
         }
+        let emergency_at = self.steering.emergency_at().filter(|_| self.is_healthy());
+        let urgency = urgency.into_iter().chain(emergency_at.map(|at| Urgency { silences: 0, at })).min();
         let settings = self.assignment.mapping.settings();
         let steering_at = self.steering.due_at().map(|at| at.max(self.resume_at));
         let poll_at = self.poll.as_ref().map(|poll| poll.began_at).or(self.reports().then_some(self.poll_at));
@@ -306,21 +328,9 @@ impl<P: Protocol> PolledDevice<P> {
             self.poll = None;
             self.flawed_polls = 0;
             self.steering.may_have_rebooted = true;
+            self.steering.note_evidence(Evidence::Ambiguous);
             self.restart_discovery();
         }
-    }
-
-    pub(crate) fn condition(&self) -> Option<LineCondition> {
-        let condition = self.condition.as_ref()?;
-        Some(match self.steering.problem() {
-            _ if self.is_dead() && condition.status != LineStatus::Ok => condition.clone(),
-            _ if self.steering.is_spent => LineStatus::BudgetSpent.because(&format!(
-                "its `writes_per_day` of {} are spent; until midnight in UTC, it follows only operators",
-                self.steering.budget.writes_max
-            )),
-            Some(problem) => LineStatus::Failing.because(problem),
-            None => condition.clone(),
-        })
     }
 
     fn continue_poll(
@@ -342,7 +352,12 @@ impl<P: Protocol> PolledDevice<P> {
             self.poll = Some(poll);
             return Readings::default();
         }
-        let is_wanted = self.reports() && (poll.due_at.is_some() || self.steering.is_settling());
+        if let Some(mismatch) = self.check_equipment(model, &poll.image) {
+            self.condition = Some(LineStatus::Failing.because(&mismatch));
+            self.poll_at = self.rhythm.next(self.assignment.mapping.settings().poll, now);
+            return Readings::default();
+        }
+        let is_wanted = self.reports() && (poll.due_at.is_some() || self.steering.awaits_effect());
         let mut readings = if is_wanted { model.readings(&poll.image) } else { Readings::default() };
         let mut remarks = Vec::from_iter(self.search.as_ref().and_then(|search| search.remark()).map(str::to_owned));
         remarks.append(&mut readings.remarks);
@@ -351,6 +366,18 @@ impl<P: Protocol> PolledDevice<P> {
         }
         self.finish_poll(model, poll, &remarks, now);
         readings
+    }
+
+    /// Notes which equipment has answered a poll. Returns why the poll must not be used, if that is another one.
+    fn check_equipment(&mut self, model: &dyn Model<P::Image>, image: &P::Image) -> Option<Refusal> {
+        let mut equipment = model.equipment(image);
+        equipment.identity = equipment.identity.or_else(|| self.search.as_ref()?.identity());
+        if self.equipment.observe(equipment) {
+            self.steering.note_evidence(Evidence::Certain);
+        }
+        let mismatch = self.equipment.mismatch();
+        self.steering.is_foreign = mismatch.is_some();
+        mismatch
     }
 
     /// Evaluates a completed poll. The first poll with a failed block is retried. After that, the device is controlled
@@ -367,7 +394,13 @@ impl<P: Protocol> PolledDevice<P> {
         let has_moved = mismatch.is_some();
         let flaw = mismatch.or(flaw).or_else(|| model.flaw(&image));
         let override_on_site = model.override_on_site(&image);
-        let unexplained = self.unexplained_sign(model, &image);
+        let unexplained = self.unexplained_sign(model, &image, now);
+        let outage = model.outage(&image);
+        self.steering.is_cut_off = outage.is_some();
+        if outage.is_some() {
+            self.steering.note_evidence(Evidence::Ambiguous);
+        }
+        self.steering.unfit = model.unfitness(&image).or_else(|| self.lacks_watchdog.then(|| NO_WATCHDOG.to_owned()));
         let interval = self.assignment.mapping.settings().poll;
         let has_read = image != P::Image::default();
         self.flawed_polls = if flaw.is_some() { self.flawed_polls.saturating_add(1) } else { 0 };
@@ -399,8 +432,9 @@ impl<P: Protocol> PolledDevice<P> {
         let Some(due_at) = due_at else { return };
         self.poll_at = self.rhythm.next(interval, now);
         let timer_ends_lost_hold = self.steering.timer.is_some() && !self.is_timer_fed;
-        let condition = match flaw {
-            Some(flaw) => LineStatus::Failing.because(&flaw),
+        let fault = flaw.map(|flaw| LineStatus::Failing.because(&flaw));
+        let condition = match fault.or_else(|| outage.map(|outage| LineStatus::Unreachable.because(&outage))) {
+            Some(fault) => fault,
             None if now > due_at + interval => LineStatus::Slow
                 .because(&format!("its poll takes more than {interval:?}: raise `poll_s`, or read less")),
             None => match (override_on_site, unexplained) {
@@ -411,7 +445,7 @@ impl<P: Protocol> PolledDevice<P> {
                     LineStatus::Failing.because(&sign.report())
                 }
                 (None, sign) => {
-                    let report = sign.as_ref().map(RemoteSign::report);
+                    let report = sign.map(|sign| sign.report());
                     let notes: Vec<&str> = remarks.iter().chain(&report).map(String::as_str).collect();
                     LineStatus::Ok.because(&notes.join("; "))
                 }
@@ -420,30 +454,12 @@ impl<P: Protocol> PolledDevice<P> {
         self.note_condition(condition, now);
     }
 
-    /// Returns a sign of remote control that no hold explains, for example because a restore has lost the hold.
-    fn unexplained_sign(&self, model: &dyn Model<P::Image>, image: &P::Image) -> Option<RemoteSign> {
-        let listed = self.listed_orders.as_ref()?;
-        let has_order = |name: &String| listed.contains(name) || self.steering.steers(name);
-        let beside_partners = P::beside(&self.assignment, &self.partners.ordered);
-        let signs = beside_partners.as_deref().unwrap_or(model).remote_signs(image);
-        signs.into_iter().find(|sign| !sign.attributes().iter().any(has_order))
-    }
-
-    fn note_condition(&mut self, condition: LineCondition, now: Instant) {
-        let is_fault = !matches!(condition.status, LineStatus::Ok | LineStatus::Overridden);
-        self.faulty_since = is_fault.then_some(self.faulty_since.unwrap_or(now));
-        let fault_time = FAULT_TIME.min(self.assignment.mapping.settings().poll * FAULT_POLLS);
-        let is_healthy = self
-            .condition
-            .as_ref()
-            .is_some_and(|shown| matches!(shown.status, LineStatus::Ok | LineStatus::Overridden));
-        if !is_healthy || self.faulty_since.is_none_or(|since| now >= since + fault_time) {
-            self.condition = Some(condition);
-        }
-    }
-
     fn use_model(&mut self, model: Arc<dyn Model<P::Image>>) {
         self.steering.timer = model.timer();
+        // A device changes its layout only by restarting.
+        if self.model.is_some() {
+            self.steering.note_evidence(Evidence::Certain);
+        }
         self.model = Some(model);
     }
 }

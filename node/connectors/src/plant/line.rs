@@ -1,5 +1,7 @@
 //! A line carries the requests of the devices that must take turns, such as the units behind one Modbus gateway.
 
+use serde_json::Value as Json;
+
 use super::image::Image;
 use super::protocol::Protocol;
 use super::roster::Assignment;
@@ -14,6 +16,9 @@ pub(crate) trait Line<P: Protocol> {
 
     /// After any error but [`Failure::Refused`], the write may or may not have been applied.
     async fn write(&mut self, device: &Assignment<P>, write: &<P::Image as Image>::Write) -> Result<(), RequestError>;
+
+    /// Sends the `write` of an [`super::record::Undo`], unless the equipment has another `identity` than the given one.
+    async fn undo(&mut self, device: &Assignment<P>, identity: &str, write: &Json) -> Result<(), RequestError>;
 
     /// Closes the connection while no device is polled, since a plant may allow only one.
     fn disconnect(&mut self) {}
@@ -55,6 +60,11 @@ impl RequestError {
 
     pub(crate) fn interrupted() -> Self {
         Self::new(Failure::Interrupted, "no reply before a release or a watchdog needed the line")
+    }
+
+    /// The error for a stored write that this release cannot read.
+    pub(crate) fn unreadable(error: impl std::fmt::Display) -> Self {
+        Self::new(Failure::Refused, format!("the stored write cannot be read: {error}"))
     }
 
     pub(crate) fn is_refusal(&self) -> bool {

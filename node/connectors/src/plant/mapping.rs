@@ -30,6 +30,9 @@ const MISSED_FEEDS_DEFAULT: f64 = 6.0;
 /// The largest value of a watchdog counter. It is limited because some plants read the counter as a signed number.
 pub(crate) const COUNTER_MAX: u16 = 0x7FFF;
 
+pub(crate) const NO_WATCHDOG: &str = "the mapping has no watchdog, so a value would stay in force if the connector died: add \
+                                      `down.watchdog`, or `down.accept_no_heartbeat: true`";
+
 /// A mapping describes one model of device.
 pub(crate) trait PlantMapping: 'static {
     fn settings(&self) -> &Settings;
@@ -40,6 +43,9 @@ pub(crate) trait PlantMapping: 'static {
     fn reads(&self, attribute: &str) -> bool;
 
     fn writes(&self) -> bool;
+
+    /// Returns a number that changes with the mapping's file.
+    fn digest(&self) -> u64;
 
     /// Returns what each poll of a device of `kind` should deliver.
     fn promises(&self, kind: &str) -> Promises;
@@ -59,6 +65,8 @@ pub(crate) struct Settings {
     pub(crate) writes_per_day: u32,
     /// How long the cluster may be unreachable before the connector ends a person's desired value that has no expiry.
     pub(crate) outage_max: Option<Duration>,
+    /// Whether the mapping writes without a watchdog, and nobody has accepted that. See [`NO_WATCHDOG`].
+    pub(crate) lacks_watchdog: bool,
 }
 
 /// The keys of a mapping file from which its [`Settings`] are made.
@@ -69,6 +77,7 @@ pub(crate) struct SettingKeys<'k> {
     pub(crate) timeout_s: Option<f64>,
     pub(crate) writes_per_day: u32,
     pub(crate) outage_max_s: Option<u32>,
+    pub(crate) lacks_watchdog: bool,
 }
 
 impl Settings {
@@ -83,6 +92,7 @@ impl Settings {
             timeout: seconds(keys.timeout_s, &TIMEOUTS_S).map_err(at("timeout_s"))?.unwrap_or(TIMEOUT_DEFAULT),
             writes_per_day: keys.writes_per_day,
             outage_max: keys.outage_max_s.map(|seconds| Duration::from_secs(seconds.into())),
+            lacks_watchdog: keys.lacks_watchdog,
         })
     }
 }

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use kvarter_api::v1::Value;
 
+use super::equipment::Equipment;
 use super::image::Image;
 use super::remote_sign::RemoteSign;
 use crate::observation::{Field, Refusal};
@@ -18,6 +19,20 @@ pub(crate) type Held = BTreeMap<String, Value>;
 pub(crate) fn is_near(shown: f64, wanted: f64) -> bool {
     (0.5..=2.0).contains(&(shown / wanted))
 }
+
+/// Returns whether `shown` may be `wanted` in the steps of a controller, such as 21 for 20.8. Steps are 1, 2, 2.5 or 5
+/// times a power of ten, and at most 1 or a tenth of the value. Any difference of up to 1 % counts too.
+pub(crate) fn is_rounded(shown: f64, wanted: f64) -> bool {
+    let step_max = (wanted.abs() / 10.0).max(1.0);
+    let difference = (shown - wanted).abs();
+    let is_multiple = |number: f64, step: f64| (number / step - (number / step).round()).abs() < 1e-3;
+    let mut steps = (-2..=6).flat_map(|power| [1.0, 2.0, 2.5, 5.0].map(|factor| factor * 10_f64.powi(power)));
+    let has_step = steps.any(|step| step <= step_max && difference < step && is_multiple(shown, step));
+    is_near(shown, wanted) && (has_step || difference <= wanted.abs() / 100.0)
+}
+
+/// Compares the number that a plant shows with the one that was written: [`is_near`] or [`is_rounded`].
+pub(crate) type Closeness = fn(f64, f64) -> bool;
 
 pub(crate) trait Model<I: Image> {
     /// Returns the blocks that each poll reads: those with readings, and the writable ones that can be read back.
@@ -41,6 +56,30 @@ pub(crate) trait Model<I: Image> {
     /// Returns what is wrong with a poll whose requests were all answered, such as a point that the device lacks.
     fn flaw(&self, _image: &I) -> Option<Refusal> {
         None
+    }
+
+    /// Returns why the mapping cannot steer this plant, such as a point that cannot hold what is written to it.
+    fn unfitness(&self, _image: &I) -> Option<Refusal> {
+        None
+    }
+
+    /// Returns why the poll has no usable value although it was answered, as when a server has lost its controller.
+    fn outage(&self, _image: &I) -> Option<Refusal> {
+        None
+    }
+
+    fn equipment(&self, _image: &I) -> Equipment {
+        Equipment::default()
+    }
+
+    /// Returns whether the plant offers remote control, if it has a point for that and the poll has read it.
+    fn is_offered(&self, _image: &I) -> Option<bool> {
+        None
+    }
+
+    /// Returns the attributes that can be written, if the plant has a point by which it offers remote control.
+    fn written_attributes(&self) -> Vec<String> {
+        Vec::new()
     }
 
     /// Fails if the image shows that the device's layout has changed since this model was built.
@@ -85,15 +124,20 @@ pub(crate) trait Model<I: Image> {
     /// attribute or the value cannot be written.
     fn take(&self, attribute: &str, value: &Value, image: &I) -> Result<Vec<I::Write>, Refusal>;
 
+    /// Like [`Model::take`], but leaves the switches to remote control as they are.
+    fn take_without_switches(&self, attribute: &str, value: &Value, image: &I) -> Result<Vec<I::Write>, Refusal> {
+        self.take(attribute, value, image)
+    }
+
     /// Returns whether the device applies a new value only on the last of the writes from [`Model::take`]. That write
     /// must then be repeated after the others, even if its place already has the right content.
     fn applies_with_last_write(&self) -> bool {
         false
     }
 
-    /// Returns whether the image approximately matches what writing `value` would put there. A number may be between
-    /// half and double of the written one; everything else must match exactly.
-    fn has_about(&self, attribute: &str, value: &Value, image: &I) -> bool;
+    /// Returns whether the image approximately matches what writing `value` would put there. Numbers are compared with
+    /// `is_close`; everything else must match exactly.
+    fn has_about(&self, attribute: &str, value: &Value, image: &I, is_close: Closeness) -> bool;
 
     /// Returns the writes that return `attribute` to local control while the values in `held` stay in force. The result
     /// is empty if only the device's timer can do that.
@@ -144,7 +188,7 @@ pub(crate) struct Readings {
 
 pub(crate) struct OverrideOnSite {
     pub(crate) attributes: Vec<String>,
-    /// Tells an operator which priorities hold which values.
+    /// Tells an operator what the connector has seen, such as which priorities hold which values.
     pub(crate) cause: String,
 }
 

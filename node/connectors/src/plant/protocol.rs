@@ -10,6 +10,7 @@ use super::image::Image;
 use super::line::Line;
 use super::mapping::PlantMapping;
 use super::model::{Held, Model};
+use super::record::Undo;
 use super::roster::{Assignment, ListedTwin};
 use super::search::Search;
 use crate::observation::Refusal;
@@ -47,6 +48,17 @@ pub(crate) trait Protocol: Sized + 'static {
     }
 
     fn layout(device: &Assignment<Self>) -> Layout<Self::Image>;
+
+    /// Names the server or the unit that has the device's places, in a form that all connectors spell alike.
+    fn equipment_name(device: &Assignment<Self>) -> String;
+
+    /// Returns the writes that release the device's switches, and those attributes for which `is_owed` holds, in order.
+    fn undo(device: &Assignment<Self>, is_owed: impl Fn(&str) -> bool) -> Vec<Undo>;
+
+    /// Returns whether two partners have a switch to remote control in common.
+    fn share_switch(_one: &Assignment<Self>, _other: &Assignment<Self>) -> bool {
+        false
+    }
 
     /// Returns why `device` cannot be steered beside an `earlier` one with which it has a claim in common.
     fn collision(device: &Assignment<Self>, earlier: &Assignment<Self>) -> Option<Refusal>;

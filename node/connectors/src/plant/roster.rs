@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use jiff::Timestamp;
-use kvarter_api::v1::{Kind, Quality, Twin, Value};
+use kvarter_api::v1::{Kind, PlantRecord, Quality, Twin, Value};
 use kvarter_api::{ApiError, DeviceName};
 use kvarter_conventions::time::DAY_S;
 use kvarter_kit::{through_outages, whole};
@@ -64,6 +64,9 @@ pub(crate) struct ListedTwin {
     /// The reported values whose quality lets a service trust them. Stale values are included, because each service has
     /// its own age limit.
     pub(crate) trusted: Vec<(String, Value)>,
+    pub(crate) record: PlantRecord,
+    /// The age of its newest reading, which is how long no connector has polled it.
+    pub(crate) unseen_for: Duration,
 }
 
 pub(crate) struct Assignment<P: Protocol> {
@@ -156,7 +159,9 @@ async fn list<P: Protocol>(
     known: &BTreeSet<DeviceName>,
 ) -> Result<Vec<(DeviceName, ListedTwin)>, ApiError> {
     let filter = P::filter(&directory.owner.connector);
-    let keep = |twin: &Twin| Some((served_name(twin, district, directory)?, ListedTwin::of::<P>(twin)?));
+    let keep = |twin: &Twin| {
+        Some((served_name(twin, district, directory)?, ListedTwin::of::<P>(twin, directory.client.clock().now())?))
+    };
     let listed = listing::list(directory.client, district, filter, keep).await?;
     let mut twins: Vec<_> = listed.into_iter().map(|(_, kept)| kept).collect();
     // Look up the known devices that the listing missed. Otherwise their plants would be returned to local control by
@@ -219,7 +224,7 @@ fn unbound_name(
 impl ListedTwin {
     /// Extracts what the connector needs from a twin. The address and the model never come from readings, because any
     /// gateway could report attributes with those names.
-    fn of<P: Protocol>(twin: &Twin) -> Option<Self> {
+    fn of<P: Protocol>(twin: &Twin, now: SystemTime) -> Option<Self> {
         let names = P::TERMS.attributes;
         let device = twin.device.as_ref()?;
         let text = |value: Option<&Value>| value.and_then(Value::text).unwrap_or_default().trim().to_owned();
@@ -229,7 +234,14 @@ impl ListedTwin {
         let trusted = twin.reported.iter().filter(|it| matches!(it.quality(), Quality::Good | Quality::Stale));
         let register_time = twin.former_names.first().map_or(twin.register_time, |first| first.begin_time);
         let properties = device.properties.iter().filter(|(name, _)| fieldbus::is_attribute(name));
+        let readings = twin
+            .reported
+            .iter()
+            .filter(|it| it.quality() != Quality::Uncertain && !fieldbus::is_attribute(&it.attribute));
+        let seen_at = readings.filter_map(|it| SystemTime::try_from(it.observe_time?).ok()).max();
         Some(Self {
+            record: twin.binding.as_ref().and_then(|binding| binding.plant.as_deref()).cloned().unwrap_or_default(),
+            unseen_for: seen_at.and_then(|at| now.duration_since(at).ok()).unwrap_or_default(),
             kind: device.kind.clone(),
             registered_at: register_time.and_then(|time| SystemTime::try_from(time).ok()),
             address: P::typed_address(twin)?,

@@ -16,6 +16,8 @@ pub(crate) struct Scale {
     pub(crate) unit: Option<String>,
     /// The factor that converts from `unit` to the attribute's unit.
     unit_factor: f64,
+    /// The symbol of the attribute's unit. It is empty for a plain number.
+    expected: String,
 }
 
 impl Scale {
@@ -23,7 +25,7 @@ impl Scale {
         if !factor.is_none_or(f64::is_normal) || !offset.is_none_or(f64::is_finite) {
             return Err("`factor` must be a number other than 0, and `offset` a number".to_owned());
         }
-        Ok(Self { factor, offset, unit, unit_factor: 1.0 })
+        Ok(Self { factor, offset, unit, unit_factor: 1.0, expected: String::new() })
     }
 
     /// Completes the scale of a written value with the keys of the rule that reads the attribute.
@@ -47,13 +49,34 @@ impl Scale {
         if self.is_stated() && !matches!(attribute.r#type(), ValueType::Number | ValueType::Integer) {
             return Err("only numbers can have `factor`, `offset` or `unit`".to_owned());
         }
-        let Some(stated) = &self.unit else { return Ok(()) };
         let expected = unit_symbol(&attribute.unit);
+        expected.clone_into(&mut self.expected);
+        let Some(stated) = &self.unit else { return Ok(()) };
         self.unit_factor = unit::factor(unit_symbol(stated), expected).ok_or_else(|| {
             let expected = if expected.is_empty() { "a plain number" } else { expected };
             format!("{} cannot be converted to {expected}: use `factor` in place of `unit`", quoted(stated))
         })?;
         Ok(())
+    }
+
+    /// Returns the scale for a point whose unit the plant states, or `None` if this one is right for it. A mapping
+    /// that has both a `unit` and a `factor` or an `offset` is believed, since a plant may state a wrong unit.
+    pub(crate) fn for_unit(&self, stated: &str) -> Result<Option<Self>, String> {
+        let own = self.unit.as_deref().map_or(self.expected.as_str(), unit_symbol);
+        let conversion = unit::factor(stated, own);
+        let converts_by = |factor: f64| conversion.is_some_and(|it| (it / factor - 1.0).abs() < 1e-3);
+        let is_scaled = self.factor.is_some() || self.offset.is_some();
+        let is_converted = self.offset.is_none() && self.factor.is_some_and(converts_by);
+        if own.is_empty() || converts_by(1.0) || is_converted || (is_scaled && self.unit.is_some()) {
+            return Ok(None);
+        }
+        match conversion {
+            Some(unit_factor) if !self.is_stated() => Ok(Some(Self { unit_factor, ..self.clone() })),
+            _ => Err(format!(
+                "the plant states {}, and the mapping expects {own}: give it both a `factor` and the `unit` that results",
+                quoted(stated)
+            )),
+        }
     }
 
     pub(crate) fn up(&self, number: f64) -> f64 {

@@ -26,6 +26,9 @@ pub(crate) trait Search<I: Image> {
     /// Evaluates a search that has ended. `is_in_doubt` means that no layout is known, or that polls no longer find it.
     fn finish(&mut self, is_in_doubt: bool, now: Instant) -> Result<Finding<I>, Refusal>;
 
+    /// Returns the identity that the last search has found, if the device has one.
+    fn identity(&self) -> Option<String>;
+
     /// Returns a warning about the last result, for the device's twin.
     fn remark(&self) -> Option<&'static str>;
 }

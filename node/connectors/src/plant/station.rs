@@ -12,6 +12,7 @@ use std::pin::pin;
 use std::rc::Rc;
 use std::time::SystemTime;
 
+use futures::FutureExt as _;
 use kvarter_api::v1::{Priority, Value};
 use kvarter_api::{DesiredSetting, DeviceCommand};
 use kvarter_trace::Span;
@@ -21,6 +22,7 @@ use tokio::time::{Instant, sleep_until, timeout_at};
 use super::condition::{LineCondition, LineStatus};
 use super::device::{DeviceRequest, PolledDevice};
 use super::image::Image;
+use super::leftovers::Errand;
 use super::line::{Failure, Line as _, RequestError};
 use super::mapping::PlantMapping as _;
 use super::model::{Held, Readings};
@@ -38,6 +40,7 @@ const PROBE_PAUSES: u32 = 9;
 
 pub(super) struct Station<P: Protocol> {
     units: RefCell<Vec<Served<P>>>,
+    errands: RefCell<Vec<Errand<P>>>,
     rhythm: Rhythm,
     has_changed: Notify,
     is_stopping: Cell<bool>,
@@ -67,7 +70,13 @@ enum NextAction<P: Protocol> {
 
 impl<P: Protocol> Station<P> {
     pub(super) fn new(rhythm: Rhythm) -> Self {
-        Self { units: RefCell::default(), rhythm, has_changed: Notify::new(), is_stopping: Cell::new(false) }
+        Self {
+            units: RefCell::default(),
+            errands: RefCell::default(),
+            rhythm,
+            has_changed: Notify::new(),
+            is_stopping: Cell::new(false),
+        }
     }
 
     /// Adds a device to the station, and returns its index.
@@ -96,6 +105,11 @@ impl<P: Protocol> Station<P> {
         });
         self.wake();
         index
+    }
+
+    pub(super) fn add_errand(&self, errand: Errand<P>) {
+        self.errands.borrow_mut().push(errand);
+        self.wake();
     }
 
     pub(super) fn with_served<T>(&self, index: usize, visit: impl FnOnce(&mut Served<P>) -> T) -> T {
@@ -129,6 +143,13 @@ impl<P: Protocol> Station<P> {
                     }
                 }
                 Some(NextAction::Wait { until, keeps_connection }) => {
+                    let errand = self.errands.borrow_mut().pop();
+                    if let Some(errand) = errand {
+                        // An interrupted errand is started again.
+                        let running = Box::pin(errand.run(&mut line)).map(Ok);
+                        drop(self.unless_interrupted(running, |_| true).await);
+                        continue;
+                    }
                     if !keeps_connection {
                         line.disconnect();
                     }
@@ -225,7 +246,7 @@ impl<P: Protocol> Station<P> {
                 if let Err(error) = &result {
                     self.with_served(index, |served| served.trace_failure(spans, error));
                     if error.is_refusal() {
-                        self.with_served(index, |served| served.steering().refund_write());
+                        self.with_served(index, |served| served.steering().note_refusal());
                     }
                 }
                 let result =
@@ -287,7 +308,13 @@ fn share_state<P: Protocol>(units: &mut [Served<P>]) {
     }
     for index in 0..units.len() {
         let partners = Partners::of(units[index].partners.iter().map(|other| &units[*other].device));
+        let shares_override = |other: &usize| {
+            let other = &units[*other].device;
+            other.steering.is_overridden() && P::share_switch(&units[index].device.assignment, &other.assignment)
+        };
+        let has_overridden_partner = units[index].partners.iter().any(shares_override);
         let Served { device, timer, .. } = &mut units[index];
+        device.steering.has_overridden_partner = has_overridden_partner;
         device.heed(partners);
         let watchdog = watchdogs[*timer];
         device.steering.touched_at = watchdog.touched_at;
@@ -339,7 +366,12 @@ impl<P: Protocol> Served<P> {
             self.steering().release(attribute, value, Instant::now());
         } else {
             let is_persons = matches!(priority, Priority::Emergency | Priority::Operator);
-            let hold = Hold { value: value.clone(), is_persons, has_end: until.is_some() };
+            let hold = Hold {
+                value: value.clone(),
+                is_persons,
+                is_emergency: *priority == Priority::Emergency,
+                has_end: until.is_some(),
+            };
             self.steering().hold(attribute, hold, Instant::now());
         }
     }
@@ -348,7 +380,12 @@ impl<P: Protocol> Served<P> {
     pub(super) fn accept_command(&mut self, command: DeviceCommand, trace: OrderTrace, values: Held, now: SystemTime) {
         let Ok(left) = command.deadline.duration_since(now) else { return };
         self.commands.retain(|(open, _)| open.deadline > now);
-        let steered = Command { id: command.id.clone(), values, deadline: Instant::now() + left };
+        let steered = Command {
+            id: command.id.clone(),
+            values,
+            deadline: Instant::now() + left,
+            is_emergency: command.is_emergency,
+        };
         self.steering().command(steered, Instant::now());
         self.commands.push((command, trace));
     }
@@ -369,7 +406,9 @@ impl<P: Protocol> Served<P> {
         let has_status = || {
             self.device.assignment.kind.attributes.iter().any(|attribute| attribute.name == P::TERMS.attributes.status)
         };
-        self.shown.take_if(|(shown, _)| shown.status.name() != status && has_status());
+        self.shown.take_if(|(shown, _)| {
+            shown.status.name_for(P::TERMS.attributes, &self.device.assignment.kind) != status && has_status()
+        });
     }
 
     /// Reports the twin's `trusted` values (those that services still rely on) as uncertain if the device no longer

@@ -1,6 +1,8 @@
 //! Runs a station (a task) for each line, and gives the stations their devices, commands
 //! and desired values.
 
+mod records;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{BuildHasher as _, RandomState};
 use std::rc::Rc;
@@ -10,22 +12,24 @@ use std::time::Duration;
 use futures::StreamExt as _;
 use futures::future::LocalBoxFuture;
 use futures::stream::FuturesUnordered;
-use kvarter_api::v1::Kind;
+use kvarter_api::v1::{Kind, PlantRecord};
 use kvarter_api::{Delivery, DesiredSetting, DeviceCommand, DeviceName};
 use kvarter_conventions::time::HOUR_MS;
 use kvarter_kit::counted;
 use tokio::sync::mpsc;
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, MissedTickBehavior, interval, timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::condition::LineStatus;
+use super::leftovers::Sweep;
 use super::model::Held;
 use super::protocol::{Location, Protocol, Terms};
+use super::record::Remembered;
 use super::restore::WaitingOrders;
 use super::roster::{Assigner, Assignment, ListedTwin, Listing, Unserved};
 use super::station::{Served, Station};
 use super::turn::Rhythm;
-use super::uplink::Uplink;
+use super::uplink::{RECORD_PAUSE, Uplink};
 use crate::connector::{Kinds, Order};
 use crate::trace::OrderTrace;
 
@@ -34,6 +38,8 @@ const OFFSET_MS: u64 = HOUR_MS;
 /// How long a stopping connector waits for the writes that return devices to local control. It is slightly shorter than
 /// the connector's stop timeout.
 const RELEASE_TIMEOUT: Duration = Duration::from_secs(4);
+/// How long it then waits for the cluster to store the devices' records.
+const RECORD_TIMEOUT: Duration = Duration::from_millis(700);
 /// The connector's error begins with these words while none of its devices answers.
 const NO_ANSWER: &str = "no answer from its";
 
@@ -71,6 +77,13 @@ struct Member<P: Protocol> {
     /// The device's desired values, each with the time of its delivery. They are kept in case the address changes,
     /// because the cluster does not send them again.
     holds: Vec<(DesiredSetting, Instant)>,
+    /// `None` until the device is first served.
+    remembered: Option<Remembered>,
+    /// What was `remembered` when that was last compared with `listed`.
+    stored: Option<Remembered>,
+    /// The record that the cluster has or is about to get. `None` if the device is not bound, and so cannot have one.
+    listed: Option<PlantRecord>,
+    sweep: Sweep<P>,
 }
 
 impl<'a, P: Protocol> Stations<'a, P> {
@@ -109,6 +122,8 @@ impl<'a, P: Protocol> Stations<'a, P> {
         stop: &CancellationToken,
     ) {
         let lease = self.uplink.lease;
+        let mut upkeep = interval(RECORD_PAUSE);
+        upkeep.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             let has_lease = lease.is_held();
             tokio::select! {
@@ -122,13 +137,19 @@ impl<'a, P: Protocol> Stations<'a, P> {
                         self.accept(order);
                     }
                 }
+                _ = upkeep.tick() => {
+                    self.sweep_leftovers();
+                    self.store_records();
+                }
                 Some(order) = orders.recv(), if !self.waiting.is_full() => self.accept(order),
                 Some(()) = self.running.next() => {}
             }
         }
         self.uplink.directory.health.note("stopping; this takes up to 15 s if a plant or the cluster does not answer");
         self.stations.values().for_each(|station| station.stop());
-        drop(timeout(RELEASE_TIMEOUT, self.running.count()).await);
+        drop(timeout(RELEASE_TIMEOUT, self.running.by_ref().count()).await);
+        self.store_records();
+        drop(timeout(RECORD_TIMEOUT, self.uplink.send_records()).await);
     }
 
     fn follow(&mut self, twins: &[(DeviceName, ListedTwin)], began_at: Instant) {
@@ -222,17 +243,19 @@ impl<'a, P: Protocol> Stations<'a, P> {
         // registered anew, the cluster does not announce that they have ended.
         member.end_holds(|hold, delivered_at| delivered_at < listed_at && !twin.held.contains(&hold.attribute));
         let is_abandoned = member.with_served(|served| served.steering().is_leaving()) == Some(true);
+        let now = Instant::now();
         if member.assignment.as_ref().is_some_and(|current| current.is_same(&assignment)) && !is_abandoned {
-            member.with_served(|served| served.device.on_listing(twin));
             member.with_served(|served| served.compare_status(&twin.status));
             member.with_served(|served| served.report_gaps(&twin.trusted, self.uplink));
-            return;
+            return member.follow(twin, self.uplink.lease.is_held(), now);
         }
         member.leave();
         let index = station.add(assignment.clone(), twin.budget(assignment.mapping.as_ref()));
+        let remembered = member.remembered.get_or_insert_with(|| Remembered::of(&twin.record));
+        station.with_served(index, |served| remembered.resume(&mut served.device, twin, now));
         member.place = Some((station, index));
         member.assignment = Some(assignment);
-        member.with_served(|served| served.device.on_listing(twin));
+        member.follow(twin, self.uplink.lease.is_held(), now);
         member.change(|served| member.holds.iter().for_each(|(hold, _)| served.accept_setting(hold)));
     }
 
@@ -341,7 +364,17 @@ fn not_served(Terms { title, address, attributes, .. }: Terms) -> String {
 
 impl<P: Protocol> Default for Member<P> {
     fn default() -> Self {
-        Self { place: None, assignment: None, is_expected: false, has_failed_earlier: false, holds: Vec::new() }
+        Self {
+            place: None,
+            assignment: None,
+            is_expected: false,
+            has_failed_earlier: false,
+            holds: Vec::new(),
+            remembered: None,
+            stored: None,
+            listed: None,
+            sweep: Sweep::new(Instant::now()),
+        }
     }
 }
 
@@ -364,6 +397,22 @@ impl<P: Protocol> Member<P> {
         for (DesiredSetting { attribute, value, .. }, _) in ended {
             self.change(|served| served.steering().release(&attribute, &value, Instant::now()));
         }
+    }
+
+    /// Passes a listing on to the served device. Without the lease, the record is that of the connector's other instance.
+    fn follow(&mut self, twin: &ListedTwin, has_lease: bool, now: Instant) {
+        let (Some((station, index)), Some(remembered)) = (&self.place, &mut self.remembered) else { return };
+        station.with_served(*index, |served| {
+            if !has_lease {
+                *remembered = Remembered::of(&twin.record);
+                remembered.resume(&mut served.device, twin, now);
+            }
+            remembered.follow(&twin.record, &mut served.device, now);
+            served.device.on_listing(twin);
+        });
+        station.wake();
+        self.listed = twin.is_bound.then(|| twin.record.clone());
+        self.stored = None;
     }
 
     /// Takes over a failure from before the connector's restart, which silent hours must not excuse.
@@ -391,6 +440,8 @@ impl<P: Protocol> Member<P> {
     /// Stops serving the device, and returns the equipment at its old address to local control.
     fn leave(&mut self) {
         if self.assignment.take().is_some() {
+            // The old place is released below, so its values must not count as held at the next one.
+            self.remembered.iter_mut().for_each(Remembered::forget_values);
             self.change(|served| served.steering().leave(Instant::now()));
         }
     }

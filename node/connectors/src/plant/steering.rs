@@ -5,19 +5,25 @@
 //!
 //! `desired.rs` stores what the cluster wants, and `setpoint.rs` tracks the progress of each attribute. When polls
 //! fail, `overdue.rs` still feeds the plant's timer and writes releases, which return the plant to local control.
+//! `on_site.rs` lets a person at the plant win, and `nature.rs` says which values are dangerous to write again.
 
 mod desired;
+pub(crate) mod nature;
+mod on_site;
 mod overdue;
 mod round;
 mod setpoint;
 
 use std::collections::VecDeque;
+use std::sync::Arc;
 
-use kvarter_api::v1::Value;
+use kvarter_api::v1::{Kind, Value};
 use tokio::time::Instant;
 
 use self::desired::Desired;
 pub(crate) use self::desired::{Command, Hold};
+use self::nature::Nature;
+pub(crate) use self::on_site::{Evidence, Standing};
 use self::overdue::Attempts;
 pub(crate) use self::overdue::Overdue;
 use self::setpoint::{Setpoint, Stage};
@@ -59,6 +65,22 @@ pub(crate) struct Steering<I: Image> {
     /// Whether a value exceeded the daily limit on writes. For the rest of the day, the device then follows only values
     /// that a person has set.
     pub(crate) is_spent: bool,
+    pub(crate) standing: Standing,
+    /// Why the mapping cannot be used for ordinary values. Releases and emergency stops are still written.
+    pub(crate) unfit: Option<Refusal>,
+    /// Whether other equipment answers at the device's address. Nothing is written to it.
+    pub(crate) is_foreign: bool,
+    /// Whether the server answers, but cannot reach the plant. Its acknowledgements then prove nothing.
+    pub(crate) is_cut_off: bool,
+    /// Whether a twin that shares a switch to remote control with this one is overridden on site.
+    pub(crate) has_overridden_partner: bool,
+    kind: Arc<Kind>,
+    /// When an earlier process last saw the plant, if this one continues its work.
+    resumed_at: Option<Instant>,
+    /// Since when an emergency value has been waiting for its poll and its writes.
+    emergency_at: Option<Instant>,
+    /// When the plant last acknowledged a write that restarts its timer.
+    proven_at: Option<Instant>,
     /// Whether this process holds the connector's lease. If not, another instance of the connector may be controlling
     /// the plant.
     has_lease: bool,
@@ -97,6 +119,8 @@ struct Job<I: Image> {
     /// timer.
     setpoint: Option<usize>,
     is_budgeted: bool,
+    /// Whether the plant has refused the write in progress, and so has certainly not applied it.
+    is_refused: bool,
     writes: VecDeque<I::Write>,
     /// The error of an earlier write of this job, if the job continued despite it.
     failure: Option<Refusal>,
@@ -104,18 +128,27 @@ struct Job<I: Image> {
 
 impl<I: Image> Job<I> {
     fn new(setpoint: Option<usize>, writes: Vec<I::Write>) -> Self {
-        Self { setpoint, is_budgeted: false, writes: writes.into(), failure: None }
+        Self { setpoint, is_budgeted: false, is_refused: false, writes: writes.into(), failure: None }
     }
 }
 
 impl<I: Image> Steering<I> {
-    pub(crate) fn new(budget: Budget, now: Instant) -> Self {
+    pub(crate) fn new(kind: Arc<Kind>, budget: Budget, now: Instant) -> Self {
         Self {
             timer: None,
             may_have_rebooted: false,
             answers: Vec::new(),
             budget,
             is_spent: false,
+            standing: Standing::default(),
+            unfit: None,
+            is_foreign: false,
+            is_cut_off: false,
+            has_overridden_partner: false,
+            kind,
+            resumed_at: None,
+            emergency_at: None,
+            proven_at: None,
             has_lease: true,
             is_leaving: false,
             desired: Desired::default(),
@@ -159,7 +192,7 @@ impl<I: Image> Steering<I> {
             for (attribute, value) in &command.values {
                 self.setpoint(attribute, value, now).forget_failures(now);
             }
-            self.desired.open.push(command);
+            self.desired.push(command);
             self.follow_desired(now);
             self.ask_for_poll(now);
         }
@@ -184,6 +217,7 @@ impl<I: Image> Steering<I> {
     /// with a watchdog or revert timer is left as it is, so that a restarted connector can continue without a gap.
     pub(crate) fn stop(&mut self, now: Instant) {
         self.is_leaving = true;
+        self.note_taken();
         if self.timer.is_some() {
             self.setpoints.clear();
             self.round = None;
@@ -208,6 +242,9 @@ impl<I: Image> Steering<I> {
             self.desired.expire(now);
             self.follow_desired(now);
         }
+        if self.proven_at.take_if(|at| self.timer.is_some_and(|timer| now >= *at + timer.timeout)).is_some() {
+            self.note_evidence(Evidence::Certain);
+        }
         self.fed_at.take_if(|fed_at| self.timer.is_none_or(|timer| now >= *fed_at + timer.timeout));
         // Without the connector's lease, the plant's timer cannot be assumed to have expired, because another instance
         // of the connector may be feeding it.
@@ -224,6 +261,7 @@ impl<I: Image> Steering<I> {
                 self.answers.push(Answer::Released(setpoint.attribute.clone()));
             }
         }
+        self.note_taken();
     }
 
     pub(crate) fn wake_at(&self, now: Instant) -> Option<Instant> {
@@ -245,8 +283,23 @@ impl<I: Image> Steering<I> {
     }
 
     /// Whether the next poll may show the effect of a write.
-    pub(crate) fn is_settling(&self) -> bool {
+    pub(crate) fn awaits_effect(&self) -> bool {
         self.setpoints.iter().any(|setpoint| matches!(setpoint.stage, Stage::Written | Stage::Released))
+    }
+
+    /// Like [`Self::awaits_effect`], but only for the few seconds that a plant without lag needs.
+    pub(crate) fn is_settling(&self, now: Instant) -> bool {
+        self.setpoints.iter().any(|setpoint| setpoint.is_settling(now))
+    }
+
+    /// Returns whether the plant may still show what `attribute` had before a recent write.
+    pub(crate) fn is_lagging(&self, attribute: &str, now: Instant) -> bool {
+        self.setpoints.iter().any(|setpoint| setpoint.attribute == attribute && setpoint.is_lagging(now))
+    }
+
+    /// Returns since when an emergency value has needed the line.
+    pub(crate) fn emergency_at(&self) -> Option<Instant> {
+        self.emergency_at.filter(|_| self.due_at().is_some())
     }
 
     /// Returns whether the device may be following a value that this twin has written, and that this twin will later
@@ -288,12 +341,17 @@ impl<I: Image> Steering<I> {
 
     pub(crate) fn problem(&self) -> Option<&Refusal> {
         let lasting = self.feed_problem.as_ref().filter(|(_, failures)| *failures >= FEED_FAILURES);
-        self.setpoints.iter().find_map(|setpoint| setpoint.problem.as_ref()).or(lasting.map(|(problem, _)| problem))
+        self.setpoints
+            .iter()
+            .filter(|it| !it.is_outranked)
+            .find_map(|setpoint| setpoint.problem.as_ref())
+            .or(lasting.map(|(problem, _)| problem))
     }
 
     /// Returns whether this process is responsible for writing `setpoint`.
     fn is_in_charge(&self, setpoint: &Setpoint<I>) -> bool {
         match setpoint.stage {
+            _ if self.is_foreign => false,
             _ if !self.has_lease => setpoint.is_ours(),
             Stage::Unknown => !self.is_leaving,
             Stage::Lapsing | Stage::Free => setpoint.hold.is_some(),
@@ -316,7 +374,11 @@ impl<I: Image> Steering<I> {
     fn setpoint(&mut self, attribute: &str, value: &Value, now: Instant) -> &mut Setpoint<I> {
         let index = self.setpoints.iter().position(|setpoint| setpoint.attribute == attribute).unwrap_or_else(|| {
             let stage = if self.is_leaving || self.budget.writes_max == 0 { Stage::Free } else { Stage::Unknown };
-            self.setpoints.push(Setpoint::new(attribute, value, stage, now));
+            let mut setpoint = Setpoint::new(attribute, value, Nature::of(&self.kind, attribute), stage, now);
+            if stage == Stage::Unknown {
+                self.resume_setpoint(&mut setpoint, now);
+            }
+            self.setpoints.push(setpoint);
             self.setpoints.len() - 1
         });
         &mut self.setpoints[index]
@@ -327,6 +389,9 @@ impl<I: Image> Steering<I> {
         for setpoint in &mut self.setpoints {
             let hold = self.desired.in_force(&setpoint.attribute);
             if hold != setpoint.hold {
+                if hold.as_ref().is_some_and(|hold| hold.is_emergency) {
+                    self.emergency_at.get_or_insert(now);
+                }
                 setpoint.hold = hold;
                 setpoint.forget_failures(now);
                 if setpoint.hold.is_none() {

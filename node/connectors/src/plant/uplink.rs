@@ -2,12 +2,16 @@
 //! cluster.
 
 use std::cell::RefCell;
+use std::collections::BTreeMap;
 use std::convert::Infallible;
+use std::time::Duration;
 
+use kvarter_api::v1::{BindingState, DevicePlant, PlantRecord, Twin};
 use kvarter_api::{ApiError, DeviceCommand, DeviceName};
 use kvarter_conventions::last_part;
 use kvarter_trace::Span;
 use tokio::sync::mpsc;
+use tokio::time::sleep;
 
 use super::condition::{LineCondition, LineStatus};
 use crate::directory::Directory;
@@ -19,6 +23,8 @@ use crate::promises::Promises;
 
 /// The assumed size of one reading in bytes, for the limit on data that is waiting to be committed to the cluster.
 const FIELD_BYTES: usize = 128;
+/// Pause between two checks for records that have changed.
+pub(super) const RECORD_PAUSE: Duration = Duration::from_millis(500);
 
 type CommandResult = (DeviceCommand, Result<(), Refusal>);
 
@@ -29,6 +35,8 @@ pub(super) struct Uplink<'a> {
     pub(super) results: mpsc::Sender<CommandResult>,
     /// The places that each served device writes.
     pub(super) points: RefCell<Points>,
+    /// The records that have yet to be sent to the cluster.
+    pub(super) records: RefCell<BTreeMap<DeviceName, PlantRecord>>,
 }
 
 impl Uplink<'_> {
@@ -86,6 +94,45 @@ impl Uplink<'_> {
         }
         // If the queue of results is full, the result is dropped and the command expires.
         drop(self.results.try_send((command, result)));
+    }
+
+    pub(super) fn store_record(&self, name: &DeviceName, record: PlantRecord) {
+        self.records.borrow_mut().insert(name.clone(), record);
+    }
+
+    pub(super) async fn store_records(&self) -> Infallible {
+        loop {
+            sleep(RECORD_PAUSE).await;
+            self.send_records().await;
+        }
+    }
+
+    /// Sends the queued records. One that is not stored is queued again after the next listing, which shows that.
+    pub(super) async fn send_records(&self) {
+        let records = self.records.borrow().clone();
+        if records.is_empty() {
+            return;
+        }
+        let client = self.directory.client;
+        let sending = async {
+            let twins = client.twins_following(&Vec::from_iter(records.keys().cloned())).await?;
+            let plant = |(name, twin): (DeviceName, Twin)| {
+                Some(DevicePlant { device: twin.device?.name, plant: Some(records.get(&name)?.clone()) })
+            };
+            client
+                .record_plants(&self.directory.owner.connector, &Vec::from_iter(twins.into_iter().filter_map(plant)))
+                .await
+        };
+        let refusal = match sending.await {
+            Ok(outcomes) => outcomes.into_iter().find(|it| it.state() == BindingState::Refused).map(|it| it.error),
+            Err(error) => Some(error.to_string()),
+        };
+        if let Some(refusal) = refusal {
+            self.directory
+                .health
+                .keep_notice("records", &format!("overrides and writes are not stored yet: {refusal}"));
+        }
+        self.records.borrow_mut().retain(|name, record| records.get(name) != Some(record));
     }
 
     pub(super) async fn answer_commands(

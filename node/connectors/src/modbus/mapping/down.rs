@@ -2,16 +2,17 @@
 //! revert timer. Pure.
 
 use kvarter_api::v1::{Attribute, ValueType};
+use kvarter_conventions::unit_symbol;
 use serde_json::Value as Json;
 
 use super::direction::{DirectionCodes, SignedPart, check_has_sign};
-use super::file::{ControlKeys, RuleKeys, SlotKeys, TargetKeys, TimerKeys};
+use super::file::{ControlKeys, OfferKeys, RuleKeys, SlotKeys, TargetKeys, TimerKeys};
 use super::register_map::Content;
 use super::rule::{Values, values};
 use super::slot::{Defaults, Slot};
 use crate::modbus::register::Table;
 use crate::plant::mapping::COUNTER_MAX;
-use crate::plant::model::{Timer, is_near};
+use crate::plant::model::{Closeness, Timer};
 use crate::plant::scale::{Scale, fit_value, needs_values};
 use crate::plant::switches::SwitchWrite;
 use crate::values::{boolean, shown};
@@ -98,6 +99,10 @@ impl Target {
             let off = self.values.iter().find(|(_, value)| boolean(value) == Some(false));
             self.take = off.map(|(content, _)| content ^ 1);
         }
+        // A plant may be smaller than its kind allows, but every plant reaches 100 %.
+        if unit_symbol(&attribute.unit) == "%" && self.values.is_empty() {
+            self.content(&100.into())?;
+        }
         Ok(())
     }
 
@@ -107,9 +112,9 @@ impl Target {
 
     /// Returns whether the register contents `shown` and `wanted` stand for approximately the same number. Always false
     /// for a register that contains codes instead of a number.
-    pub(super) fn is_about(&self, shown: u64, wanted: u64) -> bool {
+    pub(super) fn is_about(&self, shown: u64, wanted: u64, is_close: Closeness) -> bool {
         let takes_number = self.values.is_empty() && self.take.is_none() && self.direction.is_none();
-        takes_number && is_near(self.number(shown), self.number(wanted))
+        takes_number && is_close(self.number(shown), self.number(wanted))
     }
 
     /// Decodes a raw register value to a number in the device's unit, with the offset removed.
@@ -237,6 +242,12 @@ impl Feed {
         };
         Some((slot, slot.encode(number.into()).expect("it counts within its slot")))
     }
+}
+
+/// Returns the slot that the connector only reads, with the content that it has while the plant offers remote control.
+pub(super) fn offer(keys: &OfferKeys, defaults: Defaults) -> Result<Content, String> {
+    let slot = Slot::new(keys.slot(), defaults)?;
+    Ok((slot, literal("value", keys.value.as_deref().unwrap_or("1"), slot)?))
 }
 
 fn written_slot(keys: SlotKeys<'_>, read_back: Option<bool>, defaults: Defaults) -> Result<Slot, String> {

@@ -46,6 +46,8 @@ pub(super) struct DownKeys {
     pub(super) control: OneOrMore<ControlKeys>,
     pub(super) watchdog: Option<TimerKeys>,
     pub(super) revert: Option<TimerKeys>,
+    pub(super) accept_no_heartbeat: bool,
+    pub(super) offered: Option<OfferKeys>,
     pub(super) writes_per_day: Option<u32>,
     pub(super) outage_max_s: Option<u32>,
 }
@@ -141,6 +143,10 @@ with_slot_keys!(ControlKeys {
     release: Option<String>,
     read_back: Option<bool>,
     first: bool,
+});
+
+with_slot_keys!(OfferKeys {
+    value: Option<String>,
 });
 
 with_slot_keys!(TimerKeys {

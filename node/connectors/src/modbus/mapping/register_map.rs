@@ -8,7 +8,7 @@ use serde_json::Value as Json;
 
 use super::address::{AddressBase, BASE_ADVICE, merged};
 use super::direction::{check_parts, sort_signed_writes};
-use super::down::{Control, Feed, REPEAT_ADVICE, Target};
+use super::down::{Control, Feed, REPEAT_ADVICE, Target, offer};
 use super::file::{DownKeys, File, RuleKeys};
 use super::rule::{Reading, Rule};
 use super::slot::{Defaults, Slot};
@@ -16,7 +16,7 @@ use crate::connector::plain_kind;
 use crate::modbus::register::{Block, Registers, Write};
 use crate::observation::{Field, Refusal};
 use crate::plant::mapping::{at, mapped_attribute};
-use crate::plant::model::{Held, Model, Readings, Timer};
+use crate::plant::model::{Closeness, Held, Model, Readings, Timer};
 use crate::plant::remote_sign::RemoteSign;
 use crate::plant::switches;
 use crate::promises::{Promise, Promises, Supply};
@@ -32,6 +32,8 @@ pub(crate) struct RegisterMap {
     pub(super) attributes: BTreeMap<String, Binding>,
     pub(super) controls: Vec<Control>,
     pub(super) feed: Option<Feed>,
+    /// See [`offer`].
+    offer: Option<Content>,
     /// The remote-control switches that must stay on when this twin returns to local control, because another twin
     /// needs them.
     pub(super) kept: Vec<Control>,
@@ -87,6 +89,7 @@ impl RegisterMap {
             attributes,
             controls,
             feed,
+            offer: down.offered.as_ref().map(|keys| offer(keys, defaults)).transpose().map_err(at("down.offered"))?,
             kept: Vec::new(),
             kept_contents: Vec::new(),
             promises: promises.into(),
@@ -105,6 +108,10 @@ impl RegisterMap {
 
     pub(in crate::modbus) fn reads(&self, attribute: &str) -> bool {
         self.attributes.get(attribute).is_some_and(|binding| !binding.rules.is_empty())
+    }
+
+    pub(in crate::modbus) fn shares_switch(&self, other: &Self) -> bool {
+        self.controls.iter().any(|own| other.controls.iter().any(|control| control.slot == own.slot))
     }
 
     fn check_hand_back(&self) -> anyhow::Result<()> {
@@ -127,6 +134,9 @@ impl RegisterMap {
 
     fn check_overlaps(&self) -> anyhow::Result<()> {
         let written = self.written_slots();
+        if self.offer.is_some_and(|(offer, _)| written.iter().any(|(_, slot)| offer.overlaps(*slot))) {
+            return Err(at("down.offered")("it must be a register or a bit that the connector only reads".to_owned()));
+        }
         for (index, (key, slot)) in written.iter().enumerate() {
             if let Some((other, _)) = written[..index].iter().find(|(_, other)| slot.overlaps(*other)) {
                 let register = self.base.name(slot.first);
@@ -158,6 +168,7 @@ impl RegisterMap {
             slots.extend(binding.targets.iter().filter(|target| target.is_read_back).map(|target| target.slot));
         }
         slots.extend(self.controls.iter().filter(|control| control.is_read_back).map(|control| control.slot));
+        slots.extend(self.offer.map(|(slot, _)| slot));
         slots.extend(self.feed.and_then(Feed::slot).filter(|slot| slot.bits.is_some()));
         slots
     }
@@ -259,14 +270,35 @@ impl Model<Registers> for RegisterMap {
         self.encode(&contents, registers)
     }
 
-    fn has_about(&self, attribute: &str, value: &Value, registers: &Registers) -> bool {
+    fn take_without_switches(
+        &self,
+        attribute: &str,
+        value: &Value,
+        registers: &Registers,
+    ) -> Result<Vec<Write>, Refusal> {
+        let mut contents = self.contents(attribute, value)?;
+        contents.retain(|(slot, _)| self.controls.iter().all(|control| control.slot != *slot));
+        sort_signed_writes(&mut contents, &self.attributes[attribute].targets, registers);
+        self.encode(&contents, registers)
+    }
+
+    fn is_offered(&self, registers: &Registers) -> Option<bool> {
+        let (slot, content) = self.offer?;
+        Some(slot.content(&registers.words(slot.block())?) == content)
+    }
+
+    fn written_attributes(&self) -> Vec<String> {
+        self.attributes_with(|_| true)
+    }
+
+    fn has_about(&self, attribute: &str, value: &Value, registers: &Registers, is_close: Closeness) -> bool {
         let (Some(binding), Ok(contents)) = (self.written(attribute), self.contents(attribute, value)) else {
             return false;
         };
         contents.into_iter().all(|(slot, wanted)| {
             let Some(words) = registers.words(slot.block()) else { return true };
             let shown = slot.content(&words);
-            shown == wanted || binding.targets.iter().any(|it| it.slot == slot && it.is_about(shown, wanted))
+            shown == wanted || binding.targets.iter().any(|it| it.slot == slot && it.is_about(shown, wanted, is_close))
         })
     }
 
@@ -346,7 +378,7 @@ impl Binding {
     }
 
     /// Returns the raw values that hand this attribute back to the device's local control, in the order of its targets.
-    fn releases(&self) -> impl Iterator<Item = Content> {
+    pub(super) fn releases(&self) -> impl Iterator<Item = Content> {
         self.targets.iter().filter_map(|target| Some((target.slot, target.release?)))
     }
 }

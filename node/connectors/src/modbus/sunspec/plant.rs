@@ -10,7 +10,7 @@ use super::readings::{self, field, unknown};
 use super::{Maker, Settings, members, solaredge};
 use crate::modbus::register::{Block, Registers, Write};
 use crate::observation::{Field, Refusal};
-use crate::plant::model::{Held, Model, Readings, SharedOrder, Timer, is_near};
+use crate::plant::model::{Closeness, Held, Model, Readings, SharedOrder, Timer};
 
 /// The largest register content that is taken for a switch or a mode.
 const MODE_MAX: f64 = 7.0;
@@ -217,7 +217,7 @@ impl Model<Registers> for Plant {
     }
 
     /// Reads registers as signed integers, and requires an exact match for small ones, which are switches or modes.
-    fn has_about(&self, attribute: &str, value: &Value, registers: &Registers) -> bool {
+    fn has_about(&self, attribute: &str, value: &Value, registers: &Registers, is_close: Closeness) -> bool {
         let number = |words: &[u16]| match *words {
             [word] => f64::from(word.cast_signed()),
             [high, low] => f64::from(high.cast_signed()) * 65_536.0 + f64::from(low),
@@ -226,7 +226,7 @@ impl Model<Registers> for Plant {
         let has_about = |write: &Write| {
             let Some(words) = registers.words(write.block()) else { return true };
             let wanted = number(&write.words);
-            words == write.words || (wanted.abs() > MODE_MAX && is_near(number(&words), wanted))
+            words == write.words || (wanted.abs() > MODE_MAX && is_close(number(&words), wanted))
         };
         self.take(attribute, value, registers).is_ok_and(|writes| writes.iter().all(has_about))
     }

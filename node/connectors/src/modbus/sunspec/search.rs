@@ -11,7 +11,7 @@ use tokio_modbus::ExceptionCode;
 
 use super::plant::Role;
 use super::point::Section;
-use super::{Discovery, HIDDEN_BATTERY, Settings};
+use super::{Discovery, HIDDEN_BATTERY, Identity, Settings};
 use crate::modbus::register::{Block, Registers};
 use crate::observation::Refusal;
 use crate::plant::line::{Failure, RequestError};
@@ -40,6 +40,8 @@ pub(in crate::modbus) struct ModelSearch {
     failures: u32,
     /// Whether the last discovery may have missed a battery.
     may_hide_battery: bool,
+    /// The maker and the serial number that a discovery has last read.
+    identity: Option<String>,
 }
 
 impl ModelSearch {
@@ -54,6 +56,7 @@ impl ModelSearch {
             accepted: Vec::new(),
             failures: 0,
             may_hide_battery: false,
+            identity: None,
         }
     }
 }
@@ -101,6 +104,10 @@ impl Search<Registers> for ModelSearch {
 
     /// Warns if the device is solar and the discovery may have missed a battery, whose power would then count as solar
     /// power.
+    fn identity(&self) -> Option<String> {
+        self.identity.clone()
+    }
+
     fn remark(&self) -> Option<&'static str> {
         (self.may_hide_battery && Role::of(&self.kind) == Some(Role::Solar)).then_some(HIDDEN_BATTERY)
     }
@@ -108,6 +115,11 @@ impl Search<Registers> for ModelSearch {
     fn finish(&mut self, is_in_doubt: bool, now: Instant) -> Result<Finding<Registers>, Refusal> {
         let ended = self.discovery.clone();
         self.restart();
+        if let Some(Identity { maker, serial_number, .. }) =
+            ended.identity.as_ref().filter(|it| !it.serial_number.is_empty())
+        {
+            self.identity = Some(format!("{maker} {serial_number}"));
+        }
         self.may_hide_battery = ended.may_hide_battery;
         let is_repeated = ended.sections == self.found;
         self.found.clone_from(&ended.sections);

@@ -47,7 +47,7 @@ impl<P: Protocol> Served<P> {
             }
         }
         let steering = &self.device.steering;
-        if !self.trace.is_sampled() || steering.is_settling() || steering.due_at().is_some_and(|at| at <= now) {
+        if !self.trace.is_sampled() || steering.awaits_effect() || steering.due_at().is_some_and(|at| at <= now) {
             return;
         }
         match steering.problem() {

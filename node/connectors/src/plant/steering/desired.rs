@@ -14,6 +14,7 @@ pub(crate) struct Hold {
     pub(crate) value: Value,
     /// Whether the value has operator or emergency priority. The daily limit on writes does not apply to such values.
     pub(crate) is_persons: bool,
+    pub(crate) is_emergency: bool,
     pub(crate) has_end: bool,
 }
 
@@ -22,6 +23,7 @@ pub(crate) struct Command {
     pub(crate) id: String,
     pub(crate) values: Held,
     pub(crate) deadline: Instant,
+    pub(crate) is_emergency: bool,
 }
 
 #[derive(Default)]
@@ -37,10 +39,15 @@ pub(super) struct Desired {
 impl Desired {
     pub(super) fn in_force(&self, attribute: &str) -> Option<Hold> {
         let mut commands = self.open.first().into_iter().chain(self.done.iter().rev());
-        match commands.find_map(|command| command.values.get(attribute)) {
-            Some(value) => Some(Hold { value: value.clone(), is_persons: true, has_end: true }),
-            None => self.holds.get(attribute).cloned(),
-        }
+        let of_command = |Command { values, is_emergency, .. }: &Command| {
+            Some(Hold {
+                value: values.get(attribute)?.clone(),
+                is_persons: true,
+                is_emergency: *is_emergency,
+                has_end: true,
+            })
+        };
+        commands.find_map(of_command).or_else(|| self.holds.get(attribute).cloned())
     }
 
     pub(super) fn set(&mut self, attribute: &str, hold: Option<Hold>) {
@@ -49,6 +56,12 @@ impl Desired {
         }
         self.holds.remove(attribute);
         self.holds.extend(hold.map(|hold| (attribute.to_owned(), hold)));
+    }
+
+    /// Queues a command. An emergency goes before the other commands.
+    pub(super) fn push(&mut self, command: Command) {
+        let first_ordinary = self.open.iter().position(|open| command.is_emergency && !open.is_emergency);
+        self.open.insert(first_ordinary.unwrap_or(self.open.len()), command);
     }
 
     /// Ends the command in force, and returns its id.

@@ -5,7 +5,7 @@ use tokio::time::Instant;
 
 use super::desired::{Command, Hold};
 use super::overdue::Attempts;
-use super::setpoint::{CHECK_PAUSE, Setpoint, Stage, View};
+use super::setpoint::{CHECK_PAUSE, CHECK_PAUSE_MAX, Setpoint, Stage, View};
 use super::{Answer, Job, Round, Steering};
 use crate::observation::Refusal;
 use crate::plant::image::Image;
@@ -22,11 +22,16 @@ impl<I: Image> Steering<I> {
     /// Begins a round: the writes that are based on one poll. That poll began at `polled_at`.
     pub(crate) fn observe(&mut self, model: &dyn Model<I>, image: I, polled_at: Instant, now: Instant) {
         let may_have_rebooted = std::mem::take(&mut self.may_have_rebooted) || self.has_lapsed(now);
+        self.follow_offer(model.is_offered(&image), now);
         if self.setpoints.is_empty() {
             return;
         }
-        for setpoint in &mut self.setpoints {
-            setpoint.observe(View { model, image: &image, now }, may_have_rebooted);
+        for setpoint in self.setpoints.iter_mut().filter(|it| !self.is_cut_off || it.hold.is_none()) {
+            let seen = setpoint.observe(View { model, image: &image, now }, may_have_rebooted);
+            // Without the lease, a change may come from the connector's other instance.
+            if let Some(seen) = seen.filter(|_| self.has_lease) {
+                self.standing.overrides.entry(setpoint.attribute.clone()).or_insert(seen);
+            }
         }
         self.outdated_at = None;
         self.attempts = Attempts::after_poll(now);
@@ -49,11 +54,12 @@ impl<I: Image> Steering<I> {
         write
     }
 
-    /// Stops counting a write against the daily limit, because the plant refused it and so suffered no wear. Call it
-    /// before [`Steering::finish`].
-    pub(crate) fn refund_write(&mut self) {
-        let job = self.round.as_ref().and_then(|round| round.job.as_ref());
-        self.budget.writes = self.budget.writes.saturating_sub(u32::from(job.is_some_and(|job| job.is_budgeted)));
+    /// Notes that the plant has refused the write in progress. It has then suffered no wear, so the write does not count
+    /// against the daily limit. Call it before [`Steering::finish`].
+    pub(crate) fn note_refusal(&mut self) {
+        let Some(job) = self.round.as_mut().and_then(|round| round.job.as_mut()) else { return };
+        job.is_refused = true;
+        self.budget.writes = self.budget.writes.saturating_sub(u32::from(job.is_budgeted));
     }
 
     /// Handles the result of a write. After an error, the write may or may not have been applied.
@@ -63,6 +69,9 @@ impl<I: Image> Steering<I> {
         let Some(mut round) = self.round.take() else { return };
         let Some(mut job) = round.job.take() else { return };
         let Some(write) = job.writes.pop_front() else { return };
+        if let (Some(index), false, false) = (job.setpoint, is_releasing, std::mem::take(&mut job.is_refused)) {
+            self.setpoints[index].note_write(result.is_ok(), job.writes.is_empty(), now);
+        }
         if round.is_overdue && result.is_err() {
             return self.fail_overdue_round(now);
         }
@@ -85,6 +94,7 @@ impl<I: Image> Steering<I> {
                 // Writing a value starts the plant's revert timer.
                 if !is_releasing {
                     self.fed_at.get_or_insert(now);
+                    self.proven_at.get_or_insert(now);
                 }
                 self.check_at = Some(now);
             }
@@ -97,6 +107,9 @@ impl<I: Image> Steering<I> {
                     (None, _) => now,
                 };
                 self.fed_at = Some(now);
+                if !self.is_cut_off {
+                    self.proven_at = Some(now);
+                }
                 self.feed_problem = None;
                 self.round = Some(Round { has_fed: true, ..round });
             }
@@ -126,7 +139,10 @@ impl<I: Image> Steering<I> {
             return Some(job);
         }
         let timer = self.timer.filter(|_| self.may_feed(&plan.held, view));
-        if !has_fed && timer.is_some_and(|timer| self.is_feed_due(timer, view.now)) {
+        // An emergency stop does not depend on a watchdog that cannot be fed.
+        let is_stop_first =
+            self.feed_problem.is_some() && plan.job.is_some() && self.setpoints.iter().any(Setpoint::has_stop_to_send);
+        if !has_fed && !is_stop_first && timer.is_some_and(|timer| self.is_feed_due(timer, view.now)) {
             let mut kept = plan.held.clone();
             kept.retain(|attribute, value| self.setpoints.iter().any(|it| it.attribute == *attribute && it.has(value)));
             if let Some(job) = self.feed(&kept, view) {
@@ -138,12 +154,15 @@ impl<I: Image> Steering<I> {
             }
         }
         if let Some(mut job) = plan.job {
+            let is_without_switches = self.is_without_switches(job.setpoint?);
             let setpoint = &mut self.setpoints[job.setpoint?];
-            setpoint.take(&plan.held[&setpoint.attribute], job.writes.make_contiguous(), view);
+            setpoint.take(&plan.held[&setpoint.attribute], job.writes.make_contiguous(), is_without_switches, view);
             return Some(job);
         }
+        self.emergency_at = None;
         if timer.is_none() {
             self.fed_at = None;
+            self.proven_at = None;
             self.feed_problem = None;
         }
         let checks = self.setpoints.iter().filter_map(|setpoint| setpoint.check_at(view.now));
@@ -170,44 +189,86 @@ impl<I: Image> Steering<I> {
     /// Their attributes are then returned to local control, so that no old value stays in force.
     fn plan(&mut self, view: View<'_, I>) -> Plan<I> {
         let mut plan = Plan { held: Held::new(), job: None };
-        for (index, setpoint) in self.setpoints.iter_mut().enumerate() {
-            let Some(Hold { value, is_persons, .. }) = setpoint.hold.clone() else { continue };
-            if self.is_spent && !is_persons {
+        for index in 0..self.setpoints.len() {
+            let Some(hold) = self.setpoints[index].hold.clone() else { continue };
+            let Some(writes) = self.writes_for(index, &hold, view) else { continue };
+            let writes_left = self.budget.writes_max.saturating_sub(self.budget.writes);
+            if !hold.is_persons && writes.len() > writes_left as usize {
+                self.is_spent = true;
                 continue;
             }
-            if !setpoint.has(&value) {
-                if !self.has_lease || !setpoint.may_take(view.now) {
-                    continue;
-                }
-                let writes = match setpoint.needed_for(&value, view) {
-                    Ok(writes) => writes,
-                    Err(refusal) => {
-                        setpoint.problem = Some(refusal);
-                        continue;
-                    }
-                };
-                let writes_left = self.budget.writes_max.saturating_sub(self.budget.writes);
-                if writes.is_empty() {
-                    setpoint.take(&value, &writes, view);
-                } else if !is_persons && writes.len() > writes_left as usize {
-                    self.is_spent = true;
-                    continue;
-                } else if plan.job.is_none() {
-                    plan.job = Some(Job { is_budgeted: !is_persons, ..Job::new(Some(index), writes) });
-                }
+            if !writes.is_empty() && (plan.job.is_none() || hold.is_emergency) {
+                plan.job = Some(Job { is_budgeted: !hold.is_persons, ..Job::new(Some(index), writes) });
             }
-            plan.held.insert(setpoint.attribute.clone(), value);
+            plan.held.insert(self.setpoints[index].attribute.clone(), hold.value);
         }
         plan
     }
 
+    /// Returns the writes that are due for the `hold` of a setpoint, or `None` if the plant is not to follow it now.
+    pub(super) fn writes_for(&mut self, index: usize, hold: &Hold, view: View<'_, I>) -> Option<Vec<I::Write>> {
+        let leaves_switches = self.is_overridden() || self.has_overridden_partner;
+        if !leaves_switches && self.setpoints[index].is_without_switches {
+            self.setpoints[index].end_override(view.now);
+        }
+        let is_without_switches = self.is_without_switches(index);
+        let setpoint = &mut self.setpoints[index];
+        let is_stop = setpoint.has_stop_to_send();
+        let is_overridden = self.standing.is_overridden(&setpoint.attribute);
+        if (self.is_spent && !hold.is_persons) || (is_overridden && !is_stop) {
+            return None;
+        }
+        // Handing the plant back now could stop a machine that the next attempt starts again.
+        let waits = setpoint.is_unanswered() && setpoint.is_current() && !setpoint.may_take(view.now);
+        if setpoint.has(&hold.value) || waits || (setpoint.suspected_at.is_some() && !is_stop) {
+            return Some(Vec::new());
+        }
+        if !self.has_lease || !setpoint.may_take(view.now) {
+            return None;
+        }
+        let checked = setpoint.needed_for(&hold.value, is_without_switches, view).and_then(|writes| {
+            match &self.unfit {
+                _ if writes.is_empty() || is_stop => {}
+                Some(unfit) => return Err(unfit.clone()),
+                None if leaves_switches && view.has_switch(&setpoint.attribute, &hold.value, &writes) => {
+                    return Err(format!(
+                        "{} needs a switch to remote control that is overridden on site",
+                        setpoint.attribute
+                    ));
+                }
+                None => setpoint.check_change_interval(hold, view.now)?,
+            }
+            Ok(writes)
+        });
+        let writes = checked.map_err(|refusal| setpoint.problem = Some(refusal)).ok()?;
+        if writes.is_empty() {
+            setpoint.take(&hold.value, &writes, is_without_switches, view);
+        }
+        Some(writes)
+    }
+
+    /// Returns whether a setpoint has an emergency stop to send that must not take remote control.
+    pub(super) fn is_without_switches(&self, index: usize) -> bool {
+        (self.is_overridden() || self.has_overridden_partner) && self.setpoints[index].has_stop_to_send()
+    }
+
     /// Completes the current command if it has succeeded or failed, and returns whether it did.
     fn complete_command(&mut self, now: Instant) -> bool {
-        let Some(Command { values, .. }) = self.desired.open.first() else { return false };
+        let Some(Command { values, deadline, .. }) = self.desired.open.first() else { return false };
         let mut set = self.setpoints.iter().filter(|setpoint| values.contains_key(&setpoint.attribute));
-        let is_kept =
-            |setpoint: &Setpoint<I>| setpoint.stage == Stage::Kept && setpoint.has(&values[&setpoint.attribute]);
-        let result = match set.clone().find_map(|setpoint| setpoint.problem.clone()) {
+        // The plant may show the value only after the deadline, at which the command would be taken back.
+        let is_last_poll = now + CHECK_PAUSE_MAX + CHECK_PAUSE * 2 >= *deadline;
+        let is_kept = |setpoint: &Setpoint<I>| {
+            setpoint.has(&values[&setpoint.attribute]) && (setpoint.stage != Stage::Written || is_last_poll)
+        };
+        let problem = |setpoint: &Setpoint<I>| {
+            let is_sent = setpoint.has_stop_to_send()
+                || (setpoint.is_without_switches && setpoint.has(&values[&setpoint.attribute]));
+            let is_refused = self.standing.is_overridden(&setpoint.attribute) && !is_sent;
+            let overridden = || Some(format!("it is overridden on site: {}", self.override_on_site(Vec::new)?.cause));
+            if is_refused { overridden() } else { setpoint.problem.clone() }
+        };
+        let result = match set.clone().find_map(problem) {
             Some(problem) => Err(problem),
             None if set.all(is_kept) => Ok(()),
             None => return false,
@@ -220,10 +281,14 @@ impl<I: Image> Steering<I> {
 
     pub(super) fn next_release(&mut self, held: &Held, view: View<'_, I>) -> Option<Job<I>> {
         (0..self.setpoints.len()).find_map(|index| {
-            if held.contains_key(&self.setpoints[index].attribute) || !self.is_in_charge(&self.setpoints[index]) {
+            let setpoint = &self.setpoints[index];
+            let is_left_as_it_is =
+                self.has_lease && setpoint.hold.is_some() && self.standing.is_overridden(&setpoint.attribute);
+            if held.contains_key(&setpoint.attribute) || is_left_as_it_is || !self.is_in_charge(setpoint) {
                 return None;
             }
-            let writes = self.setpoints[index].release(held, view)?;
+            let is_overridden = self.standing.overrides.contains_key(&setpoint.attribute);
+            let writes = self.setpoints[index].release(held, is_overridden, view)?;
             Some(Job::new(Some(index), writes))
         })
     }
@@ -231,13 +296,16 @@ impl<I: Image> Steering<I> {
     /// Returns whether the plant's timer may be fed. A plant may refuse remote control while its watchdog is expired,
     /// so the watchdog is normally fed before a value is written. The exception is a plant that returns to local
     /// control only when its timer expires: feeding it would keep an old value alive if writing the new one failed.
+    /// An overridden attribute feeds nothing.
     pub(super) fn may_feed(&self, held: &Held, view: View<'_, I>) -> bool {
         self.setpoints.iter().any(|setpoint| {
             let Some(value) = held.get(&setpoint.attribute).filter(|value| view.model.is_timed(value)) else {
                 return false;
             };
             let release = || view.model.release(&setpoint.attribute, &Held::new(), view.image);
-            (setpoint.has(value) && setpoint.stage != Stage::Written) || release().is_ok_and(|it| !it.is_empty())
+            !self.standing.is_overridden(&setpoint.attribute)
+                && setpoint.suspected_at.is_none()
+                && (setpoint.has(value) || release().is_ok_and(|it| !it.is_empty()))
         })
     }
 

@@ -1,19 +1,29 @@
 //! Tracks the progress of one attribute in the plant, towards a desired value or back to local control. Pure.
+//!
+//! `comparison.rs` decides what a poll means, and `lag.rs` what it may still show of earlier writes.
+
+mod comparison;
+mod lag;
 
 use std::time::Duration;
 
 use kvarter_api::v1::Value;
-use kvarter_conventions::Backoff;
+use kvarter_conventions::{Backoff, duration_text};
 use tokio::time::Instant;
 
+use self::lag::Lag;
 use super::Hold;
+use super::nature::{Nature, is_stop};
+use super::on_site::Evidence;
 use crate::observation::Refusal;
 use crate::plant::image::Image;
-use crate::plant::model::{Held, Model, SharedOrder};
+use crate::plant::model::{Held, Model, SharedOrder, is_near};
 
 /// Pause between polls while waiting for a write to show in the plant.
 pub(super) const CHECK_PAUSE: Duration = Duration::from_secs(1);
-/// How long a plant may take to show a written value.
+/// The pause grows to this while the plant lags.
+pub(super) const CHECK_PAUSE_MAX: Duration = Duration::from_secs(5);
+/// How long a plant that does not lag may take to show a written value.
 const SETTLING: Duration = Duration::from_secs(5);
 /// Backoff from the second failure on. The first failure is retried at once, because the plant may just have rebooted.
 const BACKOFF: Backoff = Backoff { first: Duration::from_secs(5), max: Duration::from_secs(300) };
@@ -42,7 +52,7 @@ pub(super) enum Stage {
     Kept,
     /// The plant has clamped or rounded the value to a nearby one, such as its maximum.
     Limited,
-    /// The plant has ignored or forgotten the value, or another controller has changed it.
+    /// The plant has ignored or forgotten the value, or somebody else has changed it.
     Lost,
     /// The return to local control is being written, and may or may not have been applied.
     Releasing,
@@ -62,8 +72,34 @@ pub(super) struct Setpoint<I: Image> {
     pub(super) problem: Option<Refusal>,
     /// Whether the cluster is waiting for confirmation that the attribute is back under local control.
     pub(super) is_unconfirmed: bool,
+    /// Whether the desired value waits for the end of another controller's order.
+    pub(super) is_outranked: bool,
+    /// Since when the polls have shown a change that may be an override.
+    pub(super) suspected_at: Option<Instant>,
+    /// Whether `value` is an emergency stop that was sent during an override, without the switches to remote control.
+    pub(super) is_without_switches: bool,
+    /// Whether somebody on site has changed even that stop, which is then not sent again.
+    has_given_up: bool,
+    nature: Nature,
     /// The last value that the plant may have received.
     value: Value,
+    /// The value that the plant had before `value`, until a poll shows the new one.
+    previous: Option<Value>,
+    /// Whether a poll has shown a value since the plant was last under local control.
+    was_confirmed: bool,
+    /// Whether the plant has lost `value`, so that writing it again changes what the plant does.
+    is_lost: bool,
+    /// Whether the plant has acknowledged `value`, and kept the previous one.
+    is_ignored: bool,
+    /// When a write for the present desired value last changed what the plant does.
+    changed_at: Option<Instant>,
+    /// When the last write for `value` first went unanswered.
+    unanswered_at: Option<Instant>,
+    lag: Lag,
+    /// What has happened since the last poll.
+    evidence: Evidence,
+    /// Until this time, a poll may show what happened while the plant was not seen.
+    unseen_until: Instant,
     /// The number of writes that it takes to set `value` on this type of device. It is 0 until a value is taken.
     steps: usize,
     /// The writes of the last return to local control.
@@ -103,21 +139,28 @@ impl<I: Image> Clone for View<'_, I> {
 impl<I: Image> Copy for View<'_, I> {}
 
 impl<I: Image> View<'_, I> {
-    /// Keeps only the writes that differ from what the plant shows, or that cannot be read back.
-    fn needed(self, mut writes: Vec<I::Write>) -> Vec<I::Write> {
-        writes.retain(|write| !self.contains(write));
+    /// Keeps only those `writes` for a new value that the plant does not have already. Some devices apply a value only on
+    /// its last write, so for them that write is repeated whenever any other is needed.
+    fn needed_to_take(self, mut writes: Vec<I::Write>, has: impl Fn(&I::Write) -> bool) -> Vec<I::Write> {
+        let last = writes.last().filter(|last| self.model.applies_with_last_write() && has(last)).cloned();
+        writes.retain(|write| !has(write));
+        if !writes.is_empty() {
+            writes.extend(last);
+        }
         writes
     }
 
-    /// Keeps only those `writes` for a new value whose contents the plant does not already show. Some devices apply a
-    /// value only on its last write, so for them that write is repeated whenever any other is needed.
-    fn needed_to_take(self, writes: Vec<I::Write>) -> Vec<I::Write> {
-        let last = writes.last().filter(|last| self.model.applies_with_last_write() && self.contains(last)).cloned();
-        let mut needed = self.needed(writes);
-        if !needed.is_empty() {
-            needed.extend(last);
+    fn writes(self, attribute: &str, value: &Value, is_without_switches: bool) -> Result<Vec<I::Write>, Refusal> {
+        if is_without_switches {
+            self.model.take_without_switches(attribute, value, self.image)
+        } else {
+            self.model.take(attribute, value, self.image)
         }
-        needed
+    }
+
+    /// Returns whether the `writes` for `value` include a switch to remote control.
+    pub(super) fn has_switch(self, attribute: &str, value: &Value, writes: &[I::Write]) -> bool {
+        self.writes(attribute, value, true).is_ok_and(|own| writes.iter().any(|write| !own.contains(write)))
     }
 
     fn contains(self, write: &I::Write) -> bool {
@@ -146,14 +189,28 @@ impl Retry {
 }
 
 impl<I: Image> Setpoint<I> {
-    pub(super) fn new(attribute: &str, value: &Value, stage: Stage, now: Instant) -> Self {
+    pub(super) fn new(attribute: &str, value: &Value, nature: Nature, stage: Stage, now: Instant) -> Self {
         Self {
             attribute: attribute.to_owned(),
             hold: None,
             stage,
             problem: None,
             is_unconfirmed: false,
+            is_outranked: false,
+            suspected_at: None,
+            is_without_switches: false,
+            has_given_up: false,
+            nature,
             value: value.clone(),
+            previous: None,
+            was_confirmed: false,
+            is_lost: false,
+            is_ignored: false,
+            changed_at: None,
+            unanswered_at: None,
+            lag: Lag::default(),
+            evidence: Evidence::None,
+            unseen_until: now,
             steps: 0,
             released: Vec::new(),
             replaced: Vec::new(),
@@ -173,6 +230,54 @@ impl<I: Image> Setpoint<I> {
         self.taking = Retry { failures: 0, at: now };
         self.releasing = self.taking;
         self.is_blocked = false;
+        self.has_given_up = false;
+        self.is_ignored = false;
+        self.changed_at = None;
+    }
+
+    /// Continues with a `value` that an earlier process has written, and that the plant may not show yet.
+    pub(super) fn resume(&mut self, value: &Value, evidence: Evidence, now: Instant) {
+        self.value = value.clone();
+        self.stage = Stage::Written;
+        self.steps = usize::MAX;
+        self.evidence = evidence;
+        self.lag.replace(None, now);
+    }
+
+    /// Lets the next poll write the desired value, whatever has happened to the last one.
+    pub(super) fn end_override(&mut self, now: Instant) {
+        self.forget_failures(now);
+        self.note_evidence(Evidence::Certain);
+        if std::mem::take(&mut self.is_without_switches) && self.has(&self.value) {
+            self.stage = Stage::Lost;
+        }
+    }
+
+    /// Returns the value that the plant has or may have, unless it is being released.
+    pub(super) fn written_value(&self) -> Option<&Value> {
+        let is_written = matches!(self.stage, Stage::Written | Stage::Kept | Stage::Limited) || self.is_unanswered();
+        (is_written && !self.is_without_switches).then_some(&self.value)
+    }
+
+    /// Returns whether the plant may have `value`, although it has not acknowledged that.
+    pub(super) fn is_unanswered(&self) -> bool {
+        self.stage == Stage::Writing && self.unanswered_at.is_some()
+    }
+
+    /// Returns whether an emergency value that stops the machine has yet to be written.
+    pub(super) fn has_stop_to_send(&self) -> bool {
+        let is_due = |hold: &Hold| hold.is_emergency && is_stop(&hold.value) && !self.has(&hold.value);
+        self.hold.as_ref().is_some_and(is_due) && !self.has_given_up
+    }
+
+    /// Returns when an emergency stop that has yet to be written may be tried.
+    pub(super) fn stop_at(&self) -> Option<Instant> {
+        (self.has_stop_to_send() && self.problem.is_none()).then_some(self.taking.at)
+    }
+
+    /// Returns whether the plant has just been written to, and no poll has shown the result yet.
+    pub(super) fn is_settling(&self, now: Instant) -> bool {
+        matches!(self.stage, Stage::Written | Stage::Released) && now < self.written_at + SETTLING
     }
 
     /// Whether the plant has this value, or is about to show it.
@@ -209,7 +314,15 @@ impl<I: Image> Setpoint<I> {
             Stage::Lapsing | Stage::Free => false,
             _ if self.own.contains(&order.value) => true,
             // We wrote this value, but the plant has rounded or clamped it.
-            Stage::Written if view.model.has_about(&self.attribute, &self.value, view.image) => true,
+            Stage::Written if view.model.has_about(&self.attribute, &self.value, view.image, is_near) => true,
+            _ if self
+                .lag
+                .earlier()
+                .flatten()
+                .any(|old| view.model.has_about(&self.attribute, old, view.image, is_near)) =>
+            {
+                true
+            }
             // A value that equals ours also counts as ours: we wrote it before a restart, or its registers have moved.
             _ => self.writes(view).is_ok_and(|taken| view.differences(&taken).is_empty()),
         };
@@ -217,8 +330,14 @@ impl<I: Image> Setpoint<I> {
     }
 
     /// Returns the writes that are needed now for `value`. Fails if another controller restricts the device.
-    pub(super) fn needed_for(&self, value: &Value, view: View<'_, I>) -> Result<Vec<I::Write>, Refusal> {
-        let writes = view.model.take(&self.attribute, value, view.image)?;
+    pub(super) fn needed_for(
+        &mut self,
+        value: &Value,
+        is_without_switches: bool,
+        view: View<'_, I>,
+    ) -> Result<Vec<I::Write>, Refusal> {
+        self.is_outranked = false;
+        let writes = view.writes(&self.attribute, value, is_without_switches)?;
         let may_be_own = match self.stage {
             // After a restart, the connector recognises its own earlier value by the device's revert timeout: that
             // register still holds what the first of the `writes` would set.
@@ -226,9 +345,17 @@ impl<I: Image> Setpoint<I> {
             _ => false,
         };
         if !may_be_own && self.foreign_order(view).is_some_and(|order| order.restricts) {
+            self.is_outranked = true;
             return Err(format!("another controller has set {}; it is steered once that has ended", self.attribute));
         }
-        Ok(view.needed_to_take(writes))
+        // A poll that lags behind several writes may show the wanted contents from before the last of them.
+        let is_retry = self.stage == Stage::Writing && self.value == *value;
+        if view.is_complete() && self.lag.len() <= usize::from(is_retry) {
+            return Ok(view.needed_to_take(writes, |write| view.contains(write)));
+        }
+        // A switch is not written again, since somebody on site may have turned it off since.
+        let acknowledged = if self.has(&self.value) { self.writes(view).unwrap_or_default() } else { Vec::new() };
+        Ok(view.needed_to_take(writes, |write| acknowledged.contains(write)))
     }
 
     /// Returns whether the plant has what this process wrote, and no other controller has changed it.
@@ -246,95 +373,57 @@ impl<I: Image> Setpoint<I> {
         now >= self.taking.at
     }
 
+    /// Fails if writing `hold` again would change the plant sooner than its kind allows.
+    pub(super) fn check_change_interval(&mut self, hold: &Hold, now: Instant) -> Result<(), Refusal> {
+        let mut interval = self.nature.change_interval;
+        if self.is_ignored {
+            // Each attempt puts the previous value in force again.
+            interval = interval.max(BACKOFF.max);
+        }
+        let is_change = self.is_lost || self.stage != Stage::Writing;
+        let is_lost_stop = self.is_lost && !self.is_ignored && is_stop(&hold.value);
+        let allowed_at = self.changed_at.map_or(now, |at| at + interval);
+        if !is_change || allowed_at <= now || hold.is_emergency || is_lost_stop {
+            return Ok(());
+        }
+        self.taking.at = allowed_at;
+        let finding = if self.is_ignored { "ignores" } else { "has lost" };
+        let pause = duration_text(interval);
+        Err(format!("the plant {finding} {}, which is written again {pause} after its last change", self.attribute))
+    }
+
     /// Returns when this setpoint next needs a poll.
     pub(super) fn check_at(&self, now: Instant) -> Option<Instant> {
-        if matches!(self.stage, Stage::Written | Stage::Released) {
+        if self.suspected_at.is_some() {
             return Some(now + CHECK_PAUSE);
         }
+        if matches!(self.stage, Stage::Written | Stage::Released) {
+            return Some(now + ((now - self.written_at) / 5).clamp(CHECK_PAUSE, CHECK_PAUSE_MAX));
+        }
         [self.taking.at, self.releasing.at].into_iter().filter(|at| *at > now).min()
-    }
-
-    /// Compares a poll with what was written. If the plant `may_have_rebooted`, places that cannot be
-    /// read back are written again.
-    pub(super) fn observe(&mut self, view: View<'_, I>, may_have_rebooted: bool) {
-        let is_settling = view.now < self.written_at + SETTLING;
-        let had_value = self.has(&self.value);
-        match self.stage {
-            Stage::Released => match self.doubt_of_release(view) {
-                None => self.free(),
-                Some(_) if is_settling => {}
-                Some(doubt) => {
-                    self.stage = Stage::Lost;
-                    self.fail_release(doubt, view.now);
-                }
-            },
-            Stage::Written | Stage::Kept | Stage::Limited => match self.writes(view) {
-                Ok(writes) if may_have_rebooted && writes.iter().any(|it| view.image.shown(it).is_none()) => {
-                    self.stage = if view.differences(&writes).is_empty() { Stage::Writing } else { Stage::Lost };
-                }
-                Ok(writes) if self.stage == Stage::Written && writes.len() > self.steps => self.stage = Stage::Writing,
-                Ok(writes) => self.compare(&writes, view, is_settling),
-                Err(refusal) => self.lose(&refusal, view.now),
-            },
-            _ => {}
-        }
-        match self.stage {
-            // The poll shows local control instead of our value, but a poll can be wrong, and no other controller has
-            // written a value. So this process stays responsible for returning the plant to local control.
-            Stage::Lost if had_value && self.shows_release(view) => self.stage = Stage::Writing,
-            Stage::Kept | Stage::Limited => self.own = Vec::from_iter(self.shown_order(view)),
-            _ => {}
-        }
-    }
-
-    /// Returns why the poll does not confirm the last return to local control, which counts as done once the old
-    /// contents are gone. The contents that it wrote need not show, because the plant may overwrite them with its own
-    /// setpoint. If they do show, that is enough, since a plant may hold the old and the new value alike.
-    fn doubt_of_release(&self, view: View<'_, I>) -> Option<&'static str> {
-        if self.released.iter().any(|write| view.model.is_hidden(write, view.image)) {
-            return Some("it cannot be read back");
-        }
-        let is_replaced =
-            |old: &I::Write| self.released.iter().any(|new| I::is_same_place(new, old) && view.contains(new));
-        self.replaced.iter().any(|old| view.contains(old) && !is_replaced(old)).then_some("the plant ignores it")
-    }
-
-    fn shows_release(&self, view: View<'_, I>) -> bool {
-        let release = view.model.release(&self.attribute, &Held::new(), view.image);
-        release.is_ok_and(|writes| writes.iter().any(|it| view.contains(it)) && view.differences(&writes).is_empty())
     }
 
     fn shown_order(&self, view: View<'_, I>) -> Option<I::Write> {
         view.model.shared_order(&self.attribute, view.image).map(|order| order.value)
     }
 
-    fn compare(&mut self, writes: &[I::Write], view: View<'_, I>, is_settling: bool) {
-        let differences = view.differences(writes);
-        let Some(shown) = differences.first() else {
-            self.stage = Stage::Kept;
-            self.problem = None;
-            return;
-        };
-        let is_limited = match self.stage {
-            Stage::Written if is_settling => return,
-            Stage::Written => view.model.has_about(&self.attribute, &self.value, view.image),
-            stage => stage == Stage::Limited && differences == self.limit,
-        };
-        let written = writes.iter().find(|write| I::is_same_place(write, shown)).unwrap_or(shown);
-        let place = view.model.place_name(shown);
-        let difference = format!("{place} has {} instead of {}", I::contents_text(shown), I::contents_text(written));
-        if is_limited {
-            self.stage = Stage::Limited;
-            self.problem = self.is_current().then(|| format!("the plant limits {}: {difference}", self.attribute));
-            self.limit = differences;
-        } else {
-            self.lose(&difference, view.now);
-        }
-    }
-
     /// Starts to set `value` with the required `writes`. If there are none, the plant already has the value.
-    pub(super) fn take(&mut self, value: &Value, writes: &[I::Write], view: View<'_, I>) {
+    pub(super) fn take(&mut self, value: &Value, writes: &[I::Write], is_without_switches: bool, view: View<'_, I>) {
+        let is_retry = self.stage == Stage::Writing && self.value == *value && !self.is_lost;
+        if !is_retry {
+            let earlier = (self.has(&self.value) || self.is_unanswered()).then(|| self.value.clone());
+            self.was_confirmed &= earlier.is_some();
+            self.previous = earlier.clone().or(self.previous.take());
+            self.unanswered_at = None;
+            if !writes.is_empty() {
+                self.lag.replace(earlier, view.now);
+            }
+        }
         self.value = value.clone();
+        self.is_without_switches = is_without_switches;
+        self.is_lost = false;
+        self.suspected_at = None;
+        self.evidence = Evidence::None;
         let all = self.writes(view).unwrap_or_default();
         self.steps = all.len();
         // While the previous write has not appeared in a poll, keep counting its contents as ours, because the plant
@@ -352,13 +441,18 @@ impl<I: Image> Setpoint<I> {
         if writes.is_empty() {
             self.stage = Stage::Kept;
             self.problem = None;
+            self.was_confirmed = true;
         }
     }
 
     /// Returns the writes that return the attribute to local control now, if any. They include contents that the poll
     /// already shows, because a poll can mislead: a plant may show a write late, show zeros for a while, or show its
-    /// inputs at the addresses of its outputs.
-    pub(super) fn release(&mut self, held: &Held, view: View<'_, I>) -> Option<Vec<I::Write>> {
+    /// inputs at the addresses of its outputs. If the attribute `is_overridden`, changed places stay as they are.
+    pub(super) fn release(&mut self, held: &Held, is_overridden: bool, view: View<'_, I>) -> Option<Vec<I::Write>> {
+        if is_overridden && !view.is_complete() {
+            self.is_blocked = true;
+            return None;
+        }
         if matches!(self.stage, Stage::Released | Stage::Lapsing | Stage::Free) || view.now < self.releasing.at {
             return None;
         }
@@ -367,8 +461,12 @@ impl<I: Image> Setpoint<I> {
         if let (Ok(writes), 0) = (&mut release, self.steps) {
             writes.retain(|write| !view.model.releases_nothing(write, view.image));
         }
+        let taken = view.writes(&self.attribute, &self.value, false);
+        if let (Ok(writes), Ok(taken), true) = (&mut release, &taken, is_overridden) {
+            let changed = view.differences(taken);
+            writes.retain(|write| view.contains(write) || !changed.iter().any(|shown| I::is_same_place(shown, write)));
+        }
         let has_release = release.as_ref().is_ok_and(|writes| !writes.is_empty());
-        let taken = self.writes(view);
         let is_unknown = self.stage == Stage::Unknown;
         if is_unknown && taken.is_err() && !has_release && view.is_complete() {
             // The value cannot be written at all, so the connector cannot have written it before a restart either, and
@@ -400,6 +498,14 @@ impl<I: Image> Setpoint<I> {
             let shown = self.shown_order(view);
             self.own.extend(shown);
         }
+        if self.stage != Stage::Releasing {
+            self.lag.replace(Some(self.value.clone()), view.now);
+        }
+        if self.hold.is_some() && !view.differences(&writes).is_empty() {
+            self.changed_at = Some(view.now);
+            self.is_lost = false;
+        }
+        self.suspected_at = None;
         self.stage = Stage::Releasing;
         self.replaced = [view.differences(&writes), taken].concat();
         self.released.clone_from(&writes);
@@ -418,9 +524,18 @@ impl<I: Image> Setpoint<I> {
         taken.iter().any(is_blank) && view.now < *self.blank_since.get_or_insert(view.now) + SETTLING
     }
 
+    /// Notes that a write for the value may have changed the plant. `is_last` says whether it completes the value.
+    pub(super) fn note_write(&mut self, is_answered: bool, is_last: bool, now: Instant) {
+        self.changed_at = Some(now);
+        if is_last && !is_answered {
+            self.unanswered_at.get_or_insert(now);
+        }
+    }
+
     /// Handles the combined result of the writes for [`Setpoint::take`] or [`Setpoint::release`].
     pub(super) fn finish(&mut self, result: Result<(), Refusal>, now: Instant) {
         self.written_at = now;
+        self.lag.restart(now);
         match (self.stage, result) {
             (Stage::Releasing, Ok(())) => self.stage = Stage::Released,
             (Stage::Releasing, Err(cause)) => self.fail_release(&cause, now),
@@ -439,11 +554,18 @@ impl<I: Image> Setpoint<I> {
     }
 
     fn writes(&self, view: View<'_, I>) -> Result<Vec<I::Write>, Refusal> {
-        view.model.take(&self.attribute, &self.value, view.image)
+        self.writes_for(&self.value, view)
+    }
+
+    fn writes_for(&self, value: &Value, view: View<'_, I>) -> Result<Vec<I::Write>, Refusal> {
+        view.writes(&self.attribute, value, self.is_without_switches)
     }
 
     fn lose(&mut self, cause: &str, now: Instant) {
         self.stage = Stage::Lost;
+        self.is_lost = true;
+        self.unanswered_at = None;
+        self.lag = Lag::default();
         if self.is_current() {
             self.fail_value(cause, now);
         }

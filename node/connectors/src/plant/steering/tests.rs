@@ -20,7 +20,8 @@ fn held(down: &str) -> Bench {
 
 fn command(bench: &mut Bench, speed: f64) {
     let values = [("speed".to_owned(), speed.into())].into();
-    let command = Command { id: "a".to_owned(), values, deadline: bench.now + Duration::from_secs(30) };
+    let command =
+        Command { id: "a".to_owned(), values, deadline: bench.now + Duration::from_secs(30), is_emergency: false };
     bench.device.steering.command(command, bench.now);
 }
 
@@ -96,11 +97,21 @@ fn a_repeated_release_does_not_disturb_another_controller() {
 }
 
 #[test]
-fn a_plant_that_has_rebooted_gets_its_value_with_the_next_poll() {
-    let mut bench = held(WATCHDOG);
-    bench.holding = [0; 3];
-    bench.run(11);
-    assert_eq!((bench.obeyed(), bench.status()), (Some(80), LineStatus::Ok));
+fn a_lost_value_is_written_again_only_with_evidence_or_if_it_starts_nothing() {
+    for (speed, silence_s, is_written) in
+        [(80, 0, false), (80, 18, false), (80, 40, true), (0, 0, false), (0, 18, true)]
+    {
+        let mut bench = held("control: {holding: 0}, watchdog: {holding: 2, every_s: 5, timeout_s: 30}");
+        bench.hold(speed);
+        bench.run(100);
+        bench.habit = Habit::Dead;
+        bench.run(silence_s);
+        bench.holding = [0; 3];
+        bench.habit = Habit::Normal;
+        bench.run(40);
+        let expected = if is_written { (Some(speed), LineStatus::Ok) } else { (None, LineStatus::Overridden) };
+        assert_eq!((bench.obeyed(), bench.status()), expected, "{speed} after {silence_s} s");
+    }
 }
 
 #[test]
@@ -126,22 +137,22 @@ fn a_clamped_setpoint_is_kept_after_a_restart_but_released_if_the_plant_ignores_
     assert_eq!((bench.obeyed(), bench.writes_to(SETPOINT), bench.writes_to(REMOTE)), (Some(90), 1, 0));
     bench.habit = Habit::IgnoresSetpoint;
     bench.hold(0);
-    bench.run(13);
+    bench.run(75);
     assert_eq!(bench.obeyed(), None);
 }
 
 #[test]
 fn a_plant_that_does_not_take_a_new_value_is_handed_back_instead_of_keeping_the_old_one() {
-    for habit in [Habit::IgnoresSetpoint, Habit::RefusesSetpoint] {
+    for (habit, seconds) in [(Habit::IgnoresSetpoint, 75), (Habit::RefusesSetpoint, 13)] {
         let mut bench = held(WATCHDOG);
         bench.habit = habit;
         bench.hold(0);
-        bench.run(13);
+        bench.run(seconds);
         assert_eq!((bench.obeyed(), bench.status()), (None, LineStatus::Failing), "{habit:?}");
         bench.run(3_600);
         assert!(bench.writes_to(SETPOINT) < 25, "{habit:?}");
         bench.habit = Habit::Normal;
-        bench.run(320);
+        bench.run(400);
         assert_eq!((bench.obeyed(), bench.status()), (Some(0), LineStatus::Ok), "{habit:?}");
     }
 }

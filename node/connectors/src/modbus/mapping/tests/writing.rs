@@ -1,6 +1,7 @@
 //! Tests what a mapping writes to take control of a device, to feed its watchdog or revert timer, and to return it to
 //! local control.
 
+use crate::plant::model::is_near;
 use std::time::Duration;
 
 use kvarter_api::v1::Value;
@@ -145,8 +146,8 @@ fn a_signed_power_is_written_and_read_as_a_direction_and_a_magnitude() {
         assert_eq!(reported(&map, &written)["powerSetpoint"], power_kw);
     }
     let with = |code, watts| registers(&[(Holding, 0, code), (Holding, 1, watts)]);
-    assert!(map.has_about("powerSetpoint", &(-2.5).into(), &with(0xAA, 2_000)));
-    assert!(!map.has_about("powerSetpoint", &(-2.5).into(), &with(0xBB, 2_500)));
+    assert!(map.has_about("powerSetpoint", &(-2.5).into(), &with(0xAA, 2_000), is_near));
+    assert!(!map.has_about("powerSetpoint", &(-2.5).into(), &with(0xBB, 2_500), is_near));
     assert_eq!(map.readings(&with(7, 2_500)).fields[0].value, Err("the mapping's `direction` lacks 7".to_owned()));
 }
 

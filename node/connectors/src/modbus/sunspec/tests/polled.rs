@@ -46,7 +46,7 @@ impl Roof {
     fn hold(&mut self, percent: f64) {
         self.twin.steering.hold(
             "powerLimit",
-            Hold { value: percent.into(), is_persons: true, has_end: false },
+            Hold { value: percent.into(), is_persons: true, is_emergency: false, has_end: false },
             self.now,
         );
     }

@@ -1,0 +1,79 @@
+//! Tests that a person at the plant outranks the connector.
+
+use serde_json::json;
+
+use crate::named_points::Sample;
+use crate::named_points::test_harness::{Bench, mapping};
+use crate::plant::condition::LineStatus;
+
+const PUMP: &str = "kind: pump\nattributes:\n  speed: {point: Speed, down: {}}\ndown:\n  control: {point: Remote}\n";
+const NOTHING: [&str; 0] = [];
+
+fn running_pump(text: &str) -> Bench {
+    let mut bench = Bench::new(&mapping(text, false).unwrap(), &json!({ "Speed": 0.0, "Remote": false, "Mode": 5 }));
+    bench.hold("speed", 80.0);
+    assert_eq!(bench.run(20), ["Speed=80", "Remote=1"]);
+    bench
+}
+
+#[test]
+fn a_pump_that_is_switched_to_local_control_is_left_alone_until_an_operator_confirms() {
+    let mut bench = running_pump(PUMP);
+    bench.set("Remote", Sample::Good(false.into()));
+    assert_eq!(bench.run(20), NOTHING);
+    assert_eq!(
+        (bench.condition().status, bench.condition().overridden),
+        (LineStatus::Overridden, vec!["speed".to_owned()])
+    );
+    bench.hold("speed", 60.0);
+    assert_eq!(bench.run(900), NOTHING);
+    bench.confirm();
+    assert_eq!(bench.run(20), ["Speed=60", "Remote=1"]);
+    assert_eq!(bench.condition().status, LineStatus::Ok);
+}
+
+#[test]
+fn an_emergency_stop_is_sent_once_without_taking_remote_control() {
+    let mut bench = running_pump(PUMP);
+    bench.set("Remote", Sample::Good(false.into()));
+    bench.run(20);
+    bench.stop_in_emergency("speed", 0.0);
+    assert_eq!(bench.run(20), ["Speed=0"]);
+    bench.set("Speed", Sample::Good(40.0.into()));
+    assert_eq!(bench.run(200), NOTHING);
+}
+
+#[test]
+fn steering_resumes_when_the_plant_offers_remote_control_again() {
+    let mut bench = running_pump(&format!("{PUMP}  offered: {{point: Mode, bit: 2}}\n"));
+    bench.set("Mode", Sample::Good(1.into()));
+    bench.set("Remote", Sample::Good(false.into()));
+    assert_eq!(bench.run(200), NOTHING);
+    assert_eq!(bench.condition().overridden, ["speed"]);
+    bench.set("Mode", Sample::Good(5.into()));
+    assert_eq!(bench.run(20), ["Remote=1"]);
+    assert_eq!(bench.condition().status, LineStatus::Ok);
+}
+
+#[test]
+fn a_caretakers_setpoint_outlasts_the_hold_and_its_release() {
+    let text = "kind: building\nattributes:\n  temperatureSetpoint: {point: Setpoint, down: {release: 20}}\n";
+    let mut bench = Bench::new(&mapping(text, false).unwrap(), &json!({ "Setpoint": 20.0 }));
+    bench.hold("temperatureSetpoint", 21.0);
+    bench.run(20);
+    bench.set("Setpoint", Sample::Good(21.5.into()));
+    assert_eq!(bench.run(200), NOTHING);
+    bench.release("temperatureSetpoint", 21.0);
+    assert_eq!(bench.run(200), NOTHING);
+    assert_eq!((bench.condition().status, bench.answers.len()), (LineStatus::Overridden, 1));
+}
+
+#[test]
+fn a_device_without_local_control_simply_gets_its_value_again() {
+    let text = "kind: ev_charger\nattributes:\n  chargingLimit: {point: Limit, down: {release: 0}}\n";
+    let mut bench = Bench::new(&mapping(text, false).unwrap(), &json!({ "Limit": 0.0 }));
+    bench.hold("chargingLimit", 7_000.0);
+    bench.run(20);
+    bench.set("Limit", Sample::Good(100.0.into()));
+    assert_eq!(bench.run(20), ["Limit=7000"]);
+}
