@@ -272,7 +272,8 @@ class Station:
                 await node.write_value(ua.ServerState[request["name"]].value, ua.VariantType.Int32)
             case "one_session":
                 InternalSession.max_connections = 1
-                UaProcessor._should_close_session_on_transport_loss = lambda _processor: False
+                # The library has no option for keeping a session that has no subscriptions.
+                UaProcessor._should_close_session_on_transport_loss = lambda _processor: False  # noqa: SLF001
             case "empty_pages":
                 begin_with_empty_pages()
             case other:
