@@ -130,6 +130,7 @@ impl ShardState {
             fact::Fact::MoveSettled(settled) => self.apply_move_settled(moment, settled),
             fact::Fact::NameFreed(freed) => self.apply_name_freed(moment, freed),
             fact::Fact::IdsAssigned(_) => self.apply_ids_assigned(moment),
+            fact::Fact::DeclarationsGuarded(_) => self.header_mut(moment.index).guards_declarations = true,
             fact::Fact::DeviceRenamed(renamed) => self.apply_device_renamed(moment, renamed),
             fact::Fact::DesiredRestated(_) | fact::Fact::EarlierReadingsImported(_) => {}
             fact::Fact::LabelErased(erased) => self.apply_label_erased(moment, erased),

@@ -8,8 +8,8 @@ pub const RESTORE_WAITS: &str = "restore/waits";
 /// Key of the document that exists while nothing may be sent to devices, because no operator has confirmed the restore
 /// yet.
 pub const ORDERS_HELD: &str = "restore/holds-orders";
-/// Key of the cluster-wide document that lists the devices that were under repair, and that a restored cluster has yet
-/// to mark as out of service again. While the document exists, nothing is sent to any device.
+/// Key of the cluster-wide document that lists the repairs and emergency stops that a restored cluster has yet to
+/// repeat. While the document exists, nothing is sent to any device.
 pub const PENDING_REPAIRS: &str = "restore/repairs";
 /// Key of the document with the time of the latest backup, as a `google.protobuf.Timestamp`.
 pub const LATEST_BACKUP: &str = "backup/latest";

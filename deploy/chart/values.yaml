@@ -98,6 +98,8 @@ access:
   # Further roles for the whole city, as ROLE=client:NAME or ROLE=group:NAME, e.g. [reader=client:traffic]. A change restarts the nodes one
   # after the other; `kvarter role grant` does not, and can limit a role to districts, kinds and labels.
   grants: []
+  # An upgrade that makes another client the first of `clients`, and so the admin, fails unless this names that client.
+  newAdmin: ""
   # The roles of `jobs`, which call as client:chart-jobs. A simulated town needs [gateway, engineer, operator].
   jobRoles: []
 

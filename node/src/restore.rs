@@ -158,6 +158,10 @@ impl RestoreArguments {
         let planned = recovery.contents();
         self.print(&planned)?;
         self.print(format_args!("Lost: what happened after {}, and the feed.", time(planned.time_us)))?;
+        self.print(
+            "Also lost: emergency stops that were ordered after the latest backup. Meters that were declared personal, and \
+             labels that were removed, after the restored time are as they were before.",
+        )?;
         let notes = recovery.notes();
         notes.iter().try_for_each(|note| self.print(note))?;
         let filled = if self.dry_run { Vec::new() } else { self.fill(&mut recovery, cleans, &ports).await? };
@@ -247,8 +251,8 @@ impl RestoreArguments {
         }
         if !self.rehearse && (self.data.is_some() || !self.config.is_empty()) {
             steps.push(
-                "Stops that were ordered after this time are lost. Compare `kvarter twin holds --all` with what must stay \
-                 stopped, and order that again."
+                "Of the stops after this time, only the emergency stops in the latest backup are kept. Compare \
+                 `kvarter twin holds --all` with what must stay stopped, and order that again."
                     .to_owned(),
             );
             steps.push("Check the state. No device is steered until you run `kvarter restore confirm`.".to_owned());

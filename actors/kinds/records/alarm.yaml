@@ -360,7 +360,7 @@ texts:
   disk_filling:
     en: 'its disk is filling up: give it a larger one'
   disk_full:
-    en: 'its disk is nearly full, so it hands over its shards, and accepts no readings or other new data; stops, releases and alarms still work: make room, or give it a larger disk'
+    en: 'its disk is nearly full, so it hands over its shards; if all disks are, no reading is stored or raises an alarm, but stops still work: make room, or give it a larger disk'
   disk_hangs:
     en: 'writes to its disk hang, so it leads no shards: check the disk'
   memory_short:

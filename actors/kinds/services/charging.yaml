@@ -236,4 +236,4 @@ inputs:
     required: true
     releases: [ev_charger]
     alternative: [transformer]
-    without: The service does not control the chargers that name no `transformer`, so they keep their safe state.
+    without: The service does not limit the chargers that name no `transformer`, so they may draw their full power.

@@ -248,7 +248,7 @@ fn reserve<'a>(
 ) -> (Vec<Group<'a>>, f64) {
     let limits_kw = [charging::BUDGET, charging::TRANSFORMER_LIMIT].map(|limit| scope.setting(limit));
     let mut district_w = 1_000.0 * limits_kw.into_iter().flatten().fold(f64::INFINITY, f64::min);
-    // Chargers without a known connection keep their safe state, and still count towards the district's limits.
+    // Chargers without a known connection are not steered, and their safe states count towards the district's limits.
     let connected: BTreeSet<&str> = connections.iter().flat_map(|it| &it.chargers).map(|it| it.name()).collect();
     let unconnected = scope.all::<EvCharger>().into_iter().filter(|charger| !connected.contains(charger.name()));
     district_w -= unconnected.filter_map(|charger| charger.setting(CHARGING_LIMIT)).sum::<f64>();

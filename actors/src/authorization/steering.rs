@@ -6,6 +6,7 @@
 //!   choose its equipment, so such a change needs an operator while a person holds the device.
 //! - **Its place.** A retirement or a move ends what operators have arranged for the device, or takes it out of their
 //!   scope. A label can add it to a schedule, or remove it from one.
+//! - **Its connector**, which stops when its own twin is retired. That twin's shard may not have the connector's devices.
 //! - **Its kind**, whose limits, interlocks and safe state apply to every hold.
 //!
 //! Deliberately not here: the modes and settings of services, whose values never outrank those of a person.
@@ -15,7 +16,8 @@ use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeMap;
 
 use kvarter_access::{Permission, Rights};
-use kvarter_control::Identity;
+use kvarter_control::kinds::Connector;
+use kvarter_control::{Identity, Kind as _};
 use kvarter_conventions::{district_of_short, sensor_key};
 use kvarter_schedule::Document;
 
@@ -53,6 +55,13 @@ impl Authorization<'_> {
 
     /// Checks that the caller may retire or move a device, as `action` says.
     pub(crate) fn check_removal(self, twin: TwinRef<'_>, action: &str) -> Result<(), Failure> {
+        if twin.kind() == Connector::NAME && !self.rights.may_control(twin.access_target()) {
+            return Err(forbidden(format!(
+                "{action} the connector `{}` can end the control of its devices, and needs both the roles `engineer` and \
+                 `operator` for it: {REMEDY}",
+                twin.name()
+            )));
+        }
         let Some(kind) = self.catalog.kind(twin.kind()).filter(|kind| kind.is_plant()) else { return Ok(()) };
         let is_scheduled = twin.desired_values().iter().any(DesiredValue::is_of_schedule);
         let is_exempt = twin.availability().is_some_and(|availability| !availability.exempt_from.is_empty());

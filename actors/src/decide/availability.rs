@@ -80,7 +80,7 @@ impl Decider<'_> {
         if twin.kind() != repair.kind {
             return Err(Failure::device_not_found(&repair.name));
         }
-        let out = repair.out_of_service.clone().ok_or_else(|| Failure::invalid("out_of_service", "it is required"))?;
+        let Some(out) = repair.out_of_service.clone() else { return self.repeat_stops(repair) };
         // The request may be outdated: every node sends it, perhaps after a person has already put the device back.
         let is_outdated = match twin.out_of_service() {
             Some(known) => known.noted_us >= out.noted_us,
@@ -89,6 +89,21 @@ impl Decider<'_> {
         if !is_outdated {
             let changes = restored_holds(twin, self.kind_of(twin)?, &repair.kept);
             self.take_out(twin.number(), out, &changes);
+        }
+        Ok(Reply::Done(message::Done { position: None }))
+    }
+
+    /// Sets the emergency stops again that a later backup lists, unless their time is over.
+    fn repeat_stops(&mut self, listed: &message::RepeatRepair) -> Result<Reply, Failure> {
+        let twin = self.scratch.required(&listed.name)?;
+        let kind = self.kind_of(twin)?;
+        let mut stops: Vec<DesiredValue> = listed.kept.iter().filter_map(DesiredValue::from_message).collect();
+        stops.retain(|stop| kind.attribute(stop.attribute).is_some() && !stop.is_over(self.now.0));
+        stops.retain(|stop| !twin.desired_values().contains(stop));
+        if !stops.is_empty() {
+            let device = twin.number();
+            self.cancel_open(device, "a later backup has an emergency stop of the device", |_| true);
+            self.write_desired(device, &stops, &[]);
         }
         Ok(Reply::Done(message::Done { position: None }))
     }

@@ -4,12 +4,37 @@ use std::borrow::Cow;
 
 use kvarter_conventions::NOT_PERSONAL_LABEL;
 
-use crate::TwinRef;
 use crate::decide::Decider;
-use crate::message::{DeviceRegistration, RegisterDevices};
+use crate::message::{self, DeviceRegistration, LabelErased, RegisterDevices, fact::Fact};
 use crate::version::SAFE_DEFAULTS_VERSION;
+use crate::{Catalog, DeviceNumber, ShardState, TwinRef};
+
+/// Number of labels that one log entry removes, which bounds its size.
+const REMOVALS_PER_ENTRY: usize = 200;
+
+impl ShardState {
+    pub(crate) fn has_unguarded_declarations(&self, catalog: &Catalog) -> bool {
+        catalog.knows(SAFE_DEFAULTS_VERSION) && !self.header().is_some_and(|header| header.guards_declarations)
+    }
+}
 
 impl Decider<'_> {
+    /// Removes the labels from before cluster version 13, which a leader of an earlier release let any engineer set.
+    /// This happens once in each shard, and may take several log entries.
+    pub fn guard_declarations(&mut self) {
+        if !self.scratch.has_unguarded_declarations(self.catalog) {
+            return;
+        }
+        let removals: Vec<Fact> = removals(&self.scratch).take(REMOVALS_PER_ENTRY).collect();
+        let is_complete = removals.len() < REMOVALS_PER_ENTRY;
+        for removal in removals {
+            self.push(removal);
+        }
+        if is_complete {
+            self.push(Fact::DeclarationsGuarded(message::DeclarationsGuarded {}));
+        }
+    }
+
     /// Adds the label to each registration that leaves it out, since gateways and lists do not know of it. An empty
     /// value removes it on purpose.
     pub(super) fn with_kept_declarations<'r>(&self, mut request: Cow<'r, RegisterDevices>) -> Cow<'r, RegisterDevices> {
@@ -37,6 +62,28 @@ impl Decider<'_> {
         }
         Ok(())
     }
+}
+
+/// Returns a fact that removes the label for each device that has it. Retired devices keep their labels for their history.
+fn removals(state: &ShardState) -> impl Iterator<Item = Fact> {
+    let registered = state.devices(DeviceNumber(0)).filter(|twin| twin.labels().contains_key(NOT_PERSONAL_LABEL));
+    let registered = registered.map(|twin| {
+        let mut described = message::DeviceRegistered {
+            device: twin.number().0,
+            name: twin.name().to_owned(),
+            kind: twin.kind().to_owned(),
+            class: twin.twin.identity.class.to_message(),
+            ..twin.description().into()
+        };
+        described.labels.remove(NOT_PERSONAL_LABEL);
+        Fact::DeviceRegistered(described)
+    });
+    let retired = state.retired_lives().filter(|life| life.labels.contains_key(NOT_PERSONAL_LABEL));
+    let retired = retired.map(|life| {
+        let name = life.last_name().to_owned();
+        Fact::LabelErased(LabelErased { name, id: life.id, key: NOT_PERSONAL_LABEL.to_owned() })
+    });
+    registered.chain(retired)
 }
 
 impl DeviceRegistration {

@@ -22,6 +22,7 @@ mod capacity;
 mod charging_records;
 mod commands;
 mod conditions;
+mod declarations;
 mod delays;
 mod devices;
 mod external_inputs;

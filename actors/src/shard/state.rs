@@ -294,7 +294,7 @@ impl<T> WritePath<T> {
         }
         self.is_sweep_due |=
             due_us.is_some_and(|due_us| due_us <= now.0) || streams.next().is_some() || is_search_due && self.has_found;
-        self.is_sweep_due |= ctx.state.awaits_ids(ctx.catalog);
+        self.is_sweep_due |= ctx.state.awaits_ids(ctx.catalog) || ctx.state.has_unguarded_declarations(ctx.catalog);
         if self.inherited_version != ctx.catalog.documents_version() {
             if !outdated_services(ctx.state, ctx.catalog).is_empty() {
                 self.is_sweep_due = true;
@@ -321,11 +321,13 @@ impl<T> WritePath<T> {
             batch.begins = Some(Epoch(ctx.state.epoch().0 + 1));
             decider.begin_leadership(self.node);
             decider.assign_ids();
+            decider.guard_declarations();
             if let Some(time) = ctx.turns_back_to {
                 decider.turn_back(time);
             }
         } else {
             decider.assign_ids();
+            decider.guard_declarations();
             if std::mem::take(&mut self.is_sweep_due) {
                 batch.searches = self.has_found;
                 self.has_sweep_failed = !batch.sweep(&mut decider, ctx, self.has_sweep_failed, &mut self.actions);

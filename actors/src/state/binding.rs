@@ -101,8 +101,9 @@ impl<'a> TwinRef<'a> {
         let Some(binding) = self.binding() else { return true };
         match binding.protocol.as_str() {
             MODBUS => false,
-            // The connector declares points as soon as it knows the whole topic.
-            MQTT => binding.address.is_empty() || binding.points.is_empty(),
+            // The connector declares points as soon as it knows the whole topic. A connector of 0.3.0 states no levels
+            // and takes them from labels, which cannot be told from a topic without levels.
+            MQTT => binding.address.is_empty() || binding.points.is_empty() || binding.address_parts.is_empty(),
             _ => binding.address.is_empty() && !binding.connector.is_empty(),
         }
     }

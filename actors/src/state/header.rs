@@ -34,6 +34,8 @@ pub(crate) struct Header {
     pub(crate) streams_expired_us: i64,
     pub(crate) counters: ShardCounters,
     pub(crate) has_ids: bool,
+    /// Whether every label `not_personal` in the shard was set by an admin.
+    pub(crate) guards_declarations: bool,
     /// Number of renames so far. It helps to order the departures from one name.
     pub(crate) renames: u64,
     /// Rises when a binding changes without the knowledge of its connector, which then lists its devices again.
@@ -107,6 +109,7 @@ impl Header {
             next_device: page.next_device,
             streams_expired_us: page.streams_expired_us,
             has_ids: page.has_ids,
+            guards_declarations: page.guards_declarations,
             renames: page.renames,
             binding_revision: page.binding_revision,
             counters: ShardCounters {
@@ -143,6 +146,7 @@ impl PageContent for Header {
             next_device: self.next_device,
             streams_expired_us: self.streams_expired_us,
             has_ids: self.has_ids,
+            guards_declarations: self.guards_declarations,
             renames: self.renames,
             binding_revision: self.binding_revision,
             kinds: self.kinds.iter().map(|kind| kind.to_string()).collect(),

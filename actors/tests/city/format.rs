@@ -561,6 +561,15 @@ fn the_facts_of_ids_and_renames_have_the_bytes_that_they_always_had() {
     check_facts(&facts, "renames-facts.hex");
 }
 
+/// Since cluster version 13.
+#[test]
+fn the_fact_that_guards_declarations_has_the_bytes_that_it_always_had() {
+    use prost::Message as _;
+
+    let fact = Some(Fact::DeclarationsGuarded(message::DeclarationsGuarded {}));
+    assert_eq!(message::Fact { fact, ..Default::default() }.encode_to_vec(), [0xb2, 0x04, 0x00]);
+}
+
 #[test]
 fn the_readings_of_an_earlier_bearer_have_the_bytes_that_they_always_had() {
     let reading = message::EarlierReading {

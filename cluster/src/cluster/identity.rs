@@ -1,6 +1,7 @@
 //! The identity file, which records the node that owns a data directory. It is checked at every start.
 
 use std::fmt;
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
@@ -11,6 +12,8 @@ use crate::ports::storage::read_to_end;
 use crate::{ClusterId, DiskId, NodeId, Ports, Storage, backup};
 
 const FILE: &str = "identity.json";
+/// A disk writes this many bytes at the start of a file either completely or not at all.
+const SECTOR_BYTES: u64 = 512;
 
 /// Why a data directory is refused.
 #[derive(Debug, thiserror::Error)]
@@ -124,7 +127,8 @@ pub(super) fn leave(directory: &Path, who: &Who, ports: &Ports) -> Result<(), Id
     write(&*ports.storage, directory, &identity)
 }
 
-/// Stores the identity by writing a new file and renaming it; durable on return.
+/// Stores the identity by writing a new file and renaming it, or in place if the disk has no room for a new file;
+/// durable on return.
 pub(super) fn write(
     storage: &dyn Storage,
     directory: &Path,
@@ -146,7 +150,49 @@ pub(super) fn write(
     };
     let new = directory.join("identity.json.new");
     let bytes = serde_json::to_vec_pretty(&stored).expect("an identity is plain text");
-    let file = storage.create(&new).map_err(io)?;
-    file.set_length(0).and_then(|()| file.write_at(&bytes, 0)).and_then(|()| file.sync()).map_err(io)?;
-    storage.rename(&new, &path).and_then(|()| storage.sync_directory(directory)).map_err(io)
+    let replace = || {
+        let file = storage.create(&new)?;
+        file.set_length(0).and_then(|()| file.write_at(&bytes, 0)).and_then(|()| file.sync())?;
+        storage.rename(&new, &path).and_then(|()| storage.sync_directory(directory))
+    };
+    match replace() {
+        Err(error) if error.kind() == ErrorKind::StorageFull && storage.exists(&path).map_err(io)? => {
+            overwrite(storage, &path, &stored).map_err(io)
+        }
+        replaced => replaced.map_err(io),
+    }
+}
+
+/// Overwrites the file without changing its length, which needs no free space. A start cannot skip this write, since
+/// peers refuse a second process with the same count of starts.
+fn overwrite(storage: &dyn Storage, path: &Path, stored: &Stored) -> std::io::Result<()> {
+    let file = storage.open(path)?;
+    let length = file.length()?;
+    // The compact form leaves room for a longer count.
+    let mut bytes = serde_json::to_vec(stored).expect("an identity is plain text");
+    if length > SECTOR_BYTES || bytes.len() as u64 > length {
+        return Err(ErrorKind::StorageFull.into());
+    }
+    bytes.resize(usize::try_from(length).expect("a sector fits into memory"), b' ');
+    file.write_at(&bytes, 0).and_then(|()| file.sync())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::MemoryStorage;
+
+    #[test]
+    fn a_start_is_counted_on_a_disk_without_a_free_byte() {
+        let disk = MemoryStorage::new();
+        let ports = Ports { storage: std::sync::Arc::new(disk.clone()), ..Ports::system() };
+        let (directory, who) = (Path::new("/data"), Who::Id(NodeId(1)));
+        let first = open(directory, &who, &ports).unwrap();
+        disk.set_capacity(Some(disk.used()));
+        for starts in [1, 1_000] {
+            write(&disk, directory, &DirectoryIdentity { starts, ..first.clone() }).unwrap();
+            let stored = open(directory, &who, &ports).unwrap();
+            assert_eq!((stored.starts, stored.disk), (starts, first.disk));
+        }
+    }
 }

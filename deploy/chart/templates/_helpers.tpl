@@ -149,6 +149,7 @@ connectors add their own. */}}
 {{- end }}
 {{- /* `helm upgrade --reuse-values` knows no values that are newer than the installed chart. */}}
 {{- $access := .Values.access | default dict }}
+{{- include "kvarter.checkAdmin" (dict "context" . "nodes" (lookup "apps/v1" "StatefulSet" .Release.Namespace (include "kvarter.name" .))) }}
 {{- /* An image of 0.3.0 refuses this option and stops the rollout. Without it, that image would lock all other clients out. */}}
 {{- $grants := list (printf "admin=client:%s --about-people" (first .Values.clients)) }}
 {{- range list "backup" "notifier" "maintainer" "portal" }}{{ $grants = append $grants (printf "%s=client:chart-%s" . .) }}{{ end }}
@@ -170,6 +171,15 @@ connectors add their own. */}}
 {{- end }}
 {{- end }}
 {{- concat $grants ($access.grants | default list) | uniq | toJson }}
+{{- end }}
+
+{{- /* Fails if the first client is not the admin of the installed StatefulSet `nodes`, unless access.newAdmin names it. */}}
+{{- define "kvarter.checkAdmin" -}}
+{{- $installed := regexFind `\[\\"admin=client:[^ \\]+` (toJson .nodes) | trimPrefix `[\"admin=client:` }}
+{{- $first := first .context.Values.clients }}
+{{- if and $installed (ne $installed $first) (ne $first (dig "newAdmin" "" (.context.Values.access | default dict))) }}
+{{- fail (printf "this would make %s the admin instead of %s, since the admin is the first of `clients`: keep %s first, or set access.newAdmin=%s" $first $installed $installed $first) }}
+{{- end }}
 {{- end }}
 
 {{- /* A scope of the connector `name`: these `twins`, in the districts that its `arguments` name. */}}

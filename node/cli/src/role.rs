@@ -188,7 +188,7 @@ async fn grant(mut binding: RoleBinding, until: Option<&str>, client: &Client, o
     output.print(&json!({ "binding": binding::json(&binding), "changed": is_changed }), text)?;
     let mut notes = doubts::of_subject(&binding.subject, &subjects, &status);
     notes.extend(doubts::of_limits(&binding, &subjects, &zone));
-    notes.extend(doubts::of_people(&binding, client).await);
+    notes.extend(doubts::of_people(&binding, &status, client).await);
     if let Some(scope) = &binding.scope {
         notes.extend(doubts::of_scope(scope, &status, client).await);
     }

@@ -23,13 +23,13 @@ pub struct OtherBound {
 }
 
 /// The holds that `subject` has set on a twin, directly or by a command. A setting, such as the limit of an alarm, is
-/// not a hold.
+/// not a hold. Neither is a value with the priority `limit`, which the cluster derives from a bound or another hold.
 pub fn holds_of<'t>(twin: &'t Twin, subject: &str, kinds: &Kinds) -> Vec<&'t DesiredValue> {
     let kind = twin.device.as_ref().map_or("", |device| &device.kind);
     let is_meant = |desired: &&DesiredValue| {
         let is_property = kinds.attribute(kind, &desired.attribute).is_some_and(|attribute| attribute.property);
         let is_setting = HolderKind::of(&desired.holder).is_setting(is_property);
-        (desired.holder == subject || desired.caller == subject) && !is_setting
+        (desired.holder == subject || desired.caller == subject) && !is_setting && desired.priority() != Priority::Limit
     };
     twin.desired.iter().chain(&twin.outranked).filter(is_meant).collect()
 }
@@ -151,6 +151,15 @@ mod tests {
         let twin = Twin { desired: vec![stop], outranked: vec![run], ..Twin::default() };
         assert_eq!(next_end(&twin, "client:ida", &Kinds::new([])).unwrap().priority(), Priority::Operator);
         assert_eq!(next_end(&twin, "client:bo", &Kinds::new([])), None);
+    }
+
+    #[test]
+    fn a_value_that_a_bound_has_limited_is_neither_ended_nor_taken_over() {
+        let limited = DesiredValue { priority: Priority::Limit.into(), ..hold("client:ida", Bound::Unspecified, 10.0) };
+        let desired = vec![limited, hold("client:ida", Bound::AtMost, 10.0)];
+        assert_eq!(step(desired.clone()).unwrap().unwrap().set[0].bound(), Bound::AtMost);
+        let twin = Twin { desired, ..Twin::default() };
+        assert_eq!(next_end(&twin, "client:ida", &Kinds::new([])).unwrap().priority(), Priority::Emergency);
     }
 
     #[test]

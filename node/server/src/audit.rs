@@ -49,6 +49,7 @@ pub(crate) struct Audit {
 impl Audit {
     pub(crate) fn new(log: Arc<AuditLog>, cluster: Arc<Cluster>) -> Self {
         log.follow(cluster.calendar());
+        log.report_gap(cluster.node().0);
         Self { log, cluster }
     }
 

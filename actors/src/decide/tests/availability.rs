@@ -95,6 +95,24 @@ fn a_restored_device_is_taken_out_as_the_latest_backup_has_it_until_a_person_put
 }
 
 #[test]
+fn a_restored_pump_gets_the_emergency_stop_of_the_latest_backup_unless_its_time_is_over() {
+    let stops_of = |shard: &Shard| shard.state.device_named(PUMP).unwrap().stops(shard.catalog.kind("pump").unwrap());
+    for (for_s, expected) in [(0, 0.0), (60, 80.0)] {
+        let mut latest = shard(HandBack::Confirmed);
+        latest.patch(hold(PUMP, 80.0, Priority::Operator, 0));
+        assert_eq!(stops_of(&latest), None);
+        latest.patch(hold(PUMP, 0.0, Priority::Emergency, for_s));
+
+        let mut restored = shard(HandBack::Confirmed);
+        restored.patch(hold(PUMP, 80.0, Priority::Operator, 0));
+        wait(&mut restored, 120);
+        restored.ask(Request::RepeatRepair(stops_of(&latest).unwrap()));
+        assert_eq!(sent(&restored), [(expected, false)]);
+        assert!(out(&restored).is_empty());
+    }
+}
+
+#[test]
 fn a_setting_is_no_hold_for_a_repair_a_repeated_repair_or_a_move() {
     const NAME: &str = "a/device";
     let settings = [("flood_level", "dangerLevel"), ("water_tank", "levelMin"), ("battery", "stateOfChargeMin")];

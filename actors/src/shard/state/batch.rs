@@ -189,6 +189,7 @@ impl<T> Batch<T> {
     fn decide_again<'c>(&mut self, ctx: &DecisionContext<'c>) -> Decider<'c> {
         let mut decider = ctx.decider();
         decider.assign_ids();
+        decider.guard_declarations();
         if self.sweeps {
             self.swept = ctx.sweep(&mut decider, self.searches);
         }

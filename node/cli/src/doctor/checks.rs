@@ -253,7 +253,13 @@ fn backup(facts: &Facts) -> Checked<'_> {
         let remedy = format!("`kvarter check-backup {}` says why", facts.backup_arguments());
         findings.push(Warning.of(format!("the latest one lacks: {lacks}\n  {remedy}")));
     }
-    match &facts.parts {
+    let alarms = facts.town_alarms.as_deref().unwrap_or_default();
+    for risk in [part::text::BACKUP_UNENCRYPTED, part::text::BACKUP_KEY_UNCONFIRMED, part::text::BACKUP_BESIDE_PORTAL] {
+        if alarms.iter().any(|alarm| alarm.contains(risk)) {
+            findings.push(Warning.of(risk));
+        }
+    }
+    match facts.town_alarms.as_ref().and(facts.parts.as_ref()) {
         Ok(enrolled) => findings.extend(enrolled.iter().flat_map(|record| verification(record, facts.now))),
         Err(unknown) => findings.push(unknown.clone()),
     }

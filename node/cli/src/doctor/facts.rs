@@ -14,7 +14,7 @@ use kvarter_edge::served::ServedDevices;
 use kvarter_kit::calendar::Calendar;
 use kvarter_kit::failure::explained_if_of_a_call;
 use kvarter_kit::{ConnectionArguments, time};
-use kvarter_records::kinds::{self, receiver};
+use kvarter_records::kinds::{self, alarm, receiver};
 use kvarter_records::{Kind as _, Record};
 
 use super::Finding;
@@ -49,6 +49,8 @@ pub(super) struct Facts {
     pub(super) connectors: Known<Vec<ConnectorRecord>>,
     pub(super) served: Known<ServedDevices>,
     pub(super) list_texts: Known<ListTexts>,
+    /// The texts of the active alarms about the town as a whole.
+    pub(super) town_alarms: Known<Vec<String>>,
     /// Without those that were removed.
     pub(super) receivers: Known<Vec<ReceiverRecord>>,
     /// The warning of `kvarter service check`, for the automatic services.
@@ -96,6 +98,7 @@ impl Facts {
             ask(&may_read, Box::pin(without_hand_back(client))),
         );
         let list_texts = ask(&may_read, Box::pin(ListTexts::read(client))).await;
+        let town_alarms = ask(&may_read, Box::pin(read_town_alarms(client))).await;
         let profiles = Box::pin(profiles::read(client, &status, connection, &files)).await;
         let parts_in_file = |plan: Plan| plan.parts.iter().map(PartInFile::of).collect();
         Ok(Self {
@@ -112,6 +115,7 @@ impl Facts {
             connectors,
             served,
             list_texts,
+            town_alarms,
             receivers,
             without_hand_back,
             plan: files.plan.map(|plan| plan.map(parts_in_file)).map_err(unknown),
@@ -187,6 +191,12 @@ pub(super) fn unknown(error: anyhow::Error) -> Finding {
 
 async fn read_connectors(client: &Client) -> Result<Vec<ConnectorRecord>, ApiError> {
     Ok(parts::connector_twins(client).await?.into_iter().map(ConnectorRecord::owning).collect())
+}
+
+async fn read_town_alarms(client: &Client) -> Result<Vec<String>, ApiError> {
+    let all = records(client, kinds::Alarm::NAME).await?.into_iter().map(Record::<kinds::Alarm>::owning);
+    let active = all.filter(|record| record.is(alarm::STATUS, alarm::Status::Active));
+    Ok(active.map(|record| record.text(alarm::DESCRIPTION).to_owned()).collect())
 }
 
 async fn read_receivers(client: &Client) -> Result<Vec<ReceiverRecord>, ApiError> {

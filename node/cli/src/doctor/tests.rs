@@ -92,6 +92,7 @@ fn healthy() -> Facts {
         connectors: Ok(Vec::new()),
         served: Ok(ServedDevices::default()),
         list_texts: Ok(texts::ListTexts::default()),
+        town_alarms: Ok(Vec::new()),
         receivers: Ok(vec![receiver_with("", NOW)]),
         without_hand_back: Ok(None),
         plan: Ok(None),
@@ -151,6 +152,13 @@ fn a_shard_with_few_replicas_is_a_warning_and_critical_once_it_has_no_majority()
     };
     assert_eq!(with_two_replicas(Some(0)), ["warning replicas"]);
     assert_eq!(with_two_replicas(None), ["critical replicas"]);
+}
+
+#[test]
+fn backups_without_a_key_or_a_confirmed_copy_of_it_are_a_warning() {
+    for alarm in [part::text::BACKUP_UNENCRYPTED, part::text::BACKUP_KEY_UNCONFIRMED] {
+        assert_eq!(faults(|facts| facts.town_alarms = Ok(vec![alarm.to_owned()])), ["warning backup"]);
+    }
 }
 
 #[test]

@@ -5,6 +5,7 @@ use kvarter_access::Role;
 use kvarter_api::v1::{AccessScope, ClusterStatus, CredentialType, RoleBinding, TwinFilter};
 use kvarter_api::{Client, DistrictName, TwinSelection};
 use kvarter_conventions::short;
+use kvarter_model::version::SAFE_DEFAULTS_VERSION;
 
 use super::{OPEN_TO_CERTIFICATES, binding};
 use crate::client::namesake_note;
@@ -97,8 +98,8 @@ fn each_or_any<T>(names: Vec<T>) -> Vec<Option<T>> {
     if names.is_empty() { vec![None] } else { names.into_iter().map(Some).collect() }
 }
 
-/// Says that a role leaves out devices about people, if its scope can have any.
-pub(super) async fn of_people(binding: &RoleBinding, client: &Client) -> Option<String> {
+/// Says whether a role leaves out devices about people, if its scope can have any.
+pub(super) async fn of_people(binding: &RoleBinding, status: &ClusterStatus, client: &Client) -> Option<String> {
     if binding.about_people || !Role::can_omit_people(&binding.role) {
         return None;
     }
@@ -106,7 +107,25 @@ pub(super) async fn of_people(binding: &RoleBinding, client: &Client) -> Option<
     let kinds = client.kinds().await.ok()?;
     let is_possible =
         kinds.iter().any(|kind| kind.is_about_people() && (named.is_empty() || named.contains(&kind.name)));
-    is_possible.then(|| {
-        "it leaves out devices about people, such as households' meters, unless you add --about-people".to_owned()
-    })
+    is_possible.then(|| people_note(status.cluster_version).to_owned())
+}
+
+fn people_note(cluster_version: u32) -> &'static str {
+    if cluster_version < SAFE_DEFAULTS_VERSION {
+        "warning: it also covers devices about people, since the cluster's upgrade is not finished. To leave them out, \
+         revoke it and grant it again after the upgrade"
+    } else {
+        "it leaves out devices about people, such as households' meters, unless you add --about-people"
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_grant_before_the_end_of_the_upgrade_is_said_to_cover_people() {
+        assert!(people_note(SAFE_DEFAULTS_VERSION - 1).starts_with("warning: it also covers"));
+        assert!(people_note(SAFE_DEFAULTS_VERSION).starts_with("it leaves out"));
+    }
 }

@@ -360,10 +360,12 @@ impl Columns {
     }
 
     /// The heading of the ids, if the user has not chosen them and they may be people's names or numbers.
-    pub(super) fn doubtful_ids(&self, wanted: &Wanted) -> Option<&str> {
+    pub(super) fn doubtful_ids(&self, wanted: &Wanted, is_about_people: bool) -> Option<&str> {
         let column = self.index(Field::Id).filter(|_| !wanted.maps(Field::Id))?;
         let heading = &self.headings[column].text;
-        (self.unnamed_titles == Some(column) || suggests_person(&plain(heading))).then_some(heading.as_str())
+        let name = plain(heading);
+        let has_people = is_about_people && Field::Title.names().contains(&name.as_str());
+        (has_people || self.unnamed_titles == Some(column) || suggests_person(&name)).then_some(heading.as_str())
     }
 
     pub(super) fn take_ids_from(&mut self, column: usize) {

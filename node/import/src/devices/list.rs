@@ -106,7 +106,9 @@ impl List {
                 options.notation.mapping("id")
             ))
         );
-        if let Some(heading) = columns.doubtful_ids(&wanted) {
+        let is_possible = |kind: &Kind| columns.has(Field::Kind) || options.kind.as_ref() == Some(&kind.name);
+        let is_about_people = kinds.iter().any(|kind| kind.is_about_people() && is_possible(kind));
+        if let Some(heading) = columns.doubtful_ids(&wanted, is_about_people) {
             bail!(remark::needs_mapping(format!(
                 "{sheet}: the column `{heading}` may identify people, and the names of devices cannot be erased: name \
                  the column of ids with {}",

@@ -31,7 +31,7 @@ pub(super) struct Collection<'a> {
     /// A time is 24:00, which only the end of an interval is.
     pub(super) has_end_of_day: bool,
     unknown_ids: BTreeSet<String>,
-    unknown_rows: usize,
+    pub(super) unknown_rows: usize,
     pub(super) invalid_examples: Vec<String>,
     pub(super) invalid_rows: usize,
 }
@@ -113,7 +113,8 @@ impl<'a> Collection<'a> {
             let rows = counted(self.unknown_rows, "row");
             let devices = counted(self.unknown_ids.len(), "device");
             left_out.push(format!(
-                "{rows} of {devices} without a registration{}: {}{more}",
+                "{rows} of {devices} without a registration{}, or outside of the caller's role, which may need \
+                 --about-people: {}{more}",
                 place.unwrap_or_default(),
                 ids.join(", ")
             ));

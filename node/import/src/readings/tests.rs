@@ -308,7 +308,7 @@ fn skipped_rows_and_values_are_counted_by_reason() {
         bin-1,soon,0.5\nbin-1,2026-12-03,7";
     let table = table(content, &["--skip-invalid"]).unwrap();
     let expected = [
-        "1 row of 1 device without a registration: `bin-9`",
+        "1 row of 1 device without a registration, or outside of the caller's role, which may need --about-people: `bin-9`",
         "1 invalid row, such as line 6: `soon` is not a time",
         "1 value: `NULL` is not a value",
         "1 value: `binCapacity` is a property",

@@ -268,7 +268,7 @@ impl ClusterAdmin for Admin {
         caller.writes().add();
         let repeated = backup::repairs::repeat_all(city).await;
         repeated
-            .map_err(|error| status::not_leader(format!("devices under repair are not out of service yet: {error}")))?;
+            .map_err(|error| status::not_leader(format!("later repairs and stops are not repeated yet: {error}")))?;
         let confirmed = backup::town::confirm(city.cluster()).await.map_err(|error| status::of_meta_error(&error))?;
         confirmed.map(Response::new).ok_or_else(|| status::not_found("this cluster was not restored from a backup"))
     }

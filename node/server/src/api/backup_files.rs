@@ -44,6 +44,7 @@ pub(super) fn of_shard(
         devices: view.state.counters().devices,
         revoked_links: revoked.map(|link| link.name().to_owned()).collect(),
         repairs: repairs::list(city, &view.state),
+        stops: repairs::list_stops(city, &view.state, &catalog),
         intermediate_arrival_time: view.state.intermediate_arrival_us().map(timestamp),
         certificate_uses: access.uses().for_backup(),
     })

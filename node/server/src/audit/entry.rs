@@ -44,7 +44,8 @@ pub(crate) enum Outcome {
     Done,
     Refused,
     Denied,
-    /// Not the outcome of a call: this entry counts other entries that could not be written.
+    /// Not the outcome of a call: this entry counts other entries that could not be written. It has no count if they
+    /// were lost with their process.
     Lost,
     #[default]
     #[serde(other)]

@@ -17,6 +17,9 @@ use crate::api::timestamp;
 
 /// Suffix of the empty marker file that replaces an audit file which was deleted early for lack of space.
 const DELETED: &str = ".deleted";
+/// An empty file that exists while entries wait in memory after a failed write. It needs no free space, and tells the
+/// next process that those entries are lost.
+const UNWRITTEN: &str = "unwritten";
 /// The last microsecond of the year 9999. Up to then, dates sort correctly as strings.
 const LATEST_US: i64 = 253_402_300_799_999_999;
 
@@ -103,6 +106,19 @@ impl Files {
         }
         self.index.lock().lengths.insert(name.to_owned(), offset + bytes.len() as u64);
         Ok(())
+    }
+
+    pub(super) fn is_marked_unwritten(&self) -> bool {
+        self.directory.join(UNWRITTEN).exists()
+    }
+
+    /// Records whether entries are waiting that could not be written.
+    pub(super) fn mark_unwritten(&self, is_so: bool) -> io::Result<()> {
+        if !is_so {
+            return self.remove(UNWRITTEN);
+        }
+        File::create(self.directory.join(UNWRITTEN))?;
+        File::open(&self.directory)?.sync_all()
     }
 
     /// Opens a reader over the file's synced bytes from `offset` on. `name` must be in the index.

@@ -38,8 +38,8 @@ pub(crate) struct AuditLog {
     run: u64,
     pending: Mutex<Pending>,
     recorded: Notify,
-    /// Held while pending entries are written.
-    writing: Mutex<()>,
+    /// Held while pending entries are written. Its value says whether the files are marked as lacking entries.
+    writing: Mutex<bool>,
     is_failing: AtomicBool,
 }
 
@@ -72,6 +72,15 @@ impl AuditLog {
         self.calendar.get_or_init(|| Arc::clone(calendar));
     }
 
+    /// Adds an entry for the gap, if the previous process of `node` ended with entries that it could not write.
+    pub(super) fn report_gap(&self, node: u64) {
+        let mut is_marked = self.writing.lock();
+        *is_marked = self.files.is_marked_unwritten();
+        if *is_marked {
+            self.push(&mut self.pending.lock(), Entry { node, outcome: Outcome::Lost, ..Entry::default() });
+        }
+    }
+
     pub(super) fn files(&self) -> &Files {
         &self.files
     }
@@ -102,7 +111,19 @@ impl AuditLog {
 
     /// Writes and syncs the pending entries. After a failure they stay pending.
     pub(super) fn write(&self) -> io::Result<()> {
-        let _writing = self.writing.lock();
+        let mut is_marked = self.writing.lock();
+        let written = self.write_pending();
+        if *is_marked == written.is_err() {
+            return written;
+        }
+        let marked = self.files.mark_unwritten(written.is_err());
+        if marked.is_ok() {
+            *is_marked = written.is_err();
+        }
+        written.and(marked)
+    }
+
+    fn write_pending(&self) -> io::Result<()> {
         let lines = {
             let mut pending = self.pending.lock();
             self.advance(&mut pending);

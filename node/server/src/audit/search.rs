@@ -134,9 +134,13 @@ pub(super) fn page(
             read_bytes += head.line.len();
             match head.advance(&mut page.warnings)? {
                 Some(Entry { outcome: Outcome::Lost, node, count, time_us, .. }) => {
-                    let count = count.unwrap_or(1);
                     let time = timestamp(time_us);
-                    page.warnings.push(format!("node {node} could not write {count} entries before {time}"));
+                    page.warnings.push(match count {
+                        Some(count) => format!("node {node} could not write {count} entries before {time}"),
+                        None => {
+                            format!("node {node} has lost entries that it could not write before its restart at {time}")
+                        }
+                    });
                 }
                 entry => page.entries.extend(entry.and_then(|entry| filter.apply(entry))),
             }

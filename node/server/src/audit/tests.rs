@@ -309,3 +309,35 @@ fn only_the_routine_calls_of_a_drill_are_counted() {
     assert_eq!((counts.len(), counts[0].count), (1, Some(5)));
     assert_eq!(counts[0].objects, ["districts/drill-0"]);
 }
+
+#[test]
+fn entries_that_a_restart_finds_unwritten_leave_one_warning_and_those_written_late_leave_none() {
+    let harness = Harness::new();
+    let warnings_after_a_restart = || {
+        let log = harness.open("one", CONFIG);
+        log.report_gap(1);
+        log.write().unwrap();
+        search::page(log.files(), &AuditFilter::default(), None, 10).unwrap().warnings
+    };
+    for (is_written_late, expected) in [(true, 0), (false, 1)] {
+        let log = harness.open("one", CONFIG);
+        let known = log.files().index(|index| index.lengths.clone());
+        log.record(change("first"));
+        log.write().unwrap();
+        let own = log.files().index(|index| index.lengths.keys().find(|name| !known.contains_key(*name)).cloned());
+        let (file, aside) =
+            (harness.directory.path().join("one").join(own.unwrap()), harness.directory.path().join("aside"));
+        fs::rename(&file, &aside).unwrap();
+        fs::create_dir(&file).unwrap();
+        log.record(change("second"));
+        log.write().unwrap_err();
+        fs::remove_dir(&file).unwrap();
+        fs::rename(&aside, &file).unwrap();
+        if is_written_late {
+            log.write().unwrap();
+        }
+        assert_eq!(warnings_after_a_restart().len(), expected);
+    }
+    let warnings = warnings_after_a_restart();
+    assert!(warnings.len() == 1 && warnings[0].starts_with("node 1 has lost entries"), "{warnings:?}");
+}

@@ -51,6 +51,10 @@ pub(super) struct Manifest {
     /// The devices that were out of service, as `repairs::list` encodes them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) repairs: Vec<String>,
+    /// The devices with emergency stops, as `repairs::list_stops` encodes them. Releases up to 0.3.0 wrote none, and
+    /// could not repeat them if they were among the repairs.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) stops: Vec<String>,
     /// The recorded uses of client certificates, so that a restored cluster can warn of certificates that are about to
     /// expire.
     #[serde(default)]

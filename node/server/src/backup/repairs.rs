@@ -1,6 +1,8 @@
 //! Keeps devices under repair out of service across a restore, since the repair continues in the real world. Each
 //! backup lists the devices that are out of service. Before a restored cluster sends anything to devices, it takes the
 //! devices listed in the latest backup out of service again. It never puts a device back in service.
+//!
+//! Emergency stops are kept in the same way, as a `RepeatRepair` without the note `out_of_service`.
 
 use std::time::Duration;
 
@@ -10,8 +12,8 @@ use base64::engine::general_purpose::STANDARD;
 use futures::future::try_join_all;
 use kvarter_actors::message::{FailureCause, RepeatRepair};
 use kvarter_actors::recovery::PENDING_REPAIRS;
-use kvarter_actors::version::AVAILABILITY_VERSION;
-use kvarter_actors::{City, DeviceNumber, ShardState, TwinRef};
+use kvarter_actors::version::{AVAILABILITY_VERSION, SAFE_DEFAULTS_VERSION};
+use kvarter_actors::{Catalog, City, DeviceNumber, ShardState, TwinRef};
 use kvarter_conventions::district_of_short;
 use prost::Message as _;
 use tokio::time::sleep;
@@ -28,10 +30,20 @@ const RETRY_PAUSE: Duration = Duration::from_millis(500);
 /// Encodes one line of text for each of a shard's devices that is out of service, or still has to be taken out again
 /// after a restore.
 pub(crate) fn list(city: &City, state: &ShardState) -> Vec<String> {
-    let mut repairs = pending(city).unwrap_or_default();
-    repairs.retain(|repair| names_of(repair).any(|name| state.device_named(name).is_some()));
-    repairs.extend(state.devices(DeviceNumber(0)).filter_map(TwinRef::repair));
-    repairs.iter().map(|repair| STANDARD.encode(repair.encode_to_vec())).collect()
+    let pending = pending_in(city, state).filter(|repair| repair.out_of_service.is_some());
+    pending.chain(state.devices(DeviceNumber(0)).filter_map(TwinRef::repair)).map(|repair| encode(&repair)).collect()
+}
+
+/// Encodes one line of text for each of a shard's devices that has an emergency stop, or still has to get it again.
+pub(crate) fn list_stops(city: &City, state: &ShardState, catalog: &Catalog) -> Vec<String> {
+    let pending = pending_in(city, state).filter(|stops| stops.out_of_service.is_none());
+    let present = state.devices(DeviceNumber(0)).filter_map(|twin| twin.stops(catalog.kind(twin.kind())?));
+    pending.chain(present).map(|stops| encode(&stops)).collect()
+}
+
+fn pending_in(city: &City, state: &ShardState) -> impl Iterator<Item = RepeatRepair> {
+    let all = pending(city).unwrap_or_default();
+    all.into_iter().filter(|repair| names_of(repair).any(|name| state.device_named(name).is_some()))
 }
 
 fn pending(city: &City) -> Option<Vec<RepeatRepair>> {
@@ -44,19 +56,53 @@ fn names_of(repair: &RepeatRepair) -> impl Iterator<Item = &String> {
     repair.former_names.iter().chain([&repair.name])
 }
 
+fn encode(repair: &RepeatRepair) -> String {
+    STANDARD.encode(repair.encode_to_vec())
+}
+
 fn decode(line: &str) -> Option<RepeatRepair> {
     RepeatRepair::decode(STANDARD.decode(line).ok()?.as_slice()).ok()
 }
 
-/// Records in the meta group's `documents` which devices the restored cluster must take out of service again, according
+/// Records in the meta group's `documents` which repairs and emergency stops the restored cluster must repeat, according
 /// to the latest backup. `version` is that cluster's version. Returns messages for the restore plan.
 pub(super) fn carry_over(manifests: &[Manifest], town: &str, version: u32, documents: &mut Documents) -> Vec<String> {
     documents.remove(PENDING_REPAIRS);
     // Skip backups without a device count: they failed to list the devices, and so do not know which are under repair.
     let knows_repairs = |it: &&Manifest| it.town() == town && !it.holds_orders && it.devices.is_some();
     let Some(latest) = manifests.iter().rfind(knows_repairs) else { return Vec::new() };
-    let names: Vec<String> = latest.repairs.iter().filter_map(|line| Some(decode(line)?.name)).collect();
-    let names = names.join(", ");
+    let mut lines = Vec::new();
+    let mut sentences = carry_over_repairs(latest, version, &mut lines);
+    sentences.extend(carry_over_stops(latest, version, &mut lines));
+    if !lines.is_empty() {
+        documents.insert(PENDING_REPAIRS.to_owned(), lines.join("\n").into());
+    }
+    sentences
+}
+
+fn device_names(lines: &[String]) -> String {
+    lines.iter().filter_map(|line| Some(decode(line)?.name)).collect::<Vec<_>>().join(", ")
+}
+
+fn carry_over_stops(latest: &Manifest, version: u32, lines: &mut Vec<String>) -> Option<String> {
+    if latest.stops.is_empty() {
+        return None;
+    }
+    let names = device_names(&latest.stops);
+    if version < SAFE_DEFAULTS_VERSION {
+        return Some(format!(
+            "warning: this state is from before the upgrade. Order the emergency stops again: {names}"
+        ));
+    }
+    lines.extend_from_slice(&latest.stops);
+    let began = time(latest.began_us);
+    Some(format!(
+        "These devices keep the emergency stops that they had at {began}, if the restored state has them: {names}"
+    ))
+}
+
+fn carry_over_repairs(latest: &Manifest, version: u32, lines: &mut Vec<String>) -> Vec<String> {
+    let names = device_names(&latest.repairs);
     let unknown = format!(
         "Repairs that began after {} are unknown, and those that ended after the restored time are open again: ask the \
          crews, and check `kvarter twin list --out-of-service`.",
@@ -69,19 +115,19 @@ pub(super) fn carry_over(manifests: &[Manifest], town: &str, version: u32, docum
         }
         (true, true) => vec![unknown],
         (true, false) => {
-            documents.insert(PENDING_REPAIRS.to_owned(), latest.repairs.join("\n").into());
+            lines.extend_from_slice(&latest.repairs);
             vec![format!("These devices stay out of service, if the restored state has them: {names}"), unknown]
         }
     }
 }
 
-/// Takes the devices with pending repairs out of service again, retrying until that succeeds. Every node runs this,
+/// Repeats the pending repairs and emergency stops, retrying until that succeeds. Every node runs this,
 /// which is harmless.
 pub(crate) async fn repeat(city: City) {
     let mut logged = String::new();
     while let Err(error) = repeat_all(&city).await {
         if error.to_string() != logged {
-            tracing::warn!(%error, "orders wait until the devices under repair are out of service again");
+            tracing::warn!(%error, "orders wait until the repairs and emergency stops of the latest backup are repeated");
             logged = error.to_string();
         }
         sleep(RETRY_PAUSE).await;
@@ -98,8 +144,8 @@ pub(crate) async fn repeat_all(city: &City) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Takes one device out of service again. The restore may have interrupted a move of the device, so all its names are
-/// tried, oldest first.
+/// Takes one device out of service again, or stops it. The restore may have interrupted a move of the device, so all its
+/// names are tried, oldest first.
 async fn repeat_one(city: &City, repair: &RepeatRepair) -> anyhow::Result<()> {
     let mut is_found = false;
     for name in names_of(repair) {
@@ -112,7 +158,7 @@ async fn repeat_one(city: &City, repair: &RepeatRepair) -> anyhow::Result<()> {
         }
     }
     if !is_found {
-        tracing::warn!(device = %repair.name, "the restored state lacks a device under repair: register it, and take it out");
+        tracing::warn!(device = %repair.name, "the restored state lacks a device that is under repair or stopped: register it, and repeat that");
     }
     Ok(())
 }
@@ -123,6 +169,21 @@ mod tests {
 
     /// An encoded repair with only the device name `a/pump`, as cluster version 11 writes it.
     const PUMP: &str = "CgZhL3B1bXA=";
+
+    #[test]
+    fn the_emergency_stops_of_the_latest_backup_are_repeated_with_its_repairs() {
+        let stopped = encode(&RepeatRepair { name: "a/stopped".into(), ..RepeatRepair::default() });
+        let lists =
+            Manifest { stops: vec![stopped.clone()], repairs: vec![PUMP.to_owned()], ..Manifest::sample("a", 1) };
+        let manifests = [Manifest { devices: Some(2), ..lists }];
+        let mut documents = Documents::new();
+        let sentences = carry_over(&manifests, "t", SAFE_DEFAULTS_VERSION, &mut documents);
+        assert!(sentences[2].contains("keep the emergency stops") && sentences[2].ends_with(": a/stopped"));
+        assert_eq!(documents[PENDING_REPAIRS], format!("{PUMP}\n{stopped}"));
+
+        let sentences = carry_over(&manifests, "t", SAFE_DEFAULTS_VERSION - 1, &mut documents);
+        assert!(sentences[2].starts_with("warning") && documents[PENDING_REPAIRS] == PUMP, "{sentences:?}");
+    }
 
     #[test]
     fn repairs_come_from_the_last_backup_that_listed_the_devices_of_the_running_town() {

@@ -313,6 +313,7 @@ async fn copy_files(
     manifest.devices = listings.is_ok().then(|| listed().map(|listed| listed.devices).sum());
     manifest.revoked_links = listed().flat_map(|listed| listed.revoked_links.clone()).collect();
     manifest.repairs = listed().flat_map(|listed| listed.repairs.clone()).collect();
+    manifest.stops = listed().flat_map(|listed| listed.stops.clone()).collect();
     manifest.certificate_uses = Uses::join_backups(listed().map(|listed| &listed.certificate_uses));
     let named: Vec<String> = listed().flat_map(|listed| listed.portal_files.clone()).collect();
 

@@ -76,8 +76,8 @@ async fn a_pilot_runs_from_one_file_with_the_least_rights() {
     Box::pin(expect_verified_backup(&town)).await;
     crate::backups::expect_alarm(&town.cluster, "the public portal runs in the process", true).await;
 
-    let passed = ["roles", "rights", "backup", "receivers"].map(|check| (check, "ok"));
-    expect_diagnosis(&town, 1, &[passed.as_slice(), &[("rehearsal", "warning")]].concat()).await;
+    let passed = ["roles", "rights", "receivers"].map(|check| (check, "ok"));
+    expect_diagnosis(&town, 1, &[passed.as_slice(), &[("backup", "warning"), ("rehearsal", "warning")]].concat()).await;
     let rehearsal = NoteBackupRequest { rehearsed: true, ..NoteBackupRequest::default() };
     let is_noted = async || town.cluster.client().note_backup_outcome(rehearsal.clone()).await.ok();
     town.cluster.eventually("a rehearsal is noted", is_noted).await;

@@ -134,12 +134,16 @@ fn claimants_are_not_stored_before_their_version() {
 
 /// A shard in which the pump and the lamp are held, and bound to an MQTT connector at the site `mill`.
 fn held_at_mill(hand_back: HandBack) -> Shard {
+    held_with_levels(hand_back, &at_site("mill"))
+}
+
+fn held_with_levels(hand_back: HandBack, levels: &ConnectorBinding) -> Shard {
     let mut shard = Shard::new();
     shard.register([device(PUMP, "pump"), device(LAMP, "luminaire")]);
     connect(&mut shard, 1, hand_back);
     for name in [PUMP, LAMP] {
         let client = shard.state.stream(StreamId(1)).unwrap().client.to_string();
-        let binding = ConnectorBinding { client, protocol: "mqtt".into(), points: vec![7], ..at_site("mill") };
+        let binding = ConnectorBinding { client, protocol: "mqtt".into(), points: vec![7], ..levels.clone() };
         let binding = ConnectorBinding { address: ADDRESS.into(), ..binding };
         assert_eq!(shard.bind(changing(BindingAction::Bind, name, binding)), BindingState::Done);
         shard.patch(hold(name, 0.0, Priority::Operator, 0));
@@ -155,6 +159,21 @@ fn at_site(site: &str) -> ConnectorBinding {
 fn readdressing(shard: &Shard, name: &str, asked: ConnectorBinding) -> ChangeBindings {
     let client = shard.binding_of(name).unwrap().client;
     changing(BindingAction::Bind, name, ConnectorBinding { client, ..asked })
+}
+
+#[test]
+fn a_label_of_a_held_pump_needs_an_operator_while_its_binding_has_no_levels() {
+    let labelling = register([labelled(PUMP, "pump", "site", "works")]);
+    assert_eq!(held_at_mill(HandBack::Confirmed).error_as(&roles(&["engineer"]), labelling.clone()), "");
+
+    let mut shard = held_with_levels(HandBack::Confirmed, &ConnectorBinding::default());
+    assert_needs_an_operator(&mut shard, labelling);
+}
+
+#[test]
+fn retiring_the_twin_of_a_connector_needs_an_operator() {
+    let mut shard = Shard::with("connector", &["a/pumps"]);
+    assert_needs_an_operator(&mut shard, retire_unconfirmed("a/pumps"));
 }
 
 #[test]

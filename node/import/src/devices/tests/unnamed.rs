@@ -63,3 +63,15 @@ fn people_do_not_become_the_names_of_devices_unless_their_column_is_chosen() {
         assert_eq!(import(list.as_bytes(), &format!("{options} --map id={heading}")).unwrap().devices.len(), 1);
     }
 }
+
+#[test]
+fn titles_become_the_names_of_devices_about_people_only_if_their_column_is_chosen() {
+    let list = b"Meter;Title;Name\nE-1;Anna Berg;Bo Berg\n";
+    for options in ["", "--map title=Name", "--skip Title --label Name"] {
+        let error = import(list, &format!("--kind water_meter --district town {options}")).unwrap_err().to_string();
+        assert!(error.ends_with("--map id=COLUMN"), "{error}");
+    }
+    for options in ["--kind water_meter --map id=Meter", "--kind waste_container"] {
+        assert_eq!(import(list, &format!("--district town {options}")).unwrap().devices.len(), 1);
+    }
+}
