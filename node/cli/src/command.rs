@@ -2,6 +2,7 @@
 
 mod all;
 
+use std::io::{self, Write as _};
 use std::time::Duration;
 
 use clap::builder::{PossibleValuesParser, TypedValueParser};
@@ -139,6 +140,9 @@ impl Call for CommandCommand {
                     if hold_time.is_some() && issued.hold_time.is_none() && !output.is_json() {
                         output.line(HELD_FOREVER)?;
                     }
+                    if let Some(warning) = twin::plant::read_warning(&device, &kind, priority, client).await {
+                        writeln!(io::stderr(), "warning: {warning}")?;
+                    }
                     if is_watched {
                         return watch(&issued.name.parse()?, client, output).await;
                     }
@@ -200,7 +204,7 @@ async fn watch(name: &CommandName, client: &Client, output: Output) -> anyhow::R
     succeed_if(last == CommandState::Succeeded)
 }
 
-async fn print(mut command: Command, client: &Client, output: Output) -> std::io::Result<()> {
+async fn print(mut command: Command, client: &Client, output: Output) -> io::Result<()> {
     if output.is_json() {
         return output.json(&json::command(&command));
     }

@@ -115,7 +115,13 @@ fn binding(one: &ConnectorBinding) -> Json {
     fields!(one: connector, client, address, address_parts, address_district, address_label, protocol;
         "next": one.next.as_deref().map(binding),
         "previous": one.previous.iter().map(binding).collect::<Vec<_>>(),
+        "plant": one.plant.as_deref().map(plant),
     )
+}
+
+/// Leaves out the `notes`, which only the connector understands.
+pub(crate) fn plant(one: &kvarter_api::v1::PlantRecord) -> Json {
+    fields!(one: identity, other_identity, overridden, left_behind, confirmations)
 }
 
 pub(crate) fn restore(one: &kvarter_api::v1::Restore) -> Json {

@@ -3,6 +3,7 @@
 mod availability;
 mod bind;
 mod change;
+mod confirm;
 mod connector;
 mod declare;
 mod effects;
@@ -44,6 +45,7 @@ use availability::{Exemption, RepairedDevices, TakeOut};
 use bind::Bind;
 use change::Change;
 pub(super) use change::read_value;
+use confirm::PlantConfirmation;
 use connector::NamedConnector;
 use export::ExportArguments;
 use history::HistoryArguments;
@@ -189,6 +191,8 @@ This is no safety lock-out. Repeat the command to change the note or the end, or
 Examples:
   kvarter twin put-back quay/pump-1 --station")]
     PutBack(RepairedDevices),
+    /// Let Kvarter steer a plant again after an override on site, or accept its new equipment; this can start a pump
+    Confirm(PlantConfirmation),
     /// Keep a service from steering devices, so that they follow their schedules or their own control
     #[command(after_help = "\
 Examples:
@@ -274,6 +278,7 @@ impl Call for TwinCommand {
             TwinCommand::Exchange(exchange) => exchange.run(client, output).await,
             TwinCommand::TakeOut(step) => step.run(client, output).await,
             TwinCommand::PutBack(devices) => devices.put_back(client, output).await,
+            TwinCommand::Confirm(plants) => Box::pin(plants.run(client, output)).await,
             TwinCommand::Exempt(exemption) => exemption.run(client, output).await,
             TwinCommand::Register(registration) => Box::pin(registration.run(client, output)).await,
             TwinCommand::Declare(declaration) => Box::pin(declaration.run(client, output)).await,

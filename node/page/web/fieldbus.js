@@ -55,16 +55,17 @@ export function connectionOf({ reported = [] }) {
 
 /** Whether the plant follows a value that somebody has set on site, instead of Kvarter's. @param {Twin} twin */
 export function isOverridden(twin) {
-  return connectionOf(twin).status === "overridden";
+  return Boolean(twin.binding?.plant?.overridden?.length) || connectionOf(twin).status === "overridden";
 }
 
 /**
- * Whether an override on site concerns this attribute. The connector lists the overridden ones in `plantOverrides`.
- * If a town's own kind lacks that attribute, any attribute may be overridden.
+ * Whether an override on site concerns this attribute. The connector lists the overridden ones in the plant's record, and in
+ * `plantOverrides`. If neither has any, any attribute may be overridden.
  * @param {Twin} twin @param {{name: string}} attribute
  */
 export function isAttributeOverridden(twin, { name }) {
-  const names = twin.reported?.find(({ attribute }) => attribute === "plantOverrides")?.value?.text;
+  const reported = twin.reported?.find(({ attribute }) => attribute === "plantOverrides")?.value?.text;
+  const names = twin.binding?.plant?.overridden?.join(",") || reported;
   return isOverridden(twin) && (!names || names.split(",").includes(name));
 }
 

@@ -23,7 +23,8 @@
  *     sleepsAtNight?: boolean, isInSilentHours?: boolean},
  *   binding?: ConnectorBinding,
  * }} Twin
- * @typedef {{connector?: string, client?: string, protocol?: string, address?: string, next?: ConnectorBinding}} ConnectorBinding
+ * @typedef {{connector?: string, client?: string, protocol?: string, address?: string, next?: ConnectorBinding, plant?: PlantRecord}} ConnectorBinding
+ * @typedef {{identity?: string, otherIdentity?: string, overridden?: string[], leftBehind?: string}} PlantRecord
  *
  * @typedef {"quiet" | "accent" | "good" | "warning" | "alarm"} Tone A colour with a meaning; `data-tone` gives it to an element.
  * @typedef {Record<string, string>} Title By language.

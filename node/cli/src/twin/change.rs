@@ -160,7 +160,7 @@ impl Change {
         warnings.extend(release::warning_before(&self.device, &kind, &set, client).await);
         if kind.class() == kvarter_api::v1::KindClass::Device && !set.iter().all(is_property) {
             warnings.extend(warning_of_restore(client).await);
-            warnings.extend(super::plant::read_warning(&self.device, &kind, client).await);
+            warnings.extend(super::plant::read_warning(&self.device, &kind, self.priority, client).await);
         }
         let request = PatchDesiredRequest {
             name: self.device.to_string(),

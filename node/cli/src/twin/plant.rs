@@ -1,8 +1,8 @@
-//! Words what a Modbus, OPC UA or BACnet connector says about its connection to a device.
+//! Words what a Modbus, OPC UA or BACnet connector says about its connection to a device, and what a plant's record says.
 
 use std::time::Duration;
 
-use kvarter_api::v1::{Kind, Twin};
+use kvarter_api::v1::{Kind, PlantRecord, Priority, Twin};
 use kvarter_api::{Client, DeviceName};
 use kvarter_records::fieldbus::SETS;
 
@@ -38,29 +38,79 @@ impl<'a> Connection<'a> {
 
 /// Returns why the plant may not get what is held, if its connector knows a cause.
 pub(super) fn fault(twin: &Twin) -> Option<String> {
-    Connection::of(twin)?.fault()
+    override_remark(twin).or_else(|| Connection::of(twin)?.fault())
 }
 
 pub(crate) fn warning(twin: &Twin) -> Option<String> {
     fault(twin).map(|cause| format!("the plant may not follow what is held: {cause}"))
 }
 
-/// Reads the twin for its [`warning`], unless its kind cannot have one.
-pub(super) async fn read_warning(device: &DeviceName, kind: &Kind, client: &Client) -> Option<String> {
-    if !kind.attributes.iter().any(|attribute| SETS.iter().any(|set| attribute.name == set.status)) {
+/// Reads the twin, and returns the warning for an order with this `priority`, unless the kind cannot have one.
+pub(crate) async fn read_warning(
+    device: &DeviceName,
+    kind: &Kind,
+    priority: Priority,
+    client: &Client,
+) -> Option<String> {
+    if !kind.attributes.iter().any(|attribute| attribute.writable && !attribute.property) {
         return None;
     }
-    warning(&client.twin(device, Duration::ZERO).await.ok()?.twin?)
+    order_warning(&client.twin(device, Duration::ZERO).await.ok()?.twin?, priority)
 }
 
-/// Returns a line for the heading of a twin whose plant is overridden on site.
-pub(super) fn override_remark(twin: &Twin) -> Option<String> {
-    Connection::of(twin).filter(|connection| connection.status == OVERRIDDEN)?.fault()
+fn order_warning(twin: &Twin, priority: Priority) -> Option<String> {
+    let Some(remark) = override_remark(twin) else { return warning(twin) };
+    Some(if priority == Priority::Emergency {
+        format!("this may have no effect, and only a stop is sent: call somebody at the plant. The device is {remark}")
+    } else {
+        format!("this has no effect while the device is {remark}")
+    })
+}
+
+pub(super) fn record(twin: &Twin) -> Option<&PlantRecord> {
+    twin.binding.as_ref()?.plant.as_deref()
+}
+
+/// Returns what in a record waits for an operator's confirmation.
+pub(super) fn findings(record: &PlantRecord) -> Vec<String> {
+    overridden_attributes(record).into_iter().chain(equipment_findings(record)).collect()
+}
+
+fn overridden_attributes(record: &PlantRecord) -> Option<String> {
+    let attributes = record.overridden.join(", ").replace(char::is_control, " ");
+    (!attributes.is_empty()).then(|| format!("overridden on site: {attributes}"))
+}
+
+fn equipment_findings(record: &PlantRecord) -> Vec<String> {
+    let findings = [("other equipment at its address", &record.other_identity), ("left behind", &record.left_behind)];
+    let present = findings.into_iter().filter(|(_, text)| !text.is_empty());
+    present.map(|(subject, text)| format!("{subject}: {}", text.replace(char::is_control, " "))).collect()
+}
+
+/// Returns the lines for the heading of a plant's twin.
+pub(super) fn remarks(twin: &Twin) -> Vec<String> {
+    let mut lines = Vec::from_iter(override_remark(twin));
+    let Some(record) = record(twin) else { return lines };
+    if !record.identity.is_empty() {
+        lines.push(format!("equipment: {}", record.identity.replace(char::is_control, " ")));
+    }
+    lines.extend(equipment_findings(record).iter().map(|it| format!("{it}; see `kvarter twin confirm --help`")));
+    lines
+}
+
+/// The record has the attributes, and the status has the cause. Either may arrive first.
+fn override_remark(twin: &Twin) -> Option<String> {
+    let connection = Connection::of(twin).filter(|connection| connection.status == OVERRIDDEN);
+    let Some(attributes) = record(twin).and_then(overridden_attributes) else { return connection?.fault() };
+    Some(match connection.filter(|connection| !connection.error.is_empty()) {
+        Some(connection) => format!("{attributes} ({})", connection.error.replace(char::is_control, " ")),
+        None => attributes,
+    })
 }
 
 #[cfg(test)]
 mod tests {
-    use kvarter_api::v1::ReportedAttribute;
+    use kvarter_api::v1::{ConnectorBinding, ReportedAttribute};
 
     use super::*;
 
@@ -90,6 +140,45 @@ mod tests {
         let overridden = twin(&[("plantStatus", "overridden"), ("plantError", "priority 8 has 23")]);
         assert_eq!(override_remark(&overridden).as_deref(), Some("overridden on site: priority 8 has 23"));
         assert_eq!(override_remark(&twin(&[("plantStatus", "failing")])), None);
+    }
+
+    fn with_record(twin: Twin, record: PlantRecord) -> Twin {
+        Twin {
+            binding: Some(Box::new(ConnectorBinding { plant: Some(Box::new(record)), ..ConnectorBinding::default() })),
+            ..twin
+        }
+    }
+
+    #[test]
+    fn the_heading_shows_the_record_without_its_notes() {
+        let record = PlantRecord {
+            identity: "device 1001".to_owned(),
+            other_identity: "device 7".to_owned(),
+            overridden: vec!["speed".to_owned(), "mode".to_owned()],
+            left_behind: "no\nanswer".to_owned(),
+            notes: "private".to_owned(),
+            confirmations: 1,
+        };
+        let twin = with_record(twin(&[("modbusStatus", "overridden"), ("modbusError", "holding 0 has 0")]), record);
+        let expected = [
+            "overridden on site: speed, mode (holding 0 has 0)",
+            "equipment: device 1001",
+            "other equipment at its address: device 7; see `kvarter twin confirm --help`",
+            "left behind: no answer; see `kvarter twin confirm --help`",
+        ];
+        assert_eq!(remarks(&twin), expected);
+        let json = crate::json::twin(&twin).to_string();
+        assert!(json.contains("device 7") && !json.contains("private"), "{json}");
+    }
+
+    #[test]
+    fn an_order_for_an_overridden_device_gets_a_warning_whatever_its_status() {
+        let record = PlantRecord { overridden: vec!["speed".to_owned()], ..PlantRecord::default() };
+        let overridden = with_record(twin(&[("plantStatus", "ok")]), record);
+        assert!(order_warning(&overridden, Priority::Emergency).unwrap().contains("call somebody at the plant"));
+        let warning = order_warning(&overridden, Priority::Operator).unwrap();
+        assert_eq!(warning, "this has no effect while the device is overridden on site: speed");
+        assert_eq!(order_warning(&twin(&[("plantStatus", "ok")]), Priority::Emergency), None);
     }
 
     #[test]

@@ -220,7 +220,7 @@ impl Shown<'_> {
         let mut lines =
             vec![format!("{} ({}){state}, version {}{age}", short(&device.name), device.kind, self.twin.version)];
         lines.extend(availability::remarks(self.twin, self.zone));
-        lines.extend(plant::override_remark(self.twin));
+        lines.extend(plant::remarks(self.twin));
         lines.extend(device.title.clone());
         for former in &self.twin.former_names {
             let until = time::show_message(former.end_time.unwrap_or_default(), self.zone);

@@ -104,6 +104,31 @@ test("the page of a plant says at once that it is overridden on site", async () 
   await notice.waitFor({ state: "hidden" });
 });
 
+test("an operator resumes control of an overridden plant, and accepts its new equipment, each after a question", async () => {
+  const name = "lift/pump-3";
+  const connector = fullName("lift/plants");
+  await cluster.register([twin(name, "pump")]);
+  await cluster.call("ConnectorService/ClaimDevices", { connector, protocol: "modbus", devices: [{ device: fullName(name) }] });
+  const stored = async () => (await cluster.twin(name)).binding.plant;
+  const steps = [
+    { plant: { overridden: ["speed"] }, action: "Resume control", warning: "can start a machine" },
+    { plant: { identity: "device 1", otherIdentity: "device 2" }, action: "Accept the new equipment", warning: "only if the equipment was replaced" },
+  ];
+  for (const [confirmations, { plant, action, warning }] of steps.entries()) {
+    await cluster.call("ConnectorService/RecordPlants", { connector, devices: [{ device: fullName(name), plant: { ...plant, confirmations } }] });
+    const page = await openPage(browser, cluster, `/device/${name}`, { problems });
+    await page.getByRole("button", { name: action }).click();
+    const dialog = page.getByRole("dialog");
+    await dialog.getByText(warning).waitFor();
+    assert.deepEqual(await violations(page), []);
+    assert.equal(Number((await stored()).confirmations ?? 0), confirmations);
+    await dialog.getByRole("button", { name: action }).click();
+    await dialog.waitFor({ state: "hidden" });
+    assert.equal(Number((await stored()).confirmations), confirmations + 1);
+  }
+  assert.equal((await stored()).identity, "device 2");
+});
+
 test("when a connector is killed, a held device says that its values are the last known ones, and the alarm counts only devices", async (context) => {
   await cluster.register([twin("works/p1", "water_pump"), twin("works/p2", "water_pump")]);
   const connector = await cluster.startConnector(SECRET, "--district", "works", "--name", "scada");

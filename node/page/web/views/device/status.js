@@ -8,7 +8,7 @@ import { duration, moment, short, t, valueTitle } from "../../words.js";
 import { Handling, Problem, Severity, Source, subjectOf } from "../alarms/wording.js";
 import { State } from "../devices.js";
 import { ServiceProblems, Warnings } from "../system/remarks.js";
-import { OVERRIDE_RULE, OverrideConsequence, OverrideNotice } from "./override.js";
+import { EquipmentNotice, OVERRIDE_RULES, OverrideConsequence, OverrideNotice } from "./override.js";
 import { PartState, isPart } from "./part.js";
 import { RepairNotice } from "./repair.js";
 import { ageOf, valuesOf } from "./twin.js";
@@ -46,12 +46,13 @@ export function Problems({ shown }) {
   const own = alarmsByDevice.value.get(name) ?? [];
   const subjects = useDevices(own.filter(({ source }) => source !== name).map(subjectOf).filter(Boolean));
   return html`<${RepairNotice} shown=${shown} />
-    ${!own.some(({ rule }) => rule === OVERRIDE_RULE) && html`<${OverrideNotice} twin=${twin} />`}
+    ${!own.some(({ rule }) => OVERRIDE_RULES.includes(rule)) && html`<${OverrideNotice} shown=${shown} />`}
+    <${EquipmentNotice} shown=${shown} />
     ${own.map((alarm) => html`<div key=${alarm.name} class="twin-alarm">
       <${Severity} severity=${alarm.severity} />
       <span><${Problem} alarm=${alarm.description === problem ? { ...alarm, description: "" } : alarm} device=${twin.device} /></span>
       ${alarm.source !== name && html`<span><${Source} alarm=${alarm} device=${subjects.get(subjectOf(alarm))} /></span>`}
-      ${alarm.rule === OVERRIDE_RULE && html`<${OverrideConsequence} twin=${twin} />`}
+      ${OVERRIDE_RULES.includes(alarm.rule) && html`<${OverrideConsequence} shown=${shown} />`}
       <a class="small" href=${alarm.state === "shelved" ? "/alarms?show=shelved" : "/alarms"}>${t("view-alarms")}: <${Handling} alarm=${alarm} /></a>
     </div>`)}
     ${isService(kind.name) ? html`<${Warnings} service=${twin} />` : html`<${ServiceProblems} twin=${twin} />`}`;
