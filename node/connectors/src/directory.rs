@@ -328,6 +328,15 @@ impl<'a> Directory<'a> {
         self.with_readings(name, |last| last.has(attribute, value)) == Some(true)
     }
 
+    pub(crate) fn is_overridden(&self, name: &DeviceName) -> bool {
+        self.with_readings(name, |last| last.overrides.is_overridden()) == Some(true)
+    }
+
+    /// The devices whose records have to be compared with what the connector has seen, in any order.
+    pub(crate) fn unsettled_members(&self) -> Vec<DeviceName> {
+        self.members_where(|member| member.readings.overrides.is_unsettled).into_iter().map(|(name, _)| name).collect()
+    }
+
     /// Returns how to reach a device, or `None` if it is neither attached nor retired. It may still be attaching: see
     /// [`Directory::attached`].
     pub(crate) fn contact(&self, name: &DeviceName) -> Option<Contact> {

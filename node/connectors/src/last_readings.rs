@@ -15,6 +15,7 @@ use kvarter_api::v1::{Twin, Value};
 use prost::Message as _;
 
 use crate::observation::OFFLINE;
+use crate::overrides::Overrides;
 use crate::promises::Expected;
 
 #[derive(Debug, Default)]
@@ -24,6 +25,7 @@ pub(crate) struct LastReadings {
     /// When the device's last message arrived, if one has since the connector started.
     pub(crate) last_seen_at: Option<Timestamp>,
     pub(crate) expected: Expected,
+    pub(crate) overrides: Overrides,
     /// The sequence number of the device's last message. `is_shifted` is true if one of that message's values was given
     /// a slightly later time, to keep it apart from another value with the same timestamp.
     message: u64,
@@ -61,7 +63,9 @@ impl LastReadings {
                 stored_us,
             })
         });
-        Self { readings: readings.collect(), expected: Expected::of(twin), ..Self::default() }
+        let record = twin.binding.as_ref().and_then(|binding| binding.plant.as_deref());
+        let overrides = record.map(Overrides::of).unwrap_or_default();
+        Self { readings: readings.collect(), expected: Expected::of(twin), overrides, ..Self::default() }
     }
 
     /// Returns whether `value` is the last value of `attribute`.

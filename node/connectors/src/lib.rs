@@ -39,6 +39,7 @@ mod observation;
 mod ocpp;
 mod opcua;
 mod open_files;
+mod overrides;
 mod part;
 mod plant;
 mod points;

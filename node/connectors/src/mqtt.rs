@@ -3,7 +3,7 @@
 //! `packet.rs` has the wire format of MQTT 3.1.1 and 5, `broker.rs` opens a connection, and `session.rs` runs it.
 //! `orders.rs` publishes the messages that `outbox.rs` keeps for devices. `succession.rs` detects whether another
 //! instance of the connector has taken over while the cluster is unreachable. `client.rs` is a plain client for
-//! simulated devices, and `sender.rs` one for `kvarter publish`.
+//! simulated devices, and `sender.rs` one for `kvarter publish`. `records.rs` stores overrides on site in the cluster.
 
 mod backlog;
 mod broker;
@@ -12,6 +12,7 @@ mod holds;
 mod orders;
 mod outbox;
 mod packet;
+mod records;
 mod sender;
 mod session;
 mod succession;
@@ -147,6 +148,7 @@ impl Connector for Mqtt {
         tokio::select! {
             never = Box::pin(crate::points::declare(directory, points)) => match never {},
             () = stay_connected(broker, twin, lease, &session) => Ok(publisher.answer().await?),
+            never = Box::pin(records::keep_current(directory, &publisher, lease)) => match never {},
             never = publisher.follow(lease) => match never {},
             never = publisher.take_orders(&mut orders) => match never {},
             Err(error) = publisher.keep_answering() => Err(error.into()),

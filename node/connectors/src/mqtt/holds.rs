@@ -28,6 +28,8 @@ pub(super) struct Hold {
     pub(super) until: Option<Timestamp>,
     pub(super) is_released: bool,
     pub(super) is_persons: bool,
+    /// Whether it is an emergency value that stops a machine. An override on site does not hold that back.
+    pub(super) is_emergency_stop: bool,
     /// Whether the device's last report had this value.
     pub(super) is_reported: bool,
 }
@@ -87,6 +89,7 @@ impl Hold {
         self.value != earlier.value
             || self.is_released != earlier.is_released
             || self.is_persons != earlier.is_persons
+            || (self.is_emergency_stop && !earlier.is_emergency_stop)
             || (end_matters && self.until != earlier.until)
     }
 }
@@ -157,6 +160,10 @@ impl Holds {
     /// before the values of services.
     pub(super) fn is_urgent(&self, subject: Subject) -> bool {
         self.of(subject).any(|it| it.progress == Progress::New && (it.hold.is_released || it.hold.is_persons))
+    }
+
+    pub(super) fn is_stop_due(&self, subject: Subject) -> bool {
+        self.of(subject).any(|entry| entry.is_due() && entry.hold.is_emergency_stop)
     }
 
     pub(super) fn is_taken(&self, attribute: &str) -> bool {

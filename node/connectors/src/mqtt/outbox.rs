@@ -5,6 +5,7 @@
 //! device.
 
 mod farewell;
+mod on_site;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::{Duration, SystemTime};
@@ -24,11 +25,12 @@ use crate::connector::ORDERS_MAX;
 use crate::directory::{Contact, Directory};
 use crate::mapping::{Downlink, Mapping, Timing};
 use crate::observation::{Address, Refusal};
+use crate::plant::steering::nature::is_stop;
 use crate::trace::OrderTrace;
 
 /// Backoff after the broker refused a message, or reported that it had no subscriber.
 const BACKOFF: Backoff = Backoff { first: Duration::from_secs(1), max: Duration::from_secs(30) };
-/// Pause between two checks of whether a device is online again.
+/// Pause between two checks of whether a device is online again, or no longer overridden on site.
 const OFFLINE_PAUSE: Duration = Duration::from_secs(2);
 
 /// What the publisher should do next.
@@ -149,12 +151,15 @@ impl<'a> Outbox<'a> {
             trace.fail("overloaded");
             return self.finish_command(command, Err(format!("{ORDERS_MAX} commands wait for the broker")));
         }
+        if let Err(refusal) = self.check_override(&command) {
+            trace.fail("not_sent");
+            return self.finish_command(command, Err(refusal));
+        }
         // Drop the earlier desired values of the attributes that the command sets, and any pending notices of their
         // end, because sending them would undo the command. The cluster delivers the desired values that apply
         // afterwards.
-        let described = command.kind.commands.iter().find(|described| described.name == command.action);
-        if let Some((described, recipient)) = described.zip(self.devices.get_mut(&command.device)) {
-            let is_kept = |attribute: &String| described.sets.values().all(|set| set != attribute);
+        if let Some(recipient) = self.devices.get_mut(&command.device) {
+            let is_kept = |attribute: &String| on_site::set_by(&command).all(|(set, _)| set != attribute);
             recipient.holds.retain(|hold| is_kept(&hold.attribute));
             recipient.releases.retain(|release| is_kept(&release.attribute));
         }
@@ -195,6 +200,9 @@ impl<'a> Outbox<'a> {
             until: setting.until.map(timestamp),
             is_released: setting.is_released,
             is_persons: matches!(setting.priority, Priority::Emergency | Priority::Operator),
+            is_emergency_stop: setting.priority == Priority::Emergency
+                && !setting.is_released
+                && is_stop(&setting.value),
             is_reported: self.directory.has_reported(device, &setting.attribute, &setting.value),
         }
     }
@@ -250,7 +258,10 @@ impl<'a> Outbox<'a> {
             && let Some((command, mut trace)) = self.commands.pop_front()
         {
             match self.command_message(&command) {
-                Ok(message) => return self.publish(id, message, InFlight::Command(command), publish_span(&mut trace)),
+                Ok(message) => {
+                    self.note_command(&command);
+                    return self.publish(id, message, InFlight::Command(command), publish_span(&mut trace));
+                }
                 Err(refusal) => {
                     trace.fail("not_sent");
                     self.finish_command(command, Err(refusal));
@@ -301,6 +312,8 @@ impl<'a> Outbox<'a> {
         if contact.is_offline {
             return Err("the source says that it is offline".to_owned());
         }
+        // An override may have begun while the command waited.
+        self.check_override(command)?;
         let holds = self.devices.get(&command.device).map(|recipient| &recipient.holds);
         let may_wait = |subject| holds.is_some_and(|holds| holds.may_wait(subject, contact.last_seen_at));
         let appends = may_wait(Subject::Release) || may_wait(Subject::Values);
@@ -336,10 +349,20 @@ impl<'a> Outbox<'a> {
                 return Some(Err(refusal));
             }
         };
+        // A release waits too, since it could undo what the person on site has set.
+        let is_overridden = self.directory.is_overridden(device);
+        if is_overridden && !self.devices[device].holds.is_stop_due(subject) {
+            self.devices.get_mut(device)?.trace.fail("overridden");
+            self.pause(device, subject, OFFLINE_PAUSE);
+            return None;
+        }
         self.set_stage(device, subject, Stage::InFlight);
         let holds = &mut self.devices.get_mut(device)?.holds;
         let appends = subject == Subject::Values && holds.may_wait(Subject::Release, last_seen_at);
-        let Draft { holds, deadline, until } = holds.take(subject, last_seen_at, self.mapping.down_rules(), now)?;
+        let mut draft = holds.take(subject, last_seen_at, self.mapping.down_rules(), now)?;
+        draft.holds.retain(|hold| !is_overridden || hold.is_emergency_stop);
+        self.note_draft(device, subject, &draft);
+        let Draft { holds, deadline, until } = draft;
         let timing = Timing { now, deadline, until, appends };
         let values = holds.iter().map(|hold| (hold.attribute.as_str(), &hold.value));
         let downlink = match subject {

@@ -18,6 +18,7 @@ fn of_service(speed: f64, until_s: i64) -> Hold {
         until,
         is_released: false,
         is_persons: false,
+        is_emergency_stop: false,
         is_reported: speed == 0.0,
     }
 }
@@ -151,4 +152,15 @@ fn an_attribute_is_unreleased_until_the_broker_has_taken_its_release() {
     assert_eq!(Vec::from_iter(holds.unreleased()), ["speed"]);
     deliver(&mut holds, &[], LORAWAN, 1);
     assert_eq!(holds.unreleased().count(), 0);
+}
+
+#[test]
+fn an_emergency_stop_is_due_although_an_operator_has_sent_the_same_value() {
+    let mut holds = Holds::default();
+    holds.update(vec![of_person(0.0)], LORAWAN, at(0));
+    assert!(!holds.is_stop_due(Subject::Values));
+    holds.take(Subject::Values, None, LORAWAN, at(0));
+    holds.settle(Subject::Values, true, at(0));
+    holds.update(vec![Hold { is_emergency_stop: true, ..of_person(0.0) }], LORAWAN, at(1));
+    assert!(holds.is_stop_due(Subject::Values));
 }

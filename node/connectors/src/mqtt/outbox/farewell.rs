@@ -4,12 +4,16 @@
 use kvarter_api::DeviceName;
 use kvarter_api::v1::{Kind, Value};
 use kvarter_conventions::sensor_key;
-use kvarter_kit::time;
+use kvarter_kit::{printable, time};
 
+use super::on_site::OVERRIDDEN;
 use super::{Expiring, Outbox, Recipient};
 use crate::directory::Contact;
 use crate::mapping::Timing;
 use crate::observation::{Address, Refusal, quoted};
+
+/// Maximum length of the cause in a device's record.
+const CAUSE_BYTES: usize = 400;
 
 /// A last message for the address that a device had while it was held. The cluster does not know of it.
 pub(super) struct Farewell {
@@ -65,6 +69,7 @@ impl Outbox<'_> {
     pub(super) fn follow_contact(&mut self, device: &DeviceName, contact: Contact) {
         let recipient = self.devices.entry(device.clone()).or_default();
         let Some((address, attributes)) = recipient.follow(contact, &self.levels) else { return };
+        self.note_other_changes(device, attributes.iter().map(String::as_str));
         let orders = last_orders(self.directory.kind_of(device).as_deref(), attributes);
         let farewell = |order| Farewell { device: device.clone(), address: address.clone(), order };
         self.farewells.extend(orders.into_iter().map(farewell));
@@ -81,6 +86,9 @@ impl Outbox<'_> {
         };
         if self.directory.has_lost(device) || self.devices.iter().any(is_held_there) {
             return None;
+        }
+        if self.directory.is_overridden(device) {
+            return Some(Err(OVERRIDDEN.to_owned()));
         }
         let now = time::of(self.directory.client.clock());
         let timing = Timing { now, deadline: None, until: None, appends: false };
@@ -101,13 +109,12 @@ impl Outbox<'_> {
     }
 
     /// A failed one is not repeated, since the hardware at an old address is usually gone. It may also still follow the
-    /// hold, so the connector has an alarm until it next connects.
+    /// hold, so the device has the alarm `not_handed_back` until an operator confirms it.
     pub(super) fn finish_farewell(&self, Farewell { device, address, .. }: &Farewell, result: Result<(), Refusal>) {
         let named = |refusal| format!("its old address {} was not handed back: {refusal}", quoted(&address.id));
         let result = result.map_err(named);
         if let Err(problem) = &result {
-            let advice = "check the equipment there, and then restart this connector";
-            self.directory.health.fail_at_source(format_args!("{}: {problem}; {advice}", device.short()));
+            self.directory.with_readings(device, |last| last.overrides.leave_behind(printable(problem, CAUSE_BYTES)));
         }
         self.count(device, &result);
     }
@@ -141,6 +148,7 @@ mod tests {
             until: None,
             is_released: false,
             is_persons: true,
+            is_emergency_stop: false,
             is_reported: false,
         };
         let now = Timestamp::UNIX_EPOCH;

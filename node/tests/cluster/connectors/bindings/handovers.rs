@@ -22,6 +22,7 @@ pub(super) async fn run_all(town: &Town) {
         Box::pin(a_frozen_connector_ends_no_hold_of_a_pump_that_it_has_lost(town)),
         Box::pin(a_frozen_connector_leaves_a_plant_alone_that_has_changed_hands_twice(town)),
         Box::pin(the_old_address_of_a_held_pump_is_released(town)),
+        Box::pin(a_pump_that_a_person_has_stopped_gets_only_an_emergency_stop_until_it_is_confirmed(town)),
         Box::pin(only_a_binding_moves_a_lamp_to_another_site_and_the_old_one_gets_full_light(town)),
     );
 }
@@ -101,6 +102,36 @@ async fn the_old_address_of_a_held_pump_is_released(town: &Town) {
     let second = format!("twin bind swap/spare --connector swap/pumps --address {}", EUI.to_uppercase());
     let refusal = run_failing(&town.cluster, &second).await;
     assert!(refusal.contains("is the address of `swap/pump`"), "{refusal}");
+}
+
+async fn a_pump_that_a_person_has_stopped_gets_only_an_emergency_stop_until_it_is_confirmed(town: &Town) {
+    let (broker, mut connector) = town.connect_mqtt("visit/pumps").await;
+    for id in ["pump", "spare"] {
+        broker.add(id).await;
+    }
+    connector.serves("visit/pump visit/spare").await;
+    town.run("twin set visit/pump speed=80").await;
+    connector.eventually("the pump is held", async || broker.order("pump").await == Some(80.0)).await;
+    broker.report("pump", 80.0).await;
+    broker.report("pump", 20.0).await;
+    let is_overridden = async || town.run("twin get visit/pump").await.contains("overridden on site: speed (");
+    connector.eventually("the override is stored", is_overridden).await;
+
+    connector.restart().await;
+    assert!(town.run("twin set visit/pump speed=90").await.contains("this has no effect"));
+    let refusal = run_failing(&town.cluster, "command send visit/pump set_speed speed=70 --watch").await;
+    assert!(refusal.contains("overridden on site"), "{refusal}");
+    town.run("twin set visit/spare speed=10").await;
+    connector.eventually("a later hold has arrived", async || broker.order("spare").await == Some(10.0)).await;
+    assert_eq!(broker.order("pump").await, Some(80.0));
+    town.run("twin set visit/pump speed=0 --priority emergency").await;
+    connector.eventually("the pump is stopped", async || broker.order("pump").await == Some(0.0)).await;
+    town.run("twin release visit/pump speed --priority emergency").await;
+
+    assert!(town.run("twin confirm visit/pump visit/spare").await.contains("visit/spare: nothing to confirm"));
+    connector.eventually("the pump is held again", async || broker.order("pump").await == Some(90.0)).await;
+    let has_ended = async || !town.run("twin get visit/pump").await.contains("overridden on site");
+    connector.eventually("the override has ended", has_ended).await;
 }
 
 async fn only_a_binding_moves_a_lamp_to_another_site_and_the_old_one_gets_full_light(town: &Town) {

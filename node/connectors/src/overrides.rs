@@ -1,0 +1,158 @@
+//! Lets a person on site outrank a connector whose devices report by themselves, as they do over MQTT. Pure.
+//!
+//! A device with local control confirms a value by reporting it. If it then reports another one, the attribute is
+//! *overridden* until an operator confirms the device. A restart of the device looks the same, since its messages give no
+//! evidence of one. `plant/steering/on_site.rs` has the counterpart for devices that are polled.
+
+use std::collections::BTreeSet;
+
+use jiff::Timestamp;
+use kvarter_api::v1::{Kind, PlantRecord, Value, ValueType};
+use serde::{Deserialize, Serialize};
+
+use crate::plant::model::is_rounded;
+use crate::plant::steering::nature::Nature;
+
+/// The share by which a machine's report may differ from its order, since many report a measured speed.
+const MACHINE_TOLERANCE: f64 = 0.1;
+
+/// What the connector knows of changes on site at one device.
+#[derive(Debug, Default)]
+pub(crate) struct Overrides {
+    orders: Vec<LastOrder>,
+    overridden: BTreeSet<String>,
+    /// The number of the operators' confirmations that the connector has followed.
+    confirmations: u64,
+    /// Why an old address was not handed back, until the cluster has stored that.
+    left_behind: Option<String>,
+    /// Whether the device's twin has to be read, because it may lack something or get a confirmation.
+    pub(crate) is_unsettled: bool,
+}
+
+/// The last message that a device was sent about one attribute.
+#[derive(Debug)]
+struct LastOrder {
+    attribute: String,
+    /// `None` after a release or a command.
+    value: Option<SentValue>,
+    answer: Answer,
+}
+
+#[derive(Debug)]
+struct SentValue {
+    value: Value,
+    /// When the device ends the value by itself.
+    until: Option<Timestamp>,
+    is_of_machine: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Answer {
+    /// The device has not reported the attribute since, so its last report is outdated.
+    Missing,
+    Other,
+    Confirmed,
+}
+
+/// The contents of [`PlantRecord::notes`]. The connectors for plants use the same key.
+#[derive(Default, Serialize, Deserialize)]
+struct Notes {
+    confirmations: u64,
+}
+
+impl SentValue {
+    fn is_shown_as(&self, shown: &Value) -> bool {
+        let Some((shown, sent)) = shown.number().zip(self.value.number()) else { return *shown == self.value };
+        let tolerance = if self.is_of_machine { sent.abs() * MACHINE_TOLERANCE } else { 0.0 };
+        (shown - sent).abs() <= tolerance || is_rounded(shown, sent)
+    }
+}
+
+impl Overrides {
+    /// Continues with what an earlier process has stored.
+    pub(crate) fn of(record: &PlantRecord) -> Self {
+        let Notes { confirmations } = serde_json::from_str(&record.notes).unwrap_or_default();
+        let overridden = record.overridden.iter().cloned().collect();
+        // A record whose override has ended may still lack the status that says so.
+        Self { overridden, confirmations, is_unsettled: true, ..Self::default() }
+    }
+
+    pub(crate) fn is_overridden(&self) -> bool {
+        !self.overridden.is_empty()
+    }
+
+    /// Notes that the device is sent `value`, which it ends by itself at `until`. `is_reported` says whether its last
+    /// report had that value.
+    pub(crate) fn note_value(
+        &mut self,
+        kind: &Kind,
+        attribute: &str,
+        value: &Value,
+        until: Option<Timestamp>,
+        is_reported: bool,
+    ) {
+        let nature = Nature::of(kind, attribute);
+        // A device moves on by itself in lists and in numbered states, such as the phases of a signal.
+        let stays = |of: ValueType| matches!(of, ValueType::Number | ValueType::Boolean | ValueType::Enum);
+        if nature.lacks_local_control || !kind.attributes.iter().any(|it| it.name == attribute && stays(it.r#type())) {
+            return;
+        }
+        let answer = match self.orders.iter().find(|order| order.attribute == attribute) {
+            Some(LastOrder { value: Some(sent), answer, .. }) if sent.value == *value => *answer,
+            Some(LastOrder { answer: Answer::Missing, .. }) => Answer::Missing,
+            _ if is_reported => Answer::Confirmed,
+            _ => Answer::Missing,
+        };
+        let value = Some(SentValue { value: value.clone(), until, is_of_machine: nature.is_of_machine });
+        self.replace(LastOrder { attribute: attribute.to_owned(), value, answer });
+    }
+
+    /// Notes that the connector itself may change `attribute` in another way, by a command, a release or a new address.
+    pub(crate) fn note_other_change(&mut self, attribute: &str) {
+        self.replace(LastOrder { attribute: attribute.to_owned(), value: None, answer: Answer::Missing });
+    }
+
+    fn replace(&mut self, order: LastOrder) {
+        self.orders.retain(|earlier| earlier.attribute != order.attribute);
+        self.orders.push(order);
+    }
+
+    /// Compares the device's newest reading of `attribute` with what it was sent.
+    pub(crate) fn observe(&mut self, attribute: &str, shown: &Value, arrived: Timestamp) {
+        let Some(order) = self.orders.iter_mut().find(|order| order.attribute == attribute) else { return };
+        let in_force = order.value.as_ref().filter(|sent| sent.until.is_none_or(|until| arrived < until));
+        if in_force.is_some_and(|sent| sent.is_shown_as(shown)) {
+            order.answer = Answer::Confirmed;
+            return;
+        }
+        if in_force.is_some() && order.answer == Answer::Confirmed {
+            self.overridden.insert(attribute.to_owned());
+            self.is_unsettled = true;
+        }
+        order.answer = Answer::Other;
+    }
+
+    pub(crate) fn leave_behind(&mut self, cause: String) {
+        self.left_behind = Some(cause);
+        self.is_unsettled = true;
+    }
+
+    /// Follows a confirmation in the `stored` record, and returns the record that the cluster should have.
+    pub(crate) fn reconcile(&mut self, stored: &PlantRecord) -> PlantRecord {
+        if stored.confirmations > self.confirmations && !stored.overridden.is_empty() {
+            self.overridden.clear();
+        }
+        self.confirmations = stored.confirmations;
+        self.left_behind.take_if(|cause| *cause == stored.left_behind);
+        let notes = Notes { confirmations: self.confirmations };
+        PlantRecord {
+            overridden: self.overridden.iter().cloned().collect(),
+            left_behind: self.left_behind.as_ref().unwrap_or(&stored.left_behind).clone(),
+            notes: serde_json::to_string(&notes).expect("it is a number"),
+            ..stored.clone()
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;
