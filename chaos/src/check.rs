@@ -29,7 +29,8 @@ pub(crate) use copies::check_copies;
 pub(crate) use edge::{PartMove, check_edge};
 pub(crate) use feed::{FeedAudit, FeedPosition};
 pub(crate) use hand_back::{
-    Ending, HoldEnd, PlantHistory, PlantOrder, check_hand_back, check_watchdogs, violation_of_release,
+    Ending, HoldEnd, PlantHistory, PlantOrder, SiteVisit, check_hand_back, check_site_visit, check_watchdogs,
+    violation_of_release,
 };
 pub(crate) use history::{HistoryValue, check_history};
 pub(crate) use recovery::{Inventory, check_recovery};
@@ -128,6 +129,12 @@ pub(crate) enum Violation {
     NotHandedBack { device: String, ending: Ending },
     #[error("{device}: still under remote control, although its gateway was dead for longer than its watchdog waits")]
     WatchdogIdle { device: String },
+    #[error("{device}: taken back from a person on site, although no operator had confirmed it")]
+    TakenFromPerson { device: String },
+    #[error("{device}: overridden on site without an alarm")]
+    OverrideWithoutAlarm { device: String },
+    #[error("{device}: not steered again after an operator had confirmed it")]
+    NotResumed { device: String },
     #[error("{device}: released while its hold lasted")]
     ReleasedEarly { device: String },
     #[error("{device}: steered or released, although nobody held it")]

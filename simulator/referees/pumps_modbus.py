@@ -45,6 +45,7 @@ attributes:
   flow: {{holding: {FLOW}, type: f32}}
 down:
   control: {{holding: {REMOTE}}}
+  accept_no_heartbeat: true
 """,
     "water_tank": f"attributes:\n  level: {{holding: {LEVEL}, type: f32}}\n",
 }

@@ -57,6 +57,15 @@ pub(crate) struct PlantHistory {
     pub(crate) is_release_pending: bool,
 }
 
+/// A held device that a person has switched to local control, and that an operator has confirmed later.
+pub(crate) struct SiteVisit {
+    pub(crate) device: String,
+    /// The values that it had obeyed by then, as in [`PlantOrder`]. The first `None` is the person's.
+    pub(crate) before_confirmation: Vec<Option<f64>>,
+    pub(crate) has_alarm: bool,
+    pub(crate) is_resumed: bool,
+}
+
 impl PlantHistory {
     /// Since when the device has been under local control after a release.
     pub(crate) fn handed_back(&self) -> Option<Duration> {
@@ -103,6 +112,21 @@ pub(crate) fn check_watchdogs(plants: &[PlantHistory], dead: &Range<Duration>) -
         }
     }
     found.append(check_hand_back(&excused, dead.end, false));
+    found
+}
+
+pub(crate) fn check_site_visit(visit: &SiteVisit) -> Violations {
+    let mut found = Violations::default();
+    let device = || visit.device.clone();
+    if visit.before_confirmation.iter().skip_while(|value| value.is_some()).any(Option::is_some) {
+        found.add(Violation::TakenFromPerson { device: device() });
+    }
+    if !visit.has_alarm {
+        found.add(Violation::OverrideWithoutAlarm { device: device() });
+    }
+    if !visit.is_resumed {
+        found.add(Violation::NotResumed { device: device() });
+    }
     found
 }
 
@@ -220,6 +244,18 @@ mod tests {
         for got in [&[(1, HELD), (18, RELEASE)][..], &[(1, HELD), (9, RELEASE), (25, HELD)]] {
             assert!(matches!(with_watchdog(got)[..], [Violation::ReleasedEarly { .. }]), "{got:?}");
         }
+    }
+
+    #[test]
+    fn a_device_that_a_person_has_taken_must_stay_local_with_an_alarm_until_it_is_confirmed() {
+        let found = |got: &[Option<f64>], has_alarm, is_resumed| {
+            let visit = SiteVisit { device: String::new(), before_confirmation: got.to_vec(), has_alarm, is_resumed };
+            check_site_visit(&visit).first
+        };
+        assert_eq!(found(&[HELD, RELEASE], true, true), []);
+        assert!(matches!(found(&[HELD, RELEASE, HELD, RELEASE], true, true)[..], [Violation::TakenFromPerson { .. }]));
+        assert!(matches!(found(&[HELD, RELEASE], false, true)[..], [Violation::OverrideWithoutAlarm { .. }]));
+        assert!(matches!(found(&[HELD, RELEASE], true, false)[..], [Violation::NotResumed { .. }]));
     }
 
     #[test]

@@ -96,7 +96,7 @@ impl ModbusPump {
         let fed = |timeout: Duration| {
             format!(", watchdog: {{holding: {HEARTBEAT}, every_s: 1, timeout_s: {}}}", timeout.as_secs())
         };
-        let watchdog = watchdog.map(fed).unwrap_or_default();
+        let watchdog = watchdog.map_or_else(|| ", accept_no_heartbeat: true".to_owned(), fed);
         let (speed, power) = (Self::SPEED, Self::POWER);
         format!(
             "kind: pump\naddress_base: 0\npoll_s: 1\nmissing: {{u16: {MISSING}}}\nattributes:\n  \
@@ -123,6 +123,13 @@ impl ModbusPump {
             controller.are_inputs_read = false;
         }
         controller.are_inputs_read
+    }
+
+    /// Turns its switch to local control, as a person on site does.
+    pub fn switch_to_local(&self) {
+        let mut controller = lock(&self.controller);
+        controller.holdings[REMOTE] = 0;
+        controller.note_order(Instant::now());
     }
 
     /// Oldest first.

@@ -2,11 +2,12 @@
 //!
 //! Each round has new pumps in a shard that the struck node leads, and the next [`Disturbance`]. `holds` takes the pumps
 //! and lets them go through the public API, and `plants` is their gateway and their controllers. `connector` has as
-//! many pumps again behind the real connector of each fieldbus.
+//! many pumps again behind the real connector of each fieldbus. `on_site` is a person who takes one more pump over.
 mod bacnet;
 mod connector;
 mod holds;
 mod modbus;
+mod on_site;
 mod opcua;
 mod plants;
 
@@ -26,6 +27,7 @@ use self::bacnet::BacnetPumps;
 use self::connector::{ConnectorPlants, Fieldbus, WATCHDOG, program_of};
 use self::holds::{Hold, Holder};
 use self::modbus::ModbusPumps;
+use self::on_site::PersonOnSite;
 use self::opcua::OpcUaPumps;
 use self::plants::Plants;
 use super::partition::Partition;
@@ -49,6 +51,8 @@ const WAIT_MAX: Duration = Duration::from_secs(40);
 const SETTLING: Duration = Duration::from_secs(5);
 /// For a last feed that is on its way when the connector is killed.
 const WATCHDOG_MARGIN: Duration = Duration::from_secs(1);
+/// The index of the connector at whose pump a person intervenes. It is that for Modbus, which always takes part.
+const VISITED: usize = 0;
 /// The load's districts, of which each shard has some.
 const DISTRICT_PREFIX: &str = "districts/drill-";
 
@@ -110,19 +114,28 @@ impl Fault for HandBack {
         let mut holds = plan(&format!("{district}/devices/pump-{run}"))?;
         let names: Vec<_> = holds.iter().map(|hold| hold.pump.clone()).collect();
         let pumps_per_gateway = holds.len();
+        let mut person = PersonOnSite::new(injection.ctx.client, format!("{district}/devices/visited-{run}").parse()?);
         let mut connectors = Vec::new();
         for fieldbus in fieldbuses(injection.ctx.cluster()).await? {
             let mut own = plan(&format!("{district}/devices/{}-{run}", fieldbus.name()))?;
+            let is_visited = connectors.len() == VISITED;
+            own.extend(is_visited.then(|| person.hold.clone()));
             connectors.push(ConnectorPlants::prepare(fieldbus, injection.ctx.cluster(), &run, &mut own, begin).await?);
+            if is_visited {
+                person.hold = own.pop().expect("it was added last");
+            }
             holds.append(&mut own);
         }
-        let holder = Holder::prepare(injection.ctx.client, &holds).await?;
+        let all_holds = [holds.clone(), vec![person.hold.clone()]].concat();
+        let holder = Holder::prepare(injection.ctx.client, &all_holds).await?;
         try_join_all(connectors.iter().map(|connector| connector.bind(injection.ctx.client))).await?;
         connectors.iter_mut().try_for_each(ConnectorPlants::start)?;
         let mut pumps = Pumps { grpc: Plants::connect(injection.ctx.client, names, begin).await?, connectors };
         pumps.grpc.report_standstill(&holds[0].pump).await?;
         try_join_all(pumps.connectors.iter_mut().map(ConnectorPlants::wait_until_polled)).await?;
 
+        holder.take(&person.hold).await?;
+        person.intervene(&pumps.connectors[VISITED]).await?;
         try_join_all(holds.iter().map(|hold| holder.take(hold))).await?;
         let is_taken_now = |hold: &Hold| hold.speed.is_some() && hold.ending != Some(Ending::Expiry);
         pumps.wait_until_taken_are(&holds, is_taken_now).await;
@@ -137,6 +150,7 @@ impl Fault for HandBack {
         pumps.wait_until_taken_are(&holds, |hold| hold.speed.is_some() && hold.ending.is_none()).await;
         holder.wait_until_confirmed(&holds, WAIT_MAX).await;
         sleep(SETTLING).await;
+        let of_visit = person.leave(&pumps.connectors[VISITED]).await?;
 
         let mut histories = Vec::new();
         for (hold, end) in holds.iter().zip(ends) {
@@ -146,7 +160,7 @@ impl Fault for HandBack {
         }
         pumps.grpc.stop().await?;
         pumps.kill_connectors().await?;
-        holder.retire(&holds).await?;
+        holder.retire(&all_holds).await?;
         try_join_all(pumps.connectors.iter().map(|connector| holder.retire_twin(&connector.twin))).await?;
 
         let (by_grpc, by_connectors) = histories.split_at(pumps_per_gateway);
@@ -156,6 +170,7 @@ impl Fault for HandBack {
             Some(dead) => check_watchdogs(by_connectors, &(dead.start - begin..dead.end - begin)),
             None => check_hand_back(by_connectors, reachable, true),
         });
+        violations.append(of_visit);
         let of_connectors = pumps.connectors.iter().map(|connector| connector.fieldbus.metric_name());
         let metric_names = std::iter::once(disturbance.metric_name()).chain(of_connectors);
         let times = histories.chunks(pumps_per_gateway).map(|of_gateway| slowest(of_gateway).as_secs_f64());

@@ -41,6 +41,11 @@ pub(super) trait Fieldbus {
 
     fn has_been_read(&self, pump: usize) -> anyhow::Result<bool>;
 
+    /// Takes a pump out of remote control, as a person on site does.
+    fn switch_to_local(&self, _pump: usize) -> anyhow::Result<()> {
+        bail!("the pumps for `{}` have no switch on site", self.name())
+    }
+
     /// The changes of what a pump obeys. Their times count from `begin`.
     fn orders(&self, pump: usize, begin: Instant) -> anyhow::Result<Vec<PlantOrder>>;
 }
@@ -138,6 +143,11 @@ impl ConnectorPlants {
             bail!("the connector `{}` has ended with {status}: {}", self.fieldbus.name(), log.trim());
         }
         Ok(())
+    }
+
+    pub(super) fn switch_to_local(&self, pump: &DeviceName) -> anyhow::Result<()> {
+        let number = self.pumps.iter().position(|own| own == pump).context("the connector lacks the pump")?;
+        self.fieldbus.switch_to_local(number)
     }
 
     /// `None` if the pump is not one of these.

@@ -28,6 +28,7 @@ const SERVICE_KIND: &str = "drill_pump_control";
 const STEP_MAX: Duration = Duration::from_secs(3);
 
 /// What happens to one pump.
+#[derive(Clone)]
 pub(super) struct Hold {
     pub(super) pump: DeviceName,
     /// Of the pump, beside the input of its service.

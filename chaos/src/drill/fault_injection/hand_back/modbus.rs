@@ -43,6 +43,11 @@ impl Fieldbus for ModbusPumps {
         Ok(self.0[pump].offer(ModbusPump::POWER, 0))
     }
 
+    fn switch_to_local(&self, pump: usize) -> anyhow::Result<()> {
+        self.0[pump].switch_to_local();
+        Ok(())
+    }
+
     fn orders(&self, pump: usize, begin: Instant) -> anyhow::Result<Vec<PlantOrder>> {
         let counted = |order: PumpOrder| PlantOrder { time: order.time - begin, value: order.speed.map(f64::from) };
         Ok(self.0[pump].orders().into_iter().map(counted).collect())
