@@ -15,6 +15,8 @@ use crate::directory::Directory;
 
 /// Completes "3 devices are left out, since …".
 const NOT_OWN: &str = "another connector has them, or this connector's role does not cover them";
+const HIDDEN_DEVICES: &str = "it has rows of devices that the connector cannot see, which may be personal meters: grant \
+                              its role `gateway` with --about-people, and put the file back";
 /// Twins that are read at once. Whole twins are large, so those of a large file are not all held in memory.
 const TWINS_PER_READ: usize = 1_000;
 
@@ -55,6 +57,9 @@ impl<'a> Courier<'a> {
             Err(error) => return Ok(Err(without_path(&format!("{error:#}"), &path))),
         };
 
+        if file.may_have_hidden_devices(&devices) && !covers_people(client).await? {
+            return Ok(Err(HIDDEN_DEVICES.to_owned()));
+        }
         file.yield_to(newer_ids);
 
         let mut own = file.devices();
@@ -106,6 +111,11 @@ pub(super) fn read(
         file.doubt_last_line(spans);
     }
     Ok(file)
+}
+
+async fn covers_people(client: &Client) -> anyhow::Result<bool> {
+    let bindings = through_outages(|| client.caller()).await?.bindings;
+    Ok(bindings.iter().any(|binding| binding.about_people && ["gateway", "admin"].contains(&binding.role.as_str())))
 }
 
 /// Fails if one of the devices has a new name, so that the file is read again instead of losing that device's values.

@@ -117,6 +117,11 @@ impl DeliveredFile {
         Ok(delivered)
     }
 
+    /// Whether the file is about a kind of personal devices, and has rows of devices that the caller does not see.
+    pub fn may_have_hidden_devices(&self, devices: &Devices) -> bool {
+        self.table.has_unknown_devices && self.table.series.iter().any(|series| devices.is_about_people(series))
+    }
+
     /// The devices that have values in the file.
     pub fn devices(&self) -> Vec<DeviceName> {
         self.table.series.chunk_by(Series::has_same_device).map(|own| own[0].device.clone()).collect()

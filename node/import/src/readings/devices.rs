@@ -164,6 +164,10 @@ impl Devices {
         self.with_device_id(&series.device_id).is_some_and(|device| device.retired_us.is_some())
     }
 
+    pub(super) fn is_about_people(&self, series: &Series) -> bool {
+        self.with_device_id(&series.device_id).is_some_and(|device| self.kinds[device.kind].is_about_people())
+    }
+
     /// The sensor of the device of `series`, if it was exchanged.
     pub(super) fn sensor(&self, series: &Series) -> Option<&Sensor> {
         self.changed(series)?.sensor.as_deref()

@@ -35,6 +35,8 @@ pub(super) struct Table {
     pub(super) in_repeated_hour: usize,
     /// Cells with a word such as `unavailable`.
     pub(super) missing: usize,
+    /// Whether rows were left out because the caller sees no such device.
+    pub(super) has_unknown_devices: bool,
     /// Sentences for people, like those below.
     pub(super) left_out: Vec<String>,
     /// How the file is understood.
@@ -78,6 +80,7 @@ impl Table {
             zone: parts[0].1.zone.clone(),
             in_repeated_hour: 0,
             missing: collection.missing,
+            has_unknown_devices: collection.unknown_rows > 0,
             left_out: sheet.sheets_left_out().into_iter().map(String::from).collect(),
             notes: division.notes,
             counters: Vec::new(),

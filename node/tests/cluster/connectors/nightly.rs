@@ -307,3 +307,18 @@ async fn an_exchanged_meter_continues_its_total_and_an_undone_file_can_be_put_ba
     fs::rename(town.path(&format!("done/{name}")), town.path(&name)).unwrap();
     town.shows_energy("schools/meter-7", 1_039.0).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_file_with_personal_meters_that_the_connector_cannot_see_is_refused() {
+    let town = Town::start().await;
+    for line in [
+        "twin declare not-personal schools/meter-0",
+        "role revoke gateway client:heat",
+        "role grant gateway client:heat --district schools",
+    ] {
+        town.cluster.command(&Vec::from_iter(line.split(' '))).await;
+    }
+    let _connector = town.connect(&[]);
+    town.deliver("monday.csv", &town.night(0)).await;
+    town.shows_delivery("refused").await;
+}
