@@ -18,8 +18,7 @@ use crate::state::commands::{EMERGENCY_COMMANDS_MAX, OPEN_COMMANDS_MAX, RECEIPTS
 use crate::state::desired_values::DesiredValue;
 use crate::version::HOLD_TIMES_VERSION;
 use crate::{AttributeNumber, DeviceNumber, Priority, TwinRef};
-use kvarter_control::Value;
-use kvarter_control::truncate;
+use kvarter_control::{Exclusion, Value, truncate};
 
 pub const COMMAND_TIMEOUT_DEFAULT: Duration = Duration::from_secs(30);
 pub const COMMAND_TIMEOUT_MIN: Duration = Duration::from_secs(1);
@@ -203,7 +202,9 @@ impl Decider<'_> {
             return;
         }
         let Some((twin, kind)) = self.device_with_kind(number) else { return };
-        if twin.exclusion(&command.service).is_some() {
+        // A person's value, such as an emergency stop, also holds on a device that is overridden on site.
+        if twin.exclusion(&command.service).is_some_and(|it| it != Exclusion::Overridden || !command.service.is_empty())
+        {
             return self.release_unanswered(number, command);
         }
         let Some(priority) = Priority::from_message(command.priority) else { return };

@@ -139,7 +139,7 @@ impl Overrides {
 
     /// Follows a confirmation in the `stored` record, and returns the record that the cluster should have.
     pub(crate) fn reconcile(&mut self, stored: &PlantRecord) -> PlantRecord {
-        if stored.confirmations > self.confirmations && !stored.overridden.is_empty() {
+        if stored.confirmations > self.confirmations {
             self.overridden.clear();
         }
         self.confirmations = stored.confirmations;

@@ -64,10 +64,9 @@ impl Decider<'_> {
             );
             return Err(Failure::new(FailureReason::Conflict, text));
         }
-        // The connector removes the overrides that this ends. Others, such as a higher slot, still last.
+        // The connector stores an override again if it still lasts, as that of a higher slot does.
         let confirmed = PlantRecord {
             identity: if other_identity.is_empty() { identity.clone() } else { other_identity.clone() },
-            overridden: overridden.clone(),
             notes: notes.clone(),
             confirmations: confirmations.saturating_add(1),
             ..PlantRecord::default()

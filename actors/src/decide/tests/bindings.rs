@@ -1,6 +1,7 @@
 //! Tests that a bound device has one connector: who may claim it, attach it and change its binding, and what it survives.
 
 mod hidden_connectors;
+mod plants;
 mod steering;
 mod tags;
 

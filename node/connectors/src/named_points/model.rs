@@ -1,5 +1,6 @@
 //! The points of one device, as a [`Model`]. Pure.
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use kvarter_api::v1::Value;
@@ -188,7 +189,13 @@ impl Model<Samples> for PointModel {
         let mut writes = Vec::new();
         for target in targets {
             self.check_slot(target.point, samples)?;
-            let codec = self.codec_at(target.point, &target.codec, samples)?;
+            // Zero is the same in every unit, so a wrong one does not prevent a stop.
+            let is_zero = value.number() == Some(0.0);
+            let codec = if is_zero {
+                Cow::Borrowed(&target.codec)
+            } else {
+                self.codec_at(target.point, &target.codec, samples)?
+            };
             let value = codec.encode(&to_json(value)).map_err(|cause| format!("{attribute}: {cause}"))?;
             writes.push(PointWrite { point: target.point, value });
         }

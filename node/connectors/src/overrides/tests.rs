@@ -78,8 +78,10 @@ fn an_override_outlasts_a_restart_and_ends_with_a_confirmation_that_came_meanwhi
     let stored = pump(&[80.0, 0.0]).reconcile(&PlantRecord { confirmations: 3, ..PlantRecord::default() });
     assert_eq!(stored.overridden, ["speed"]);
     assert_eq!(Overrides::of(&stored).reconcile(&stored), stored);
-    let confirmed = PlantRecord { confirmations: 4, ..stored };
-    assert!(Overrides::of(&confirmed).reconcile(&confirmed).overridden.is_empty());
+    let confirmed = PlantRecord { confirmations: 4, overridden: Vec::new(), ..stored.clone() };
+    for known in [&stored, &confirmed] {
+        assert!(Overrides::of(known).reconcile(&confirmed).overridden.is_empty());
+    }
 }
 
 #[test]

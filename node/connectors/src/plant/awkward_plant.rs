@@ -43,11 +43,20 @@ enum Event {
     Release,
     PersonStops,
     OperatorConfirms,
-    Outage { seconds: u32 },
+    Outage {
+        seconds: u32,
+    },
     PlantRestarts,
     Swap,
-    ConnectorDies { seconds: u32, is_mapping_edited: bool },
+    ConnectorDies {
+        seconds: u32,
+        is_mapping_edited: bool,
+    },
     Failover,
+    /// The cluster is away, and a person may stop the pump meanwhile.
+    ClusterIsAway {
+        does_person_stop: bool,
+    },
 }
 
 struct Connector {
@@ -205,9 +214,17 @@ impl Town {
                     |town, is_on| if is_on { town.connectors.clear() } else { town.start_connector() },
                 );
             }
+            Event::ClusterIsAway { does_person_stop } => {
+                self.connectors[0].has_lease = false;
+                self.run(5);
+                if does_person_stop {
+                    self.apply(Event::PersonStops);
+                }
+                self.run(120);
+                self.connectors[0].has_lease = true;
+            }
             Event::Failover => {
                 self.connectors[0].has_lease = false;
-                self.may_be_overridden = true;
                 self.start_connector();
                 self.run(20);
                 self.connectors.truncate(1);
@@ -218,7 +235,9 @@ impl Town {
     fn interrupt(&mut self, seconds: u32, switch: impl Fn(&mut Self, bool)) {
         // The watchdog may have been fed a third of its time ago, and the last poll may be as old again.
         let may_expire = seconds * SECOND >= WATCHDOG / 3;
-        self.may_be_overridden = true;
+        // A write that the interruption cuts short may or may not have arrived.
+        self.may_be_overridden |=
+            self.plant.habits.lost_reply_every > 0 || self.connectors[0].device.steering.awaits_effect();
         if may_expire || self.stopped_at.is_some_and(|at| self.now < at + NOTICE_TIME) && self.hidden_at.is_some() {
             self.hide();
         }
@@ -319,7 +338,7 @@ impl Town {
     }
 
     fn store_record(&mut self) {
-        let Some(Connector { device, remembered, sweep, .. }) = self.connectors.first_mut() else { return };
+        let Some(Connector { device, remembered, sweep, has_lease }) = self.connectors.first_mut() else { return };
         if let Some(leftover) = sweep.advance(remembered, &device.assignment.location.server, self.now) {
             let mut line = NamedPoints(Rc::clone(&self.plant));
             let mut undo = |write| line.undo(&device.assignment, &leftover.identity, write).now_or_never().unwrap();
@@ -327,8 +346,12 @@ impl Town {
             let result = leftover.writes.iter().filter(|it| !is_in_use(&it.place)).try_for_each(|it| undo(&it.write));
             sweep.finish(result.map_err(|error| error.message), remembered, self.now);
         }
+        if !*has_lease {
+            return;
+        }
         remembered.update(device);
         self.record = remembered.record();
+        self.may_be_overridden |= self.plant.state().has_lost_order;
         assert!(self.record.overridden.is_empty() || self.may_be_overridden, "{:?}", device.condition());
     }
 
@@ -361,6 +384,7 @@ fn event() -> impl Strategy<Value = Event> {
         1 => Just(Event::Swap),
         2 => (1..120_u32, any::<bool>()).prop_map(|(seconds, is_mapping_edited)| Event::ConnectorDies { seconds, is_mapping_edited }),
         1 => Just(Event::Failover),
+        1 => any::<bool>().prop_map(|does_person_stop| Event::ClusterIsAway { does_person_stop }),
     ]
 }
 

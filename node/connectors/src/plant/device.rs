@@ -24,7 +24,7 @@ use super::partners::Partners;
 use super::protocol::{Layout, Protocol};
 use super::roster::{Assignment, ListedTwin};
 use super::search::Search;
-use super::steering::{Budget, Evidence, Standing, Steering};
+use super::steering::{Budget, Evidence, Standing, Steering, SwitchUse};
 use super::turn::{Need, Rhythm, Urgency};
 use crate::observation::Refusal;
 
@@ -184,6 +184,10 @@ impl<P: Protocol> PolledDevice<P> {
 
     pub(crate) fn is_settling(&self) -> bool {
         self.is_healthy() && self.steering.is_settling(self.now)
+    }
+
+    pub(crate) fn switch_use(&self) -> SwitchUse {
+        self.steering.switch_use(None, self.now)
     }
 
     pub(crate) fn is_healthy(&self) -> bool {

@@ -21,6 +21,8 @@ const PAUSE: Duration = Duration::from_secs(20);
 /// A leftover raises an alarm after this many failed attempts.
 const FAILURES_MAX: u32 = 3;
 
+type Outcome = oneshot::Receiver<Result<(), Refusal>>;
+
 /// The writes of one leftover, on their way through a station.
 pub(super) struct Errand<P: Protocol> {
     /// The device at its old address.
@@ -36,7 +38,7 @@ pub(super) struct Sweep<P: Protocol> {
     due_at: Instant,
     failures: u32,
     /// The attempt in progress. Its station ends when nothing refers to it.
-    attempt: Option<(Rc<Station<P>>, oneshot::Receiver<Result<(), Refusal>>)>,
+    attempt: Option<(Rc<Station<P>>, Outcome)>,
 }
 
 impl<P: Protocol> Errand<P> {
@@ -73,8 +75,9 @@ impl<P: Protocol> Sweep<P> {
             return None;
         };
         // The same equipment has moved to the present address, at which its places are released as usual.
-        let has_moved =
-            first.at.equipment != equipment && !first.identity.is_empty() && first.identity == remembered.identity();
+        let has_moved = first.at.equipment != equipment
+            && !first.identity.is_empty()
+            && first.identity == remembered.answering_identity();
         let has_lapsed = first.timeout.is_some_and(|timeout| now >= self.began_at + timeout);
         if self.failures > 0 && (has_moved || has_lapsed) {
             self.finish(Ok(()), remembered, now);

@@ -70,6 +70,8 @@ struct Notes {
     /// The name and the timeout of the watchdog, if there is one.
     timer: Option<(String, Duration)>,
     leftovers: Vec<Leftover>,
+    /// Whether the leftovers have raised their alarm, so that a confirmation also concerns them.
+    is_left_behind: bool,
 }
 
 /// A device's record, as this process has last updated it.
@@ -77,6 +79,7 @@ struct Notes {
 pub(super) struct Remembered {
     notes: Notes,
     equipment: KnownEquipment,
+    is_answering: bool,
     overridden: Vec<String>,
     /// Why the first of the leftovers is not released yet, once that has lasted a while.
     pub(super) left_behind: String,
@@ -101,7 +104,7 @@ impl Remembered {
         let notes: Notes = serde_json::from_str(&record.notes).unwrap_or_default();
         let PlantRecord { identity, other_identity, overridden, left_behind, .. } = record.clone();
         let equipment = KnownEquipment { identity, other_identity, started: notes.started.clone() };
-        Self { notes, equipment, overridden, left_behind }
+        Self { notes, equipment, is_answering: false, overridden, left_behind }
     }
 
     /// Returns the record for the cluster. It is empty while there is nothing to remember.
@@ -123,8 +126,9 @@ impl Remembered {
         }
     }
 
-    pub(super) fn identity(&self) -> &str {
-        &self.equipment.identity
+    /// Returns the identity of the equipment that answers this process, or an empty text.
+    pub(super) fn answering_identity(&self) -> &str {
+        if self.is_answering { &self.equipment.identity } else { "" }
     }
 
     pub(super) fn forget_values(&mut self) {
@@ -177,7 +181,7 @@ impl Remembered {
     /// Follows a confirmation that an operator has added to the cluster's `record`.
     pub(super) fn follow<P: Protocol>(&mut self, record: &PlantRecord, device: &mut PolledDevice<P>, now: Instant) {
         if record.confirmations > self.notes.confirmations {
-            if !self.left_behind.is_empty() {
+            if std::mem::take(&mut self.notes.is_left_behind) {
                 self.notes.leftovers.clear();
                 self.left_behind.clear();
             }
@@ -198,7 +202,9 @@ impl Remembered {
         notes.undo = if taken.is_empty() { Vec::new() } else { P::undo(&device.assignment, is_owed) };
         let timeout = device.steering.timer.filter(|_| !taken.is_empty()).map(|timer| timer.timeout);
         notes.timer = device.assignment.location.timer.clone().zip(timeout);
+        notes.is_left_behind = !self.left_behind.is_empty();
         self.equipment.clone_from(&device.equipment);
+        self.is_answering = device.condition().is_some() && device.is_healthy() && !device.steering.is_foreign;
         if let Some(overridden) = device.overridden() {
             self.overridden = overridden;
         }

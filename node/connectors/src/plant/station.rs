@@ -29,7 +29,7 @@ use super::model::{Held, Readings};
 use super::partners::Partners;
 use super::protocol::Protocol;
 use super::roster::{Assignment, day_of};
-use super::steering::{Answer, Budget, Command, Hold, Steering};
+use super::steering::{Answer, Budget, Command, Hold, Steering, SwitchUse};
 use super::turn::{Rhythm, Turn, next_turn};
 use super::uplink::Uplink;
 use crate::trace::OrderTrace;
@@ -131,6 +131,10 @@ impl<P: Protocol> Station<P> {
         let mut probe_at = Instant::now();
         while !self.has_ended() {
             uplink.directory.freeze_guard.wait_until_checked().await;
+            if let Some(errand) = self.next_errand() {
+                // An interrupted errand is started again.
+                drop(self.unless_interrupted(Box::pin(errand.run(&mut line)).map(Ok), |_| true).await);
+            }
             match self.next_step(probe_at, uplink) {
                 None => {}
                 Some(NextAction::Send { index, assignment, request, is_probe }) => {
@@ -143,13 +147,6 @@ impl<P: Protocol> Station<P> {
                     }
                 }
                 Some(NextAction::Wait { until, keeps_connection }) => {
-                    let errand = self.errands.borrow_mut().pop();
-                    if let Some(errand) = errand {
-                        // An interrupted errand is started again.
-                        let running = Box::pin(errand.run(&mut line)).map(Ok);
-                        drop(self.unless_interrupted(running, |_| true).await);
-                        continue;
-                    }
                     if !keeps_connection {
                         line.disconnect();
                     }
@@ -161,6 +158,14 @@ impl<P: Protocol> Station<P> {
                 }
             }
         }
+    }
+
+    fn next_errand(&self) -> Option<Errand<P>> {
+        let mut errands = self.errands.borrow_mut();
+        if errands.is_empty() || self.units.borrow().iter().any(|served| served.device.is_writing()) {
+            return None;
+        }
+        errands.pop()
     }
 
     pub(super) fn is_vacant(&self) -> bool {
@@ -308,13 +313,12 @@ fn share_state<P: Protocol>(units: &mut [Served<P>]) {
     }
     for index in 0..units.len() {
         let partners = Partners::of(units[index].partners.iter().map(|other| &units[*other].device));
-        let shares_override = |other: &usize| {
-            let other = &units[*other].device;
-            other.steering.is_overridden() && P::share_switch(&units[index].device.assignment, &other.assignment)
-        };
-        let has_overridden_partner = units[index].partners.iter().any(shares_override);
+        let others = units[index].partners.iter().map(|other| &units[*other].device);
+        let sharing = others
+            .filter(|it| !it.steering.is_leaving() && P::share_switch(&units[index].device.assignment, &it.assignment));
+        let switch_use = sharing.map(|it| it.switch_use()).fold(SwitchUse::default(), SwitchUse::merge);
         let Served { device, timer, .. } = &mut units[index];
-        device.steering.has_overridden_partner = has_overridden_partner;
+        device.steering.partners_switch_use = switch_use;
         device.heed(partners);
         let watchdog = watchdogs[*timer];
         device.steering.touched_at = watchdog.touched_at;

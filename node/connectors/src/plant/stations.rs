@@ -403,11 +403,12 @@ impl<P: Protocol> Member<P> {
     fn follow(&mut self, twin: &ListedTwin, has_lease: bool, now: Instant) {
         let (Some((station, index)), Some(remembered)) = (&self.place, &mut self.remembered) else { return };
         station.with_served(*index, |served| {
+            remembered.follow(&twin.record, &mut served.device, now);
             if !has_lease {
                 *remembered = Remembered::of(&twin.record);
                 remembered.resume(&mut served.device, twin, now);
+                remembered.follow(&twin.record, &mut served.device, now);
             }
-            remembered.follow(&twin.record, &mut served.device, now);
             served.device.on_listing(twin);
         });
         station.wake();

@@ -23,7 +23,7 @@ use tokio::time::Instant;
 use self::desired::Desired;
 pub(crate) use self::desired::{Command, Hold};
 use self::nature::Nature;
-pub(crate) use self::on_site::{Evidence, Standing};
+pub(crate) use self::on_site::{Evidence, Standing, SwitchUse};
 use self::overdue::Attempts;
 pub(crate) use self::overdue::Overdue;
 use self::setpoint::{Setpoint, Stage};
@@ -72,8 +72,8 @@ pub(crate) struct Steering<I: Image> {
     pub(crate) is_foreign: bool,
     /// Whether the server answers, but cannot reach the plant. Its acknowledgements then prove nothing.
     pub(crate) is_cut_off: bool,
-    /// Whether a twin that shares a switch to remote control with this one is overridden on site.
-    pub(crate) has_overridden_partner: bool,
+    /// What the other twins do with the switches to remote control that they share with this one.
+    pub(crate) partners_switch_use: SwitchUse,
     kind: Arc<Kind>,
     /// When an earlier process last saw the plant, if this one continues its work.
     resumed_at: Option<Instant>,
@@ -144,7 +144,7 @@ impl<I: Image> Steering<I> {
             unfit: None,
             is_foreign: false,
             is_cut_off: false,
-            has_overridden_partner: false,
+            partners_switch_use: SwitchUse::default(),
             kind,
             resumed_at: None,
             emergency_at: None,
@@ -234,6 +234,10 @@ impl<I: Image> Steering<I> {
         }
         if has_lease != self.has_lease {
             self.has_lease = has_lease;
+            if has_lease {
+                let unexplained = self.setpoints.iter_mut().filter(|it| !self.standing.is_overridden(&it.attribute));
+                unexplained.for_each(|setpoint| setpoint.doubt_loss(now));
+            }
             self.desired.open.clear();
             self.follow_desired(now);
             self.ask_for_poll(now);
@@ -297,9 +301,9 @@ impl<I: Image> Steering<I> {
         self.setpoints.iter().any(|setpoint| setpoint.attribute == attribute && setpoint.is_lagging(now))
     }
 
-    /// Returns since when an emergency value has needed the line.
+    /// Returns from when on an emergency value needs the line.
     pub(crate) fn emergency_at(&self) -> Option<Instant> {
-        self.emergency_at.filter(|_| self.due_at().is_some())
+        Some(self.emergency_at?.max(self.due_at()?))
     }
 
     /// Returns whether the device may be following a value that this twin has written, and that this twin will later

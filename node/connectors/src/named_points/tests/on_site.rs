@@ -77,3 +77,25 @@ fn a_device_without_local_control_simply_gets_its_value_again() {
     bench.set("Limit", Sample::Good(100.0.into()));
     assert_eq!(bench.run(20), ["Limit=7000"]);
 }
+
+#[test]
+fn a_second_attribute_does_not_turn_on_the_switch_that_a_person_has_just_turned_off() {
+    let text = "kind: building\nattributes:\n  airFlow: {point: Fan, down: {}}\n  heatPumpLimit: {point: Limit, down: {}}\n\
+                down: {control: {point: Remote}}\n";
+    let mut bench = Bench::new(&mapping(text, false).unwrap(), &json!({ "Fan": 0.0, "Limit": 0.0, "Remote": false }));
+    bench.hold("airFlow", 80.0);
+    bench.run(20);
+    bench.set("Remote", Sample::Good(false.into()));
+    bench.hold("heatPumpLimit", 50.0);
+    assert!(!bench.run(200).contains(&"Remote=1".to_owned()));
+    assert_eq!(bench.condition().status, LineStatus::Overridden);
+}
+
+#[test]
+fn a_value_that_the_plant_rounds_after_showing_it_once_is_no_override() {
+    let mut bench = running_pump(PUMP);
+    bench.hold("speed", 60.4);
+    bench.run(2);
+    bench.set("Speed", Sample::Good(60.5.into()));
+    assert_eq!((bench.run(200), bench.condition().status), (Vec::new(), LineStatus::Ok));
+}

@@ -37,6 +37,8 @@ pub(super) struct State {
     pub(super) is_swapped: bool,
     pub(super) may_lose_replies: bool,
     pub(super) lost_reply_at: Option<Instant>,
+    /// Whether a restart or the watchdog has ever ended remote control.
+    pub(super) has_lost_order: bool,
     points: BTreeMap<String, f64>,
     image: BTreeMap<String, f64>,
     scan: Duration,
@@ -54,6 +56,7 @@ impl Controller {
             is_swapped: false,
             may_lose_replies: habits.lost_reply_every > 0,
             lost_reply_at: None,
+            has_lost_order: false,
             points: BTreeMap::new(),
             image: BTreeMap::new(),
             scan: habits.scan,
@@ -101,6 +104,7 @@ impl State {
     }
 
     pub(super) fn restart(&mut self) {
+        self.has_lost_order = true;
         self.points.clear();
         self.image.clear();
         self.restarts += 1;
@@ -109,6 +113,7 @@ impl State {
     pub(super) fn advance(&mut self, now: Instant) {
         self.now = now;
         if now >= self.fed_at + WATCHDOG {
+            self.has_lost_order |= self.is_remote();
             self.points.remove("Remote");
         }
         if now >= self.scanned_at + self.scan {

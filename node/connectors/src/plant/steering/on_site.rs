@@ -10,7 +10,7 @@ use kvarter_api::v1::Value;
 use tokio::time::Instant;
 
 use super::Steering;
-use super::setpoint::{Setpoint, Stage};
+use super::setpoint::{Setpoint, Stage, outranked};
 use crate::observation::Refusal;
 use crate::plant::image::Image;
 use crate::plant::model::OverrideOnSite;
@@ -40,6 +40,27 @@ pub(crate) struct Standing {
     pub(crate) is_withdrawn: bool,
 }
 
+/// What other attributes and twins do with the switches to remote control that one attribute needs.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct SwitchUse {
+    /// Whether somebody on site has overridden one of them. The switches then stay as they are.
+    pub(super) is_overridden: bool,
+    /// Whether the plant follows one of them. A switch that is off has then been turned off on site.
+    pub(super) is_in_use: bool,
+    /// Whether polls may still show what the switches were before one of them wrote them.
+    pub(super) is_lagging: bool,
+}
+
+impl SwitchUse {
+    pub(crate) fn merge(self, other: Self) -> Self {
+        Self {
+            is_overridden: self.is_overridden || other.is_overridden,
+            is_in_use: self.is_in_use || other.is_in_use,
+            is_lagging: self.is_lagging || other.is_lagging,
+        }
+    }
+}
+
 impl Standing {
     pub(super) fn is_overridden(&self, attribute: &str) -> bool {
         self.is_withdrawn || self.overrides.contains_key(attribute)
@@ -49,7 +70,9 @@ impl Standing {
 impl<I: Image> Steering<I> {
     /// Continues the work of an earlier process, which last saw the plant at `seen_at`. Call it before the first hold.
     pub(crate) fn resume(&mut self, standing: Standing, seen_at: Instant) {
-        self.standing = standing;
+        // This process may have seen an override that it could not store.
+        let seen = std::mem::replace(&mut self.standing, standing).overrides;
+        self.standing.overrides.extend(seen);
         self.resumed_at = Some(seen_at);
     }
 
@@ -95,13 +118,18 @@ impl<I: Image> Steering<I> {
             let attributes = self.standing.overrides.keys().cloned().collect();
             return Some(OverrideOnSite { attributes, cause: format!("{seen}; {RESUME_ADVICE}") });
         }
-        let outranked = self.setpoints.iter().find(|setpoint| setpoint.is_outranked && setpoint.hold.is_some())?;
-        Some(OverrideOnSite { attributes: vec![outranked.attribute.clone()], cause: outranked.problem.clone()? })
+        let attribute = &self.setpoints.iter().find(|setpoint| setpoint.is_outranked)?.attribute;
+        Some(OverrideOnSite { attributes: vec![attribute.clone()], cause: outranked(attribute) })
     }
 
-    /// Returns whether the switches to remote control must stay as somebody on site has left them.
-    pub(crate) fn is_overridden(&self) -> bool {
-        self.standing.is_withdrawn || !self.standing.overrides.is_empty()
+    /// Returns what this twin's setpoints do with its switches, apart from the one with the index `except`.
+    pub(crate) fn switch_use(&self, except: Option<usize>, now: Instant) -> SwitchUse {
+        let others = || self.setpoints.iter().enumerate().filter(|(index, _)| Some(*index) != except).map(|(_, it)| it);
+        SwitchUse {
+            is_overridden: self.standing.is_withdrawn || !self.standing.overrides.is_empty(),
+            is_in_use: others().any(|it| matches!(it.stage, Stage::Kept | Stage::Limited) && !it.is_without_switches),
+            is_lagging: others().any(|it| it.is_lagging(now)),
+        }
     }
 
     /// Brings [`Standing::taken`] up to date.

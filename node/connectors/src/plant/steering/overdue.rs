@@ -108,7 +108,7 @@ impl<I: Image> Steering<I> {
         let index = self.setpoints.iter().position(is_due)?;
         let hold = self.setpoints[index].hold.clone()?;
         let writes = self.writes_for(index, &hold, view).filter(|writes| !writes.is_empty())?;
-        let is_without_switches = self.is_without_switches(index);
+        let is_without_switches = self.is_without_switches(index, view.now);
         self.setpoints[index].take(&hold.value, &writes, is_without_switches, view);
         Some(Job::new(Some(index), writes))
     }

@@ -154,7 +154,7 @@ impl<I: Image> Steering<I> {
             }
         }
         if let Some(mut job) = plan.job {
-            let is_without_switches = self.is_without_switches(job.setpoint?);
+            let is_without_switches = self.is_without_switches(job.setpoint?, view.now);
             let setpoint = &mut self.setpoints[job.setpoint?];
             setpoint.take(&plan.held[&setpoint.attribute], job.writes.make_contiguous(), is_without_switches, view);
             return Some(job);
@@ -207,11 +207,11 @@ impl<I: Image> Steering<I> {
 
     /// Returns the writes that are due for the `hold` of a setpoint, or `None` if the plant is not to follow it now.
     pub(super) fn writes_for(&mut self, index: usize, hold: &Hold, view: View<'_, I>) -> Option<Vec<I::Write>> {
-        let leaves_switches = self.is_overridden() || self.has_overridden_partner;
-        if !leaves_switches && self.setpoints[index].is_without_switches {
+        let switches = self.switch_use(Some(index), view.now).merge(self.partners_switch_use);
+        if !switches.is_overridden && !switches.is_in_use && self.setpoints[index].is_without_switches {
             self.setpoints[index].end_override(view.now);
         }
-        let is_without_switches = self.is_without_switches(index);
+        let is_without_switches = self.is_without_switches(index, view.now);
         let setpoint = &mut self.setpoints[index];
         let is_stop = setpoint.has_stop_to_send();
         let is_overridden = self.standing.is_overridden(&setpoint.attribute);
@@ -220,26 +220,31 @@ impl<I: Image> Steering<I> {
         }
         // Handing the plant back now could stop a machine that the next attempt starts again.
         let waits = setpoint.is_unanswered() && setpoint.is_current() && !setpoint.may_take(view.now);
-        if setpoint.has(&hold.value) || waits || (setpoint.suspected_at.is_some() && !is_stop) {
+        if setpoint.has(&hold.value) || waits || (setpoint.is_in_doubt() && !is_stop) {
             return Some(Vec::new());
         }
         if !self.has_lease || !setpoint.may_take(view.now) {
             return None;
         }
-        let checked = setpoint.needed_for(&hold.value, is_without_switches, view).and_then(|writes| {
-            match &self.unfit {
-                _ if writes.is_empty() || is_stop => {}
-                Some(unfit) => return Err(unfit.clone()),
-                None if leaves_switches && view.has_switch(&setpoint.attribute, &hold.value, &writes) => {
-                    return Err(format!(
-                        "{} needs a switch to remote control that is overridden on site",
-                        setpoint.attribute
-                    ));
+        if switches.is_in_use && !is_stop && view.has_switch_off(&setpoint.attribute, &hold.value) {
+            // The value that uses the switch will soon count as overridden or as lost.
+            return Some(Vec::new());
+        }
+        let checked =
+            setpoint.needed_for(&hold.value, is_without_switches, switches.is_lagging, view).and_then(|writes| {
+                match &self.unfit {
+                    _ if writes.is_empty() || is_stop => {}
+                    Some(unfit) => return Err(unfit.clone()),
+                    None if switches.is_overridden && view.has_switch(&setpoint.attribute, &hold.value, &writes) => {
+                        return Err(format!(
+                            "{} needs a switch to remote control that is overridden on site",
+                            setpoint.attribute
+                        ));
+                    }
+                    None => setpoint.check_change_interval(hold, view.now)?,
                 }
-                None => setpoint.check_change_interval(hold, view.now)?,
-            }
-            Ok(writes)
-        });
+                Ok(writes)
+            });
         let writes = checked.map_err(|refusal| setpoint.problem = Some(refusal)).ok()?;
         if writes.is_empty() {
             setpoint.take(&hold.value, &writes, is_without_switches, view);
@@ -248,8 +253,9 @@ impl<I: Image> Steering<I> {
     }
 
     /// Returns whether a setpoint has an emergency stop to send that must not take remote control.
-    pub(super) fn is_without_switches(&self, index: usize) -> bool {
-        (self.is_overridden() || self.has_overridden_partner) && self.setpoints[index].has_stop_to_send()
+    pub(super) fn is_without_switches(&self, index: usize, now: Instant) -> bool {
+        let switches = self.switch_use(Some(index), now).merge(self.partners_switch_use);
+        (switches.is_overridden || switches.is_in_use) && self.setpoints[index].has_stop_to_send()
     }
 
     /// Completes the current command if it has succeeded or failed, and returns whether it did.

@@ -85,6 +85,8 @@ pub(super) struct Setpoint<I: Image> {
     value: Value,
     /// The value that the plant had before `value`, until a poll shows the new one.
     previous: Option<Value>,
+    /// Whether `value` is from before a restart or a loss of the lease, and no poll has shown it since.
+    is_resumed: bool,
     /// Whether a poll has shown a value since the plant was last under local control.
     was_confirmed: bool,
     /// Whether the plant has lost `value`, so that writing it again changes what the plant does.
@@ -163,6 +165,13 @@ impl<I: Image> View<'_, I> {
         self.writes(attribute, value, true).is_ok_and(|own| writes.iter().any(|write| !own.contains(write)))
     }
 
+    /// Returns whether the poll shows one of the switches that `value` needs as off.
+    pub(super) fn has_switch_off(self, attribute: &str, value: &Value) -> bool {
+        let mut writes = self.writes(attribute, value, false).unwrap_or_default();
+        writes.retain(|write| self.image.shown(write).is_some_and(|shown| shown != *write));
+        self.has_switch(attribute, value, &writes)
+    }
+
     fn contains(self, write: &I::Write) -> bool {
         self.image.contains(write)
     }
@@ -176,6 +185,10 @@ impl<I: Image> View<'_, I> {
     fn is_complete(self) -> bool {
         self.model.blocks().iter().all(|block| self.image.has_read(*block))
     }
+}
+
+pub(super) fn outranked(attribute: &str) -> Refusal {
+    format!("another controller has set {attribute}; it is steered once that has ended")
 }
 
 impl Retry {
@@ -203,6 +216,7 @@ impl<I: Image> Setpoint<I> {
             nature,
             value: value.clone(),
             previous: None,
+            is_resumed: false,
             was_confirmed: false,
             is_lost: false,
             is_ignored: false,
@@ -240,8 +254,22 @@ impl<I: Image> Setpoint<I> {
         self.value = value.clone();
         self.stage = Stage::Written;
         self.steps = usize::MAX;
+        self.is_resumed = true;
+        self.is_lost = false;
         self.evidence = evidence;
         self.lag.replace(None, now);
+    }
+
+    /// Judges a value anew that the plant has lost while this process could not store an override.
+    pub(super) fn doubt_loss(&mut self, now: Instant) {
+        if self.hold.is_some() && (self.is_lost || self.stage == Stage::Lost) {
+            self.resume(&self.value.clone(), Evidence::Ambiguous, now);
+        }
+    }
+
+    /// Returns whether somebody may have changed the value on site, which the next polls will show.
+    pub(super) fn is_in_doubt(&self) -> bool {
+        self.suspected_at.is_some() || (self.is_resumed && self.stage == Stage::Written)
     }
 
     /// Lets the next poll write the desired value, whatever has happened to the last one.
@@ -255,7 +283,9 @@ impl<I: Image> Setpoint<I> {
 
     /// Returns the value that the plant has or may have, unless it is being released.
     pub(super) fn written_value(&self) -> Option<&Value> {
-        let is_written = matches!(self.stage, Stage::Written | Stage::Kept | Stage::Limited) || self.is_unanswered();
+        // A later process could not tell a clamped value from a change on site.
+        let is_clamped = self.stage == Stage::Limited && self.problem.is_some();
+        let is_written = (self.has(&self.value) && !is_clamped) || self.is_unanswered();
         (is_written && !self.is_without_switches).then_some(&self.value)
     }
 
@@ -334,6 +364,7 @@ impl<I: Image> Setpoint<I> {
         &mut self,
         value: &Value,
         is_without_switches: bool,
+        are_switches_lagging: bool,
         view: View<'_, I>,
     ) -> Result<Vec<I::Write>, Refusal> {
         self.is_outranked = false;
@@ -346,11 +377,14 @@ impl<I: Image> Setpoint<I> {
         };
         if !may_be_own && self.foreign_order(view).is_some_and(|order| order.restricts) {
             self.is_outranked = true;
-            return Err(format!("another controller has set {}; it is steered once that has ended", self.attribute));
+            return Err(outranked(&self.attribute));
         }
         // A poll that lags behind several writes may show the wanted contents from before the last of them.
         let is_retry = self.stage == Stage::Writing && self.value == *value;
-        if view.is_complete() && self.lag.len() <= usize::from(is_retry) {
+        if view.is_complete()
+            && (!are_switches_lagging || self.has(&self.value))
+            && self.lag.len() <= usize::from(is_retry)
+        {
             return Ok(view.needed_to_take(writes, |write| view.contains(write)));
         }
         // A switch is not written again, since somebody on site may have turned it off since.
@@ -421,6 +455,7 @@ impl<I: Image> Setpoint<I> {
         }
         self.value = value.clone();
         self.is_without_switches = is_without_switches;
+        self.is_resumed = false;
         self.is_lost = false;
         self.suspected_at = None;
         self.evidence = Evidence::None;

@@ -8,7 +8,7 @@ use super::lag::LAG_MAX;
 use super::{SETTLING, Setpoint, Stage, View};
 use crate::observation::Refusal;
 use crate::plant::image::Image;
-use crate::plant::model::{Held, is_near, is_rounded};
+use crate::plant::model::{Closeness, Held, is_near, is_rounded};
 use crate::plant::steering::nature::is_stop;
 use crate::plant::steering::on_site::Evidence;
 
@@ -17,6 +17,11 @@ const SUSPICION: Duration = Duration::from_secs(3);
 /// How long a write without a reply is repeated, if it can start a machine. Any later, a person may have stopped that
 /// machine in between.
 const REPEAT_MAX: Duration = Duration::from_secs(15);
+
+/// Like [`is_rounded`], but only for differences that are smaller than a person's would be.
+fn is_finely_rounded(shown: f64, wanted: f64) -> bool {
+    is_rounded(shown, wanted) && (shown - wanted).abs() <= wanted.abs() / 40.0
+}
 
 impl<I: Image> Setpoint<I> {
     pub(in crate::plant::steering) fn note_evidence(&mut self, evidence: Evidence) {
@@ -31,6 +36,8 @@ impl<I: Image> Setpoint<I> {
         may_have_rebooted: bool,
     ) -> Option<Refusal> {
         self.lag.expire(view.now);
+        self.is_outranked &= self.foreign_order(view).is_some_and(|order| order.restricts);
+        self.adopt_hold(view);
         let evidence = std::mem::take(&mut self.evidence);
         if evidence != Evidence::None {
             self.unseen_until = view.now + LAG_MAX;
@@ -70,6 +77,15 @@ impl<I: Image> Setpoint<I> {
         seen
     }
 
+    /// Continues with the desired value if the connector's other instance has already written that.
+    fn adopt_hold(&mut self, view: View<'_, I>) {
+        let Some(hold) = self.hold.as_ref().filter(|_| self.is_resumed && self.stage == Stage::Written) else { return };
+        let writes = self.writes_for(&hold.value, view).unwrap_or_default();
+        if writes.iter().any(|write| view.contains(write)) && view.differences(&writes).is_empty() {
+            self.value = hold.value.clone();
+        }
+    }
+
     fn compare(&mut self, writes: &[I::Write], view: View<'_, I>, evidence: Evidence) -> Option<Refusal> {
         let suspected_at = self.suspected_at.take().unwrap_or(view.now);
         let differences = view.differences(writes);
@@ -84,8 +100,10 @@ impl<I: Image> Setpoint<I> {
         let place = view.model.place_name(shown);
         let difference = format!("{place} has {} instead of {}", I::contents_text(shown), I::contents_text(written));
         let is_unconfirmed = self.stage == Stage::Written || !self.lag.is_empty();
-        let has_about = |is_close| view.model.has_about(&self.attribute, &self.value, view.image, is_close);
-        if is_unconfirmed && has_about(is_rounded) {
+        let has_about = |is_close: Closeness| view.model.has_about(&self.attribute, &self.value, view.image, is_close);
+        // Some plants first show a value as it was written, and round it in their next cycle.
+        let is_rounded_late = view.now < self.written_at + LAG_MAX && has_about(is_finely_rounded);
+        if is_rounded_late || (is_unconfirmed && has_about(is_rounded)) {
             // The plant may still show an earlier value that happens to be close, so the lag goes on.
             self.stage = Stage::Limited;
             self.problem = None;
@@ -101,7 +119,7 @@ impl<I: Image> Setpoint<I> {
             || (is_doubted && self.may_write_again(Evidence::Ambiguous) && (evidence != Evidence::None || !may_be_lag));
         if may_be_lag && !is_explained {
             self.stage = Stage::Written;
-        } else if is_unconfirmed && !is_foreign && has_about(is_near) {
+        } else if is_unconfirmed && !is_foreign && !self.is_resumed && has_about(is_near) {
             let problem = self.is_current().then(|| format!("the plant limits {}: {difference}", self.attribute));
             self.keep(Stage::Limited, problem);
             self.limit = differences;
@@ -133,6 +151,7 @@ impl<I: Image> Setpoint<I> {
         self.problem = problem;
         self.was_confirmed = true;
         self.is_ignored = false;
+        self.is_resumed = false;
         self.previous = None;
         self.unanswered_at = None;
         self.lag.confirm(Some(&self.value));
