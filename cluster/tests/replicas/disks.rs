@@ -161,29 +161,6 @@ async fn the_ballast_is_deleted_to_start_on_a_full_disk_and_recreated_when_space
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_starts_and_counts_its_start_on_a_disk_without_a_ballast_or_a_free_byte() {
-    let (mut cluster, _) = three().await;
-    let directory = cluster.data_directory(2);
-    let starts = |cluster: &TestCluster| {
-        let file = Storage::open(cluster.disk(2), &directory.join("identity.json")).unwrap();
-        let mut bytes = vec![0; usize::try_from(file.length().unwrap()).unwrap()];
-        file.read_at(&mut bytes, 0).unwrap();
-        serde_json::from_slice::<serde_json::Value>(&bytes).unwrap()["starts"].as_u64().unwrap()
-    };
-    let before = starts(&cluster);
-    cluster.stop(2).await;
-    Storage::remove(cluster.disk(2), &directory.join("ballast")).unwrap();
-    let other = Storage::create(cluster.disk(2), &directory.join("else")).unwrap();
-    other.set_length(CAPACITY - cluster.disk(2).used()).unwrap();
-    cluster.start(2).await;
-    assert_eq!(starts(&cluster), before + 1);
-    other.set_length(0).unwrap();
-    cluster.propose(SHARD, "the peers accept the new process").await;
-    cluster.agrees(SHARD).await;
-    cluster.stop_all().await;
-}
-
-#[tokio::test(start_paused = true)]
 async fn the_meta_group_gets_its_checkpoints_on_a_full_disk() {
     let mut cluster = TestCluster::new(1, 1).with_capacity(CAPACITY).formed().await;
     let document = |bytes: usize| vec![("kinds/lamp".to_owned(), Some(Bytes::from(vec![b'x'; bytes])))];

@@ -186,6 +186,7 @@ async fn a_waiting_command_of_a_revoked_client_is_cancelled_or_taken_over() {
             action: "set_speed".to_owned(),
             arguments: vec![Argument { name: "speed".to_owned(), value: Some(Value::from(80.0)) }],
             timeout: Some(Duration::from_hours(1).try_into().unwrap()),
+            hold_time: Some(Duration::from_hours(1).try_into().unwrap()),
             ..IssueCommandRequest::default()
         };
         commands(VENDOR).issue_command(start).await.unwrap();

@@ -73,6 +73,19 @@ async fn a_node_without_disk_space_or_memory_delivers_a_stop_and_raises_alarms()
     eventually("devices are accepted", async || register(api(), "quay/other", "pump").await.is_ok()).await;
 }
 
+#[tokio::test(start_paused = true)]
+async fn a_node_starts_on_a_disk_without_a_free_byte_and_accepts_a_stop() {
+    let mut cluster = Box::pin(SimulatedCluster::start(1, Instant::now(), &ADMIN)).await;
+    register(cluster.nodes[0].api_as("client:admin"), "quay/pump", "pump").await.unwrap();
+    let machine = cluster.cut_power(0).await;
+    machine.host.disk.set_capacity(Some(machine.host.disk.used()));
+    cluster.restart(machine).await;
+
+    let stop =
+        PatchDesiredRequest { priority: Priority::Emergency.into(), ..patch(PUMP, [("speed", Value::from(0.0))]) };
+    TwinServiceClient::new(cluster.nodes[0].api_as("client:admin")).patch_desired(stop).await.unwrap();
+}
+
 async fn history_of(node: &SimulatedNode, district: &str) -> TwinHistory {
     let request = GetTwinHistoryRequest {
         name: DeviceName::in_full(&format!("{district}/meter")),
