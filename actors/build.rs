@@ -41,6 +41,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         .boxed("kvarter.city.v1.BindingChanged.binding")
         .boxed("kvarter.city.v1.ConnectorBinding.rival")
         .boxed("kvarter.city.v1.ConnectorBinding.plant")
+        .boxed("kvarter.city.v1.RepeatRepair.plant")
         .boxed("kvarter.city.v1.ServiceStepped.program")
         .boxed("kvarter.city.v1.ListTwins.filter")
         .boxed("kvarter.city.v1.Failure.held")

@@ -37,6 +37,10 @@ impl<'a> TwinRef<'a> {
         self.binding()?.plant.as_deref()
     }
 
+    fn record_of_override(self) -> Option<Box<PlantRecord>> {
+        self.plant_record().filter(|record| !record.overridden.is_empty()).cloned().map(Box::new)
+    }
+
     pub(crate) fn availability(self) -> Option<&'a Availability> {
         self.twin.identity.availability()
     }
@@ -67,6 +71,7 @@ impl<'a> TwinRef<'a> {
             name: self.name().to_owned(),
             kind: self.kind().to_owned(),
             out_of_service: Some(out.clone()),
+            plant: self.record_of_override(),
             former_names: self.former_names().iter().map(|former| former.name.clone()).collect(),
             kept: self
                 .desired_values()
@@ -77,20 +82,23 @@ impl<'a> TwinRef<'a> {
         })
     }
 
-    /// Returns the request that would repeat this device's emergency stops after a restore, or `None` if it has none.
-    /// Every hold with the priority `emergency` counts. [`Self::repair`] covers a device that is out of service.
+    /// Returns the request that would repeat this device's emergency stops and its override on site after a restore, or
+    /// `None` if it has neither. Every hold with the priority `emergency` counts. [`Self::repair`] covers a device that is
+    /// out of service.
     pub fn stops(self, kind: &Kind) -> Option<RepeatRepair> {
         let is_stop = |desired: &&DesiredValue| desired.priority == Priority::Emergency && !desired.is_setting(kind);
         let stops = self.desired_values().iter().filter(is_stop);
         // The restored state may lack the command that could be undone.
         let kept: Vec<_> = stops.map(|stop| DesiredValue { earlier: None, ..stop.clone() }.to_message()).collect();
-        if kept.is_empty() || !kind.is_plant() || self.is_out_of_service() {
+        let plant = self.record_of_override();
+        if (kept.is_empty() && plant.is_none()) || !kind.is_plant() || self.is_out_of_service() {
             return None;
         }
         Some(RepeatRepair {
             name: self.name().to_owned(),
             kind: self.kind().to_owned(),
             out_of_service: None,
+            plant,
             former_names: self.former_names().iter().map(|former| former.name.clone()).collect(),
             kept,
         })

@@ -80,7 +80,11 @@ impl Decider<'_> {
         if twin.kind() != repair.kind {
             return Err(Failure::device_not_found(&repair.name));
         }
+        if let Some(record) = &repair.plant {
+            self.repeat_override(twin.number(), record);
+        }
         let Some(out) = repair.out_of_service.clone() else { return self.repeat_stops(repair) };
+        let twin = self.scratch.required(&repair.name)?;
         // The request may be outdated: every node sends it, perhaps after a person has already put the device back.
         let is_outdated = match twin.out_of_service() {
             Some(known) => known.noted_us >= out.noted_us,

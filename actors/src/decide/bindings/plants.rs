@@ -11,6 +11,8 @@ use crate::decide::Decider;
 use crate::message::{
     BindingAction, BindingState, ChangeBindings, ConnectorBinding, Failure, FailureReason, PlantRecord,
 };
+use crate::version::SAFE_DEFAULTS_VERSION;
+use crate::{DeviceNumber, TwinRef};
 
 /// Maximum size of the texts in one record together. Twins are stored in pages of bounded size.
 const RECORD_BYTES_MAX: usize = 8_192;
@@ -39,6 +41,16 @@ impl Decider<'_> {
             return Err(Failure::new(FailureReason::Conflict, format!("an operator has confirmed `{name}` meanwhile")));
         }
         self.amend(name, &asked.connector, rights, |binding| binding.plant = Some(record))
+    }
+
+    /// Stores the record of an overridden plant from a later backup, unless an operator has confirmed the plant since.
+    pub(in crate::decide) fn repeat_override(&mut self, device: DeviceNumber, record: &PlantRecord) {
+        let Some(binding) = self.scratch.device(device).and_then(TwinRef::binding) else { return };
+        let is_confirmed = binding.plant.as_ref().is_some_and(|stored| stored.confirmations > record.confirmations);
+        if !is_confirmed && self.catalog.knows(SAFE_DEFAULTS_VERSION) {
+            let binding = ConnectorBinding { plant: Some(Box::new(record.clone())), ..binding.clone() };
+            self.store_binding(device, Some(binding), ChangedBy::Others);
+        }
     }
 
     /// Changes nothing if the record asks for nothing, so that a confirmation never applies to a later override.

@@ -2,7 +2,7 @@
 //! backup lists the devices that are out of service. Before a restored cluster sends anything to devices, it takes the
 //! devices listed in the latest backup out of service again. It never puts a device back in service.
 //!
-//! Emergency stops are kept in the same way, as a `RepeatRepair` without the note `out_of_service`.
+//! Emergency stops and overrides on site are kept in the same way, as a `RepeatRepair` without the note `out_of_service`.
 
 use std::time::Duration;
 
@@ -34,7 +34,8 @@ pub(crate) fn list(city: &City, state: &ShardState) -> Vec<String> {
     pending.chain(state.devices(DeviceNumber(0)).filter_map(TwinRef::repair)).map(|repair| encode(&repair)).collect()
 }
 
-/// Encodes one line of text for each of a shard's devices that has an emergency stop, or still has to get it again.
+/// Encodes one line of text for each of a shard's devices that has an emergency stop or an override on site, or still has
+/// to get one again.
 pub(crate) fn list_stops(city: &City, state: &ShardState, catalog: &Catalog) -> Vec<String> {
     let pending = pending_in(city, state).filter(|stops| stops.out_of_service.is_none());
     let present = state.devices(DeviceNumber(0)).filter_map(|twin| twin.stops(catalog.kind(twin.kind())?));
@@ -97,7 +98,7 @@ fn carry_over_stops(latest: &Manifest, version: u32, lines: &mut Vec<String>) ->
     lines.extend_from_slice(&latest.stops);
     let began = time(latest.began_us);
     Some(format!(
-        "These devices keep the emergency stops that they had at {began}, if the restored state has them: {names}"
+        "These devices keep the emergency stops and overrides on site that they had at {began}, if the restored state has them: {names}"
     ))
 }
 

@@ -87,6 +87,18 @@ fn an_override_outlasts_a_move_to_another_connector() {
 }
 
 #[test]
+fn a_restored_pump_gets_the_override_of_the_latest_backup_until_it_is_confirmed() {
+    let latest = with_record(overridden());
+    let listed = latest.state.device_named(PUMP).unwrap().stops(latest.catalog.kind("pump").unwrap()).unwrap();
+    let mut restored = served();
+    restored.ask(Request::RepeatRepair(listed.clone()));
+    assert_eq!(stored(&restored), overridden());
+    restored.bind(confirming());
+    restored.ask(Request::RepeatRepair(listed));
+    assert_eq!(exclusion(&restored), None);
+}
+
+#[test]
 fn an_emergency_command_holds_an_overridden_pump() {
     let mut shard = with_record(overridden());
     shard.ask(Request::IssueCommand(IssueCommand {
