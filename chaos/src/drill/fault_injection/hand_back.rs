@@ -51,8 +51,6 @@ const WAIT_MAX: Duration = Duration::from_secs(40);
 const SETTLING: Duration = Duration::from_secs(5);
 /// For a last feed that is on its way when the connector is killed.
 const WATCHDOG_MARGIN: Duration = Duration::from_secs(1);
-/// The index of the connector at whose pump a person intervenes. It is that for Modbus, which always takes part.
-const VISITED: usize = 0;
 /// The load's districts, of which each shard has some.
 const DISTRICT_PREFIX: &str = "districts/drill-";
 
@@ -114,18 +112,17 @@ impl Fault for HandBack {
         let mut holds = plan(&format!("{district}/devices/pump-{run}"))?;
         let names: Vec<_> = holds.iter().map(|hold| hold.pump.clone()).collect();
         let pumps_per_gateway = holds.len();
-        let mut person = PersonOnSite::new(injection.ctx.client, format!("{district}/devices/visited-{run}").parse()?);
+        let mut person = PersonOnSite::new(injection.ctx.client, &run)?;
         let mut connectors = Vec::new();
         for fieldbus in fieldbuses(injection.ctx.cluster()).await? {
             let mut own = plan(&format!("{district}/devices/{}-{run}", fieldbus.name()))?;
-            let is_visited = connectors.len() == VISITED;
-            own.extend(is_visited.then(|| person.hold.clone()));
             connectors.push(ConnectorPlants::prepare(fieldbus, injection.ctx.cluster(), &run, &mut own, begin).await?);
-            if is_visited {
-                person.hold = own.pop().expect("it was added last");
-            }
             holds.append(&mut own);
         }
+        let visited = connectors.len();
+        let modbus = Box::new(ModbusPumps::default());
+        let of_person = std::slice::from_mut(&mut person.hold);
+        connectors.push(ConnectorPlants::prepare(modbus, injection.ctx.cluster(), &run, of_person, begin).await?);
         let all_holds = [holds.clone(), vec![person.hold.clone()]].concat();
         let holder = Holder::prepare(injection.ctx.client, &all_holds).await?;
         try_join_all(connectors.iter().map(|connector| connector.bind(injection.ctx.client))).await?;
@@ -135,7 +132,7 @@ impl Fault for HandBack {
         try_join_all(pumps.connectors.iter_mut().map(ConnectorPlants::wait_until_polled)).await?;
 
         holder.take(&person.hold).await?;
-        person.intervene(&pumps.connectors[VISITED]).await?;
+        person.intervene(&pumps.connectors[visited]).await?;
         try_join_all(holds.iter().map(|hold| holder.take(hold))).await?;
         let is_taken_now = |hold: &Hold| hold.speed.is_some() && hold.ending != Some(Ending::Expiry);
         pumps.wait_until_taken_are(&holds, is_taken_now).await;
@@ -150,7 +147,7 @@ impl Fault for HandBack {
         pumps.wait_until_taken_are(&holds, |hold| hold.speed.is_some() && hold.ending.is_none()).await;
         holder.wait_until_confirmed(&holds, WAIT_MAX).await;
         sleep(SETTLING).await;
-        let of_visit = person.leave(&pumps.connectors[VISITED]).await?;
+        let of_visit = person.leave(&pumps.connectors[visited]).await?;
 
         let mut histories = Vec::new();
         for (hold, end) in holds.iter().zip(ends) {
@@ -171,7 +168,7 @@ impl Fault for HandBack {
             None => check_hand_back(by_connectors, reachable, true),
         });
         violations.append(of_visit);
-        let of_connectors = pumps.connectors.iter().map(|connector| connector.fieldbus.metric_name());
+        let of_connectors = pumps.connectors[..visited].iter().map(|connector| connector.fieldbus.metric_name());
         let metric_names = std::iter::once(disturbance.metric_name()).chain(of_connectors);
         let times = histories.chunks(pumps_per_gateway).map(|of_gateway| slowest(of_gateway).as_secs_f64());
         let metrics = metric_names.zip(times).collect();

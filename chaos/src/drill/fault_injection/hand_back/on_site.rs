@@ -17,6 +17,8 @@ use crate::check::{SiteVisit, Violations, check_site_visit};
 use crate::drill::RECOVERY_MAX;
 use crate::drill::health::until;
 
+/// The load's districts raise no alarms, so the pump has a district and a connector of its own.
+const DISTRICT: &str = "site-visit";
 const HELD_SPEED: f64 = 60.0;
 /// Two polls, in which the connector reads back all that it has written.
 const READ_BACK: Duration = Duration::from_secs(2);
@@ -31,13 +33,12 @@ pub(super) struct PersonOnSite<'a> {
 }
 
 impl<'a> PersonOnSite<'a> {
-    pub(super) fn new(client: &'a Client, pump: DeviceName) -> Self {
+    pub(super) fn new(client: &'a Client, run: &str) -> anyhow::Result<Self> {
+        let pump = DeviceName::new(DISTRICT, &format!("pump-{run}"))?;
         let service = pump.clone();
         let properties = BTreeMap::new();
-        Self {
-            client,
-            hold: Hold { pump, properties, service, speed: Some(HELD_SPEED), ending: None, delay: Duration::ZERO },
-        }
+        let hold = Hold { pump, properties, service, speed: Some(HELD_SPEED), ending: None, delay: Duration::ZERO };
+        Ok(Self { client, hold })
     }
 
     /// Switches the pump off once it runs, and waits until the cluster has stored the override, or gives up.
