@@ -1,9 +1,11 @@
 //! Tracks the progress of one attribute in the plant, towards a desired value or back to local control. Pure.
 //!
-//! `comparison.rs` decides what a poll means, and `lag.rs` what it may still show of earlier writes.
+//! `comparison.rs` decides what a poll means, and `lag.rs` what it may still show of earlier writes. `release.rs`
+//! returns the attribute to local control.
 
 mod comparison;
 mod lag;
+mod release;
 
 use std::time::Duration;
 
@@ -17,7 +19,7 @@ use super::nature::{Nature, is_stop};
 use super::on_site::Evidence;
 use crate::observation::Refusal;
 use crate::plant::image::Image;
-use crate::plant::model::{Held, Model, SharedOrder, is_near};
+use crate::plant::model::{Model, SharedOrder, is_near};
 
 /// Pause between polls while waiting for a write to show in the plant.
 pub(super) const CHECK_PAUSE: Duration = Duration::from_secs(1);
@@ -27,12 +29,6 @@ pub(super) const CHECK_PAUSE_MAX: Duration = Duration::from_secs(5);
 const SETTLING: Duration = Duration::from_secs(5);
 /// Backoff from the second failure on. The first failure is retried at once, because the plant may just have rebooted.
 const BACKOFF: Backoff = Backoff { first: Duration::from_secs(5), max: Duration::from_secs(300) };
-/// A plant under local control may refuse all writes, including those that return it to local control. So after this
-/// many failed attempts plus one more, 75 seconds in all, a poll that shows local control is accepted as proof.
-const RELEASE_FAILURES: u32 = 5;
-/// The connector cannot tell a deleted point from one that will return, so a person must end its attempts.
-const MISSING_ADVICE: &str =
-    "if the point is gone for good, correct the mapping or the device's address, and restart the connector";
 
 /// The plant, as a poll has just shown it.
 pub(super) struct View<'a, I: Image> {
@@ -321,22 +317,6 @@ impl<I: Image> Setpoint<I> {
         (self.hold.is_some() && self.has(&self.value)).then_some(&self.value)
     }
 
-    /// Returns when the attribute should be returned to local control, or `None` if that is not pending.
-    pub(super) fn release_at(&self) -> Option<Instant> {
-        let is_due = match self.stage {
-            Stage::Released | Stage::Lapsing | Stage::Free => false,
-            Stage::Releasing => true,
-            _ => self.hold.is_none(),
-        };
-        (is_due && !self.is_blocked).then_some(self.releasing.at)
-    }
-
-    /// Returns whether the writes that return the device to local control have failed so often that a poll is accepted
-    /// as proof instead. A failed write is then ignored if the poll already shows the wanted content.
-    pub(super) fn believes_poll(&self) -> bool {
-        self.releasing.failures >= RELEASE_FAILURES
-    }
-
     /// Returns the value in force for this attribute, if another controller (such as a grid operator) wrote it.
     pub(super) fn foreign_order(&self, view: View<'_, I>) -> Option<SharedOrder<I>> {
         let order = view.model.shared_order(&self.attribute, view.image)?;
@@ -480,85 +460,6 @@ impl<I: Image> Setpoint<I> {
         }
     }
 
-    /// Returns the writes that return the attribute to local control now, if any. They include contents that the poll
-    /// already shows, because a poll can mislead: a plant may show a write late, show zeros for a while, or show its
-    /// inputs at the addresses of its outputs. If the attribute `is_overridden`, changed places stay as they are.
-    pub(super) fn release(&mut self, held: &Held, is_overridden: bool, view: View<'_, I>) -> Option<Vec<I::Write>> {
-        if is_overridden && !view.is_complete() {
-            self.is_blocked = true;
-            return None;
-        }
-        if matches!(self.stage, Stage::Released | Stage::Lapsing | Stage::Free) || view.now < self.releasing.at {
-            return None;
-        }
-        let mut release = view.model.release(&self.attribute, held, view.image);
-        // A place that this process has taken is always released, whatever the device says of it now.
-        if let (Ok(writes), 0) = (&mut release, self.steps) {
-            writes.retain(|write| !view.model.releases_nothing(write, view.image));
-        }
-        let taken = view.writes(&self.attribute, &self.value, false);
-        if let (Ok(writes), Ok(taken), true) = (&mut release, &taken, is_overridden) {
-            let changed = view.differences(taken);
-            writes.retain(|write| view.contains(write) || !changed.iter().any(|shown| I::is_same_place(shown, write)));
-        }
-        let has_release = release.as_ref().is_ok_and(|writes| !writes.is_empty());
-        let is_unknown = self.stage == Stage::Unknown;
-        if is_unknown && taken.is_err() && !has_release && view.is_complete() {
-            // The value cannot be written at all, so the connector cannot have written it before a restart either, and
-            // there is nothing to undo.
-            self.free();
-            return None;
-        }
-        self.is_blocked = release.is_err();
-        let writes = match release {
-            Ok(writes) => writes,
-            Err(refusal) => {
-                self.problem = Some(format!("the release of {} waits: {refusal}", self.attribute));
-                return None;
-            }
-        };
-        if !has_release || self.foreign_order(view).is_some() {
-            self.stage = Stage::Lapsing;
-            return None;
-        }
-        let mut taken = taken.unwrap_or_default();
-        taken.retain(|old| writes.iter().any(|write| I::is_same_place(write, old) && write != old));
-        if self.waits_for_other_bits(&taken, view) {
-            self.releasing.at = view.now + CHECK_PAUSE;
-            return None;
-        }
-        if self.stage == Stage::Written {
-            // Remember the value that the plant shows, which may be rounded, so that a retry of these writes does not
-            // mistake it for another controller's value.
-            let shown = self.shown_order(view);
-            self.own.extend(shown);
-        }
-        if self.stage != Stage::Releasing {
-            self.lag.replace(Some(self.value.clone()), view.now);
-        }
-        if self.hold.is_some() && !view.differences(&writes).is_empty() {
-            self.changed_at = Some(view.now);
-            self.is_lost = false;
-        }
-        self.suspected_at = None;
-        self.stage = Stage::Releasing;
-        self.replaced = [view.differences(&writes), taken].concat();
-        self.released.clone_from(&writes);
-        self.lacks_place = writes.iter().any(|write| view.model.is_missing(write, view.image));
-        Some(writes)
-    }
-
-    /// Returns whether to delay the write that returns the device to local control. That write must preserve the other
-    /// bits of its register. If the register reads as all zeros instead of what we wrote (`taken`), the reading may be
-    /// wrong, so the device gets time to show the real content.
-    fn waits_for_other_bits(&mut self, taken: &[I::Write], view: View<'_, I>) -> bool {
-        let is_blank = |write: &I::Write| {
-            let block = I::block_of(write);
-            view.model.basis().contains(&block) && view.image.is_blank(block) && !view.contains(write)
-        };
-        taken.iter().any(is_blank) && view.now < *self.blank_since.get_or_insert(view.now) + SETTLING
-    }
-
     /// Notes that a write for the value may have changed the plant. `is_last` says whether it completes the value.
     pub(super) fn note_write(&mut self, is_answered: bool, is_last: bool, now: Instant) {
         self.changed_at = Some(now);
@@ -615,13 +516,6 @@ impl<I: Image> Setpoint<I> {
     fn fail_value(&mut self, cause: &str, now: Instant) {
         if self.taking.fail(now) {
             self.problem = Some(format!("the plant does not take {}: {cause}", self.attribute));
-        }
-    }
-
-    fn fail_release(&mut self, cause: &str, now: Instant) {
-        if self.releasing.fail(now) {
-            let problem = format!("the release of {} fails: {cause}", self.attribute);
-            self.problem = Some(if self.lacks_place { format!("{problem}; {MISSING_ADVICE}") } else { problem });
         }
     }
 }
