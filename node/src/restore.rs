@@ -159,8 +159,8 @@ impl RestoreArguments {
         self.print(&planned)?;
         self.print(format_args!("Lost: what happened after {}, and the feed.", time(planned.time_us)))?;
         self.print(
-            "Also lost: emergency stops that were ordered after the latest backup. Meters that were declared personal, and \
-             labels that were removed, after the restored time are as they were before.",
+            "Also lost: emergency stops and overrides on site that began after the latest backup. Meters that were \
+             declared personal, and labels that were removed, after the restored time are as they were before.",
         )?;
         let notes = recovery.notes();
         notes.iter().try_for_each(|note| self.print(note))?;

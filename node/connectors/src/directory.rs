@@ -159,6 +159,7 @@ impl<'a> Directory<'a> {
             // The backup may be older than the address (route) that the connector stored in a twin. If so, store it
             // again.
             for (name, twin) in kept {
+                self.with_readings(&name, |last| last.overrides.is_unsettled = true);
                 if twin.binding.is_none()
                     && moves::served_as(&twin).as_ref() != Some(&name)
                     && let Some(contact) = self.contact(&name)

@@ -21,6 +21,8 @@ const MACHINE_TOLERANCE: f64 = 0.1;
 pub(crate) struct Overrides {
     orders: Vec<LastOrder>,
     overridden: BTreeSet<String>,
+    /// The overrides that have begun since the last [`Self::reconcile`]. No operator can have confirmed them.
+    unrecorded: BTreeSet<String>,
     /// The number of the operators' confirmations that the connector has followed.
     confirmations: u64,
     /// Why an old address was not handed back, until the cluster has stored that.
@@ -127,6 +129,7 @@ impl Overrides {
         }
         if in_force.is_some() && order.answer == Answer::Confirmed {
             self.overridden.insert(attribute.to_owned());
+            self.unrecorded.insert(attribute.to_owned());
             self.is_unsettled = true;
         }
         order.answer = Answer::Other;
@@ -139,9 +142,12 @@ impl Overrides {
 
     /// Follows a confirmation in the `stored` record, and returns the record that the cluster should have.
     pub(crate) fn reconcile(&mut self, stored: &PlantRecord) -> PlantRecord {
+        let unrecorded = std::mem::take(&mut self.unrecorded);
         if stored.confirmations > self.confirmations {
-            self.overridden.clear();
+            self.overridden = unrecorded;
         }
+        // A restore can bring back an override.
+        self.overridden.extend(stored.overridden.iter().cloned());
         self.confirmations = stored.confirmations;
         self.left_behind.take_if(|cause| *cause == stored.left_behind);
         let notes = Notes { confirmations: self.confirmations };

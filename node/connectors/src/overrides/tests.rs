@@ -85,6 +85,14 @@ fn an_override_outlasts_a_restart_and_ends_with_a_confirmation_that_came_meanwhi
 }
 
 #[test]
+fn an_earlier_confirmation_ends_no_later_override_and_a_restored_override_is_respected() {
+    let confirmed = PlantRecord { confirmations: 1, ..PlantRecord::default() };
+    let stored = pump(&[80.0, 0.0]).reconcile(&confirmed);
+    assert_eq!(stored.overridden, ["speed"]);
+    assert_eq!(pump(&[80.0]).reconcile(&stored), stored);
+}
+
+#[test]
 fn what_was_left_behind_is_stored_once_so_that_an_operator_can_confirm_it() {
     let mut overrides = Overrides::default();
     overrides.leave_behind("no subscriber".to_owned());

@@ -87,6 +87,17 @@ fn an_override_outlasts_a_move_to_another_connector() {
 }
 
 #[test]
+fn an_overridden_plant_keeps_its_binding_until_it_is_confirmed() {
+    let mut shard = with_record(overridden());
+    OLD.close(&mut shard);
+    let unbinding =
+        || ChangeBindings { confirmed: true, ..changing(BindingAction::Bind, PUMP, ConnectorBinding::default()) };
+    assert_ne!(shard.bind(unbinding()), BindingState::Done);
+    shard.bind(confirming());
+    assert_eq!((shard.bind(unbinding()), shard.binding_of(PUMP)), (BindingState::Done, None));
+}
+
+#[test]
 fn a_restored_pump_gets_the_override_of_the_latest_backup_until_it_is_confirmed() {
     let latest = with_record(overridden());
     let listed = latest.state.device_named(PUMP).unwrap().stops(latest.catalog.kind("pump").unwrap()).unwrap();

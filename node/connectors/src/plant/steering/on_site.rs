@@ -93,8 +93,9 @@ impl<I: Image> Steering<I> {
         self.setpoints.iter_mut().for_each(|setpoint| setpoint.note_evidence(evidence));
     }
 
-    /// Ends all overrides, and writes the desired values again.
+    /// Ends all overrides, and writes the desired values again, unless the next poll shows that remote control is not offered.
     pub(crate) fn end_overrides(&mut self, now: Instant) {
+        self.standing.is_withdrawn = false;
         self.standing.overrides.clear();
         self.setpoints.iter_mut().for_each(|setpoint| setpoint.end_override(now));
         self.ask_for_poll(now);
