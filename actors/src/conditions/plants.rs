@@ -23,7 +23,8 @@ pub(super) fn of_record(kind: &Kind, twin: TwinRef<'_>) -> Vec<Condition> {
         let text = text::left_behind(&record.left_behind);
         conditions.push(Condition::of_twin(releases::RULE, "medium", twin, &text));
     }
-    let unmet = twin.diverging().filter(|desired| desired.priority == Priority::Emergency);
+    // A limit on changes can stand in for the emergency value, and then has a priority of its own.
+    let unmet = twin.diverging().filter(|it| twin.wanted(it).is_some_and(|it| it.priority == Priority::Emergency));
     let mut unmet = unmet.filter_map(|desired| kind.attribute(desired.attribute));
     if let Some(attribute) = unmet.find(|attribute| record.overridden.contains(&attribute.name)) {
         let text = text::emergency_overridden(&attribute.name);

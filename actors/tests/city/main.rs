@@ -87,8 +87,10 @@ async fn lighting_metric(city: &City, shard: ShardId, attribute: u16) -> Option<
 
 /// Sets the lighting service to automatic mode, once it exists.
 async fn let_loose(city: &City, shard: ShardId) {
-    let mode = samples::patch(SERVICE, "mode", ValueRef::Text("automatic"), 0);
-    eventually("the service runs", async || call(city, shard, mode.clone()).await.is_ok()).await;
+    for (setting, value) in [("otherLampsMinimum", ValueRef::Number(30.0)), ("mode", ValueRef::Text("automatic"))] {
+        let patch = samples::patch(SERVICE, setting, value, 0);
+        eventually("the service runs", async || call(city, shard, patch.clone()).await.is_ok()).await;
+    }
 }
 
 #[tokio::test(start_paused = true)]

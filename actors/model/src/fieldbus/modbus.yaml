@@ -35,7 +35,7 @@ attributes:
       unreachable: {en: Unreachable}
       failing: {en: Failing}
       budgetSpent: {en: Write budget spent}
-      overridden: {en: Overridden on site}
+      overridden: {en: The Modbus plant is overridden on site}
     derived: true
     description: The connector reports it when it changes.
   - number: 4055

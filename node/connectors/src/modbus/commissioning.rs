@@ -66,6 +66,8 @@ impl ReadArguments {
         let report = Box::pin(self.read(connection)).await?;
         output.print(&report.json(), &report)?;
         ensure!(!report.has_read_nothing, "the connector could read nothing with this mapping: see the warnings");
+        let lacks_watchdog = report.warnings.iter().any(|warning| warning == NO_WATCHDOG);
+        ensure!(!lacks_watchdog, "the connector would refuse this mapping: see the warnings");
         Ok(())
     }
 

@@ -106,6 +106,10 @@ impl Model<Samples> for PointModel {
         samples.equipment.clone()
     }
 
+    fn has_offer(&self) -> bool {
+        self.mapping.offer.is_some()
+    }
+
     fn is_offered(&self, samples: &Samples) -> Option<bool> {
         let offer = self.mapping.offer.as_ref()?;
         let Sample::Good(content) = samples.values.get(&offer.point)? else { return None };

@@ -54,6 +54,7 @@ pub(super) struct Controller {
     pub(super) slots: RefCell<BTreeMap<String, Sample>>,
     pub(super) writes: RefCell<Vec<(String, Json)>>,
     pub(super) facts: RefCell<BTreeMap<String, PointFacts>>,
+    pub(super) refuses_writes: RefCell<bool>,
 }
 
 pub(super) struct Bench {
@@ -95,7 +96,7 @@ impl PointProtocol for Controller {
         value: &Json,
         _: Duration,
     ) -> Result<(), RequestError> {
-        if part == Part::Slot && !self.has(point) {
+        if *self.refuses_writes.borrow() || (part == Part::Slot && !self.has(point)) {
             return Err(RequestError::new(Failure::Refused, UNKNOWN));
         }
         self.writes.borrow_mut().push((point.clone(), value.clone()));

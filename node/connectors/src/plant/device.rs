@@ -404,7 +404,11 @@ impl<P: Protocol> PolledDevice<P> {
         if outage.is_some() {
             self.steering.note_evidence(Evidence::Ambiguous);
         }
-        self.steering.unfit = model.unfitness(&image).or_else(|| self.lacks_watchdog.then(|| NO_WATCHDOG.to_owned()));
+        let lacks_offer = model.has_offer() && model.is_offered(&image).is_none();
+        self.steering.unfit = model
+            .unfitness(&image)
+            .or_else(|| self.lacks_watchdog.then(|| NO_WATCHDOG.to_owned()))
+            .or_else(|| lacks_offer.then(|| "`down.offered` cannot be read, so no new value is written".to_owned()));
         let interval = self.assignment.mapping.settings().poll;
         let has_read = image != P::Image::default();
         self.flawed_polls = if flaw.is_some() { self.flawed_polls.saturating_add(1) } else { 0 };

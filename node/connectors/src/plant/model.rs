@@ -72,6 +72,11 @@ pub(crate) trait Model<I: Image> {
         Equipment::default()
     }
 
+    /// Returns whether the mapping names a point by which the plant offers remote control.
+    fn has_offer(&self) -> bool {
+        false
+    }
+
     /// Returns whether the plant offers remote control, if it has a point for that and the poll has read it.
     fn is_offered(&self, _image: &I) -> Option<bool> {
         None

@@ -121,6 +121,8 @@ struct Job<I: Image> {
     is_budgeted: bool,
     /// Whether the plant has refused the write in progress, and so has certainly not applied it.
     is_refused: bool,
+    /// Whether one of the writes has succeeded.
+    has_begun: bool,
     writes: VecDeque<I::Write>,
     /// The error of an earlier write of this job, if the job continued despite it.
     failure: Option<Refusal>,
@@ -128,7 +130,7 @@ struct Job<I: Image> {
 
 impl<I: Image> Job<I> {
     fn new(setpoint: Option<usize>, writes: Vec<I::Write>) -> Self {
-        Self { setpoint, is_budgeted: false, is_refused: false, writes: writes.into(), failure: None }
+        Self { setpoint, is_budgeted: false, is_refused: false, has_begun: false, writes: writes.into(), failure: None }
     }
 }
 

@@ -282,6 +282,10 @@ impl Model<Registers> for RegisterMap {
         self.encode(&contents, registers)
     }
 
+    fn has_offer(&self) -> bool {
+        self.offer.is_some()
+    }
+
     fn is_offered(&self, registers: &Registers) -> Option<bool> {
         let (slot, content) = self.offer?;
         Some(slot.content(&registers.words(slot.block())?) == content)

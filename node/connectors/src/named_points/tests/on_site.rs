@@ -56,6 +56,29 @@ fn steering_resumes_when_the_plant_offers_remote_control_again() {
 }
 
 #[test]
+fn a_plant_whose_offer_cannot_be_read_is_stopped_in_an_emergency_but_not_started() {
+    let text = format!("{PUMP}  offered: {{point: Misspelt}}\n");
+    let mut bench = Bench::new(&mapping(&text, false).unwrap(), &json!({ "Speed": 20.0, "Remote": false }));
+    bench.hold("speed", 80.0);
+    assert!(!bench.run(200).contains(&"Speed=80".to_owned()));
+    assert_eq!(bench.condition().status, LineStatus::Failing);
+    bench.stop_in_emergency("speed", 0.0);
+    assert!(bench.run(20).contains(&"Speed=0".to_owned()));
+}
+
+#[test]
+fn a_refused_emergency_stop_arrives_soon_after_the_plant_accepts_writes_again() {
+    for refusing_s in [170, 400, 1_000] {
+        let mut bench = running_pump(PUMP);
+        bench.controller.refuses_writes.replace(true);
+        bench.stop_in_emergency("speed", 0.0);
+        bench.run(refusing_s);
+        bench.controller.refuses_writes.replace(false);
+        assert!(bench.run(6).contains(&"Speed=0".to_owned()), "{refusing_s} s");
+    }
+}
+
+#[test]
 fn a_caretakers_setpoint_outlasts_the_hold_and_its_release() {
     let text = "kind: building\nattributes:\n  temperatureSetpoint: {point: Setpoint, down: {release: 20}}\n";
     let mut bench = Bench::new(&mapping(text, false).unwrap(), &json!({ "Setpoint": 20.0 }));

@@ -88,9 +88,15 @@ impl<I: Image> Steering<I> {
             round.image.apply(&write);
         }
         match (job.setpoint, result) {
-            (_, Ok(())) if !job.writes.is_empty() => self.round = Some(Round { job: Some(job), ..round }),
+            (_, Ok(())) if !job.writes.is_empty() => {
+                self.round = Some(Round { job: Some(Job { has_begun: true, ..job }), ..round });
+            }
             (Some(index), result) => {
+                let is_harmless_to_repeat = result.is_err() && !job.has_begun && !is_releasing;
                 self.setpoints[index].finish(job.failure.map_or(result, Err), now);
+                if is_harmless_to_repeat {
+                    self.setpoints[index].hurry_emergency(now);
+                }
                 // Writing a value starts the plant's revert timer.
                 if !is_releasing {
                     self.fed_at.get_or_insert(now);

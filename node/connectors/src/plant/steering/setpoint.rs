@@ -480,6 +480,13 @@ impl<I: Image> Setpoint<I> {
         }
     }
 
+    /// Shortens the backoff of an emergency value, so that it follows soon after the plant accepts writes again.
+    pub(super) fn hurry_emergency(&mut self, now: Instant) {
+        if self.hold.as_ref().is_some_and(|hold| hold.is_emergency) {
+            self.taking.at = self.taking.at.min(now + BACKOFF.first);
+        }
+    }
+
     pub(super) fn free(&mut self) {
         self.stage = Stage::Free;
         // While a desired value is in force, keep the problem, because it explains why the plant does not have that
