@@ -30,7 +30,7 @@ use super::roster::{Assigner, Assignment, ListedTwin, Listing, Unserved};
 use super::station::{Served, Station};
 use super::turn::Rhythm;
 use super::uplink::{RECORD_PAUSE, Uplink};
-use crate::connector::{Kinds, Order};
+use crate::connector::{Kinds, ORDERS_MAX, Order};
 use crate::trace::OrderTrace;
 
 /// Upper bound for the random offset that shifts the polls of one server in time. It equals the longest poll interval.
@@ -60,6 +60,8 @@ pub(super) struct Stations<'a, P: Protocol> {
     /// When the last listing began.
     listed_at: Instant,
     waiting: WaitingOrders<Order>,
+    /// The commands for devices that were attached after the last listing, and that the next one may serve.
+    early_commands: Vec<Order>,
     /// Whether no device answered before the connector was restarted. The first listing passes this on to the devices.
     resumes_failure: bool,
 }
@@ -111,6 +113,7 @@ impl<'a, P: Protocol> Stations<'a, P> {
             faulty: BTreeMap::new(),
             listed_at: Instant::now(),
             waiting: WaitingOrders::new(),
+            early_commands: Vec::new(),
             resumes_failure,
         }
     }
@@ -133,6 +136,9 @@ impl<'a, P: Protocol> Stations<'a, P> {
                 () = lease.held(), if !has_lease => self.stations.values().for_each(|station| station.wake()),
                 Some(Listing { began_at, confirmed_cluster, twins }) = listings.recv() => {
                     self.follow(&twins, began_at);
+                    for order in std::mem::take(&mut self.early_commands) {
+                        self.accept(order);
+                    }
                     for order in self.waiting.on_listing(confirmed_cluster) {
                         self.accept(order);
                     }
@@ -293,6 +299,13 @@ impl<'a, P: Protocol> Stations<'a, P> {
 
     /// Delivers an order, or lets it wait until the addresses of the cluster that has sent it are known.
     fn accept(&mut self, order: Order) {
+        if let Delivery::Command(DeviceCommand { device, .. }) = &order.delivery
+            && self.members.get(device).is_none_or(|member| member.assignment.is_none())
+            && self.is_new(device)
+            && self.early_commands.len() < ORDERS_MAX
+        {
+            return self.early_commands.push(order);
+        }
         if !self.waiting.must_wait(&self.uplink.directory.client.cluster_id()) {
             return self.deliver(order.delivery, order.trace);
         }
@@ -318,11 +331,10 @@ impl<'a, P: Protocol> Stations<'a, P> {
                 if settings.is_empty() {
                     return;
                 }
+                let is_new = self.is_new(&device);
                 let member = self.members.entry(device.clone()).or_default();
                 let is_unserved = member.assignment.is_none()
                     && (member.place.is_none() || settings.iter().any(|it| !it.is_released));
-                // A device that a person has just bound gets its values with the next listing.
-                let is_new = self.uplink.directory.contact(&device).is_some_and(|it| it.attached_at > self.listed_at);
                 if is_unserved && !is_new {
                     trace.refuse("not_served", || self.uplink.refuse(&device, &not_served(P::TERMS)));
                 }
@@ -337,6 +349,11 @@ impl<'a, P: Protocol> Stations<'a, P> {
             }
             _ => {}
         }
+    }
+
+    /// Returns whether `device` was attached after the last listing began. It then gets its orders with the next one.
+    fn is_new(&self, device: &DeviceName) -> bool {
+        self.uplink.directory.contact(device).is_some_and(|it| it.attached_at > self.listed_at)
     }
 
     fn deliver_command(&self, command: DeviceCommand, trace: OrderTrace) {

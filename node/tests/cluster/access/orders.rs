@@ -160,7 +160,9 @@ async fn end_of_rights(cluster: &ProcessCluster, lamps: &mut Lamps, quay: &Clien
     let first = lamps.receive().await;
     assert!(!quay.order(&name_of(&order)).await.unwrap().steerable);
     assert_eq!(reason(quay.undo_order(&name_of(&order)).await), ErrorReason::Forbidden);
-    run(cluster, "role revoke operator client:park --holds take-over").await;
+    // The role ends at once, but the open command can still become a hold.
+    let unsettled = run_failing(cluster, "role revoke operator client:park --holds take-over").await;
+    assert!(unsettled.contains("access is revoked") && unsettled.contains("already been delivered"), "{unsettled}");
     lamps.acknowledge(first).await;
     let order = lamps.until(ended(cluster, &order)).await;
     assert_eq!((order.halt_cause(), order.totals.unwrap().devices), (HaltCause::Refused, 1));

@@ -218,7 +218,9 @@ async fn a_connector_that_starts_during_a_restore_steers_only_the_tag_that_was_c
     run(&cluster, &format!("twin bind {TWIN} --connector north/bms --address north-school/2")).await;
     run(&cluster, "restore confirm").await;
     has_slots(&school, "analog-value:201", [(12, 17.5)]).await;
-    assert!(school.writes().unwrap()[earlier_writes..].iter().all(|write| write.object != SETPOINT));
+    let writes = school.writes().unwrap();
+    let mut at_old_tag = writes[earlier_writes..].iter().filter(|write| write.object == SETPOINT);
+    assert!(at_old_tag.all(|write| write.value.is_none()), "the old tag may only be released");
 }
 
 #[tokio::test(flavor = "multi_thread")]
