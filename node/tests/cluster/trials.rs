@@ -86,6 +86,7 @@ async fn street(cluster: &ProcessCluster) -> Street {
         street.pass_day(100.0).await;
     }
     let lamp = cluster.register("quay/lamp-1", "luminaire").await;
+    run(cluster, "twin set quay/lamp-1 minimumLevel=30").await;
     street.gateway.add_one(&lamp).await.unwrap();
     let settings = ["withoutSensor=timer", "timerLevel=50", "timerFrom=10", "timerUntil=9", "previousControl=full"];
     cluster.succeed(&[&["service", "set", SERVICE][..], &settings[..]].concat()).await;
