@@ -35,7 +35,7 @@ attributes:
       unreachable: {en: Unreachable}
       failing: {en: Failing}
       budgetSpent: {en: Write budget spent}
-      overridden: {en: The Modbus plant is overridden on site}
+      overridden: {en: Overridden on site}
     derived: true
     description: The connector reports it when it changes.
   - number: 4055
@@ -65,7 +65,7 @@ alarms:
   - 'write_budget_spent high: modbusStatus = budgetSpent'
   - 'modbus_overridden medium: modbusStatus = overridden for 30s'
 alarm_titles:
-  modbus_overridden: {en: Overridden on site}
+  modbus_overridden: {en: The Modbus plant is overridden on site}
   modbus_unreachable: {en: No answer by Modbus}
   modbus_failing: {en: The plant cannot be read or controlled by Modbus}
   write_budget_spent: {en: The day's Modbus writes are spent}
