@@ -72,7 +72,9 @@ fn outcome(record: &PlantRecord, error: Option<&str>) -> String {
                 .to_owned()
         }
         None if record.overridden.is_empty() && record.other_identity.is_empty() => format!("confirmed ({findings})"),
-        None => format!("confirmed ({findings}); its connector sends the held values again, unless the plant refuses remote control"),
+        None => format!(
+            "confirmed ({findings}); its connector sends the held values again, unless the plant refuses remote control"
+        ),
     }
 }
 
