@@ -88,7 +88,7 @@ impl Decider<'_> {
         self.check_is_no_order(&kind.name)?;
         let arguments = check_command(kind, &order.action, &order.arguments)?;
         let hold_ms = order.hold_ms.filter(|_| self.catalog.knows(HOLD_TIMES_VERSION));
-        let hold_ms = check_hold(kind, &order.action, hold_ms)?;
+        let hold_ms = check_hold(kind, &order.action, hold_ms, priority.to_message())?;
         check_held(self, kind, device, &order.action, priority)?;
         check_limits(kind, device, &self.tripped(kind, number), order)?;
         let asked = Duration::from_millis(order.timeout_ms.into());
@@ -389,10 +389,12 @@ pub fn check_command(
 /// Returns for how many milliseconds the values set by `action` stay in force, where 0 means until somebody clears
 /// them. An `asked_ms` of zero selects the command's default time. Fails with `INVALID` if a time other than zero is
 /// given for a command that sets no attribute.
-pub fn check_hold(kind: &Kind, action: &str, asked_ms: Option<u64>) -> Result<u64, Failure> {
+pub fn check_hold(kind: &Kind, action: &str, asked_ms: Option<u64>, priority: u32) -> Result<u64, Failure> {
     let command = kind.command(action).filter(|command| !command.sets.is_empty());
     match (asked_ms, command) {
         (None, _) | (Some(0), None) => Ok(0),
+        // A machine that was stopped in an emergency must not start again at a time that nobody has chosen.
+        (Some(0), Some(_)) if priority == Priority::Emergency.to_message() => Ok(0),
         (Some(0), Some(command)) => {
             let hold_s = if command.hold_s == 0 { HOLD_DEFAULT_S } else { command.hold_s };
             Ok(u64::from(hold_s) * 1_000)

@@ -91,7 +91,7 @@ pub fn check_vendor_command(
     if sets(kind, &command.action).next().is_none() {
         return Ok(());
     }
-    check_hold_time(check_hold(kind, &command.action, command.hold_ms)?, hold_max)
+    check_hold_time(check_hold(kind, &command.action, command.hold_ms, command.priority)?, hold_max)
 }
 
 impl Steering<'_> {

@@ -45,7 +45,7 @@ the exit code is 1 unless the command succeeded.")]
         #[arg(long, value_name = "TIME", value_parser = duration::parse, default_value = "30s")]
         timeout: Duration,
         /// How long to hold the values that the command sets, e.g. 2h; `forever`: until they are released. Default: the
-        /// time that the kind gives, or 4h
+        /// time that the kind gives, or 4h. With the priority `emergency`, it is `forever`
         #[arg(long = "for", value_name = "TIME", value_parser = duration::parse_hold)]
         hold_time: Option<HoldTime>,
         /// Priority of the command: the highest wins

@@ -138,6 +138,18 @@ fn the_hold_time_of_a_command_counts_from_its_success() {
 }
 
 #[test]
+fn the_values_of_an_emergency_command_have_no_end_by_default() {
+    let catalog = Catalog::built_in();
+    let lamp = catalog.kind("luminaire").unwrap();
+    let hold_ms = |priority: Priority, asked_ms| {
+        crate::check_hold(lamp, "set_level", Some(asked_ms), priority.to_message()).unwrap()
+    };
+    assert_eq!(hold_ms(Priority::Operator, 0), 4 * 3_600_000);
+    assert_eq!(hold_ms(Priority::Emergency, 0), 0);
+    assert_eq!(hold_ms(Priority::Emergency, 60_000), 60_000);
+}
+
+#[test]
 fn an_emergency_command_is_accepted_beyond_the_limit_on_open_commands() {
     let mut shard = Shard::with_lamps(1);
     for number in 0..8 {

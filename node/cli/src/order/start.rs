@@ -29,7 +29,7 @@ pub(crate) struct Start {
     #[arg(long, value_name = "TEXT")]
     title: Option<String>,
     /// How long to hold the values that the command sets, e.g. 2h; `forever`: until they are released. Default: the
-    /// time that the kind gives, or 4h
+    /// time that the kind gives, or 4h. With the priority `emergency`, it is `forever`
     #[arg(long = "for", value_name = "TIME", value_parser = duration::parse_hold)]
     hold_time: Option<HoldTime>,
     /// Time for a device to execute its command, counted from the start of its wave (1s to 10m)

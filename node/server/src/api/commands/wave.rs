@@ -63,12 +63,13 @@ impl Template {
         let arguments = command::arguments_from_public(self.arguments, "arguments")?;
         check_command(kind, &self.action, &arguments).map_err(|failure| status::of_failure(&failure))?;
         let hold_ms = command::hold_time_from_public(self.hold_time, "hold_time")?;
-        check_hold(kind, &self.action, hold_ms).map_err(|failure| status::of_failure(&failure))?;
+        let priority = command::priority_from_public(self.priority, "priority")?;
+        check_hold(kind, &self.action, hold_ms, priority).map_err(|failure| status::of_failure(&failure))?;
         Ok(message::IssueCommand {
             action: self.action,
             arguments,
             timeout_ms: command::timeout_from_public(self.timeout, "timeout")?,
-            priority: command::priority_from_public(self.priority, "priority")?,
+            priority,
             hold_ms,
             ..message::IssueCommand::default()
         })

@@ -97,7 +97,7 @@ fn completed(plan: OrderPlan, catalog: &Catalog) -> Result<OrderPlan, Status> {
     if plan.encoded_len() > PLAN_BYTES_MAX {
         return Err(status::invalid("filter", format!("it makes the plan longer than {PLAN_BYTES_MAX} bytes")));
     }
-    let hold_ms = check_hold(wave::kind_named(catalog, &plan.kind)?, &plan.action, issue.hold_ms);
+    let hold_ms = check_hold(wave::kind_named(catalog, &plan.kind)?, &plan.action, issue.hold_ms, issue.priority);
     let hold_ms = hold_ms.map_err(|failure| status::of_failure(&failure))?;
     Ok(OrderPlan {
         timeout: Some(command::duration(issue.timeout_ms.into())),
