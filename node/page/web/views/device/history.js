@@ -105,7 +105,7 @@ function Course({ shown, attribute, period, query }) {
   return html`
     <${ReadStatus} error=${error} />
     ${kept.data?.warnings && html`<p class="error" role="status">${t("device-history-incomplete")} <${Detail} text=${kept.data.warnings.join("; ")} /></p>`}
-    ${allPoints.length === 0 && html`<p class="no-history quiet">${kept.data ? absenceText(kept.data, kept.period, shown) : !error && t("loading")}</p>`}
+    ${allPoints.length === 0 && !kept.data?.cutUntilTime && html`<p class="no-history quiet">${kept.data ? absenceText(kept.data, kept.period, shown) : !error && t("loading")}</p>`}
     ${points.length > 0 && (isCharted(attribute)
       ? html`<${Chart} points=${points} attribute=${kept.data.attribute ?? attribute} staleAfterS=${kept.data.staleAfterS} from=${kept.period.beginMs / 1000} to=${kept.period.endMs / 1000} label=${label} />`
       : html`<${Lines} items=${points} text=${pointText} nowMs=${deviceNow(device)} label=${label} />`)}
