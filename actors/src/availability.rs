@@ -22,13 +22,19 @@ impl Availability {
     }
 }
 
+impl PlantRecord {
+    pub(crate) fn is_overridden(&self) -> bool {
+        !self.overridden.is_empty()
+    }
+}
+
 /// Returns why `service` must not control the device that has this availability and this binding, if it must not.
 pub(crate) fn exclusion(
     availability: Option<&Availability>,
     binding: Option<&ConnectorBinding>,
     service: &str,
 ) -> Option<Exclusion> {
-    let is_overridden = binding.and_then(|binding| binding.plant.as_ref()).is_some_and(|it| !it.overridden.is_empty());
+    let is_overridden = binding.and_then(|binding| binding.plant.as_ref()).is_some_and(|it| it.is_overridden());
     availability.and_then(|it| it.exclusion(service)).or(is_overridden.then_some(Exclusion::Overridden))
 }
 
@@ -38,7 +44,7 @@ impl<'a> TwinRef<'a> {
     }
 
     fn record_of_override(self) -> Option<Box<PlantRecord>> {
-        self.plant_record().filter(|record| !record.overridden.is_empty()).cloned().map(Box::new)
+        self.plant_record().filter(|record| record.is_overridden()).cloned().map(Box::new)
     }
 
     pub(crate) fn availability(self) -> Option<&'a Availability> {

@@ -27,7 +27,7 @@ pub(super) fn check(
                 "`{name}` is connected, and would be bound again at once: stop its connector first"
             ));
         }
-        if twin.plant_record().is_some_and(|record| !record.overridden.is_empty() || !record.left_behind.is_empty()) {
+        if twin.plant_record().is_some_and(|record| record.is_overridden() || !record.left_behind.is_empty()) {
             return refused(format!(
                 "`{name}` is overridden on site or not handed back, and only its binding records that: check the plant, \
                  and run `kvarter twin confirm` first"

@@ -56,8 +56,7 @@ fn steering(kind: &Kind, services: &[Twin], kinds: &Kinds) -> Vec<String> {
 
 /// What the confirmation does to a device of `kind`, which the `services` use.
 fn effects(twin: &Twin, kind: &Kind, services: &[String]) -> Vec<String> {
-    let record = twin.binding.as_ref().and_then(|binding| binding.plant.as_ref());
-    if record.is_some_and(|record| !record.overridden.is_empty()) {
+    if crate::twin::plant::record(twin).is_some_and(|record| !record.overridden.is_empty()) {
         return vec!["stays overridden on site".to_owned()];
     }
     let mut effects = Vec::new();

@@ -67,7 +67,7 @@ fn order_warning(twin: &Twin, priority: Priority) -> Option<String> {
     })
 }
 
-pub(super) fn record(twin: &Twin) -> Option<&PlantRecord> {
+pub(crate) fn record(twin: &Twin) -> Option<&PlantRecord> {
     twin.binding.as_ref()?.plant.as_deref()
 }
 
